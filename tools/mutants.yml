@@ -195,12 +195,12 @@ common/failure.py:
 
 planner/diff/filters.py:
   - fault: Privileges that a managed service needs are revoked from its roles
-    in: _find_origin
-    replace: '"provider" if is_provider(role.name) else None'
-    with: None
+    in: _classify_reserved_role
+    replace: return "provider"
+    with: return None
     tests: tests/unit/plugins/module_utils/_engine/planner/diff/test_filters.py::test_reserved_roles_keep_what_no_rule_names
   - fault: Privileges on an extension's own objects are revoked
-    in: _keep_privileges
+    in: _filter_revoke
     replace: if change.target.extension
     with: if not change.target.extension
     tests: tests/unit/plugins/module_utils/_engine/planner/diff/test_filters.py::test_an_extensions_object_keeps_its_surplus_but_not_what_a_rule_takes
@@ -224,21 +224,21 @@ model/change_kinds/memberships.py:
 
 planner/diff/privileges/bound_entries.py:
   - fault: An entry with state absent no longer takes precedence over grants
-    in: combine
-    replace: part -= wanted.absent
-    with: part -= set()
+    in: combine_entries
+    replace: "wanted.granted -= wanted.absent\n        wanted.option -= wanted.absent\n        wanted.implied -= wanted.absent"
+    with: pass
     tests: tests/server/manifest/test_semantics.py::test_absent_overrides_all_other_entries
 
 planner/diff/privileges/future_objects.py:
   - fault: Readers get no privileges on tables created by members of the owner
     in: CreatorFinder
-    replace: found = find_inheriting(self._state, owners)
-    with: found = owners
+    replace: return find_inheriting(snapshot, creators)
+    with: return creators
     tests: tests/server/manifest/test_semantics.py::test_wildcard_covers_future_objects_of_every_role_that_can_create_them
 
 planner/diff/privileges/differences.py:
   - fault: Only one grant is revoked when a privilege has two grantors
-    in: _find_surplus
+    in: _ExcessFinder
     replace: in grantors.items()
     with: in [*grantors.items()][:1]
     tests: tests/unit/plugins/module_utils/_engine/planner/diff/test_privilege_changes.py::test_a_surplus_privilege_is_revoked_whoever_granted_it
@@ -250,16 +250,16 @@ planner/diff/roles/memberships.py:
     with: claimed = by_group
     tests: tests/unit/plugins/module_utils/_engine/planner/diff/test_memberships.py::test_member_of_lists_all_groups_of_a_role
   - fault: Membership options have no effect on PostgreSQL 16
-    in: _compare
-    replace: before_16 = state.server.version < 16
-    with: before_16 = state.server.version <= 16
+    in: _compare_membership
+    replace: before_16 = snapshot.server.version < 16
+    with: before_16 = snapshot.server.version <= 16
     tests: tests/unit/plugins/module_utils/_engine/planner/diff/test_memberships.py::test_a_new_membership_names_every_option_of_the_server
 
 planner/diff/roles/membership_grantors.py:
   - fault: A member loses SET or INHERIT when the admin who granted it is removed
     in: choose_grantors
-    replace: if replaced and (missing or edge not in kept)
-    with: if replaced and edge not in kept
+    replace: and (missing or edge not in kept)
+    with: and edge not in kept
     tests: tests/unit/plugins/module_utils/_engine/planner/diff/test_memberships.py::test_the_creators_row_does_not_change_when_another_admin_leaves
 
 planner/diff/roles/membership_cycles.py:
@@ -272,14 +272,14 @@ planner/diff/roles/membership_cycles.py:
 planner/diff/privileges/columns.py:
   - fault: Revoking a table privilege also removes the declared column privileges
     in: preserve_column_privileges
-    replace: ', *_compose_regrants(changes, revokes, state)'
-    with: ''
+    replace: adjusted += _make_regrants(changes, revokes, snapshot)
+    with: pass
     tests: tests/unit/plugins/module_utils/_engine/planner/diff/test_grantors.py::test_columns_that_stay_are_granted_again_after_a_revoke_on_the_table
 
 planner/diff/privileges/defaults.py:
   - fault: The undo script does not restore PUBLIC's EXECUTE on functions
     in: find_layer_acl
-    replace: default_acl(kind, owner, version) if schema is None else Acl()
+    replace: default_acl(kind, owner, version)
     with: Acl()
     tests: tests/unit/plugins/module_utils/_engine/planner/undo/test_undo.py::test_global_default_privileges_are_restored_including_built_in_ones
 
@@ -290,8 +290,8 @@ planner/diff/roles/passwords.py:
     with: "if record is None or options.key is None:\n        return False"
     tests: tests/unit/plugins/module_utils/_engine/planner/diff/test_password_changes.py::test_on_change_what_the_record_does_not_know_is_sent
   - fault: A login loses its password if the manifest omits it
-    in: _remove
-    replace: desired.attributes.get("login") is True or
+    in: _plan_removal
+    replace: declared.attributes.get("login") is True or
     with: ''
     tests: tests/unit/plugins/module_utils/_engine/planner/diff/test_password_changes.py::test_with_login_true_the_stored_password_is_left_alone
   - fault: A change of password_encryption is not applied
@@ -302,23 +302,23 @@ planner/diff/roles/passwords.py:
 
 planner/diff/roles/attributes.py:
   - fault: A setting that was removed from the manifest is not reset
-    in: _set_config
-    replace: if name not in desired.config
-    with: if name in desired.config and not desired.config[name]
+    in: _compare_settings
+    replace: if name not in declared.config
+    with: if name in declared.config and not declared.config[name]
     tests: tests/unit/plugins/module_utils/_engine/planner/diff/test_settings.py::test_only_what_differs_is_set_and_the_rest_is_reset
 
 planner/diff/schemas.py:
   - fault: default_owner reassigns schemas that belong to another role
     in: find_schema_changes
-    replace: find(desired.owner)
-    with: find(desired.create_owner)
+    replace: _find_role(declared.owner, snapshot)
+    with: _find_role(declared.create_owner, snapshot)
     tests: tests/server/manifest/test_pgroles_files.py
 
 planner/diff/databases.py:
   - fault: A file for one database is applied to another one
-    in: check_databases
-    replace: entry.connected and name != state.server.database
-    with: entry.connected and name not in owners
+    in: _check_database
+    replace: entry.connected and entry.name != connected
+    with: entry.connected and entry.name not in owners
     tests: tests/unit/plugins/module_utils/_engine/planner/diff/test_scope.py::test_a_file_for_one_database_is_refused_in_another
 
 planner/diff/warnings.py:
@@ -769,8 +769,8 @@ tasks/options.py:
 
 planner/plan.py:
   - fault: A dropped role is reported as keeping its privileges
-    in: _ends_with_role
-    replace: and change.grantee.oid in leaving.swept
+    in: _is_made_by_retirement
+    replace: and change.grantee.oid in retiring.with_drop_owned
     with: and False
     tests: tests/unit/plugins/module_utils/_engine/planner/checks/test_drop_blockers.py::test_privileges_that_drop_owned_revokes_are_not_reported_as_kept
 

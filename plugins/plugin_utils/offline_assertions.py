@@ -47,10 +47,10 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.diff.privileges.bound_entries import (
     Lookups,
 )
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.diff.scope import (
-    compute_scope,
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.diff.schema_patterns import (
     expand_schema_patterns,
 )
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.diff.scope import compute_scope
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.plan import make_plan
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.projection.access import PlannedAccess
 from ansible_collections.pg_access.reconcile.plugins.plugin_utils._loading.compile import compile_policy

@@ -231,7 +231,7 @@ def test_losing_login_without_a_session_causes_a_warning(db: Database) -> None:
     assert [text for text in result.warnings if "r" in text and "login" in text.lower()]
     db.sql("ALTER ROLE r LOGIN")
     (warning,) = db.converge("roles: [{name: r, login: false}]").warnings
-    assert warning.endswith("role r loses LOGIN: the manifest says login: false")
+    assert warning.endswith('role "r" loses LOGIN because the manifest sets login: false')
 
 
 @pytest.mark.parametrize(

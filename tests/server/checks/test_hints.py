@@ -21,11 +21,11 @@ ALL_BEFORE_17 = ["SELECT", "INSERT", "UPDATE", "DELETE", "TRUNCATE", "REFERENCES
 @pytest.mark.parametrize(
     ("others", "hint"),
     [
-        ([], "Leave this rule out for this server."),
-        (["SELECT"], "Leave it out for this server."),
+        ([], "Omit this entry for this server."),
+        (["SELECT"], "Omit it for this server."),
         (
             ALL_BEFORE_17,
-            "Leave it out for this server, or write ALL, which means the other privileges of this rule here.",
+            "Omit it for this server, or use ALL, which is equivalent to the entry's other privileges on this version.",
         ),
     ],
 )
@@ -48,7 +48,7 @@ def test_hint_for_an_unsupported_privilege_does_not_suggest_all(
 @pytest.mark.versions(max=15)
 def test_hint_for_set_false_does_not_suggest_an_attribute(db: Database) -> None:
     manifest = "roles: [{name: g}, {name: m}]\nmemberships: [{role: g, members: [{name: m, set: false}]}]"
-    failed = db.fails(manifest, "unsupported_version", "set: false needs PostgreSQL 16")
+    failed = db.fails(manifest, "unsupported_version", "set: false requires PostgreSQL 16")
     assert failed.problems[0]["hint"] == "Remove the option, or the membership."
 
 
@@ -58,7 +58,7 @@ def test_hint_for_a_contradicting_option_names_the_attribute(db: Database, membe
     manifest = (
         f"roles: [{{name: g}}, {{name: %s}}]\nmemberships: [{{role: g, members: [{{name: m, inherit: {option}}}]}}]"
     )
-    failed = db.fails(manifest % member, "unsupported_version", f"inherit: {option} needs PostgreSQL 16")
+    failed = db.fails(manifest % member, "unsupported_version", f"inherit: {option} requires PostgreSQL 16")
     assert failed.problems[0]["hint"] == f"Remove the option, or declare inherit: {option} for the role m."
     db.converge(manifest % f"m, inherit: {option}")
 

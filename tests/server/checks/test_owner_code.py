@@ -190,7 +190,7 @@ def test_unprivileged_new_owner_receives_code_with_a_warning(db: Database, super
     used = "function api.run(text) for PUBLIC; view api.* (12) for etl, web"
     assert f"can run with the rights of new_owner: {used}; view api.mine (" in get_reassign_statement(result)
     (warning,) = [text for text in result.warnings if "rights" in text]
-    assert warning.endswith(f"code of old can run with the rights of new_owner: {used}")
+    assert warning.endswith(f'code owned by "old" can run with the privileges of "new_owner": {used}')
     assert "runs_as_new_owner: [function api.run(text) for PUBLIC, " in result.diff[0]["after"]
 
 
@@ -207,7 +207,7 @@ def test_superuser_is_warned_about_functions_that_its_own_statements_call(db: Da
     result = db.converge(retire("postgres"))
     (warning,) = [text for text in result.warnings if "rights" in text]
     assert warning.endswith(
-        "code of old can run with the rights of postgres, which is a superuser: "
+        'code owned by "old" can run with the privileges of "postgres", which is a superuser: '
         "functions called by table api.c, api.d, api.p; materialized view api.m"
     )
 
@@ -448,11 +448,11 @@ READER: dict[str, Any] = {
         {"role": "web", "privileges": ["EXECUTE"], "object": {"type": "function", "schema": "api", "name": "*"}},
     ],
 }
-SUPERUSER_CODE_WARNING = "others can use the rights of postgres, which is a superuser"
+SUPERUSER_CODE_WARNING = 'privileges of superuser "postgres" are exposed'
 
 
 def list_exposed_code(result: Any) -> list[str]:
-    return [text.partition("no rule names: ")[2] for text in result.warnings if SUPERUSER_CODE_WARNING in text]
+    return [text.partition("no entry names: ")[2] for text in result.warnings if SUPERUSER_CODE_WARNING in text]
 
 
 @pytest.mark.each_version

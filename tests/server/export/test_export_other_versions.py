@@ -84,7 +84,7 @@ def test_membership_option_for_inheritance_works_before_16_or_fails(
         target.converge(manifest)
         assert db.value(READS, "m") is target.value(READS, "m") is inherits
     else:
-        target.fails(manifest, "unsupported_version", "needs PostgreSQL 16")
+        target.fails(manifest, "unsupported_version", "requires PostgreSQL 16")
 
 
 # ---- default privileges of PUBLIC
@@ -112,7 +112,7 @@ def test_access_to_the_schema_public_stays_the_same(
 @pytest.mark.parametrize(
     ("script", "word"),
     [
-        ("GRANT grp TO m WITH SET FALSE", "set: false needs PostgreSQL 16"),
+        ("GRANT grp TO m WITH SET FALSE", "set: false requires PostgreSQL 16"),
         ("CREATE TABLE public.t (a int); GRANT MAINTAIN ON public.t TO m", "MAINTAIN"),
         ("GRANT pg_maintain TO m", "pg_maintain"),
     ],

@@ -302,7 +302,7 @@ def test_database_resource_is_checked_but_not_applied(db: Database, tmp_path: Pa
     other = format_resource("Database", "other", name="postgres", owner="postgres")
     db.changes_nothing([write_file(tmp_path, right + "---\n" + other)])
     wrong = format_resource("Database", "d", name=db.name, owner="somebody")
-    db.fails([write_file(tmp_path, wrong)], "manifest_invalid", "belongs to postgres, not to somebody")
+    db.fails([write_file(tmp_path, wrong)], "manifest_invalid", 'is owned by "postgres", not "somebody"')
     gone = format_resource("Database", "d", name="no_such_database")
     db.fails([write_file(tmp_path, gone)], "object_missing", "spec.name", "does not exist")
 
@@ -310,8 +310,8 @@ def test_database_resource_is_checked_but_not_applied(db: Database, tmp_path: Pa
 @pytest.mark.parametrize(
     ("objects", "path", "message"),
     [
-        (["t", "tt"], "spec.objects[1]", "table s.tt does not exist"),
-        (["q"], "spec.objects[0]", "s.q is a sequence, not a table"),
+        (["t", "tt"], "spec.objects[1]", 'table "s.tt" does not exist'),
+        (["q"], "spec.objects[0]", '"s.q" is a sequence, not a table'),
     ],
 )
 def test_missing_objects_are_reported_with_their_path(
@@ -373,5 +373,5 @@ def test_connected_role_keeps_its_login_if_a_secret_reference_is_missing(db: Dat
         time.sleep(0.1)
     result = db.converge([file])
     assert db.attribute("app", "rolcanlogin") is False
-    text = "role app loses LOGIN: its file gives it no passwordSecretRef (with one it keeps it)"
+    text = 'role "app" loses LOGIN because its file omits passwordSecretRef. Set passwordSecretRef to keep it.'
     assert any(warning.endswith(text) for warning in result.warnings)

@@ -211,7 +211,7 @@ def test_omitted_inherit_option_counts_as_true(db: Database, tmp_path: Path) -> 
         explicit = write_file(
             tmp_path, "said.yaml", text.replace("{name: app}, {name: other}]", "{name: app, inherit: true}]")
         )
-        db.fails([explicit], "unsupported_version", "inherit: true needs PostgreSQL 16")
+        db.fails([explicit], "unsupported_version", "inherit: true requires PostgreSQL 16")
 
 
 def format_policy(spec: str, name: str) -> str:

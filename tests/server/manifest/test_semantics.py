@@ -9,6 +9,7 @@ In managed schemas, undeclared privileges are revoked. Outside them, grants are 
 
 from __future__ import annotations
 
+import re
 from pathlib import Path
 
 import psycopg
@@ -214,8 +215,8 @@ def test_schema_patterns(db: Database) -> None:
     assert not can(db, "app", "SELECT", "other.t")
     assert db.value("SELECT nspowner::regrole::text FROM pg_namespace WHERE nspname = 'tenant_2'") == "postgres"
     words = " ".join(result.warnings)
-    assert "no schema matches none_*" in words
-    assert "tenant_2 do not belong to t_owner" in words
+    assert 'no schema matches "none_*"' in words
+    assert re.search(r'"t_owner" does not own: [\w, ]*tenant_2', words)
     manifest = "{schemas: [{name: x}], grants: [{role: app, privileges: SELECT, object: {type: table, schema: '*', name: gone}}]}"
     db.fails(manifest, "object_missing", "gone")
 
@@ -224,7 +225,7 @@ def test_referenced_role_must_exist(db: Database) -> None:
     db.sql(SHOP)
     line = "grants: [{role: %s, privileges: SELECT, object: {type: table, schema: shop, name: orders}}]"
     db.converge(line % "web")
-    db.fails(line % "wep", "object_missing", "wep", "Did you mean web?")
+    db.fails(line % "wep", "object_missing", "wep", 'Did you mean "web"?')
     db.fails(line % '"we*"', "manifest_invalid", "is a pattern, which is not allowed for roles")
 
 
@@ -271,11 +272,11 @@ def test_access_that_remains_through_another_source_is_reported(db: Database) ->
     db.sql("GRANT SELECT ON shop.orders TO inner_team; GRANT SELECT ON shop.orders, shop.customer TO bi")
     line = "grants: [{role: bi, privileges: SELECT, object: {type: table, schema: shop, name: [orders, customer]}, %s}]"
     for more, words in (
-        ("until: '2099-12-31'", "will not close, when it ends, SELECT"),
-        ("state: absent", "does not close SELECT"),
+        ("until: '2099-12-31'", 'expires, but role "bi" will still have SELECT'),
+        ("state: absent", 'revokes SELECT, but role "bi" still has it'),
     ):
         (warning,) = db.converge(line % more).warnings
-        assert f"grants[0] {words}: bi has it through outer_team > inner_team" in warning
+        assert f"grants[0] {words} through outer_team > inner_team" in warning
 
 
 def test_privilege_revoked_from_every_role(db: Database) -> None:
@@ -326,7 +327,7 @@ def test_access_expires(db: Database) -> None:
         "  = expired entries that can be removed from the manifest: roles[1], memberships[0].members[1], grants[0]"
         in result.summary
     )
-    assert not any("guest loses LOGIN" in text or "password_valid_until" in text for text in result.warnings)
+    assert not any('"guest" loses LOGIN' in text or "password_valid_until" in text for text in result.warnings)
     with pytest.raises(psycopg.OperationalError):
         session.execute("SELECT 1")
 
@@ -392,7 +393,7 @@ def test_entries_without_effect_are_counted(db: Database) -> None:
     db.sql(*(f"CREATE ROLE r{number}" for number in range(25)))
     lines = [f"{{role: r{number}, privileges: CONNECT, object: {{type: database}}}}" for number in range(25)]
     warnings = db.reconcile(f"grants: [{', '.join(lines)}]", check=True).warnings
-    assert len(warnings) == 21 and warnings[-1].endswith("5 more lines do nothing")
+    assert len(warnings) == 21 and warnings[-1].endswith("5 more entries have no effect")
 
 
 def test_invalid_expiries_are_refused(db: Database) -> None:
@@ -413,8 +414,8 @@ def test_misleading_entries_are_reported(db: Database) -> None:
         """
     )
     words = "\n".join(result.warnings)
-    assert "grants[0] gives what everybody has" in words
-    assert "grants[1] does not close SELECT: bi has it through team" in words
+    assert "grants[0] grants privileges that PUBLIC already has" in words
+    assert 'grants[1] revokes SELECT, but role "bi" still has it through team' in words
 
 
 @pytest.mark.parametrize("line", ["{role: web, exclusive: true,", "{role: PUBLIC, state: absent,"])
@@ -423,7 +424,7 @@ def test_public_can_execute_new_functions_until_the_next_run(db: Database, line:
     db.sql(SHOP)
     manifest = f"grants: [{line} privileges: EXECUTE, object: {{type: function, schema: shop, name: '*'}}}}]"
     (warning,) = db.converge(manifest).warnings
-    assert "new functions in shop are open to PUBLIC until the next run" in warning
+    assert 'PUBLIC has EXECUTE on new functions in schema "shop" until the next run' in warning
 
 
 def test_errors_name_the_file_the_line_and_the_correct_keyword(db: Database, tmp_path: Path) -> None:
@@ -436,7 +437,7 @@ def test_errors_name_the_file_the_line_and_the_correct_keyword(db: Database, tmp
         ),
         (
             "grants:\n\n  - {role: wep, privileges: CONNECT, object: {type: database}}",
-            ["(line 3)", "Did you mean web?"],
+            ["(line 3)", 'Did you mean "web"?'],
         ),
         (
             "grants:\n  - {role: web, privileges: SELECT, object: {type: table, schema: shop, name: ordres}}",

@@ -53,8 +53,10 @@ roles: [{name: was}, {name: stopped, login: false}, {name: g}, {name: o}]
 schemas: [{name: s, owner: o}]
 memberships: [{role: g, members: [{name: was}]}]
 """
-OMITTED = "role was loses LOGIN: the manifest does not say login: true (login: false says that it is meant)"
-MEANT = "role stopped loses LOGIN: the manifest says login: false"
+OMITTED = (
+    'role "was" loses LOGIN because the manifest omits login. Set login: true to keep it, or login: false to confirm.'
+)
+MEANT = 'role "stopped" loses LOGIN because the manifest sets login: false'
 
 
 @pytest.mark.parametrize(
@@ -116,10 +118,10 @@ def test_many_warnings_of_one_kind_end_with_a_count(db: Database) -> None:
     db.sql(*(f"CREATE ROLE {name} LOGIN CONNECTION LIMIT 3" for name in names))
     texts = run_both(db, {"roles": [{"name": name} for name in names]}, approve=True)
     assert len(texts) == 42
-    assert texts[19].startswith("role u29 loses LOGIN")
+    assert texts[19].startswith('role "u29" loses LOGIN')
     assert texts[20] == "30 more roles lose LOGIN"
-    assert texts[21].startswith("role u10: its connection limit is lifted")
-    assert texts[41] == "30 more roles gain what the manifest does not say"
+    assert texts[21].startswith('role "u10" gains access through omitted attributes: connection_limit is removed')
+    assert texts[41] == "30 more roles gain access through omitted attributes"
 
 
 # ---- size

@@ -84,7 +84,7 @@ def test_retired_roles_can_have_odd_names(db: Database, name: str) -> None:
     assert db.value("SELECT count(*) FROM pg_policy") == 0
     name = name.replace("\n", "\\n")
     assert any(name in warning and "destroys" in warning for warning in result.warnings)
-    assert any("deletes row-level security policies" in warning for warning in result.warnings)
+    assert any("drops row-level security policies" in warning for warning in result.warnings)
 
 
 @pytest.mark.parametrize("superuser", [True, False], ids=["superuser", "admin"])
@@ -103,7 +103,7 @@ def test_user_mappings_are_dropped_with_or_without_a_new_owner(db: Database, rea
     result = db.converge(manifest, diff=True, **admin_login)
     lost = "user mapping for old on server srv"
     (statement,) = [text for text in result.sql if text.startswith("DROP OWNED")]
-    (warning,) = [text for text in result.warnings if "destroys what no role inherits" in text]
+    (warning,) = [text for text in result.warnings if "drops objects that have no new owner" in text]
     for text in (statement, warning, str(result.diff)):
         assert lost in text
         assert ("table public.t" in text) is not reassign
@@ -159,7 +159,7 @@ def test_adopt_and_additive_mode_drop_no_roles(db: Database) -> None:
             (change["change"], change["role"], change["reason"], change["sql"]) for change in result.skipped_changes
         ] == [("drop_role", "old", "mode", 'DROP ROLE "old"')]
         assert [warning.split(": ", 1)[1] for warning in result.warnings] == [
-            "role old is to be retired, and the reconciliation mode holds that back"
+            'retirement of role "old" is skipped in this reconciliation mode'
         ]
 
 
@@ -197,7 +197,7 @@ def test_declared_schema_is_not_destroyed(db: Database) -> None:
     db.sql("CREATE ROLE old; CREATE SCHEMA s AUTHORIZATION old")
     want = {"schemas": [{"name": "s"}], "retirements": [{"role": "old", "drop_owned": True}]}
     failed = db.fails(want, "drop_blocked")
-    assert "would destroy the declared schema s" in failed.msg
+    assert 'would drop declared schema "s"' in failed.msg
     want["schemas"] = [{"name": "s", "owner": "new"}]
     db.converge({**want, "roles": [{"name": "new"}]})
     assert db.value("SELECT nspowner::regrole::text FROM pg_namespace WHERE nspname = 's'") == "new"
@@ -361,8 +361,8 @@ def test_digest_covers_every_destroyed_object(db: Database) -> None:
 @pytest.mark.parametrize(
     ("object_", "more", "missing"),
     [
-        ({"type": "table", "schema": "s", "name": "orders"}, {}, "table s.orders does not exist"),
-        ({"type": "table", "schema": "s", "name": "*"}, {"columns": ["b"]}, "no table in schema s has a column b"),
+        ({"type": "table", "schema": "s", "name": "orders"}, {}, 'table "s.orders" does not exist'),
+        ({"type": "table", "schema": "s", "name": "*"}, {"columns": ["b"]}, 'no table in schema "s" has column "b"'),
         ({"type": "schema", "name": "mine"}, {"state": "absent"}, 'schema "mine" does not exist'),
     ],
 )
@@ -398,7 +398,7 @@ def test_roles_that_would_lose_their_last_admin_cause_a_warning(db: Database) ->
     options = db.create_admin("old")
     db.sql("GRANT old TO adm WITH INHERIT TRUE; GRANT pg_signal_backend TO adm")
     manifest = {"retirements": [{"role": "old", "drop_owned": True, "terminate_sessions": True}]}
-    words = "after this only a superuser can manage made: give adm ADMIN OPTION on that first"
+    words = 'only a superuser can manage made after this plan. Grant ADMIN OPTION to "adm" first.'
     planned = db.reconcile(manifest, check=True, **options)
     assert any(words in text for text in planned.warnings), planned
     db.sql("GRANT made TO adm WITH ADMIN OPTION")

@@ -101,7 +101,7 @@ def test_other_databases_are_processed_first(db: Database, others: Others) -> No
         f"{where} all privileges of old were revoked (DROP OWNED): table public.kept, column a" in line
         for line in result.summary
     )
-    assert any(f"in database {db.name}_b deletes row-level security policies: mine on" in w for w in result.warnings)
+    assert any(f'in database "{db.name}_b" drops row-level security policies: mine on' in w for w in result.warnings)
     for session in (other, db.connection):
         assert get_owner(session) == "new_owner"
         acl = session.execute("SELECT relacl::text FROM pg_class WHERE oid = 'public.kept'::regclass").fetchone()

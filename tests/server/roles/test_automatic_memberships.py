@@ -105,7 +105,7 @@ def test_undeclared_creator_of_a_declared_group_is_reported(db: Database) -> Non
     db.sql("CREATE ROLE mal LOGIN CREATEROLE")
     db.connect(user="mal").execute("CREATE ROLE finance")
     manifest = "roles: [{name: finance}]"
-    words = "mal is not declared and can make itself a member of finance"
+    words = 'undeclared role "mal" can grant itself membership in roles that it created: finance'
     assert any(words in text for text in db.reconcile(manifest).warnings)
     db.sql("REVOKE finance FROM mal")
     assert db.reconcile(manifest).warnings == []

@@ -56,7 +56,7 @@ def test_declared_login_loses_only_its_membership(db: Database) -> None:
     db.reconcile(build_manifest("alice", "bob"))
     result = db.reconcile(build_manifest("alice").replace("roles: [", "roles: [{name: bob, login: true}, "))
     assert not result.failed, result
-    assert any("bob has left staff, but keeps LOGIN" in text for text in result.warnings)
+    assert any('role "bob" was removed from "staff", but keeps LOGIN' in text for text in result.warnings)
     assert db.value("SELECT rolcanlogin FROM pg_roles WHERE rolname = 'bob'")
     assert not db.query("SELECT FROM pg_auth_members WHERE member = 'bob'::regrole")
 

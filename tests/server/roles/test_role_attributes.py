@@ -115,7 +115,7 @@ def test_past_or_near_expiry_causes_a_warning(db: Database, until: str, words: s
     warnings = [text for text in result.warnings if "password_valid_until" in text]
     assert len(warnings) == (1 if words else 0)
     if words:
-        assert "role near: password_valid_until " in warnings[0]
+        assert 'password_valid_until of role "near" (' in warnings[0]
         assert warnings[0].endswith(words)
 
 

@@ -27,8 +27,9 @@ from ..model.policy import DesiredRole
 from ..model.records import MEMBERSHIP, ROLE, Expiry, Records, Subject, TemporaryAccess
 from ..model.snapshot import Object, ObjectGroup, Snapshot
 from ..model.state_changes import CloseTemporaryAccess, SetExpiry, ShortenTemporaryAccess, StateChange
-from ..planner.diff.privileges.bound_entries import BoundEntries, Lookups, bind_entries
-from ..planner.diff.privileges.objects import find_columns_without_acl, split_by_entries
+from ..planner.diff.privileges.binding import bind_entries
+from ..planner.diff.privileges.bound_entries import BoundEntries, Lookups, split_by_entries
+from ..planner.diff.privileges.objects import find_columns_without_acl
 from ..planner.diff.roles.memberships import make_removal
 
 
@@ -319,7 +320,7 @@ class _PrivilegeComparison:
                 objects = part.objects or group.members.objects()
                 for name in sorted(wanted.granted | wanted.implied):
                     declared = name in wanted.granted
-                    yield _GrantedPrivilege(group, schema, objects, grantee, name, declared, wanted.rules[name])
+                    yield _GrantedPrivilege(group, schema, objects, grantee, name, declared, wanted.sources[name])
 
     def _compare_privilege(self, privilege: _GrantedPrivilege) -> Iterator[ExpiryChange]:
         """Yield the changes that leave existing access intact, and separately those that cut it short."""

@@ -17,9 +17,9 @@ from ..model.changes import AlterSchemaOwner, Change, DropRole, Plan, RemoveMemb
 from ..model.desired_state import DesiredState
 from ..model.memberships import DATABASE_OWNER
 from ..model.snapshot import Object, ObjectGroup, ObjectList, Snapshot
-from ..planner.diff.privileges.bound_entries import BoundEntries, DesiredPrivileges, Grantees, Lookups, bind_entries
+from ..planner.diff.privileges.binding import bind_entries
+from ..planner.diff.privileges.bound_entries import BoundEntries, DesiredPrivileges, Grantees, Lookups, split_by_entries
 from ..planner.diff.privileges.defaults import bind_defaults, find_allowed
-from ..planner.diff.privileges.objects import split_by_entries
 from .chains import Edge
 from .compared_objects import ComparedObjects, OmittedRevoke
 from .model import (
@@ -118,7 +118,7 @@ class ReasonFinder:
         """Return why an ACL entry exists after the plan. ``declared`` comes from ``split_by_entries``."""
         wanted = declared.get(entry.grantee, _NOTHING_WANTED)
         if entry.privilege in wanted.granted | wanted.implied:
-            return Reason(DECLARED, _join_locations(wanted.sources((entry.privilege,))))
+            return Reason(DECLARED, _join_locations(wanted.list_sources((entry.privilege,))))
         for omitted in compared.omitted_revokes:
             if _revokes(omitted.revoke, entry, column):
                 return self._explain_omitted_revoke(omitted)
@@ -191,7 +191,7 @@ class ReasonFinder:
         locations: list[str] = []
         for defaults in find_allowed(self._defaults, compared.new_owner, compared.schema, compared.kind):
             wanted = defaults.get(entry.grantee, _NOTHING_WANTED)
-            locations.extend(wanted.rules.get(entry.privilege, ()))
+            locations.extend(wanted.sources.get(entry.privilege, ()))
         return locations
 
     # ---- roles and memberships

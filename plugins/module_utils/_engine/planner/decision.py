@@ -4,7 +4,7 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Hold the differences between manifest and database, and the plan that removes them."""
+"""The planner's results: the differences between a manifest and a database, and the plan that resolves them."""
 
 from __future__ import annotations
 
@@ -21,13 +21,27 @@ from .diff.roles.retirements import RetiringRoles
 
 @dataclass(frozen=True)
 class Differences:
-    """The changes that remain after the filters, and what they are based on.
+    """The changes that pass the filters, before they are checked against the admin login's permissions.
 
-    ``policy``: with what its lines mean for later objects.
-    ``before``: the state, in check mode with the roles that other runs declare. ``with_roles``: the same with the
-    plan's roles. ``after``: the same with the plan's schemas, and without what the plan destroys. ``onward``: objects
-    on which others than the owner granted something. ``role_problems``, ``membership_problems``, ``object_problems``:
-    problems in the manifest by what they are about.
+    Attributes:
+        desired: The desired state, including the default privileges that wildcard entries imply.
+        before: The initial snapshot. In check mode, it includes the roles that runs in other databases would create.
+        with_roles: The snapshot after the plan's role changes.
+        after: ``with_roles`` after the plan's schema changes, without the objects that DROP OWNED removes.
+        retiring: The roles that the plan drops.
+        roles: The changes to roles and their attributes, settings, comments and passwords.
+        members: The changes to memberships.
+        schemas: The schemas to create or to transfer to a new owner.
+        privileges: The changes to privileges and default privileges.
+        retired: The changes that retire roles.
+        with_other_grantors: The objects on which a role other than the owner has granted a privilege.
+        suppressed: The revocations that a role's ``privilege_reconciliation: additive`` prevents.
+        skipped: The changes that are not made for any other reason.
+        skipped_drops: The ``skipped`` changes that would drop a role.
+        warnings: The warnings about entries that try to revoke an owner's privileges.
+        role_problems: The problems with the manifest's roles and databases.
+        membership_problems: The problems with its memberships.
+        object_problems: The problems with the schemas and objects that it names.
     """
 
     desired: DesiredState
@@ -51,24 +65,29 @@ class Differences:
 
     @property
     def nothing_to_check(self) -> bool:
-        """Whether no rights have to be checked. A withheld attribute can be that of the admin login."""
+        """Whether the permission checks and the admin login's self-protection can be bypassed."""
         if self.roles or self.members or self.schemas or self.privileges or self.retired:
             return False
+        # A skipped attribute change may concern the admin login.
         return not any(isinstance(item.change, AlterRole) for item in self.skipped)
 
     @property
     def problems(self) -> tuple[Problem, ...]:
-        """All problems in the manifest."""
-        return (*self.role_problems, *self.membership_problems, *self.object_problems)
+        """All problems with the manifest."""
+        return self.role_problems + self.membership_problems + self.object_problems
 
 
 @dataclass(frozen=True)
 class Decision:
-    """A plan, and the problems that stop it before its first statement.
+    """A plan, with the problems that prevent it from being applied.
 
-    ``after``: the state with the plan's roles and schemas. ``authority``: who can act as whom when the plan grants and
-    revokes; None if there were no rights to check. ``policy``: with what its lines mean for later objects.
-    ``unended``: why some access stays that has ended, although the plan takes the rest.
+    Attributes:
+        plan: The changes to make and to report.
+        problems: The reasons to fail before the first statement.
+        after: The snapshot after the plan's role and schema changes.
+        authority: The roles that can act as grantors while the plan runs, or None if nothing had to be checked.
+        desired: The desired state, including the default privileges that wildcard entries imply.
+        unrevoked: The reasons why some expired access remains, although the plan revokes the rest.
     """
 
     plan: Plan

@@ -4,225 +4,323 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Make the plan: what differs between the policy and the state, without what the run must leave alone.
-
-``find_differences`` reads from top to bottom in the order in which the changes are made. Each step works on the state
-that the steps before it will have made.
-"""
+"""Compare the desired state with a snapshot, and turn the differences into a checked plan."""
 
 from __future__ import annotations
 
+from collections.abc import Iterable, Sequence
 from dataclasses import replace
+from typing import NamedTuple
 
 from ..common.grouping import select
 from ..common.problems import INSUFFICIENT_PRIVILEGE, Problem
 from ..model.acl import Acl
-from ..model.changes import Change, CreateRole, DropRole, Grant, Plan, RemoveMember, Revoke, RevokeDefault
+from ..model.changes import (
+    Change,
+    CreateRole,
+    DropRole,
+    Grant,
+    Plan,
+    RemoveMember,
+    Revoke,
+    RevokeDefault,
+    SkippedChange,
+)
 from ..model.desired_state import DesiredState
 from ..model.options import EXPIRY_MODE, PasswordOptions, PolicyOptions
 from ..model.snapshot import Snapshot
 from .check_changes import check_changes
+from .checks.feasibility import CheckedChanges
 from .checks.passwords import check_passwords
 from .decision import Decision, Differences
-from .diff import warnings as warn
 from .diff.databases import check_databases
 from .diff.filters import FilterContext, apply_filters, suppress_revokes, wait_for_owner
 from .diff.privileges.acl_changes import apply_change
-from .diff.privileges.bound_entries import Lookups, bind_entries
+from .diff.privileges.binding import bind_entries
+from .diff.privileges.bound_entries import Lookups
 from .diff.privileges.columns import merge_columns
-from .diff.privileges.defaults import default_changes
-from .diff.privileges.future_objects import CreatorFinder, add_later_rules, list_future_rules
-from .diff.privileges.objects import privilege_changes
+from .diff.privileges.defaults import compare_default_privileges
+from .diff.privileges.future_objects import CreatorFinder, add_implied_defaults, list_future_entries
+from .diff.privileges.objects import ObjectSet, compare_privileges
 from .diff.privileges.unmanaged import find_unmanaged_privileges
-from .diff.roles.attributes import apply_role_changes, find_missing_roles, find_refused_names, find_role_changes
+from .diff.roles.attributes import apply_role_changes, check_role_names, find_missing_roles, find_role_changes
 from .diff.roles.memberships import apply_membership_changes, check_options, compare_memberships
 from .diff.roles.passwords import find_password_changes
 from .diff.roles.retirements import RetiringRoles, exclude_dropped_objects, explain_missing, find_retirement_changes
-from .diff.roles.settings import find_wrong_settings
+from .diff.roles.settings import check_settings
 from .diff.schemas import apply_schema_changes, find_schema_changes
 from .diff.scope import Scope
-from .diff.warnings import limit_warnings
+from .diff.warnings import collect_plan_warnings, limit_warnings, may_have_large_acl
 
 
 def make_plan(
-    policy: DesiredState,
-    state: Snapshot,
+    desired: DesiredState,
+    snapshot: Snapshot,
     scope: Scope,
     lookups: Lookups,
     options: PolicyOptions,
     passwords: PasswordOptions | None = None,
 ) -> Decision:
-    """Return the changes that make the state match the policy, and the problems that prevent them."""
-    passwords = passwords or PasswordOptions()
-    differences = find_differences(policy, state, scope, lookups, options, passwords)
-    after, withheld = differences.after, differences.skipped
-    changes: tuple[Change, ...] = ()
-    problems, authority = differences.problems, None
-    unended: tuple[Problem, ...] = ()
-    warnings = limit_warnings(differences.warnings, "objects with an owner for whom state: absent does nothing")
-    if not differences.nothing_to_check or after.triggers or warn.may_have_large_acl((), after):
-        changes, problems, authority, others = check_changes(differences, policy, scope, options)
-        if problems and (options.mode == EXPIRY_MODE or policy.directory_groups):
-            # What this login cannot take does not hold up what it can take.
-            left = {
-                (problem.role, problem.object): problem
-                for problem in problems
-                if problem.code == INSUFFICIENT_PRIVILEGE
-            }
-            members = tuple(
-                change
-                for change in differences.members
-                if not isinstance(change, RemoveMember) or (change.member.name, f"role {change.group.name}") not in left
-            )
-            if len(members) < len(differences.members):
-                unended = tuple(left.values())
-                possible = replace(differences, members=members)
-                changes, problems, authority, others = check_changes(possible, policy, scope, options)
-        warnings += others
-    warnings += [
-        *limit_warnings(warn.login_lost(changes), "roles lose LOGIN"),
-        *limit_warnings(warn.without_password(changes, policy), "new roles get no password"),
-        *warn.self_appointed(policy, after),
-        *warn.left_to_superusers(changes, state),
-        *limit_warnings(warn.access_raised(changes), "roles gain what the manifest does not say"),
-        *limit_warnings(warn.expiring(policy, state), "roles with a password_valid_until that is over or near"),
-        *warn.warn_about_drop_owned(changes),
-        *warn.code_handed_over(changes),
-        *warn.held_retirements(differences.skipped_drops),
-        *limit_warnings(differences.desired.warnings, "lines do nothing"),
-    ]
+    """Return the changes that bring a database to the desired state, and the problems that prevent them.
+
+    Args:
+        desired: The resolved manifest.
+        snapshot: The cluster's roles, and the database's objects in ``scope``.
+        scope: The managed schemas and shared objects.
+        lookups: What the server has resolved about the names in the manifest.
+        options: The reconciliation mode.
+        passwords: When to send passwords. None selects the defaults.
+    """
+    differences = find_differences(desired, snapshot, scope, lookups, options, passwords or PasswordOptions())
+    after = differences.after
+
+    checked = CheckedChanges((), differences.problems)
+    unrevoked: tuple[Problem, ...] = ()
+    if not differences.nothing_to_check or after.triggers or may_have_large_acl((), after):
+        checked, unrevoked = _check_differences(differences, desired, scope, options)
+
+    warnings = limit_warnings(differences.warnings, "entries cannot revoke privileges from an owner")
+    warnings += checked.warnings
+    warnings += collect_plan_warnings(checked.changes, differences.skipped_drops, desired, snapshot, after)
+    warnings += limit_warnings(differences.desired.warnings, "entries have no effect")
     plan = Plan(
-        changes=changes,
+        changes=checked.changes,
         suppressed=tuple(merge_columns(differences.suppressed)),
-        skipped=withheld,
+        skipped=differences.skipped,
         warnings=tuple(warnings),
-        managed=scope.summary(),
-        unneeded_overrides=_find_unneeded_overrides(policy, differences),
+        managed=scope.describe(),
+        unneeded_overrides=_find_unneeded_overrides(desired, differences),
     )
-    return Decision(plan, problems, after, authority, differences.desired, unended)
+    return Decision(plan, checked.problems, after, checked.authority, differences.desired, unrevoked)
+
+
+def _check_differences(
+    differences: Differences, desired: DesiredState, scope: Scope, options: PolicyOptions
+) -> tuple[CheckedChanges, tuple[Problem, ...]]:
+    """Return the checked changes, and the problems with any membership removals that had to be omitted.
+
+    When access expires or directory users are removed, a membership that the admin login cannot revoke must not
+    block the revocation of the others.
+    """
+    checked = check_changes(differences, desired, scope, options)
+    allows_partial_plan = options.mode == EXPIRY_MODE or bool(desired.directory_groups)
+    if not checked.problems or not allows_partial_plan:
+        return checked, ()
+
+    denied = {}
+    for problem in checked.problems:
+        if problem.code == INSUFFICIENT_PRIVILEGE:
+            denied[problem.role, problem.object] = problem
+    permitted = []
+    for change in differences.members:
+        is_denied = isinstance(change, RemoveMember) and (change.member.name, f"role {change.group.name}") in denied
+        if not is_denied:
+            permitted.append(change)
+    if len(permitted) == len(differences.members):
+        return checked, ()
+
+    reduced = replace(differences, members=tuple(permitted))
+    return check_changes(reduced, desired, scope, options), tuple(denied.values())
 
 
 def find_differences(
-    policy: DesiredState,
-    state: Snapshot,
+    desired: DesiredState,
+    snapshot: Snapshot,
     scope: Scope,
     lookups: Lookups,
     options: PolicyOptions,
     passwords: PasswordOptions,
 ) -> Differences:
-    """Compare the policy with the state, and separate what the run must leave alone."""
-    role_problems = [
-        *find_missing_roles(policy, state),
-        *find_refused_names(policy, state),
-        *find_wrong_settings(policy, state),
-        *check_databases(policy, state),
-    ]
+    """Compare the desired state with the snapshot, and separate the changes to make from those to skip.
 
-    # Roles: attributes, settings, comments and passwords.
-    wanted: list[Change] = list(find_role_changes(policy, state))
-    created = [change.role for change in wanted if isinstance(change, CreateRole)]
-    wanted += find_password_changes(policy, state, passwords, created)
-    roles, withheld = apply_filters(wanted, FilterContext(policy, state, options))
-    role_problems += check_passwords(roles, policy, state, passwords)
-    with_roles = apply_role_changes(state, roles)
+    Each step works on the snapshot as the preceding steps will have left it. The arguments are those of ``make_plan``.
+    """
+    role_problems = find_missing_roles(desired, snapshot)
+    role_problems += check_role_names(desired, snapshot)
+    role_problems += check_settings(desired, snapshot)
+    role_problems += check_databases(desired, snapshot)
 
-    # Roles to drop. They come last in the plan, but what ends with them needs no changes of its own.
-    retirements = find_retirement_changes(policy, with_roles)
-    drops, skipped_drops = apply_filters(select(retirements, DropRole), FilterContext(policy, with_roles, options))
-    withheld += skipped_drops
-    dropped = {change.role for change in drops if isinstance(change, DropRole)}
+    # Roles, with their attributes, settings, comments and passwords.
+    role_changes = find_role_changes(desired, snapshot)
+    created = [change.role for change in select(role_changes, CreateRole)]
+    role_changes += find_password_changes(desired, snapshot, passwords, created)
+    roles, skipped = apply_filters(role_changes, FilterContext(desired, snapshot, options))
+    role_problems += check_passwords(roles, desired, snapshot, passwords)
+    with_roles = apply_role_changes(snapshot, roles)
+    context = FilterContext(desired, with_roles, options)
+
+    # Retirements run last, but are planned now, because whatever disappears with a role needs no change of its own.
+    retirements = find_retirement_changes(desired, with_roles)
+    drops, skipped_drops = apply_filters(select(retirements, DropRole), context)
+    skipped += skipped_drops
+    dropped = {change.role for change in select(drops, DropRole)}
     retired = [change for change in retirements if change.role in dropped]
-    leaving = RetiringRoles.from_changes(retired)
+    retiring = RetiringRoles.from_changes(retired)
 
     # Memberships.
-    membership_problems = check_options(policy, with_roles)
-    members, skipped = apply_filters(
-        compare_memberships(policy, with_roles), FilterContext(policy, with_roles, options)
-    )
-    withheld += [item for item in skipped if not _ends_with_role(item.change, leaving)]
+    membership_problems = check_options(desired, with_roles)
+    members, skipped_members = apply_filters(compare_memberships(desired, with_roles), context)
+    skipped += _exclude_retired(skipped_members, retiring)
 
     # Schemas.
-    schemas, moves = apply_filters(find_schema_changes(policy, with_roles), FilterContext(policy, with_roles, options))
-    withheld += moves
+    schemas, skipped_schemas = apply_filters(find_schema_changes(desired, with_roles), context)
+    skipped += skipped_schemas
     with_schemas = apply_schema_changes(with_roles, schemas)
-    after, destroyed = exclude_dropped_objects(policy, with_schemas, leaving)
+    after, schema_problems = exclude_dropped_objects(desired, with_schemas, retiring)
 
     # Privileges and default privileges.
-    context = FilterContext(policy, after, options, leaving.roles)
-    with_members = apply_membership_changes(after, members)
-    if list_future_rules(policy):
-        with_creators = _grant_on_schemas(policy, with_members, scope, lookups, leaving, context)
-        policy = add_later_rules(policy, CreatorFinder(policy, with_creators, leaving))
-    rules, missing = bind_entries(policy, after, lookups)
-    missing = explain_missing(missing, lambda: bind_entries(policy, with_schemas, lookups)[1], after, leaving)
-    objects, onward, warnings, idle = privilege_changes(
-        policy, after, scope, rules, lookups, leaving, only_adds=options.mode == "additive"
-    )
-    policy = replace(policy, warnings=(*policy.warnings, *idle))
-    defaults, refused = default_changes(policy, after, scope)
-    refused = explain_missing(refused, lambda: default_changes(policy, with_schemas, scope)[1], after, leaving)
-    privileges, skipped = apply_filters([*objects, *defaults], FilterContext(policy, after, options, leaving.roles))
-    withheld += [item for item in skipped if not _ends_with_role(item.change, leaving)]
-    privileges, waiting = wait_for_owner(privileges, moves)
-    withheld += waiting
-    withheld += find_unmanaged_privileges(policy, after, scope, rules, leaving)
-    privileges, suppressed = suppress_revokes(privileges, policy)
+    planner = _PrivilegePlanner(after, with_schemas, scope, lookups, options, retiring)
+    desired = planner.add_future_objects(desired, members)
+    privileges = planner.compare(desired, skipped_schemas)
+    skipped += privileges.skipped
+
     return Differences(
-        desired=policy,
-        before=state,
+        desired=replace(desired, warnings=(*desired.warnings, *privileges.entry_warnings)),
+        before=snapshot,
         with_roles=with_roles,
         after=after,
-        retiring=leaving,
+        retiring=retiring,
         roles=tuple(roles),
         members=tuple(members),
         schemas=tuple(schemas),
-        privileges=tuple(privileges),
+        privileges=tuple(privileges.changes),
         retired=tuple(retired),
-        with_other_grantors=tuple(onward),
-        suppressed=tuple(suppressed),
-        skipped=tuple(withheld),
+        with_other_grantors=tuple(privileges.with_other_grantors),
+        suppressed=tuple(privileges.suppressed),
+        skipped=tuple(skipped),
         skipped_drops=tuple(skipped_drops),
-        warnings=tuple(warnings),
+        warnings=tuple(privileges.owner_warnings),
         role_problems=tuple(role_problems),
         membership_problems=tuple(membership_problems),
-        object_problems=(*destroyed, *missing, *refused),
+        object_problems=(*schema_problems, *privileges.problems),
     )
 
 
-def _grant_on_schemas(
-    policy: DesiredState,
-    state: Snapshot,
-    scope: Scope,
-    lookups: Lookups,
-    leaving: RetiringRoles,
-    context: FilterContext,
-) -> Snapshot:
-    """Return the state with the privileges that the plan leaves on schemas: they say who can create objects there."""
-    policy = replace(
-        policy, grants=tuple(rule for rule in policy.grants if rule.kind == "schema"), default_privileges=()
-    )
-    rules, _missing = bind_entries(policy, state, lookups)
-    only_adds = context.options.mode == "additive"
-    found = privilege_changes(policy, state, scope, rules, lookups, leaving, only_adds=only_adds, only_schemas=True)
-    changes, _suppressed = suppress_revokes(apply_filters(found.changes, context)[0], policy)
-    acls = {schema.oid: dict(schema.acl.entries) for schema in state.schemas.values()}
-    for change in changes:
-        if isinstance(change, (Grant, Revoke)):
-            for schema in change.target.objects:
-                apply_change(acls[schema.oid], change)
-    return state.with_schemas([replace(state.schemas[oid], acl=Acl(entries)) for oid, entries in acls.items()])
+class _PrivilegeDifferences(NamedTuple):
+    """The part of ``Differences`` that concerns privileges and default privileges."""
+
+    changes: list[Change]
+    skipped: list[SkippedChange]
+    suppressed: list[Revoke | RevokeDefault]
+    with_other_grantors: list[ObjectSet]
+    owner_warnings: list[str]
+    entry_warnings: list[str]
+    problems: list[Problem]
 
 
-def _ends_with_role(change: Change, leaving: RetiringRoles) -> bool:
-    """Return whether DROP ROLE or DROP OWNED makes a change that would otherwise only be reported."""
+class _PrivilegePlanner:
+    """Plans privileges and default privileges, once the changes to roles and schemas are known.
+
+    Args:
+        after: The snapshot after the role and schema changes, without the objects that DROP OWNED removes.
+        before_drop_owned: The same snapshot with those objects.
+        scope: The managed schemas and shared objects.
+        lookups: What the server has resolved about the names in the manifest.
+        options: The reconciliation mode.
+        retiring: The roles that the plan drops.
+    """
+
+    def __init__(
+        self,
+        after: Snapshot,
+        before_drop_owned: Snapshot,
+        scope: Scope,
+        lookups: Lookups,
+        options: PolicyOptions,
+        retiring: RetiringRoles,
+    ) -> None:
+        self._after = after
+        self._before_drop_owned = before_drop_owned
+        self._scope = scope
+        self._lookups = lookups
+        self._options = options
+        self._retiring = retiring
+        self._additive = options.mode == "additive"
+
+    def add_future_objects(self, desired: DesiredState, members: Sequence[Change]) -> DesiredState:
+        """Return the desired state with the default privileges that its wildcard entries imply."""
+        if not list_future_entries(desired):
+            return desired
+        with_members = apply_membership_changes(self._after, members)
+        projected = self._project_schema_acls(desired, with_members)
+        return add_implied_defaults(desired, CreatorFinder(desired, projected, self._retiring))
+
+    def compare(self, desired: DesiredState, skipped_schemas: Sequence[SkippedChange]) -> _PrivilegeDifferences:
+        """Compare privileges and default privileges, and filter the resulting changes."""
+        after = self._after
+        entries, missing = bind_entries(desired, after, self._lookups)
+        objects = compare_privileges(
+            desired, after, self._scope, entries, self._lookups, self._retiring, additive=self._additive
+        )
+        defaults, default_problems = compare_default_privileges(desired, after, self._scope)
+
+        # An object may be missing only because this plan drops it, which calls for a different message.
+        if missing and self._retiring.destroyed:
+            _entries, missing_anyway = bind_entries(desired, self._before_drop_owned, self._lookups)
+            missing = explain_missing(missing, missing_anyway, after, self._retiring)
+        if default_problems and self._retiring.destroyed:
+            _changes, missing_anyway = compare_default_privileges(desired, self._before_drop_owned, self._scope)
+            default_problems = explain_missing(default_problems, missing_anyway, after, self._retiring)
+
+        changes, filtered = apply_filters([*objects.changes, *defaults], FilterContext(desired, after, self._options))
+        skipped = _exclude_retired(filtered, self._retiring)
+        changes, waiting = wait_for_owner(changes, skipped_schemas)
+        skipped += waiting
+        skipped += find_unmanaged_privileges(desired, after, self._scope, entries, self._retiring)
+        changes, suppressed = suppress_revokes(changes, desired)
+        return _PrivilegeDifferences(
+            changes=changes,
+            skipped=skipped,
+            suppressed=suppressed,
+            with_other_grantors=objects.with_other_grantors,
+            owner_warnings=objects.owner_warnings,
+            entry_warnings=objects.entry_warnings,
+            problems=missing + default_problems,
+        )
+
+    def _project_schema_acls(self, desired: DesiredState, snapshot: Snapshot) -> Snapshot:
+        """Return the snapshot with the planned privileges on schemas, which determine who can create objects."""
+        schema_grants = tuple(entry for entry in desired.grants if entry.kind == "schema")
+        reduced = replace(desired, grants=schema_grants, default_privileges=())
+        entries, _missing = bind_entries(reduced, snapshot, self._lookups)
+        comparison = compare_privileges(
+            reduced,
+            snapshot,
+            self._scope,
+            entries,
+            self._lookups,
+            self._retiring,
+            additive=self._additive,
+            only_schemas=True,
+        )
+        changes, _skipped = apply_filters(comparison.changes, FilterContext(desired, self._after, self._options))
+        changes, _suppressed = suppress_revokes(changes, reduced)
+
+        acls = {schema.oid: dict(schema.acl.entries) for schema in snapshot.schemas.values()}
+        for change in changes:
+            if isinstance(change, (Grant, Revoke)):
+                for schema in change.target.objects:
+                    apply_change(acls[schema.oid], change)
+        schemas = [replace(snapshot.schemas[oid], acl=Acl(acl)) for oid, acl in acls.items()]
+        return snapshot.with_schemas(schemas)
+
+
+def _exclude_retired(skipped: Iterable[SkippedChange], retiring: RetiringRoles) -> list[SkippedChange]:
+    """Return the skipped changes, except those that a retirement makes anyway."""
+    return [item for item in skipped if not _is_made_by_retirement(item.change, retiring)]
+
+
+def _is_made_by_retirement(change: Change, retiring: RetiringRoles) -> bool:
+    """Return whether DROP ROLE or DROP OWNED has the effect of this change."""
     if isinstance(change, RemoveMember):
-        return bool({change.group.oid, change.member.oid} & leaving.roles)
-    return isinstance(change, (Revoke, RevokeDefault)) and change.grantee.oid in leaving.with_drop_owned
+        return change.group.oid in retiring.roles or change.member.oid in retiring.roles
+    return isinstance(change, (Revoke, RevokeDefault)) and change.grantee.oid in retiring.with_drop_owned
 
 
-def _find_unneeded_overrides(policy: DesiredState, differences: Differences) -> tuple[str, ...]:
+def _find_unneeded_overrides(desired: DesiredState, differences: Differences) -> tuple[str, ...]:
     """Return the roles with ``privilege_reconciliation: additive`` that would lose nothing without it."""
-    skipped = [item.change for item in differences.skipped if item.reason in ("mode", "unknown_kind")]
-    revokes = [change for change in skipped if isinstance(change, (Revoke, RevokeDefault))]
-    keeping = {change.grantee.name for change in (*differences.suppressed, *revokes)}
-    return tuple(name for name, role in policy.roles.items() if role.additive and name not in keeping)
+    with_backlog = {change.grantee.name for change in differences.suppressed}
+    for item in differences.skipped:
+        if item.reason in ("mode", "unknown_kind") and isinstance(item.change, (Revoke, RevokeDefault)):
+            with_backlog.add(item.change.grantee.name)
+    return tuple(name for name, role in desired.roles.items() if role.additive and name not in with_backlog)

@@ -28,7 +28,7 @@ from ..planner.decision import Decision
 from ..planner.diff.expiries import resolve_expiries
 from ..planner.diff.roles.directory_users import exclude_expired_users, plan_directory_users, resolve_directory_users
 from ..planner.diff.roles.passwords import get_declared_passwords
-from ..planner.diff.scope import expand_schema_patterns
+from ..planner.diff.schema_patterns import expand_schema_patterns
 from ..planner.diff.temporary_access import close_revoked, resolve_temporary_memberships
 from .inspect.objects import Inspection
 

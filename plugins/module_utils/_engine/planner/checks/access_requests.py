@@ -20,7 +20,7 @@ from ...model.memberships import Memberships
 from ...model.policy import Policy, TemporaryAccessPolicy
 from ...model.snapshot import Role, Snapshot
 from ...model.temporary_access import AccessRequest
-from ..diff.roles.memberships import can_borrow
+from ..diff.roles.memberships import is_eligible
 
 #: The predefined roles with which a member can make itself a superuser.
 _ESCALATING_ROLES = frozenset(
@@ -93,7 +93,7 @@ def _check_eligibility(
 ) -> Iterator[Problem]:
     if not state.roles[member].login:
         yield Problem(path="member", role=request.member, message=f'role "{request.member}" cannot log in')
-    elif not can_borrow(memberships, state, member, policy):
+    elif not is_eligible(memberships, state, member, policy):
         eligible = join_names([f'"{name}"' for name in policy.eligible])
         message = f'role "{request.member}" is not eligible for temporary access to "{request.group}"'
         hint = f"Only {eligible} and their members are eligible."

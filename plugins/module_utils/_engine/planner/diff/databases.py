@@ -4,34 +4,52 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Check the databases that a manifest names. No plan creates a database or changes its owner."""
+"""Check the databases that a manifest names. A plan never creates a database or changes its owner."""
 
 from __future__ import annotations
 
+from collections.abc import Mapping
+from dataclasses import replace
+
 from ...common.problems import Problem
-from ...model.policy import Policy
+from ...model.policy import ExpectedDatabase, Policy
 from ...model.snapshot import Snapshot
 
 
-def check_databases(policy: Policy, state: Snapshot) -> list[Problem]:
-    """Return a problem for each manifest of another database, and for each missing database or wrong owner."""
+def check_databases(policy: Policy, snapshot: Snapshot) -> list[Problem]:
+    """Return a problem for each database that is missing, has the wrong owner, or should be the connected one."""
+    owners = {database.name: snapshot.ref(database.owner).name for database in snapshot.databases.values()}
     problems: dict[str, Problem] = {}
-    owners = {database.name: state.ref(database.owner).name for database in state.databases.values()}
     for entry in policy.databases:
-        name, owner, code = entry.name, owners.get(entry.name), "manifest_invalid"
-        if entry.connected and name != state.server.database:
-            path, message = entry.source, f'this is for the database "{name}", not for "{state.server.database}"'
-            hint = "Set login_db to it, or give each run only the files of its database."
-        elif owner is None:
-            path = entry.source if entry.connected else f"{entry.source}.name"
-            message, code = f'database "{name}" does not exist', "object_missing"
-            hint = "Create it first: this collection creates no databases."
-        elif entry.owner not in (None, owner):
-            path, message = f"{entry.source}.owner", f'database "{name}" belongs to {owner}, not to {entry.owner}'
-            hint = "Change its owner first: this collection does not do that."
-        else:
-            continue
-        role = entry.owner if owner else None
-        problem = Problem(path=path, role=role, object=name, message=message, hint=hint, code=code)
-        problems.setdefault(message, problem)  # many parts of a manifest can name the same database
+        problem = _check_database(entry, owners, snapshot.server.database)
+        if problem is not None:
+            # Several parts of a manifest can name the same database.
+            problems.setdefault(problem.message, problem)
     return list(problems.values())
+
+
+def _check_database(entry: ExpectedDatabase, owners: Mapping[str, str], connected: str) -> Problem | None:
+    owner = owners.get(entry.name)
+    problem = Problem(path=entry.source, role=entry.owner if owner else None, object=entry.name)
+    if entry.connected and entry.name != connected:
+        return replace(
+            problem,
+            message=f'manifest is for database "{entry.name}", not "{connected}"',
+            hint="Set login_db to that database, or pass each run only the files for its own database.",
+        )
+    if owner is None:
+        return replace(
+            problem,
+            path=entry.source if entry.connected else f"{entry.source}.name",
+            message=f'database "{entry.name}" does not exist',
+            hint="Create it first. This collection does not create databases.",
+            code="object_missing",
+        )
+    if entry.owner is not None and entry.owner != owner:
+        return replace(
+            problem,
+            path=f"{entry.source}.owner",
+            message=f'database "{entry.name}" is owned by "{owner}", not "{entry.owner}"',
+            hint="Change its owner first. This collection does not alter databases.",
+        )
+    return None

@@ -4,7 +4,7 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Find what has ended by the server's clock: lines, memberships and roles with ``until``."""
+"""Turn grants, memberships and roles whose ``until`` has passed into revocations."""
 
 from __future__ import annotations
 
@@ -43,77 +43,103 @@ class _Expiries:
 
 
 def resolve_expiries(
-    policy: DesiredState, state: Snapshot, now: datetime, expired_roles: Collection[str] = ()
+    desired: DesiredState, snapshot: Snapshot, now: datetime, expired_roles: Collection[str] = ()
 ) -> DesiredState:
-    """Return the policy with each entry whose ``until`` has passed turned into an ordinary revocation.
+    """Return the desired state with each entry whose ``until`` has passed turned into an ordinary revocation.
 
     Args:
-        policy: The policy, without schema patterns.
-        state: The cluster's roles.
+        desired: The desired state, with its schema patterns expanded.
+        snapshot: The cluster's roles.
         now: The server's time.
         expired_roles: Undeclared roles that have expired. Entries that name them grant nothing.
     """
-    if policy.first_expiry is None and not expired_roles:
-        return policy
+    if desired.first_expiry is None and not expired_roles:
+        return desired
     expiries = _Expiries(now)
 
-    roles: dict[str, DesiredRole] = {}
-    member_of = dict(policy.member_of)
-    for name, role in policy.roles.items():
-        over = expiries.check(role.until, role.source)
-        roles[name] = role
-        if over:
-            known = state.roles.get(state.role_oid(name) or 0)
-            # It had this end, too.
-            expiry = {"valid_until": known.valid_until} if known else {}
-            roles[name] = replace(role, attributes={**role.attributes, **expiry, "login": False}, expired=True)
+    roles = dict(desired.roles)
+    member_of = dict(desired.member_of)
+    for name, role in desired.roles.items():
+        if expiries.check(role.until, role.source):
+            roles[name] = _expire_role(role, snapshot)
             member_of[name] = role.source
-    gone = {name for name, role in roles.items() if role.expired}.union(expired_roles)
-    edges: dict[tuple[str, str], DesiredMembership] = {}
-    ended_edges: set[tuple[str, str]] = set()
-    for key, edge in policy.memberships.items():
-        if expiries.check(edge.until, edge.source) or edge.member in gone:
-            ended_edges.add(key)
-        elif edge.until is not None and state.server.version >= 16:
-            # After SET ROLE a member could make code that outlives the end.
-            edges[key] = replace(edge, set=False)
-        else:
-            edges[key] = edge
+    all_expired_roles = {name for name, role in roles.items() if role.expired}
+    all_expired_roles.update(expired_roles)
 
-    rules = tuple(part for rule in policy.grants for part in _expire_rule(rule, gone, expiries))
-    assertions = tuple(_expire_exceptions(guarantee, expiries) for guarantee in policy.assertions)
-    warnings = [
-        f'role "{name}" has expired, so the entries that name it grant nothing' for name in sorted(expired_roles)
-    ]
+    memberships, expired_memberships = _expire_memberships(desired, snapshot, all_expired_roles, expiries)
+    grants: list[GrantEntry] = []
+    for entry in desired.grants:
+        grants += _expire_grant(entry, all_expired_roles, expiries)
+    defaults = tuple(entry for entry in desired.default_privileges if entry.role not in all_expired_roles)
+    assertions = tuple(_expire_exemptions(assertion, expiries) for assertion in desired.assertions)
+
+    warnings = list(desired.warnings)
+    for name in sorted(expired_roles):
+        warnings.append(f'role "{name}" has expired, so the entries that name it grant nothing')
     return replace(
-        policy,
+        desired,
         roles=roles,
         member_of=member_of,
-        memberships=edges,
-        grants=rules,
-        default_privileges=tuple(rule for rule in policy.default_privileges if rule.role not in gone),
+        memberships=memberships,
+        grants=tuple(grants),
+        default_privileges=defaults,
         assertions=assertions,
-        expired_memberships=frozenset(ended_edges),
+        expired_memberships=frozenset(expired_memberships),
         expired_entries=tuple(dict.fromkeys(expiries.passed)),
-        warnings=(*policy.warnings, *warnings),
+        warnings=tuple(warnings),
         upcoming_expiries=expiries.upcoming,
     )
 
 
-def _expire_rule(rule: GrantEntry, gone: Collection[str], expiries: _Expiries) -> Iterator[GrantEntry]:
-    """Yield the rule, as a revocation if it has expired. The part for expired roles (``gone``) always is one."""
-    if expiries.check(rule.until, rule.source):
-        yield replace(rule, expired=True, present=False)
+def _expire_role(role: DesiredRole, snapshot: Snapshot) -> DesiredRole:
+    """Return the role without LOGIN. An existing role keeps its VALID UNTIL, which was set from the same expiry."""
+    attributes = dict(role.attributes)
+    oid = snapshot.role_oid(role.name)
+    if oid is not None:
+        attributes["valid_until"] = snapshot.roles[oid].valid_until
+    attributes["login"] = False
+    return replace(role, attributes=attributes, expired=True)
+
+
+def _expire_memberships(
+    desired: DesiredState, snapshot: Snapshot, expired_roles: Collection[str], expiries: _Expiries
+) -> tuple[dict[tuple[str, str], DesiredMembership], set[tuple[str, str]]]:
+    """Return the memberships that remain, and the group and member of those that have expired."""
+    remaining = {}
+    expired = set()
+    for key, membership in desired.memberships.items():
+        if expiries.check(membership.until, membership.source) or membership.member in expired_roles:
+            expired.add(key)
+        elif membership.until is not None and snapshot.server.version >= 16:
+            # With SET ROLE, the member could create code that outlives the membership.
+            remaining[key] = replace(membership, set=False)
+        else:
+            remaining[key] = membership
+    return remaining, expired
+
+
+def _expire_grant(entry: GrantEntry, expired_roles: Collection[str], expiries: _Expiries) -> Iterator[GrantEntry]:
+    """Yield the entry, as a revocation if it has expired. Its expired grantees are split off into a revocation."""
+    if expiries.check(entry.until, entry.source):
+        yield replace(entry, expired=True, present=False)
         return
-    leaving = tuple(role for role in rule.roles if role in gone and rule.present)
-    staying = tuple(role for role in rule.roles if role not in leaving)
-    if leaving:
-        yield replace(rule, roles=leaving, expired=True, present=False, with_grant_option=False)
-    if staying or not rule.roles:
-        yield replace(rule, roles=staying)
+    expired = []
+    active = []
+    for role in entry.roles:
+        if entry.present and role in expired_roles:
+            expired.append(role)
+        else:
+            active.append(role)
+    if expired:
+        yield replace(entry, roles=tuple(expired), expired=True, present=False, with_grant_option=False)
+    if active or not entry.roles:
+        yield replace(entry, roles=tuple(active))
 
 
-def _expire_exceptions(guarantee: Assertion, expiries: _Expiries) -> Assertion:
-    """Return the assertion without the exceptions that have expired."""
-    over = {name for name, until in guarantee.expiries if expiries.check(until, guarantee.source)}
-    return replace(guarantee, only=tuple(name for name in guarantee.only if name not in over))
+def _expire_exemptions(assertion: Assertion, expiries: _Expiries) -> Assertion:
+    """Return the assertion without the roles in ``only`` whose exemption has expired."""
+    expired = set()
+    for name, until in assertion.expiries:
+        if expiries.check(until, assertion.source):
+            expired.add(name)
+    return replace(assertion, only=tuple(name for name in assertion.only if name not in expired))

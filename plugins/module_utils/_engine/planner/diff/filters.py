@@ -4,14 +4,14 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Decide which differences a run leaves alone. ``find_reason`` returns the reason as the result has it (``withheld``).
+"""Decide which differences a run skips, and why.
 
-``docs/what-changes.md`` explains the reasons to users.
+The reasons appear in the ``skipped_changes`` return value, and ``docs/what-changes.md`` explains them to users.
 """
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Set
+from collections.abc import Iterable
 from dataclasses import dataclass, replace
 
 from ...common.patterns import matches_any
@@ -42,74 +42,108 @@ UNMANAGED_PRIVILEGE = "unmanaged_privilege"
 
 @dataclass(frozen=True)
 class FilterContext:
-    """What the reasons depend on. ``leaving``: the roles that the plan drops, by OID."""
+    """The inputs that determine whether a change is skipped.
 
-    policy: DesiredState
-    state: Snapshot
+    Attributes:
+        desired: The resolved manifest.
+        snapshot: The snapshot that the changes were computed from.
+        options: The reconciliation mode.
+    """
+
+    desired: DesiredState
+    snapshot: Snapshot
     options: PolicyOptions
-    leaving: Set[int] = frozenset()
+
+
+def apply_filters(changes: Iterable[Change], context: FilterContext) -> tuple[list[Change], list[SkippedChange]]:
+    """Return the changes to make, and the changes to skip with their reasons.
+
+    Changes that affect an ignored role appear in neither list.
+    """
+    kept: list[Change] = []
+    skipped: list[SkippedChange] = []
+    for change in changes:
+        if names_ignored_role(change, context):
+            continue
+        reason = find_reason(change, context)
+        if reason is not None:
+            skipped.append(SkippedChange(change, reason))
+        elif context.options.mode == EXPIRY_MODE and isinstance(change, (RemoveMember, Revoke)):
+            kept.append(replace(change, record_expired=True))
+        else:
+            kept.append(change)
+    return kept, skipped
 
 
 def find_reason(change: Change, context: FilterContext) -> str | None:
-    """Return why the run does not make this change, or None if it makes it. The first reason that applies counts."""
+    """Return the first reason to skip a change, or None if the run makes it."""
     if context.options.mode == EXPIRY_MODE:
-        return _keep_own_login(change, context) if change.entry_expired else "mode"
+        return _filter_expiry(change, context)
     reason = None
     if isinstance(change, (Revoke, RevokeDefault)):
-        reason = _keep_privileges(change, context)
+        reason = _filter_revoke(change, context)
     elif isinstance(change, RemoveMember):
-        reason = _keep_member(change, context)
+        reason = _filter_member_removal(change, context)
     elif isinstance(change, RoleChange):
-        reason = _keep_attributes(change, context)
+        reason = _filter_role_change(change, context)
     elif isinstance(change, Grant) and change.target.extension:
-        reason = "extension"  # a rule with a wildcard does not reach it
-    return reason or _check_mode(change, context.options)
+        reason = "extension"  # Wildcards do not match extension members.
+    return reason or _filter_by_mode(change, context.options)
 
 
-def _keep_own_login(change: Change, context: FilterContext) -> str | None:
-    """Return why something stays although its time is over: only the run's own login needs it."""
-    roles = {role.oid for role in change.list_named_roles()[:1] if role is not None}
+def _filter_expiry(change: Change, context: FilterContext) -> str | None:
+    """Allow only the revocation of expired access, and none from the roles that the run itself uses."""
+    if not change.entry_expired:
+        return "mode"
+    affected = change.list_named_roles()[:1]
     if isinstance(change, RemoveMember):
-        roles = {change.member.oid}
-    return "self_protection" if roles & context.state.running_as else None
+        affected = (change.member,)
+    for role in affected:
+        if role is not None and role.oid in context.snapshot.running_as:
+            return "self_protection"
+    return None
 
 
-def _check_mode(change: Change, options: PolicyOptions) -> str | None:
+def _filter_by_mode(change: Change, options: PolicyOptions) -> str | None:
     if options.mode == "expired_only":
         return "mode"
     if options.mode == "additive" and not (change.only_adds or change.created):
         return "mode"
-    moves = isinstance(change, AlterSchemaOwner) and not options.adopt_schema_owners
-    if options.mode == "adopt" and (moves or isinstance(change, DropRole)):
-        return "mode"
+    if options.mode == "adopt":
+        if isinstance(change, DropRole):
+            return "mode"
+        if isinstance(change, AlterSchemaOwner) and not options.adopt_schema_owners:
+            return "mode"
     return None
 
 
-def _keep_privileges(change: Revoke | RevokeDefault, context: FilterContext) -> str | None:
-    grantee, policy, state = change.grantee, context.policy, context.state
-    if grantee.oid != PUBLIC_OID and grantee.oid not in state.roles:
+def _filter_revoke(change: Revoke | RevokeDefault, context: FilterContext) -> str | None:
+    grantee = change.grantee
+    snapshot = context.snapshot
+    if grantee.oid != PUBLIC_OID and grantee.oid not in snapshot.roles:
         return "dangling_grantee"
-    if change.explicit:  # the manifest says state: absent, or with_grant_option: false
+    if change.explicit:  # The manifest has state: absent or with_grant_option: false.
         return None
+
+    is_declared = grantee.name in context.desired.roles
+    reserved = None if is_declared else _classify_reserved_role(grantee)
     if isinstance(change, Revoke) and change.exclusive:
-        return _find_origin(grantee) if grantee.name not in policy.roles else None
-    if grantee.name == state.server.audit_role:
+        return reserved
+    if grantee.name == snapshot.server.audit_role:
         return "audit_role"
-    reserved = _find_origin(grantee)
-    if reserved is not None and grantee.name not in policy.roles:
+    if reserved is not None:
         return reserved
     if isinstance(change, RevokeDefault):
-        return _keep_default_privileges(change)
+        return _filter_default_revoke(change)
     if change.target.extension:
         return "extension"
-    if _is_shared(change.target, state.server.database) and grantee.name not in policy.roles:
-        # All databases see the object, and the manifest of another one can declare the role.
+    if _is_shared(change.target, snapshot.server.database) and not is_declared:
+        # The manifest of another database may declare the role and grant it this privilege.
         return "shared_object"
     return None
 
 
-def _keep_default_privileges(change: RevokeDefault) -> str | None:
-    """Return why a default privilege is outside the manifest's scope, or None if it is not."""
+def _filter_default_revoke(change: RevokeDefault) -> str | None:
     if not change.claimed:
         return "unmanaged_default"
     if change.kind not in KINDS:
@@ -117,121 +151,145 @@ def _keep_default_privileges(change: RevokeDefault) -> str | None:
     return None
 
 
-def skip_unmanaged(change: Revoke, database: str) -> SkippedChange:
-    """Return an undeclared privilege on an unmanaged object as skipped. ``database``: the connected one."""
-    return SkippedChange(change, "shared_object" if _is_shared(change.target, database) else UNMANAGED_PRIVILEGE)
+def _filter_member_removal(change: RemoveMember, context: FilterContext) -> str | None:
+    if change.claimed:
+        if BOOTSTRAP_OID in (change.member.oid, change.group.oid):
+            return "predefined"
+        reserved = _classify_reserved_role(change.member)
+        if reserved is not None:
+            return reserved
+        if is_provider(change.group.name):
+            return "provider"
+    if change.automatic:
+        return "automatic_membership"
+    if not change.claimed:
+        return "unmanaged_membership"
+    if change.member.oid in context.snapshot.running_as:
+        return "self_protection"
+    return None
+
+
+def _filter_role_change(change: RoleChange, context: FilterContext) -> str | None:
+    """Filter a change to a role's attributes, settings, comment or password."""
+    if change.external:
+        return "external"
+    if isinstance(change, SetConfig) and not change.known:
+        return "unknown_kind"  # The server refuses to reset it.
+    if change.role.oid in context.snapshot.running_as and _is_risky_for_admin_login(change):
+        return "self_protection"
+    if isinstance(change, SetPassword) and not change.managed:
+        return "unmanaged_password"
+    return None
+
+
+def _is_risky_for_admin_login(change: RoleChange) -> bool:
+    """Return whether a change could remove a capability that the manifest does not even mention."""
+    if isinstance(change, AlterRole):
+        return bool(change.omitted)
+    if isinstance(change, SetPassword):
+        return change.clear
+    if isinstance(change, SetConfig):
+        return change.value is None and change.name == "createrole_self_grant"
+    return False
+
+
+def _classify_reserved_role(role: RoleRef) -> str | None:
+    """Return ``predefined`` for PostgreSQL's own roles, ``provider`` for those of a managed service, or None."""
+    if is_predefined(role.name):
+        return "predefined"
+    if is_provider(role.name):
+        return "provider"
+    return None
+
+
+def skip_unmanaged(change: Revoke, connected_database: str) -> SkippedChange:
+    """Return the skipped change that reports an undeclared privilege on an unmanaged object."""
+    if _is_shared(change.target, connected_database):
+        return SkippedChange(change, "shared_object")
+    return SkippedChange(change, UNMANAGED_PRIVILEGE)
 
 
 def _is_shared(target: Target, database: str) -> bool:
-    """Return whether the manifest of another database can manage the objects just as well."""
+    """Return whether the manifest of another database could manage the target as well."""
     if target.kind == "database":
         return target.objects[0].name != database
     return target.kind in SHARED_KINDS
 
 
-def _keep_member(change: RemoveMember, context: FilterContext) -> str | None:
-    if change.claimed:
-        if BOOTSTRAP_OID in (change.member.oid, change.group.oid):
-            return "predefined"
-        reserved = _find_origin(change.member) or ("provider" if is_provider(change.group.name) else None)
-        if reserved is not None:
-            return reserved
-    if change.automatic:
-        return "automatic_membership"
-    if not change.claimed:
-        return "unmanaged_membership"
-    return "self_protection" if change.member.oid in context.state.running_as else None
-
-
-def _keep_attributes(change: RoleChange, context: FilterContext) -> str | None:
-    """Attributes, settings, the comment and the password."""
-    if change.external:
-        return "external"
-    if isinstance(change, SetConfig) and not change.known:
-        return "unknown_kind"  # the server refuses to reset it
-    if change.role.oid in context.state.running_as:
-        # These would take rights from the admin login that the manifest does not even mention.
-        if (
-            (isinstance(change, AlterRole) and change.omitted)
-            or (isinstance(change, SetPassword) and change.clear)
-            or (isinstance(change, SetConfig) and change.value is None and change.name == "createrole_self_grant")
-        ):
-            return "self_protection"
-    return "unmanaged_password" if isinstance(change, SetPassword) and not change.managed else None
-
-
-def _find_origin(role: RoleRef) -> str | None:
-    """Return ``predefined`` for PostgreSQL's own roles, and ``provider`` for those of a managed service."""
-    if is_predefined(role.name):
-        return "predefined"
-    return "provider" if is_provider(role.name) else None
-
-
 def is_undeclared(role: RoleRef, policy: Policy) -> bool:
-    """Return whether the manifest does not name the role."""
+    """Return whether the manifest never names the role. PUBLIC is not a role."""
     return role.oid != PUBLIC_OID and role.name not in policy.named_roles
 
 
-def is_ignored(name: str, policy: Policy, *, leaving: bool = False) -> bool:
-    """Return whether ``ignore_roles`` matches the role. Then neither statements nor results name it.
+def is_ignored(name: str, policy: Policy, *, for_removed_user: bool = False) -> bool:
+    """Return whether ``ignore_roles`` excludes a role from statements and results.
 
-    A role that the manifest names is never ignored. ``leaving``: the question is about a person who leaves. Their list
-    has named them, so ``*``, which means all others, keeps neither them nor their groups.
+    A role that the manifest names is never ignored.
+
+    Args:
+        name: The role's name.
+        policy: The manifest.
+        for_removed_user: Whether the role is a removed directory user or one of its groups. The manifest used to name
+            that user, so the pattern ``*``, which stands for all other roles, does not apply.
     """
-    patterns = [pattern for pattern in policy.ignore_roles if not (leaving and pattern == "*")]
-    return matches_any(name, patterns) and name not in policy.named_roles and name not in policy.retirements
+    if name in policy.named_roles or name in policy.retirements:
+        return False
+    patterns = list(policy.ignore_roles)
+    if for_removed_user:
+        patterns = [pattern for pattern in patterns if pattern != "*"]
+    return matches_any(name, patterns)
 
 
 def names_ignored_role(change: Change, context: FilterContext) -> bool:
-    """Return whether an ignored role would gain or lose something. PUBLIC is no role, and no pattern matches it."""
-    policy = context.policy
-    if not policy.ignore_roles or (isinstance(change, Revoke) and change.exclusive):
+    """Return whether a change affects an ignored role. No pattern matches PUBLIC."""
+    desired = context.desired
+    if not desired.ignore_roles:
         return False
-    if isinstance(change, RemoveMember) and change.member.name in policy.removed_users:
-        return is_ignored(change.group.name, policy, leaving=True)
-    # Who granted something does not count. Later objects of ignored roles get what lines give, and nothing is revoked
-    # there.
-    roles = change.list_named_roles()[: 1 if isinstance(change, (Grant, Revoke)) else 2]
-    if isinstance(change, GrantDefault) or (isinstance(change, RevokeDefault) and change.explicit):
-        roles = (change.grantee,)
-    return any(role and role.oid != PUBLIC_OID and is_ignored(role.name, policy) for role in roles)
+    if isinstance(change, Revoke) and change.exclusive:
+        return False
+    if isinstance(change, RemoveMember) and change.member.name in desired.removed_users:
+        return is_ignored(change.group.name, desired, for_removed_user=True)
 
-
-def apply_filters(changes: Iterable[Change], context: FilterContext) -> tuple[list[Change], list[SkippedChange]]:
-    """Split changes into those that the run makes and those that it does not make, with the reason for each."""
-    kept: list[Change] = []
-    withheld: list[SkippedChange] = []
-    for change in changes:
-        if names_ignored_role(change, context):
-            continue
-        reason = find_reason(change, context)
-        if reason is not None:
-            withheld.append(SkippedChange(change, reason))
-        elif context.options.mode == EXPIRY_MODE and isinstance(change, (RemoveMember, Revoke)):
-            kept.append(replace(change, record_expired=True))
-        else:
-            kept.append(change)
-    return kept, withheld
+    # Grantors do not count as affected.
+    affected = change.list_named_roles()[:2]
+    if isinstance(change, (Grant, Revoke)):
+        affected = affected[:1]
+    elif isinstance(change, GrantDefault) or (isinstance(change, RevokeDefault) and change.explicit):
+        # Entries apply to an ignored role's future objects too. Only its undeclared default privileges are exempt.
+        affected = (change.grantee,)
+    return any(role and role.oid != PUBLIC_OID and is_ignored(role.name, desired) for role in affected)
 
 
 def wait_for_owner(
-    changes: Iterable[Change], moves: Iterable[SkippedChange]
+    changes: Iterable[Change], skipped_schemas: Iterable[SkippedChange]
 ) -> tuple[list[Change], list[SkippedChange]]:
-    """Withhold default privileges of a schema's declared owner, if the mode leaves the schema to another owner."""
-    pending = {(move.change.name, move.change.owner) for move in moves if isinstance(move.change, AlterSchemaOwner)}
+    """Skip the default privileges of a schema's declared owner as long as the mode skips the change of ownership.
+
+    Returns:
+        The changes to make, and the changes to skip.
+    """
+    pending = set()
+    for item in skipped_schemas:
+        if isinstance(item.change, AlterSchemaOwner):
+            pending.add((item.change.name, item.change.owner))
+
     kept: list[Change] = []
-    withheld: list[SkippedChange] = []
+    skipped: list[SkippedChange] = []
     for change in changes:
         if isinstance(change, GrantDefault) and (change.schema, change.owner) in pending:
-            withheld.append(SkippedChange(change, "mode"))
+            skipped.append(SkippedChange(change, "mode"))
         else:
             kept.append(change)
-    return kept, withheld
+    return kept, skipped
 
 
 def suppress_revokes(changes: Iterable[Change], policy: Policy) -> tuple[list[Change], list[Revoke | RevokeDefault]]:
-    """Take out the undeclared revokes that ``privilege_reconciliation: additive`` of their grantee prevents."""
-    additive = {name for name, desired in policy.roles.items() if desired.additive}
+    """Suppress the revocation of undeclared privileges from roles with ``privilege_reconciliation: additive``.
+
+    Returns:
+        The changes to make, and the suppressed revocations.
+    """
+    additive = {name for name, role in policy.roles.items() if role.additive}
     kept: list[Change] = []
     suppressed: list[Revoke | RevokeDefault] = []
     for change in changes:

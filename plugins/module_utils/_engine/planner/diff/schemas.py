@@ -4,7 +4,7 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Find schemas to create, and schemas whose declared owner is another one."""
+"""Find the schemas to create, and those to transfer to their declared owner."""
 
 from __future__ import annotations
 
@@ -17,36 +17,50 @@ from ...model.policy import Policy
 from ...model.snapshot import RoleRef, Schema, Snapshot
 
 
-def find_schema_changes(policy: Policy, state: Snapshot) -> list[Change]:
-    """Return the changes of schemas themselves. ``default_owner`` only counts for new schemas."""
-
-    def find(name: str | None) -> RoleRef | None:
-        oid = state.role_oid(name) if name is not None else None
-        return None if oid is None else state.ref(oid)
-
+def find_schema_changes(policy: Policy, snapshot: Snapshot) -> list[Change]:
+    """Return the changes that create schemas or change their owners. ``default_owner`` applies only to new schemas."""
     changes: list[Change] = []
-    for desired in policy.schemas.values():
-        schema, owner = state.schema_named(desired.name), find(desired.owner)
+    for declared in policy.schemas.values():
+        schema = snapshot.schema_named(declared.name)
         if schema is None:
-            changes.append(CreateSchema(desired.name, find(desired.create_owner), desired.source))
-        elif owner is not None and owner.oid != schema.owner:
-            changes.append(AlterSchemaOwner(schema.oid, schema.name, owner, state.ref(schema.owner), desired.source))
+            initial_owner = _find_role(declared.create_owner, snapshot)
+            changes.append(CreateSchema(declared.name, initial_owner, declared.source))
+            continue
+        owner = _find_role(declared.owner, snapshot)
+        if owner is not None and owner.oid != schema.owner:
+            current_owner = snapshot.ref(schema.owner)
+            changes.append(AlterSchemaOwner(schema.oid, schema.name, owner, current_owner, declared.source))
     return changes
 
 
-def apply_schema_changes(state: Snapshot, changes: Iterable[Change]) -> Snapshot:
-    """Return the state after these changes of schemas."""
+def _find_role(name: str | None, snapshot: Snapshot) -> RoleRef | None:
+    if name is None:
+        return None
+    oid = snapshot.role_oid(name)
+    if oid is None:
+        return None
+    return snapshot.ref(oid)
+
+
+def apply_schema_changes(snapshot: Snapshot, changes: Iterable[Change]) -> Snapshot:
+    """Return the snapshot after these schema changes. New schemas get negative placeholder OIDs."""
     schemas: list[Schema] = []
     for change in changes:
         if isinstance(change, CreateSchema):
-            owner = change.owner.oid if change.owner else state.server.current_user
-            acl = default_acl("schema", owner, state.server.version)
-            for row in state.default_acls:
-                if (row.kind, row.schema, row.owner) == ("schema", None, owner):
-                    acl = replace(row.acl, explicit=True)
-            schemas.append(Schema(-1 - len(schemas), change.name, owner, acl))
+            owner = change.owner.oid if change.owner else snapshot.server.current_user
+            placeholder_oid = -1 - len(schemas)
+            schemas.append(Schema(placeholder_oid, change.name, owner, _compute_initial_acl(owner, snapshot)))
         elif isinstance(change, AlterSchemaOwner):
-            schema = state.schemas[change.oid]
+            schema = snapshot.schemas[change.oid]
             entries = change_owner(schema.acl.entries, schema.owner, change.owner.oid)
             schemas.append(replace(schema, owner=change.owner.oid, acl=Acl(entries, schema.acl.explicit)))
-    return state.with_schemas(schemas)
+    return snapshot.with_schemas(schemas)
+
+
+def _compute_initial_acl(owner: int, snapshot: Snapshot) -> Acl:
+    """Return the ACL of a new schema, which depends on its owner's default privileges."""
+    acl = default_acl("schema", owner, snapshot.server.version)
+    for row in snapshot.default_acls:
+        if row.kind == "schema" and row.schema is None and row.owner == owner:
+            acl = replace(row.acl, explicit=True)
+    return acl

@@ -4,19 +4,21 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Find views and functions through which other roles can use a superuser's rights although no rule names them.
+"""Find views and functions that expose a superuser's privileges although no entry names them.
 
-If a superuser runs a migration that recreates a view, every role with a wildcard can read through it what only the
-superuser can read. If everything belongs to a superuser, this is intended. So only two cases count: what this plan
-grants, and objects of superusers in a schema of an ordinary role.
+If a superuser runs a migration that recreates a view, every role with a wildcard grant can use that view to read data
+with the superuser's privileges. Where a superuser owns everything, this is intended. So only two cases are reported:
+privileges that this plan grants, and a superuser's objects in a schema that an ordinary role owns.
 """
 
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterable, Mapping, Sequence, Set
+from collections.abc import Iterable, Iterator, Mapping, Sequence, Set
+from typing import NamedTuple
 
 from ...catalog.superuser_code import SuperuserCode
+from ...common.grouping import select
 from ...common.patterns import is_pattern
 from ...common.privileges import is_predefined
 from ...common.problems import join_names
@@ -25,76 +27,110 @@ from ...model.policy import Policy
 from ...model.snapshot import Object, Snapshot
 from .scope import Scope
 
-_KINDS = ("view", "function")
+_CODE_KINDS = ("view", "function")
+
+
+class _Exposure(NamedTuple):
+    """Views or functions of one superuser in one schema, and the roles that have privileges on them."""
+
+    kind: str
+    schema: str
+    objects: Iterable[Object]
+    owner: int
+    grantees: Set[int]
 
 
 def find_superuser_code(
-    policy: Policy, state: Snapshot, scope: Scope, changes: Sequence[Change]
+    policy: Policy, snapshot: Snapshot, scope: Scope, changes: Sequence[Change]
 ) -> Mapping[SuperuserCode, Set[int]]:
-    """Return the views and functions of superusers that other roles can use after the plan, with these roles."""
-    superusers = {role.oid for role in state.roles.values() if role.superuser}
-    named = {
-        (kind, rule.schema, str(rule.name).partition("(")[0])
-        for rule in policy.grants
-        for kind in rule.kinds
-        if not is_pattern(rule.name)
-    }
+    """Return the superuser-owned views and functions that other roles can use after the plan, with their OIDs."""
+    superusers = {role.oid for role in snapshot.roles.values() if role.superuser}
+    named = _list_named_objects(policy)
+    exposures = list(_find_planned_exposures(changes, superusers))
+    exposures += _find_existing_exposures(snapshot, scope, superusers)
+
     users: dict[SuperuserCode, set[int]] = defaultdict(set)
-
-    def add(kind: str, schema: str, objects: Iterable[Object], owner: int, grantees: Set[int]) -> None:
-        others = grantees - superusers
-        for item in objects if others else ():
-            if (kind, schema, item.name) not in named:
-                users[SuperuserCode(kind, item.oid, f"{schema}.{item.label}", owner)] |= others
-
-    for change in changes:
-        if isinstance(change, Grant) and not (change.compensating or change.transient or change.target.extension):
-            kind, schema, objects, owner = change.target[:4]
-            if kind in _KINDS and owner.oid in superusers:
-                add(kind, str(schema), objects, owner.oid, {change.grantee.oid})
-    for group in state.groups:
-        if group.kind not in _KINDS or group.owner not in superusers or group.extension or group.column is not None:
+    for exposure in exposures:
+        ordinary_roles = exposure.grantees - superusers
+        if not ordinary_roles:
             continue
-        parent = state.schemas[group.schema or 0]
-        untrusted_owner = parent.owner not in superusers and not is_predefined(state.ref(parent.owner).name)
-        if parent.name in scope.schemas and untrusted_owner:
-            add(group.kind, parent.name, group.members.objects(), group.owner, group.acl.grantees().keys())
-    return _without_revoked(users, changes)
+        for item in exposure.objects:
+            if (exposure.kind, exposure.schema, item.name) not in named:
+                code = SuperuserCode(exposure.kind, item.oid, f"{exposure.schema}.{item.label}", exposure.owner)
+                users[code] |= ordinary_roles
+    return _exclude_revoked(users, changes)
 
 
-def _without_revoked(
+def _list_named_objects(policy: Policy) -> set[tuple[str, str | None, str]]:
+    """Return the kind, schema and name, without a signature, of each object that an entry names."""
+    named = set()
+    for entry in policy.grants:
+        if is_pattern(entry.name):
+            continue
+        name = str(entry.name).partition("(")[0]
+        for kind in entry.kinds:
+            named.add((kind, entry.schema, name))
+    return named
+
+
+def _find_planned_exposures(changes: Sequence[Change], superusers: Set[int]) -> Iterator[_Exposure]:
+    for grant in select(changes, Grant):
+        target = grant.target
+        if grant.compensating or grant.transient or target.extension:
+            continue
+        if target.kind in _CODE_KINDS and target.owner.oid in superusers:
+            yield _Exposure(target.kind, str(target.schema), target.objects, target.owner.oid, {grant.grantee.oid})
+
+
+def _find_existing_exposures(snapshot: Snapshot, scope: Scope, superusers: Set[int]) -> Iterator[_Exposure]:
+    for group in snapshot.groups:
+        if group.kind not in _CODE_KINDS or group.owner not in superusers:
+            continue
+        if group.extension or group.column is not None:
+            continue
+        schema = snapshot.schemas[group.schema or 0]
+        has_ordinary_owner = schema.owner not in superusers and not is_predefined(snapshot.ref(schema.owner).name)
+        if schema.name in scope.schemas and has_ordinary_owner:
+            yield _Exposure(group.kind, schema.name, group.members.objects(), group.owner, group.acl.grantees().keys())
+
+
+def _exclude_revoked(
     users: Mapping[SuperuserCode, Set[int]], changes: Sequence[Change]
 ) -> Mapping[SuperuserCode, Set[int]]:
-    """Return the users of each object, without those that the plan revokes privileges on it from."""
-    revoked = {
-        (change.target.kind, item.oid, change.grantee.oid)
-        for change in changes
-        if isinstance(change, Revoke) and not change.option_only
-        for item in change.target.objects
-    }
-    remaining = {
-        code: {user for user in roles if (code.kind, code.oid, user) not in revoked} for code, roles in users.items()
-    }
-    return {code: roles for code, roles in remaining.items() if roles}
+    """Return the users of each object, except those from which the plan revokes privileges on it."""
+    revoked = set()
+    for revoke in select(changes, Revoke):
+        if revoke.option_only:
+            continue
+        for item in revoke.target.objects:
+            revoked.add((revoke.target.kind, item.oid, revoke.grantee.oid))
+
+    remaining = {}
+    for code, roles in users.items():
+        remaining_roles = {role for role in roles if (code.kind, code.oid, role) not in revoked}
+        if remaining_roles:
+            remaining[code] = remaining_roles
+    return remaining
 
 
 def find_granted_relations(changes: Iterable[Change]) -> Mapping[int, Set[int]]:
-    """Return the relations that a plan lets each role read. Roles and relations are OIDs."""
+    """Return the OIDs of the relations on which the changes grant SELECT, by the grantee's OID."""
     granted: dict[int, set[int]] = defaultdict(set)
-    for change in changes:
-        if isinstance(change, Grant) and "SELECT" in change.privileges and not change.target.columns:
-            granted[change.grantee.oid].update(item.oid for item in change.target.objects)
+    for grant in select(changes, Grant):
+        if "SELECT" in grant.privileges and not grant.target.columns:
+            granted[grant.grantee.oid].update(item.oid for item in grant.target.objects)
     return granted
 
 
-def warn_about_superuser_code(users: Mapping[SuperuserCode, Set[int]], state: Snapshot) -> list[str]:
-    """Return one warning for each superuser."""
+def warn_about_superuser_code(users: Mapping[SuperuserCode, Set[int]], snapshot: Snapshot) -> list[str]:
+    """Return one warning per superuser for the result of ``find_superuser_code``."""
     by_owner: dict[str, list[str]] = defaultdict(list)
     for code, roles in sorted(users.items()):
-        names = ", ".join(sorted(state.ref(role).name for role in roles))
-        by_owner[state.ref(code.owner).name].append(f"{code.kind} {code.label} for {names}")
-    return [
-        f"others can use the rights of {owner}, which is a superuser, through what no rule names: "
-        f"{join_names(texts, comma='; ')}"
-        for owner, texts in by_owner.items()
-    ]
+        names = ", ".join(sorted(snapshot.ref(role).name for role in roles))
+        by_owner[snapshot.ref(code.owner).name].append(f"{code.kind} {code.label} for {names}")
+
+    warnings = []
+    for owner, descriptions in by_owner.items():
+        objects = join_names(descriptions, comma="; ")
+        warnings.append(f'privileges of superuser "{owner}" are exposed through objects that no entry names: {objects}')
+    return warnings

@@ -4,17 +4,19 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Compose warnings about a plan: lost LOGIN, access by omission, expiries, code that changes its owner.
+"""Warn about side effects of a plan that its author may not expect.
 
-The texts are documented in ``docs/messages.md``, so that callbacks can filter them. A check run warns like the
-run after it.
+Check mode produces the same warnings as an apply. ``docs/messages.md`` lists them all, so that callback plugins can
+filter them.
 """
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Iterable, Sequence
 from datetime import datetime, timedelta
 
+from ...common.grouping import select
 from ...common.privileges import PUBLIC
 from ...common.problems import join_names
 from ...common.timestamps import format_timestamp
@@ -31,180 +33,224 @@ from ...model.changes import (
 from ...model.policy import Policy
 from ...model.snapshot import Snapshot
 
-#: How long before its declared expiry a role is warned about.
+#: How long before ``password_valid_until`` the warnings start.
 EXPIRY_NOTICE = timedelta(days=14)
 
-#: From this many grantees on, an object is warned of, and revokes on it run before grants.
+#: An object with this many grantees gets a warning, and its revokes run before its grants.
 LARGE_ACL_GRANTEES = 1500
 
-#: How many warnings of one kind are given singly: a result has to stay small.
-MOST = 20
+#: The number of warnings of one kind that are listed individually, to keep the result small.
+MAX_WARNINGS = 20
 
 
-def limit_warnings(texts: Sequence[str], others: str) -> list[str]:
-    """Return the first twenty warnings of one kind, and how many ``others`` there are."""
-    rest = len(texts) - MOST
-    return [*texts[:MOST], f"{rest} more {others}"] if rest > 0 else list(texts)
+def collect_plan_warnings(
+    changes: Sequence[Change],
+    skipped_drops: Sequence[SkippedChange],
+    policy: Policy,
+    before: Snapshot,
+    after: Snapshot,
+) -> list[str]:
+    """Return the warnings about a plan's effects on roles.
 
-
-def may_have_large_acl(changes: Sequence[Change], state: Snapshot) -> bool:
-    """Return whether an object could have that many grantees. This is quick, and false for most databases."""
-    groups = (*state.groups, *state.named)
-    return len(changes) >= LARGE_ACL_GRANTEES // 2 or any(
-        len(group.acl.entries) >= LARGE_ACL_GRANTEES // 2 for group in groups
-    )
-
-
-def find_suspicious_new_schema(policy: Policy, changes: Sequence[Change], state: Snapshot) -> str | None:
-    """Return the first schema that the plan creates although no rule with ``*`` matches anything, as in a wrong
-    database.
-
-    A new application brings its own roles, so it does not count.
+    Args:
+        changes: The plan's changes.
+        skipped_drops: The DROP ROLE changes that the plan skips.
+        policy: The manifest.
+        before: The initial snapshot.
+        after: The snapshot after the plan's role and schema changes.
     """
-    rules = [rule for rule in policy.grants if rule.name == "*" and rule.schema is not None and rule.present]
-    schemas = {rule.schema for rule in rules}
-    made = next((item.name for item in changes if isinstance(item, CreateSchema) and item.name in schemas), None)
-    if made is None or any(role != PUBLIC and state.role_oid(role) is None for rule in rules for role in rule.roles):
+    warnings = limit_warnings(_warn_about_lost_login(changes), "roles lose LOGIN")
+    warnings += limit_warnings(_warn_about_missing_passwords(changes, policy), "new roles have no password")
+    warnings += limit_warnings(_warn_about_creators(policy, after), "undeclared roles can join roles that they created")
+    warnings += _warn_about_last_admin(changes, before)
+    warnings += limit_warnings(_warn_about_omitted_attributes(changes), "roles gain access through omitted attributes")
+    warnings += limit_warnings(_warn_about_password_expiry(policy, before), "passwords have expired or expire soon")
+    warnings += warn_about_drop_owned(changes)
+    warnings += _warn_about_reassigned_code(changes)
+    warnings += _warn_about_skipped_retirements(skipped_drops)
+    return warnings
+
+
+def limit_warnings(warnings: Sequence[str], description: str) -> list[str]:
+    """Return the first ``MAX_WARNINGS`` warnings, followed by "N more <description>" if there are others."""
+    limited = list(warnings[:MAX_WARNINGS])
+    if len(warnings) > MAX_WARNINGS:
+        limited.append(f"{len(warnings) - MAX_WARNINGS} more {description}")
+    return limited
+
+
+def may_have_large_acl(changes: Sequence[Change], snapshot: Snapshot) -> bool:
+    """Return whether an object could reach ``LARGE_ACL_GRANTEES``. This cheap test rules out most databases."""
+    threshold = LARGE_ACL_GRANTEES // 2
+    if len(changes) >= threshold:
+        return True
+    return any(len(group.acl.entries) >= threshold for group in (*snapshot.groups, *snapshot.named))
+
+
+def find_suspicious_new_schema(policy: Policy, changes: Sequence[Change], snapshot: Snapshot) -> str | None:
+    """Return the first schema that the plan creates, if the run appears to be connected to the wrong database.
+
+    That is the case if no wildcard entry matches an object, although all of their grantees exist. The first run for a
+    new application differs, because it also creates the roles.
+    """
+    wildcards = [entry for entry in policy.grants if entry.name == "*" and entry.schema is not None and entry.present]
+    schemas = {entry.schema for entry in wildcards}
+    created = [change.name for change in select(changes, CreateSchema) if change.name in schemas]
+    if not created:
         return None
-    there = {(group.kind, state.schemas[group.schema].name) for group in state.groups if group.schema is not None}
-    return None if any((kind, rule.schema) in there for rule in rules for kind in rule.kinds) else made
+
+    populated = set()
+    for group in snapshot.groups:
+        if group.schema is not None:
+            populated.add((group.kind, snapshot.schemas[group.schema].name))
+    for entry in wildcards:
+        if any(role != PUBLIC and snapshot.role_oid(role) is None for role in entry.roles):
+            return None
+        if any((kind, entry.schema) in populated for kind in entry.kinds):
+            return None
+    return created[0]
 
 
-def login_lost(changes: Sequence[Change]) -> list[str]:
-    """Return a warning for each role that loses LOGIN."""
-    warnings: list[str] = []
-    for change in changes:
-        if (
-            isinstance(change, AlterRole)
-            and change.attributes.get("login") is False
-            and not (change.entry_expired or change.removed_user)
-        ):
-            why = "the manifest says login: false"
-            if "login" in change.omitted and change.login_key != "login":
-                why = f"its file gives it no {change.login_key} (with one it keeps it)"
-            elif "login" in change.omitted:
-                why = "the manifest does not say login: true (login: false says that it is meant)"
-            warnings.append(f"role {change.role.name} loses LOGIN: {why}")
+def _warn_about_lost_login(changes: Sequence[Change]) -> list[str]:
+    """Warn about each role that loses LOGIN, unless it has expired or is a removed directory user."""
+    warnings = []
+    for change in select(changes, AlterRole):
+        if change.attributes.get("login") is not False or change.entry_expired or change.removed_user:
+            continue
+        if "login" not in change.omitted:
+            reason = "the manifest sets login: false"
+        elif change.login_key == "login":
+            reason = "the manifest omits login. Set login: true to keep it, or login: false to confirm."
+        else:
+            reason = f"its file omits {change.login_key}. Set {change.login_key} to keep it."
+        warnings.append(f'role "{change.role.name}" loses LOGIN because {reason}')
     return warnings
 
 
-def without_password(changes: Sequence[Change], policy: Policy) -> list[str]:
-    """Return a warning for each new role whose file says where its password is."""
-    created = {change.role.name for change in changes if isinstance(change, CreateRole)}
-    missing = [role.name for role in policy.roles.values() if role.has_password_source and role.password is None]
-    return [f"role {name} gets no password: the option passwords has none" for name in missing if name in created]
+def _warn_about_missing_passwords(changes: Sequence[Change], policy: Policy) -> list[str]:
+    """Warn about each new role whose file refers to a secret that the task does not supply."""
+    created = {change.role.name for change in select(changes, CreateRole)}
+    warnings = []
+    for role in policy.roles.values():
+        if role.has_password_source and role.password is None and role.name in created:
+            warnings.append(f'new role "{role.name}" has no password, because the passwords option does not list it')
+    return warnings
 
 
-def access_raised(changes: Sequence[Change]) -> list[str]:
-    """Return a warning for each role that gets more access because the manifest leaves an attribute out."""
-    warnings: list[str] = []
-    for change in changes:
-        if not isinstance(change, AlterRole):
-            continue
-        raised: list[str] = []
+def _warn_about_omitted_attributes(changes: Sequence[Change]) -> list[str]:
+    """Warn about each role that gains access because an omitted attribute reverts to its default."""
+    warnings = []
+    for change in select(changes, AlterRole):
+        effects = []
         if "valid_until" in change.omitted and change.before["valid_until"] != "infinity":
-            raised.append("its expiry is lifted (password_valid_until)")
+            effects.append("password_valid_until is removed")
         if "connection_limit" in change.omitted and change.before["connection_limit"] != -1:
-            raised.append("its connection limit is lifted (connection_limit)")
+            effects.append("connection_limit is removed")
         if "inherit" in change.omitted:
-            raised.append("INHERIT is switched on (inherit)")
-        if raised:
-            warnings.append(
-                f"role {change.role.name}: {', '.join(raised)}, because the manifest does not say otherwise"
-            )
+            effects.append("inherit is enabled")
+        if effects:
+            warnings.append(f'role "{change.role.name}" gains access through omitted attributes: {", ".join(effects)}')
     return warnings
 
 
-def expiring(policy: Policy, state: Snapshot) -> list[str]:
-    """Return a warning for each role whose declared expiry is over or near, by the server's clock."""
-    now = state.server.clock
-    warnings: list[str] = []
-    for desired in policy.roles.values():
-        # What ends by `until` is in `ended` and `next_expiry`.
-        until = desired.attributes.get("valid_until") if desired.until is None and not desired.expired else None
-        if not isinstance(until, datetime) or until > now + EXPIRY_NOTICE:
+def _warn_about_password_expiry(policy: Policy, snapshot: Snapshot) -> list[str]:
+    """Warn about each declared ``password_valid_until`` that has passed or is near, by the server's clock."""
+    now = snapshot.server.clock
+    warnings = []
+    for role in policy.roles.values():
+        if role.until is not None or role.expired:
+            continue  # The return values expired and next_expiry report these roles.
+        valid_until = role.attributes.get("valid_until")
+        if not isinstance(valid_until, datetime) or valid_until > now + EXPIRY_NOTICE:
             continue
-        when = "is in the past" if until <= now else "is less than 14 days away"
-        warnings.append(f"role {desired.name}: password_valid_until {format_timestamp(until)} {when}")
+        subject = f'password_valid_until of role "{role.name}" ({format_timestamp(valid_until)})'
+        if valid_until <= now:
+            warnings.append(f"{subject} is in the past")
+        else:
+            warnings.append(f"{subject} is less than 14 days away")
     return warnings
 
 
 def warn_about_drop_owned(changes: Iterable[object]) -> list[str]:
-    """Return warnings about what DROP OWNED deletes beside privileges."""
-    warnings: list[str] = []
-    for change in changes:
-        if isinstance(change, DropOwned):
-            where = f" in database {change.database}" if change.database is not None else ""
-            name = change.role.name
-            if change.policies:
-                policies = join_names(change.policies)
-                warnings.append(f"DROP OWNED BY {name}{where} deletes row-level security policies: {policies}")
-            if change.destroyed_count:
-                objects = join_names(change.destroyed, change.destroyed_count)
-                warnings.append(f"DROP OWNED BY {name}{where} destroys what no role inherits: {objects}")
+    """Return warnings about the objects and row-level security policies that DROP OWNED removes."""
+    warnings = []
+    for change in select(changes, DropOwned):
+        subject = f'retiring role "{change.role.name}"{_describe_database(change)}'
+        if change.policies:
+            warnings.append(f"{subject} drops row-level security policies: {join_names(change.policies)}")
+        if change.destroyed_count:
+            objects = join_names(change.destroyed, change.destroyed_count)
+            warnings.append(f"{subject} drops objects that have no new owner: {objects}")
     return warnings
 
 
-def self_appointed(policy: Policy, state: Snapshot) -> list[str]:
-    """Return warnings about undeclared roles that can make themselves members of declared ones (PostgreSQL 16)."""
-    found: dict[str, list[str]] = {}
-    for row in state.memberships:
-        group, member = state.roles.get(row.group), state.roles.get(row.member)
-        if group is None or member is None or not row.automatic or not member.createrole or member.superuser:
+def _warn_about_creators(policy: Policy, snapshot: Snapshot) -> list[str]:
+    """Warn about undeclared roles that hold ADMIN OPTION on declared roles that they created (PostgreSQL 16+)."""
+    groups_by_creator: dict[str, list[str]] = defaultdict(list)
+    for row in snapshot.memberships:
+        group = snapshot.roles.get(row.group)
+        member = snapshot.roles.get(row.member)
+        if group is None or member is None:
             continue
-        declared = group.name in policy.exclusive_groups or group.name in policy.roles
-        if declared and member.name not in policy.roles and member.oid not in state.running_as:
-            found.setdefault(member.name, []).append(group.name)
-    return limit_warnings(
-        [
-            f"{member} is not declared and can make itself a member of {join_names(sorted(groups))}, because "
-            "it created them"
-            for member, groups in sorted(found.items())
-        ],
-        "undeclared roles can join groups that they created",
-    )
+        if not row.automatic or not member.createrole or member.superuser:
+            continue
+        is_managed = group.name in policy.exclusive_groups or group.name in policy.roles
+        if is_managed and member.name not in policy.roles and member.oid not in snapshot.running_as:
+            groups_by_creator[member.name].append(group.name)
 
-
-def left_to_superusers(changes: Iterable[object], state: Snapshot) -> list[str]:
-    """Return a warning if only a superuser can manage some roles after the plan, because it drops the last role with
-    ADMIN OPTION on them (PostgreSQL 16).
-    """
-    dropped = {change.role.oid for change in changes if isinstance(change, DropRole)}
-    login = state.ref(state.server.current_user)
-    if not dropped or state.server.version < 16 or state.roles[login.oid].superuser:
-        return []
-    admins: dict[int, set[int]] = {}
-    for row in state.memberships:
-        if row.admin:
-            admins.setdefault(row.group, set()).add(row.member)
-    names = sorted(
-        state.ref(group).name for group, members in admins.items() if members <= dropped and group not in dropped
-    )
-    if not names:
-        return []
-    what = join_names(names)
-    return [f"after this only a superuser can manage {what}: give {login.name} ADMIN OPTION on that first"]
-
-
-def code_handed_over(changes: Iterable[object]) -> list[str]:
-    """Return a warning for code of retired roles that other roles can then run with the rights of the new owner."""
-    warnings: list[str] = []
-    for change in changes:
-        if isinstance(change, ReassignOwned):
-            code = [str(item) for item in change.code if item.users or (item.users is None and change.escalation)]
-            if code:
-                where = f" in database {change.database}" if change.database is not None else ""
-                who = (
-                    f"{change.new_owner.name}, which {change.escalation}"
-                    if change.escalation
-                    else change.new_owner.name
-                )
-                what = join_names(code, comma="; ")
-                warnings.append(f"code of {change.role.name}{where} can run with the rights of {who}: {what}")
+    warnings = []
+    for creator, groups in sorted(groups_by_creator.items()):
+        names = join_names(sorted(groups))
+        warnings.append(f'undeclared role "{creator}" can grant itself membership in roles that it created: {names}')
     return warnings
 
 
-def held_retirements(held: Sequence[SkippedChange]) -> list[str]:
-    """Return a warning for each retired role that the mode does not drop."""
-    names = sorted(item.change.role.name for item in held if isinstance(item.change, DropRole))
-    return [f"role {name} is to be retired, and the reconciliation mode holds that back" for name in names]
+def _warn_about_last_admin(changes: Sequence[Change], snapshot: Snapshot) -> list[str]:
+    """Warn if the plan drops the last role that has ADMIN OPTION on another role (PostgreSQL 16+)."""
+    dropped = {change.role.oid for change in select(changes, DropRole)}
+    login = snapshot.ref(snapshot.server.current_user)
+    if not dropped or snapshot.server.version < 16 or snapshot.roles[login.oid].superuser:
+        return []
+
+    admins_by_group: dict[int, set[int]] = defaultdict(set)
+    for row in snapshot.memberships:
+        if row.admin:
+            admins_by_group[row.group].add(row.member)
+    orphaned = []
+    for group, admins in admins_by_group.items():
+        if admins <= dropped and group not in dropped:
+            orphaned.append(snapshot.ref(group).name)
+    if not orphaned:
+        return []
+    names = join_names(sorted(orphaned))
+    return [f'only a superuser can manage {names} after this plan. Grant ADMIN OPTION to "{login.name}" first.']
+
+
+def _warn_about_reassigned_code(changes: Sequence[Change]) -> list[str]:
+    """Warn about code that other roles can run as the new owner after REASSIGN OWNED."""
+    warnings = []
+    for change in select(changes, ReassignOwned):
+        reachable = []
+        for item in change.code:
+            if item.users or (item.users is None and change.escalation):
+                reachable.append(str(item))
+        if not reachable:
+            continue
+        new_owner = f'"{change.new_owner.name}"'
+        if change.escalation:
+            new_owner += f", which {change.escalation}"
+        subject = f'code owned by "{change.role.name}"{_describe_database(change)}'
+        warnings.append(f"{subject} can run with the privileges of {new_owner}: {join_names(reachable, comma='; ')}")
+    return warnings
+
+
+def _warn_about_skipped_retirements(skipped_drops: Sequence[SkippedChange]) -> list[str]:
+    names = sorted(item.change.role.name for item in skipped_drops if isinstance(item.change, DropRole))
+    return [f'retirement of role "{name}" is skipped in this reconciliation mode' for name in names]
+
+
+def _describe_database(change: Change) -> str:
+    """Return a phrase that names the change's database, or an empty string for the connected database."""
+    if change.database is None:
+        return ""
+    return f' in database "{change.database}"'

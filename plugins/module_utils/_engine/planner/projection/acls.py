@@ -181,7 +181,7 @@ class AclProjector:
             else:
                 self._revoke(by_column, owner, change)
 
-        new_owner = self._retiring.owner(owner)
+        new_owner = self._retiring.get_final_owner(owner)
         projected: ObjectEntries = {}
         for column, entries in by_column.items():
             reassigned = acl.change_owner(entries, owner, new_owner)

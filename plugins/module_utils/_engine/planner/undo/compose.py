@@ -139,7 +139,7 @@ def _restore_schema_owners(plan: Plan, after: Snapshot, authority: Authority) ->
     changes: list[Change] = []
     for change in reversed(select(plan.changes, AlterSchemaOwner)):
         if change.before.oid not in retiring.roles:
-            current_owner = after.ref(retiring.owner(change.owner.oid))
+            current_owner = after.ref(retiring.get_final_owner(change.owner.oid))
             changes.append(replace(change, owner=change.before, before=current_owner, run_as=None))
     return authorize_schemas(changes, after, authority)
 

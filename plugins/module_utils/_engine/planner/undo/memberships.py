@@ -14,11 +14,12 @@ from typing import NamedTuple
 
 from ...common.grouping import select
 from ...model.changes import AddMember, Change, DropRole, Plan, RemoveMember
+from ...model.desired_state import MembershipKey
 from ...model.memberships import Memberships, find_admins
 from ...model.snapshot import MEMBERSHIP_OPTIONS, Membership, Snapshot
 from ..diff.roles.membership_cycles import prevent_cycles
 from ..diff.roles.membership_grantors import order_removals
-from ..diff.roles.memberships import RowKey, apply_membership_changes, find_default_grantor, make_removal
+from ..diff.roles.memberships import apply_membership_changes, find_default_grantor, make_removal
 
 
 class MembershipUndo(NamedTuple):
@@ -75,7 +76,7 @@ def restore_memberships(plan: Plan, before: Snapshot, after: Snapshot) -> Member
 
 
 def _compare_rows(
-    wanted: Mapping[RowKey, Membership], applied: Snapshot, ignored: Set[RowKey], after: Snapshot
+    wanted: Mapping[MembershipKey, Membership], applied: Snapshot, ignored: Set[MembershipKey], after: Snapshot
 ) -> tuple[list[AddMember], list[RemoveMember]]:
     """Return the grants and revokes that turn the memberships in ``applied`` into the wanted ones."""
     current_rows = {row.key: row for row in applied.memberships}
@@ -125,7 +126,7 @@ def _make_grant(row: Membership, options: Mapping[str, bool], state: Snapshot, *
 
 def _find_restorable_rows(
     before: Snapshot, after: Snapshot, applied: Snapshot, dropped: Set[int]
-) -> tuple[dict[RowKey, Membership], list[str]]:
+) -> tuple[dict[MembershipKey, Membership], list[str]]:
     """Return the original rows as the admin login can restore them, and a limitation for each changed grantor."""
     rows = [row for row in before.memberships if row.group not in dropped and row.member not in dropped]
     unchanged = set(applied.memberships)
@@ -133,7 +134,7 @@ def _find_restorable_rows(
     remaining_roles = before.roles.keys() - dropped
     inherited = Memberships(after).find_inherited(after.server.current_user)
 
-    restorable: dict[RowKey, Membership] = {}
+    restorable: dict[MembershipKey, Membership] = {}
     limitations = []
     for row in rows:
         grantor = row.grantor

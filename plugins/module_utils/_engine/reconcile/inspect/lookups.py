@@ -19,7 +19,8 @@ from ...common.problems import Problem
 from ...common.signatures import list_argument_types, split_signature
 from ...model.policy import GrantEntry, Policy
 from ...model.snapshot import Snapshot
-from ...planner.diff.privileges.bound_entries import Lookups, qualify_type
+from ...planner.diff.privileges.bound_entries import Lookups
+from ...planner.diff.privileges.name_resolution import qualify_type
 
 
 def look_up_names(connection: Connection, policy: Policy, snapshot: Snapshot) -> Lookups:

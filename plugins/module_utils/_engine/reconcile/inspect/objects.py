@@ -27,7 +27,8 @@ from ...model.snapshot import Setting, Snapshot
 from ...planner.diff.privileges.bound_entries import Lookups
 from ...planner.diff.roles.retirements import find_retired_roles
 from ...planner.diff.roles.settings import list_needed_settings
-from ...planner.diff.scope import Scope, compute_scope, expand_schema_patterns
+from ...planner.diff.schema_patterns import expand_schema_patterns
+from ...planner.diff.scope import Scope, compute_scope
 from .lookups import look_up_names
 
 

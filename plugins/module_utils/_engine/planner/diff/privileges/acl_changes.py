@@ -4,31 +4,49 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Turn entries of an ACL into changes, and apply changes to entries."""
+"""Convert between ACL entries and the changes that grant or revoke them."""
 
 from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Iterable
-from typing import Any
+from typing import Any, NamedTuple
 
 from ....model.acl import Entries, Entry, MutableEntries, grant, revoke
 from ....model.changes import DefaultChange, Grant, GrantDefault, PrivilegeChange, Revoke, Target
 from ....model.snapshot import Snapshot
 
 
+class GranteePrivileges(NamedTuple):
+    """The privileges that one grantee holds either all with, or all without, the grant option."""
+
+    grantee: int
+    privileges: frozenset[str]
+    with_grant_option: bool
+
+
 def list_entries(change: PrivilegeChange | DefaultChange, grantor: int | None = None) -> list[Entry]:
-    """Return the entries that a change is about. A GRANT is recorded for the owner, or for another ``grantor``."""
+    """Return the ACL entries that a change grants or revokes.
+
+    Args:
+        change: The change.
+        grantor: Overrides the entries' grantor, which is otherwise that of a ``Revoke``, or the owner.
+    """
+    if grantor is None:
+        grantor = _get_grantor(change)
+    return [Entry(change.grantee.oid, privilege, grantor) for privilege in change.privileges]
+
+
+def _get_grantor(change: PrivilegeChange | DefaultChange) -> int:
     if isinstance(change, Revoke):
-        owner = change.grantor
-    else:
-        owner = change.target.owner if isinstance(change, Grant) else change.owner
-    role = owner.oid if grantor is None else grantor
-    return [Entry(change.grantee.oid, privilege, role) for privilege in change.privileges]
+        return change.grantor.oid
+    if isinstance(change, Grant):
+        return change.target.owner.oid
+    return change.owner.oid
 
 
 def apply_change(entries: MutableEntries, change: PrivilegeChange | DefaultChange) -> None:
-    """Grant or revoke entries as the change does, without anything that depends on them."""
+    """Apply a change to ACL entries in place, without cascading to dependent privileges."""
     for entry in list_entries(change):
         if isinstance(change, (Grant, GrantDefault)):
             grant(entries, entry, change.with_grant_option)
@@ -36,25 +54,31 @@ def apply_change(entries: MutableEntries, change: PrivilegeChange | DefaultChang
             revoke(entries, entry, option_only=change.option_only)
 
 
-def group_by_grantee(entries: Entries) -> list[tuple[int, frozenset[str], bool]]:
-    """Return the privileges that each grantee has alike: all with grant option, or all without."""
+def group_by_grantee(entries: Entries) -> list[GranteePrivileges]:
+    """Group ACL entries by grantee and grant option, sorted in that order."""
     privileges: dict[tuple[int, bool], set[str]] = defaultdict(set)
     for entry, option in entries.items():
         privileges[entry.grantee, option].add(entry.privilege)
-    return [(grantee, frozenset(names), option) for (grantee, option), names in sorted(privileges.items())]
+    groups = []
+    for (grantee, option), names in sorted(privileges.items()):
+        groups.append(GranteePrivileges(grantee, frozenset(names), option))
+    return groups
 
 
-def make_grants(target: Target, entries: Entries, state: Snapshot, **flags: Any) -> list[Grant]:
-    """Compose the GRANTs for these entries."""
-    return [Grant(target, state.ref(role), names, option, **flags) for role, names, option in group_by_grantee(entries)]
+def make_grants(target: Target, entries: Entries, snapshot: Snapshot, **flags: Any) -> list[Grant]:
+    """Return the changes that grant these ACL entries. ``flags`` are passed to each ``Grant``."""
+    grants = []
+    for group in group_by_grantee(entries):
+        grants.append(Grant(target, snapshot.ref(group.grantee), group.privileges, group.with_grant_option, **flags))
+    return grants
 
 
-def make_revokes(target: Target, entries: Iterable[Entry], state: Snapshot, **flags: Any) -> list[Revoke]:
-    """Compose the REVOKEs for these entries, one for each grantee and grantor."""
+def make_revokes(target: Target, entries: Iterable[Entry], snapshot: Snapshot, **flags: Any) -> list[Revoke]:
+    """Return one revocation per grantee and grantor of these ACL entries. ``flags`` are passed to each ``Revoke``."""
     privileges: dict[tuple[int, int], set[str]] = defaultdict(set)
     for entry in entries:
         privileges[entry.grantee, entry.grantor].add(entry.privilege)
-    return [
-        Revoke(target, state.ref(grantee), frozenset(names), state.ref(grantor), **flags)
-        for (grantee, grantor), names in sorted(privileges.items())
-    ]
+    revokes = []
+    for (grantee, grantor), names in sorted(privileges.items()):
+        revokes.append(Revoke(target, snapshot.ref(grantee), frozenset(names), snapshot.ref(grantor), **flags))
+    return revokes

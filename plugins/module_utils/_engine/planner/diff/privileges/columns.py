@@ -4,19 +4,20 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Privileges on columns: what a REVOKE on their table does to them, and columns that one statement can name together.
+"""Preserve column privileges across revocations on their tables, and merge changes that differ only in the column.
 
 REVOKE SELECT ON t FROM a also revokes SELECT (c) ON t from a, if the same role granted both (ExecGrant_Relation in
-PostgreSQL's aclchk.c). So what a plan keeps on columns has to be granted again afterwards.
+aclchk.c). Column privileges that are to remain must therefore be granted again afterward.
 """
 
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from typing import Any, TypeVar
 
+from ....common.grouping import select
 from ....model.acl import Entry, MutableEntries, find_missing
 from ....model.changes import Change, Grant, Revoke, Target
 from ....model.snapshot import Object, ObjectGroup, Snapshot
@@ -26,97 +27,119 @@ _Change = TypeVar("_Change", bound=Change)
 
 
 class TableRevokes:
-    """What a plan revokes on tables, views and the like, and thereby on their columns."""
+    """An index of a plan's revocations on whole relations, which also affect the relations' columns."""
 
     def __init__(self, changes: Iterable[Change]) -> None:
-        #: The tables where an entry goes (with False), and those where its grant option does (with True).
+        #: The OIDs of the affected tables, by ACL entry and by whether that entry has the grant option.
         self._tables: dict[tuple[Entry, bool], set[int]] = defaultdict(set)
-        for change in changes:
-            if isinstance(change, Revoke) and not change.target.columns:
-                tables = {item.oid for item in change.target.objects}
-                for entry in list_entries(change):
-                    for option in (True,) if change.option_only else (False, True):
-                        self._tables[entry, option] |= tables
+        for revoke in select(changes, Revoke):
+            if revoke.target.columns:
+                continue
+            tables = {item.oid for item in revoke.target.objects}
+            for entry in list_entries(revoke):
+                self._tables[entry, True] |= tables
+                if not revoke.option_only:
+                    self._tables[entry, False] |= tables
 
-    def affects(self, entry: Entry, option: bool, tables: Iterable[int]) -> bool:
-        """Return whether an entry loses something on one of these tables. ``option``: it has the grant option."""
-        return not self._tables.get((entry, option), set()).isdisjoint(tables)
+    def affects(self, entry: Entry, has_option: bool, tables: Iterable[int]) -> bool:
+        """Return whether a column's ACL entry loses its privilege or its grant option on any of these tables."""
+        affected = self._tables.get((entry, has_option), set())
+        return not affected.isdisjoint(tables)
 
 
-def preserve_column_privileges(changes: Sequence[Change], state: Snapshot) -> list[Change]:
-    """Return the changes so that columns keep what a REVOKE on their table would take.
+def preserve_column_privileges(changes: Sequence[Change], snapshot: Snapshot) -> list[Change]:
+    """Return the changes, adjusted so that a revocation on a table does not remove column privileges that must remain.
 
-    It is granted again after the revokes, and new grants that would be lost wait for them too.
+    Existing column privileges are granted again after the revocations, and new ones are postponed until then.
     """
-    if not any(isinstance(change, Revoke) and not change.target.columns for change in changes):
+    if all(revoke.target.columns for revoke in select(changes, Revoke)):
         return list(changes)
     revokes = TableRevokes(changes)
-    return [*(_delay_grant(change, revokes) for change in changes), *_compose_regrants(changes, revokes, state)]
+    adjusted = [_postpone_grant(change, revokes) for change in changes]
+    adjusted += _make_regrants(changes, revokes, snapshot)
+    return adjusted
 
 
-def _delay_grant(change: Change, revokes: TableRevokes) -> Change:
-    if isinstance(change, Grant) and change.target.columns and not change.transient:
-        tables = [item.oid for item in change.target.objects]
-        entries = list_entries(change)
-        if any(revokes.affects(entry, change.with_grant_option, tables) for entry in entries):
+def _postpone_grant(change: Change, revokes: TableRevokes) -> Change:
+    """Return the change, marked as late if it is a column grant that a revocation on the table would undo."""
+    if not isinstance(change, Grant) or not change.target.columns or change.transient:
+        return change
+    tables = [item.oid for item in change.target.objects]
+    for entry in list_entries(change):
+        if revokes.affects(entry, change.with_grant_option, tables):
             return replace(change, late=True)
     return change
 
 
-def _compose_regrants(changes: Sequence[Change], revokes: TableRevokes, state: Snapshot) -> Iterator[Grant]:
-    """Compose the GRANTs for what only the revokes on tables take from columns."""
-    planned: dict[tuple[str, int], list[Grant | Revoke]] = defaultdict(list)
-    for change in changes:
-        if isinstance(change, (Grant, Revoke)):
-            for column in change.target.columns:
-                for item in change.target.objects:
-                    planned[column, item.oid].append(change)
-    for group in state.groups:
+def _make_regrants(changes: Sequence[Change], revokes: TableRevokes, snapshot: Snapshot) -> Iterator[Grant]:
+    """Yield the grants that restore column privileges lost as a side effect of revocations on tables."""
+    column_changes = _index_by_column(changes)
+    for group in snapshot.groups:
         if group.column is None or group.schema is None:
             continue
-        #: The tables where the column loses the same entries.
-        tables: dict[tuple[tuple[Entry, bool], ...], list[Object]] = defaultdict(list)
-        for item in group.members.objects():
-            on_column = planned.get((group.column, item.oid), ())
-            tables[tuple(_find_lost_entries(group, item.oid, on_column, revokes))].append(item)
-        schema, owner = state.schemas[group.schema].name, state.ref(group.owner)
-        target = Target(group.kind, schema, (), owner, (group.column,), group.extension)
-        for lost, objects in tables.items():
-            yield from make_grants(
-                target._replace(objects=tuple(objects)), dict(lost), state, compensating=True, late=True
-            )
+        tables_by_loss: dict[tuple[tuple[Entry, bool], ...], list[Object]] = defaultdict(list)
+        for table in group.members.objects():
+            planned = column_changes.get((group.column, table.oid), ())
+            lost = tuple(_find_lost_entries(group, table.oid, planned, revokes))
+            tables_by_loss[lost].append(table)
+
+        schema = snapshot.schemas[group.schema].name
+        owner = snapshot.ref(group.owner)
+        for lost, tables in tables_by_loss.items():
+            target = Target(group.kind, schema, tuple(tables), owner, (group.column,), group.extension)
+            yield from make_grants(target, dict(lost), snapshot, compensating=True, late=True)
+
+
+def _index_by_column(changes: Iterable[Change]) -> Mapping[tuple[str, int], Sequence[Grant | Revoke]]:
+    """Return the changes to column privileges, by column name and table OID."""
+    index: dict[tuple[str, int], list[Grant | Revoke]] = defaultdict(list)
+    for change in changes:
+        if not isinstance(change, (Grant, Revoke)):
+            continue
+        for column in change.target.columns:
+            for table in change.target.objects:
+                index[column, table.oid].append(change)
+    return index
 
 
 def _find_lost_entries(
     group: ObjectGroup, table: int, planned: Iterable[Grant | Revoke], revokes: TableRevokes
 ) -> Iterator[tuple[Entry, bool]]:
-    """Return a column's entries that the plan keeps, and that only the revokes on its table take."""
+    """Yield the column's ACL entries, with their grant option, that are lost only to the revocations on its table."""
     kept = dict(group.acl.entries)
     granted: MutableEntries = {}
     for change in planned:
         if isinstance(change, Grant) and not change.transient:
             apply_change(granted, change)
-        elif isinstance(change, Revoke) and not change.cascade:  # that is only for a moment
+        elif isinstance(change, Revoke) and not change.cascade:  # A cascading revocation is only temporary.
             apply_change(kept, change)
     for entry, option in kept.items():
-        by_owner = entry._replace(grantor=group.owner)
-        if revokes.affects(entry, option, [table]) and find_missing({by_owner: option}, granted):
+        from_owner = entry._replace(grantor=group.owner)
+        if revokes.affects(entry, option, [table]) and find_missing({from_owner: option}, granted):
             yield entry, option
 
 
 def merge_columns(changes: Sequence[_Change]) -> list[_Change]:
-    """Make one change of those that differ only in the column."""
-    alike: dict[Any, list[Any]] = {}
-    for number, change in enumerate(changes):
-        on_columns = isinstance(change, (Grant, Revoke)) and change.target.columns
-        alike.setdefault(_replace_columns(change, ()) if on_columns else number, []).append(change)
-    return [found[0] if len(found) == 1 else _merge(found) for found in alike.values()]
+    """Merge the changes that differ only in their columns. A merged change takes the position of its first part."""
+    groups: dict[object, list[_Change]] = defaultdict(list)
+    for position, change in enumerate(changes):
+        if isinstance(change, (Grant, Revoke)) and change.target.columns:
+            groups[_replace_columns(change, ())].append(change)
+        else:
+            groups[position].append(change)
+    return [_merge(group) for group in groups.values()]
 
 
 def _merge(changes: Sequence[Any]) -> Any:
-    columns = {column for change in changes for column in change.target.columns}
-    sources = dict.fromkeys(source for change in changes for source in change.sources)
-    return replace(_replace_columns(changes[0], sorted(columns)), sources=tuple(sources))
+    if len(changes) == 1:
+        return changes[0]
+    columns: set[str] = set()
+    sources: list[str] = []
+    for change in changes:
+        columns.update(change.target.columns)
+        sources += change.sources
+    merged = _replace_columns(changes[0], sorted(columns))
+    return replace(merged, sources=tuple(dict.fromkeys(sources)))
 
 
 def _replace_columns(change: Any, columns: Iterable[str]) -> Any:

@@ -4,80 +4,86 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Compare default privileges with the rules: the global layer of each owner, and one layer for each schema.
+"""Compare default privileges with the manifest.
 
-A row of the global layer holds the complete ACL, and without a row the built-in default applies. A schema's row holds
-only what is added to that (PostgreSQL documentation, "pg_default_acl").
+Each owner has a global layer of default privileges, and one layer per schema. A row for the global layer holds the
+complete ACL, and the built-in default applies if there is no row. A row for a schema holds only additions to the global
+layer. See "pg_default_acl" in the PostgreSQL documentation.
 """
 
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterable, Mapping, Set
+from collections.abc import Iterable, Iterator, Mapping, Set
 from typing import NamedTuple, Optional
 
 from ....common.grouping import select
 from ....common.privileges import DEFAULT_COVERS, KINDS, PUBLIC, PUBLIC_OID
 from ....common.problems import Problem
 from ....model.acl import Acl, MutableEntries, default_acl
-from ....model.changes import Change, GrantDefault, RevokeDefault
-from ....model.policy import Policy
+from ....model.changes import Change, DefaultChange, GrantDefault, RevokeDefault
+from ....model.policy import DefaultPrivilegeEntry, Policy
 from ....model.snapshot import Snapshot
 from ..roles.attributes import find_declared_roles
 from ..scope import Scope
 from .acl_changes import apply_change
-from .bound_entries import Grantees, Line, check_server_version, combine, expand_privileges
+from .binding import check_server_version, expand_privileges, find_grantee
+from .bound_entries import BoundEntry, Grantees, combine_entries
 from .differences import compare_acl
 
-#: Owner, schema name or None for the global layer, and kind.
+#: An owner's OID, a schema name (None for the global layer), and an object kind.
 Layer = tuple[int, Optional[str], str]
 
-#: The kind of default privileges that new objects of each kind get.
+#: The kind of default privileges that applies to new objects of each kind.
 _COVERED_BY = {kind: default for default, kinds in DEFAULT_COVERS.items() for kind in kinds}
 
 
-def read_layers(state: Snapshot) -> dict[Layer, Acl]:
-    """Return the layers that have a row in the catalog."""
+def read_layers(snapshot: Snapshot) -> dict[Layer, Acl]:
+    """Return the ACL of each layer that has a row in pg_default_acl."""
     layers: dict[Layer, Acl] = {}
-    for row in state.default_acls:
-        schema = None if row.schema is None else state.schemas.get(row.schema)
-        if row.schema is None or schema is not None:
-            layers[row.owner, schema.name if schema else None, row.kind] = row.acl
+    for row in snapshot.default_acls:
+        if row.schema is None:
+            layers[row.owner, None, row.kind] = row.acl
+        elif row.schema in snapshot.schemas:
+            layers[row.owner, snapshot.schemas[row.schema].name, row.kind] = row.acl
     return layers
 
 
 def find_layer_acl(layer: Layer, layers: Mapping[Layer, Acl], version: int) -> Acl:
-    """Return a layer's ACL, whether it has a row or not."""
-    owner, schema, kind = layer
+    """Return a layer's ACL from ``layers``, or the ACL that applies if the layer has no row."""
     if layer in layers:
         return layers[layer]
-    return default_acl(kind, owner, version) if schema is None else Acl()
+    owner, schema, kind = layer
+    if schema is None:
+        return default_acl(kind, owner, version)
+    return Acl()
 
 
 def change_layers(
     layers: Mapping[Layer, Acl], changes: Iterable[Change], version: int
 ) -> dict[Layer, tuple[MutableEntries, MutableEntries]]:
-    """Return the entries of each layer that a plan changes, before and after. Grants run before revokes."""
-    entries: dict[Layer, tuple[MutableEntries, MutableEntries]] = {}
+    """Return the ACL entries before and after a plan, for each layer that it changes."""
     changes = list(changes)
-    ordered: list[GrantDefault | RevokeDefault] = [
-        *select(changes, GrantDefault),
-        *select(changes, RevokeDefault),
-    ]
-    for change in ordered:
-        layer = change.owner.oid, change.schema, change.kind
+    grants_first: list[DefaultChange] = [*select(changes, GrantDefault), *select(changes, RevokeDefault)]
+    entries: dict[Layer, tuple[MutableEntries, MutableEntries]] = {}
+    for change in grants_first:
+        layer = (change.owner.oid, change.schema, change.kind)
         if layer not in entries:
             acl = find_layer_acl(layer, layers, version)
-            entries[layer] = dict(acl.entries), dict(acl.entries)
-        apply_change(entries[layer][1], change)
+            entries[layer] = (dict(acl.entries), dict(acl.entries))
+        _before, after = entries[layer]
+        apply_change(after, change)
     return entries
 
 
 class BoundDefaults(NamedTuple):
-    """Default rules by layer.
+    """A manifest's default privileges, with their names resolved.
 
-    ``permitted``: those that existing objects may have, too. ``claimed``: the layers that rules of another tool's file
-    make managed. ``required``: the owners that the manifest names.
+    Attributes:
+        wanted: The declared privileges of each layer.
+        permitted: The part of ``wanted`` that existing objects may have as well.
+        claimed: The layers that are managed because a file in another tool's format has entries for them.
+        required: The OIDs of the owners that entries name explicitly.
     """
 
     wanted: Mapping[Layer, Grantees]
@@ -86,85 +92,157 @@ class BoundDefaults(NamedTuple):
     required: Set[int]
 
 
-def bind_defaults(policy: Policy, state: Snapshot) -> tuple[BoundDefaults, list[Problem]]:
-    """Return the default rules for what exists, and what is wrong with them."""
-    lines: dict[Layer, list[Line]] = defaultdict(list)
-    permitted: dict[Layer, list[Line]] = defaultdict(list)
+def bind_defaults(policy: Policy, snapshot: Snapshot) -> tuple[BoundDefaults, list[Problem]]:
+    """Resolve the names in a policy's default privileges.
+
+    Returns:
+        The entries that could be resolved, and the problems with the others. Missing roles are not reported here.
+    """
+    version = snapshot.server.version
+    wanted: dict[Layer, list[BoundEntry]] = defaultdict(list)
+    permitted: dict[Layer, list[BoundEntry]] = defaultdict(list)
     claimed: set[Layer] = set()
     required: set[int] = set()
     problems: list[Problem] = []
-    for rule in policy.default_privileges:
-        problem = check_server_version(rule.privileges, rule.kind, state.server.version, rule.source, default=True)
+    for entry in policy.default_privileges:
+        problem = check_server_version(entry.privileges, entry.kind, version, entry.source, default=True)
         if problem:
             problems.append(problem)
             continue
-        owner = state.role_oid(rule.owner)
-        grantee = PUBLIC_OID if rule.role == PUBLIC else state.role_oid(rule.role)
+        owner = snapshot.role_oid(entry.owner)
+        grantee = find_grantee(entry.role, snapshot)
         if owner is None or grantee is None:
-            continue  # reported with the missing roles
-        if rule.schema is not None and state.schema_named(rule.schema) is None:
-            problems.append(
-                Problem(
-                    path=rule.source,
-                    object=rule.schema,
-                    message=f'schema "{rule.schema}" does not exist',
-                    hint="Create the schema, or declare it in schemas.",
-                    code="object_missing",
-                )
-            )
+            continue  # find_missing_roles reports this.
+        if entry.schema is not None and snapshot.schema_named(entry.schema) is None:
+            problems.append(_report_missing_schema(entry))
             continue
-        layer = (owner, rule.schema, rule.kind)
-        privileges = expand_privileges(rule.privileges, rule.kind, state.server.version)
-        line = Line((grantee,), privileges, rule.source, rule.present, rule.with_grant_option, ended=rule.expired)
-        lines[layer].append(line)
-        if rule.allows_existing or not rule.implied:
-            permitted[layer].append(line)
-        if not rule.implied:
+
+        layer = (owner, entry.schema, entry.kind)
+        privileges = expand_privileges(entry.privileges, entry.kind, version)
+        bound = BoundEntry(
+            (grantee,), privileges, entry.source, entry.present, entry.with_grant_option, expired=entry.expired
+        )
+        wanted[layer].append(bound)
+        if entry.allows_existing or not entry.implied:
+            permitted[layer].append(bound)
+        if not entry.implied:
             required.add(owner)
-        if rule.present and rule.role != PUBLIC and rule.without_implied:
+        if entry.present and entry.role != PUBLIC and entry.without_implied:
             claimed.add(layer)
-    wanted, allowed = ({layer: combine(found) for layer, found in part.items()} for part in (lines, permitted))
-    return BoundDefaults(wanted, allowed, claimed, required), problems
+    return BoundDefaults(_combine_layers(wanted), _combine_layers(permitted), claimed, required), problems
 
 
-def find_allowed(rules: BoundDefaults, owner: int, schema: str | None, kind: str) -> list[Grantees]:
-    """Return what declared default privileges allow on existing objects, where it is neither granted nor revoked."""
-    layers = [(owner, place, _COVERED_BY.get(kind, "")) for place in (schema, None)]
-    return [rules.permitted[layer] for layer in layers if layer in rules.permitted]
+def _combine_layers(layers: Mapping[Layer, list[BoundEntry]]) -> dict[Layer, Grantees]:
+    return {layer: combine_entries(entries) for layer, entries in layers.items()}
 
 
-def default_changes(
-    policy: Policy, state: Snapshot, scope: Scope
-) -> tuple[list[GrantDefault | RevokeDefault], list[Problem]]:
-    """Return all differences of default privileges; those with ``claimed=False`` are only reported.
+def _report_missing_schema(entry: DefaultPrivilegeEntry) -> Problem:
+    return Problem(
+        path=entry.source,
+        object=entry.schema,
+        message=f'schema "{entry.schema}" does not exist',
+        hint="Create the schema, or declare it in schemas.",
+        code="object_missing",
+    )
 
-    Also return a problem for each rule that cannot be applied.
+
+def find_allowed(defaults: BoundDefaults, owner: int, schema: str | None, kind: str) -> list[Grantees]:
+    """Return the declared default privileges that cover an existing object. They are neither granted nor revoked."""
+    default_kind = _COVERED_BY.get(kind, "")
+    allowed = []
+    for layer in ((owner, schema, default_kind), (owner, None, default_kind)):
+        if layer in defaults.permitted:
+            allowed.append(defaults.permitted[layer])
+    return allowed
+
+
+def compare_default_privileges(
+    policy: Policy, snapshot: Snapshot, scope: Scope
+) -> tuple[list[DefaultChange], list[Problem]]:
+    """Compare pg_default_acl with the manifest.
+
+    Returns:
+        All differences, and a problem for each entry that cannot be applied. Revocations with ``claimed=False`` are
+        unmanaged, and are only reported.
     """
-    rules, problems = bind_defaults(policy, state)
-    creators = {schema.create_owner for schema in policy.schemas.values()}
-    named = {*rules.required, *(state.role_oid(name) for name in creators if name)}
-    declared = find_declared_roles(policy, state)
-    layers = read_layers(state)
-    changes: list[GrantDefault | RevokeDefault] = []
-    for layer in sorted({*rules.wanted, *layers}, key=lambda key: (key[0], key[1] or "", key[1] is not None, key[2])):
+    defaults, problems = bind_defaults(policy, snapshot)
+    comparer = _LayerComparer(policy, snapshot, scope, defaults)
+    return comparer.compare_all(), problems
+
+
+class _LayerComparer:
+    """Compares each layer that is declared or has a row."""
+
+    def __init__(self, policy: Policy, snapshot: Snapshot, scope: Scope, defaults: BoundDefaults) -> None:
+        self._snapshot = snapshot
+        self._scope = scope
+        self._defaults = defaults
+        self._layers = read_layers(snapshot)
+        self._declared_roles = find_declared_roles(policy, snapshot)
+        #: The owners that the manifest names, in an entry or as the owner of a schema.
+        self._named_owners: set[int | None] = set(defaults.required)
+        for schema in policy.schemas.values():
+            if schema.create_owner:
+                self._named_owners.add(snapshot.role_oid(schema.create_owner))
+
+    def compare_all(self) -> list[DefaultChange]:
+        """Return the differences, ordered by layer."""
+        changes: list[DefaultChange] = []
+        for layer in sorted({*self._defaults.wanted, *self._layers}, key=_get_sort_key):
+            changes += self._compare(layer)
+        return changes
+
+    def _compare(self, layer: Layer) -> Iterator[DefaultChange]:
         owner, schema, kind = layer
-        claims = scope.schemas.get(schema or "", ())
-        spares_public = schema is None or schema in scope.spares_public
-        claimed = layer in rules.claimed or (bool(claims) and (owner in named or not spares_public))
-        managed = bool(claims) or claimed or (schema is None and (owner in named or bool(scope.schemas)))
-        acl = find_layer_acl(layer, layers, state.server.version)
-        by_public = None if spares_public or kind not in KINDS else KINDS[kind].public
-        for found in compare_acl(owner, acl, rules.wanted.get(layer, {}), managed=True, spared={PUBLIC_OID: by_public}):
-            is_undeclared = found.grantor is not None and not found.explicit
-            if is_undeclared and not managed and found.grantee not in declared:
-                continue
-            what = (state.ref(owner), schema, kind, state.ref(found.grantee), found.privileges, found.option)
-            optional = owner not in named
-            if found.grantor is None:
-                changes.append(GrantDefault(*what, upgrade=found.upgrade, optional=optional, sources=found.rules))
-            else:
-                explicit, ended = found.explicit, found.ended
-                sources = found.rules if explicit or not claims else claims
-                change = RevokeDefault(*what, explicit, claimed or explicit, ended, optional, sources=sources)
-                changes.append(change)
-    return changes, problems
+        snapshot = self._snapshot
+        is_named = owner in self._named_owners
+        claims = self._scope.schemas.get(schema or "", ())
+        spares_public = schema is None or schema in self._scope.spares_public
+        # Undeclared privileges are revoked in a claimed layer. In other layers they are reported: for all grantees if
+        # the layer affects a managed schema or a named owner, and otherwise only for declared roles.
+        claimed = layer in self._defaults.claimed or (bool(claims) and (is_named or not spares_public))
+        is_relevant_global = schema is None and (is_named or bool(self._scope.schemas))
+        reports_all = bool(claims) or claimed or is_relevant_global
+
+        spared_for_public = None
+        if not spares_public and kind in KINDS:
+            spared_for_public = KINDS[kind].public
+        acl = find_layer_acl(layer, self._layers, snapshot.server.version)
+        wanted = self._defaults.wanted.get(layer, {})
+        for difference in compare_acl(owner, acl, wanted, managed=True, spared={PUBLIC_OID: spared_for_public}):
+            grantee = snapshot.ref(difference.grantee)
+            if difference.grantor is None:
+                yield GrantDefault(
+                    snapshot.ref(owner),
+                    schema,
+                    kind,
+                    grantee,
+                    difference.privileges,
+                    with_grant_option=difference.option,
+                    upgrade=difference.upgrade,
+                    optional=not is_named,
+                    sources=difference.sources,
+                )
+            elif difference.explicit or reports_all or difference.grantee in self._declared_roles:
+                sources = difference.sources
+                if claims and not difference.explicit:
+                    sources = claims
+                yield RevokeDefault(
+                    snapshot.ref(owner),
+                    schema,
+                    kind,
+                    grantee,
+                    difference.privileges,
+                    option_only=difference.option,
+                    explicit=difference.explicit,
+                    claimed=claimed or difference.explicit,
+                    entry_expired=difference.expired,
+                    optional=not is_named,
+                    sources=sources,
+                )
+
+
+def _get_sort_key(layer: Layer) -> tuple[object, ...]:
+    """Sort by owner, schema and kind, with each owner's global layer first."""
+    owner, schema, kind = layer
+    return owner, schema or "", schema is not None, kind

@@ -4,29 +4,42 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Compare an ACL with the rules about it, for objects and for default privileges alike."""
+"""Compare one ACL with the declared privileges. Objects and default privileges share this comparison."""
 
 from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Set
-from typing import NamedTuple
+from typing import NamedTuple, Optional
 
 from ....common.privileges import PUBLIC_OID
 from ....model.acl import Acl
-from .bound_entries import DesiredPrivileges, Grantees
+from .bound_entries import NO_PRIVILEGES, DesiredPrivileges, Grantees
 
-_NOTHING = DesiredPrivileges()
+#: The undeclared privileges that each grantee keeps on a managed object. None stands for all of them.
+SparedPrivileges = Mapping[int, Optional[Set[str]]]
+
+#: One grantee's part of an ACL: whether it holds the grant option, by privilege and grantor.
+_HeldPrivileges = Mapping[str, Mapping[int, bool]]
+
 _EMPTY: Set[str] = frozenset()
-_NOBODY: Mapping[int, Set[str] | None] = {}
+_NONE_SPARED: SparedPrivileges = {}
 
 
 class Difference(NamedTuple):
-    """Privileges to grant or, if there is a ``grantor``, to revoke. ``option``: grant with grant option, or revoke only
-    that.
+    """Privileges to grant to one grantee, or to revoke from it.
 
-    ``extension``: the objects belong to an extension, and no rule asks for this change by their names. ``exclusive``: a
-    rule says that no other role may have them.
+    Attributes:
+        grantee: The grantee's OID.
+        privileges: The privileges.
+        grantor: For a revocation, the role that granted the privileges. None for a grant.
+        option: Whether to grant with the grant option, or to revoke only the grant option.
+        explicit: Whether an entry requests the revocation, as opposed to the privileges being undeclared.
+        upgrade: Whether the grantee already has the privileges, and lacks only the grant option.
+        sources: The source locations of the entries responsible.
+        extension: Whether the objects are extension members that no entry names for this change.
+        exclusive: Whether the revocation is due to an entry with ``exclusive: true``.
+        expired: Whether the revocation is due to an expiry.
     """
 
     grantee: int
@@ -35,10 +48,10 @@ class Difference(NamedTuple):
     option: bool = False
     explicit: bool = False
     upgrade: bool = False
-    rules: tuple[str, ...] = ()
+    sources: tuple[str, ...] = ()
     extension: bool = False
     exclusive: bool = False
-    ended: bool = False
+    expired: bool = False
 
 
 def compare_acl(
@@ -47,86 +60,137 @@ def compare_acl(
     grantees: Grantees,
     managed: bool,
     allowed: Iterable[Grantees] = (),
-    spared: Mapping[int, Set[str] | None] = _NOBODY,
+    spared: SparedPrivileges = _NONE_SPARED,
     exclusive: Set[str] = _EMPTY,
-    only_adds: bool = False,
+    additive: bool = False,
 ) -> Iterator[Difference]:
-    """Return what differs between an ACL and the rules about it.
+    """Yield the differences between an ACL and the declared privileges, ordered by grantee.
 
-    ``managed``: what no rule mentions is revoked, except from the owner. ``allowed``: what may stay although no rule
-    asks for it. ``spared``: what grantees keep all the same, None for everything. ``exclusive``: privileges that go
-    wherever no rule gives them, also from PUBLIC.
+    Args:
+        owner: The object's owner, from which nothing is ever revoked.
+        acl: The current ACL.
+        grantees: The declared privileges.
+        managed: Whether undeclared privileges are revoked.
+        allowed: Privileges that are neither granted nor revoked.
+        spared: Undeclared privileges that are kept although the object is managed.
+        exclusive: Privileges that are revoked from every grantee without an entry, including PUBLIC.
+        additive: Whether the run is in additive mode, in which PUBLIC keeps its undeclared privileges.
     """
     held_by = acl.grantees()
-    public, everybody = grantees.get(PUBLIC_OID, _NOTHING), set(held_by.get(PUBLIC_OID, ()))
-    kept_by_public = spared.get(PUBLIC_OID, _EMPTY)
-    if managed and kept_by_public is not None and not only_adds:
-        everybody &= kept_by_public
-    everybody = ((everybody - exclusive) | public.granted | public.implied) - public.absent
+    public_keeps = set(held_by.get(PUBLIC_OID, ()))
+    spared_for_public = spared.get(PUBLIC_OID, _EMPTY)
+    if managed and spared_for_public is not None and not additive:
+        public_keeps &= spared_for_public
+    public_keeps -= exclusive
+    declared_for_public = grantees.get(PUBLIC_OID, NO_PRIVILEGES)
+    public_after = (
+        public_keeps | declared_for_public.granted | declared_for_public.implied
+    ) - declared_for_public.absent
+
     for grantee in sorted({*grantees, *held_by}):
-        wanted, held = grantees.get(grantee, _NOTHING), held_by.get(grantee, {})
+        wanted = grantees.get(grantee, NO_PRIVILEGES)
+        held = held_by.get(grantee, {})
         if wanted.granted or wanted.implied:
-            needed = wanted.implied if grantee == PUBLIC_OID else wanted.implied - everybody
-            yield from _find_lacking(grantee, held, wanted, needed, grantee == owner)
+            implied = wanted.implied
+            if grantee != PUBLIC_OID:
+                implied = implied - public_after
+            yield from _find_missing(grantee, held, wanted, implied, is_owner=grantee == owner)
         if held and grantee != owner:
-            kept = wanted.granted | wanted.implied
-            option = set(wanted.option)
-            for layer in allowed:
-                if grantee in layer:
-                    kept |= layer[grantee].granted - wanted.absent
-                    option |= layer[grantee].option - wanted.absent
-            own = spared.get(grantee, _EMPTY)
-            surplus = [*_find_surplus(grantee, held, wanted, kept, option, managed, own)]
+            finder = _ExcessFinder(grantee, wanted, allowed)
+            own_spared = spared.get(grantee, _EMPTY)
+            excess = finder.find(held, managed, own_spared)
             if exclusive:
-                found = {name for difference in surplus for name in difference.privileges if not difference.option}
-                # Foreign keys need the owners' USAGE on the schema.
-                own = _EMPTY if grantee == PUBLIC_OID or own is None else own & {"USAGE"}
-                others = {name: held[name] for name in held.keys() & exclusive - found}
-                more = _find_surplus(grantee, others, wanted, kept, option, True, own)
-                surplus += (difference._replace(exclusive=True) for difference in more if not difference.option)
-            yield from surplus
+                excess += finder.find_exclusive(held, exclusive, excess, own_spared)
+            yield from excess
 
 
-def _find_lacking(
-    grantee: int,
-    held: Mapping[str, Mapping[int, bool]],
-    wanted: DesiredPrivileges,
-    needed: Set[str],
-    is_owner: bool,
+def _find_missing(
+    grantee: int, held: _HeldPrivileges, wanted: DesiredPrivileges, implied: Set[str], *, is_owner: bool
 ) -> Iterator[Difference]:
-    new = (wanted.granted | needed) - held.keys()
-    # An owner has every grant option.
-    upgraded = {p for p in wanted.option & held.keys() if not is_owner and not any(held[p].values())}
-    for privileges, option, upgrade in (
-        (new - wanted.option, False, False),
-        (new & wanted.option, True, False),
-        (upgraded, True, True),
-    ):
-        if privileges:
-            rules = wanted.sources(privileges)
-            yield Difference(grantee, frozenset(privileges), option=option, upgrade=upgrade, rules=rules)
+    """Yield the grants of the privileges and grant options that a grantee lacks."""
+    missing = (wanted.granted | implied) - held.keys()
+    without_option = frozenset(missing - wanted.option)
+    if without_option:
+        yield Difference(grantee, without_option, sources=wanted.list_sources(without_option))
+    with_option = frozenset(missing & wanted.option)
+    if with_option:
+        yield Difference(grantee, with_option, option=True, sources=wanted.list_sources(with_option))
+
+    if is_owner:
+        return  # An owner implicitly holds every grant option.
+    upgraded = frozenset(name for name in wanted.option & held.keys() if not any(held[name].values()))
+    if upgraded:
+        yield Difference(grantee, upgraded, option=True, upgrade=True, sources=wanted.list_sources(upgraded))
 
 
-def _find_surplus(
-    grantee: int,
-    held: Mapping[str, Mapping[int, bool]],
-    wanted: DesiredPrivileges,
-    kept: Set[str],
-    kept_option: Set[str],
-    managed: bool,
-    spared: Set[str] | None,
-) -> Iterator[Difference]:
-    surplus: dict[tuple[int, bool, bool, bool], set[str]] = defaultdict(set)
-    for privilege, grantors in held.items():
-        explicit = privilege in wanted.absent
-        enforced = managed and spared is not None and privilege not in spared
-        for grantor, option in grantors.items():
-            if explicit or (enforced and privilege not in kept):
-                surplus[grantor, False, explicit, privilege in wanted.ended].add(privilege)
-            elif option and privilege in wanted.without_option:
-                surplus[grantor, True, True, False].add(privilege)
-            elif option and enforced and privilege not in kept_option:
-                surplus[grantor, True, False, False].add(privilege)
-    for (grantor, option_only, explicit, ended), privileges in sorted(surplus.items()):
-        rules = wanted.sources(privileges)
-        yield Difference(grantee, frozenset(privileges), grantor, option_only, explicit, rules=rules, ended=ended)
+class _RevocationKey(NamedTuple):
+    """The properties that privileges must share to be revoked together. The field order determines the sort order."""
+
+    grantor: int
+    option_only: bool
+    explicit: bool
+    expired: bool = False
+
+
+class _ExcessFinder:
+    """Finds the privileges and grant options to revoke from one grantee."""
+
+    def __init__(self, grantee: int, wanted: DesiredPrivileges, allowed: Iterable[Grantees]) -> None:
+        self._grantee = grantee
+        self._wanted = wanted
+        self._permitted = wanted.granted | wanted.implied
+        self._permitted_options = set(wanted.option)
+        for layer in allowed:
+            if grantee in layer:
+                self._permitted |= layer[grantee].granted - wanted.absent
+                self._permitted_options |= layer[grantee].option - wanted.absent
+
+    def find(self, held: _HeldPrivileges, managed: bool, spared: Set[str] | None) -> list[Difference]:
+        """Return the revocations that entries request and, on a managed object, those of undeclared privileges."""
+        wanted = self._wanted
+        excess: dict[_RevocationKey, set[str]] = defaultdict(set)
+        for privilege, grantors in held.items():
+            explicit = privilege in wanted.absent
+            enforced = managed and spared is not None and privilege not in spared
+            for grantor, has_option in grantors.items():
+                if explicit or (enforced and privilege not in self._permitted):
+                    expired = privilege in wanted.expired
+                    key = _RevocationKey(grantor, option_only=False, explicit=explicit, expired=expired)
+                elif has_option and privilege in wanted.without_option:
+                    key = _RevocationKey(grantor, option_only=True, explicit=True)
+                elif has_option and enforced and privilege not in self._permitted_options:
+                    key = _RevocationKey(grantor, option_only=True, explicit=False)
+                else:
+                    continue
+                excess[key].add(privilege)
+
+        differences = []
+        for key, privileges in sorted(excess.items()):
+            difference = Difference(
+                self._grantee,
+                frozenset(privileges),
+                grantor=key.grantor,
+                option=key.option_only,
+                explicit=key.explicit,
+                sources=wanted.list_sources(privileges),
+                expired=key.expired,
+            )
+            differences.append(difference)
+        return differences
+
+    def find_exclusive(
+        self, held: _HeldPrivileges, exclusive: Set[str], planned: Iterable[Difference], spared: Set[str] | None
+    ) -> list[Difference]:
+        """Return the revocations of exclusive privileges that the ``planned`` revocations do not already cover."""
+        revoked: set[str] = set()
+        for difference in planned:
+            if not difference.option:
+                revoked |= difference.privileges
+        remaining = {name: held[name] for name in held.keys() & (exclusive - revoked)}
+
+        still_spared = _EMPTY
+        if self._grantee != PUBLIC_OID and spared is not None:
+            # Foreign key checks need the table owner's USAGE on the schema.
+            still_spared = spared & {"USAGE"}
+        differences = self.find(remaining, managed=True, spared=still_spared)
+        return [difference._replace(exclusive=True) for difference in differences if not difference.option]

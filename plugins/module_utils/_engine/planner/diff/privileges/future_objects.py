@@ -4,11 +4,11 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Find the default privileges that lines with ``name: "*"`` need, because they are also about later objects."""
+"""Derive default privileges from wildcard entries, which cover future objects as well as existing ones."""
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterator, Sequence, Set
 from dataclasses import replace
 
 from ....common.privileges import ALL, KINDS, PUBLIC, PUBLIC_OID, is_system_schema
@@ -19,115 +19,154 @@ from ....model.snapshot import Snapshot
 from ..roles.retirements import NO_RETIRING_ROLES, RetiringRoles, find_owners
 
 
-def add_later_rules(policy: DesiredState, creators: CreatorFinder) -> DesiredState:
-    """Return the policy with a default rule for each role that creates objects in the schemas of such lines."""
-    rules = [
-        made
-        for rule in list_future_rules(policy)
-        if not is_system_schema(str(rule.schema))
-        for creator in creators.find(str(rule.schema))
-        for made in _make_rules(rule, creator)
-    ]
-    warnings = [*policy.warnings, *creators.warn_about_public(policy)]
-    return replace(policy, default_privileges=(*policy.default_privileges, *rules), warnings=tuple(warnings))
+def add_implied_defaults(desired: DesiredState, creators: CreatorFinder) -> DesiredState:
+    """Return the desired state with default privileges for each role that can create objects that a wildcard covers."""
+    defaults = list(desired.default_privileges)
+    for entry in list_future_entries(desired):
+        schema = str(entry.schema)
+        if is_system_schema(schema):
+            continue
+        for creator in creators.find(schema):
+            defaults += _derive_defaults(entry, creator)
+    warnings = (*desired.warnings, *creators.warn_about_public(desired))
+    return replace(desired, default_privileges=tuple(defaults), warnings=warnings)
 
 
-def list_future_rules(policy: Policy) -> list[GrantEntry]:
-    """Return the rules that grant or revoke privileges on future objects.
+def list_future_entries(policy: Policy) -> list[GrantEntry]:
+    """Return the entries that grant or revoke privileges on future objects.
 
     An entry or a group with an expiry has its default privileges revoked, because they would go on granting privileges
     for which no expiry is recorded. A login without members is exempt, since it cannot use them once it has expired.
     """
-    groups = {group for group, _member in policy.memberships}
-    groups.update(name for name, role in policy.roles.items() if not role.attributes.get("login"))
-    groups &= {name for name, role in policy.roles.items() if role.until is not None}
-    rules = []
-    for rule in policy.grants:
-        expiring = set(rule.roles) if rule.until is not None else groups.intersection(rule.roles)
-        if not expiring or not rule.present:
-            rules.append(rule)
+    expiring_groups = _find_expiring_groups(policy)
+    entries = []
+    for entry in policy.grants:
+        expiring = set(entry.roles)
+        if entry.until is None:
+            expiring &= expiring_groups
+        if not expiring or not entry.present:
+            entries.append(entry)
             continue
-        rules.append(replace(rule, roles=tuple(sorted(expiring)), expired=True, present=False, with_grant_option=False))
-        rules.append(replace(rule, roles=tuple(role for role in rule.roles if role not in expiring)))
-    return [rule for rule in rules if rule.covers_future]
+        revoked = tuple(sorted(expiring))
+        permanent = tuple(role for role in entry.roles if role not in expiring)
+        entries.append(replace(entry, roles=revoked, expired=True, present=False, with_grant_option=False))
+        entries.append(replace(entry, roles=permanent))
+    return [entry for entry in entries if entry.covers_future]
 
 
-def _make_rules(rule: GrantEntry, creator: str) -> Iterator[DefaultPrivilegeEntry]:
-    for role in rule.roles:
-        if role == creator or (role == PUBLIC and not rule.present and KINDS[rule.kind].public):
-            continue  # in one schema PostgreSQL only adds to what PUBLIC has by default
-        made = (rule.source, rule.present, rule.with_grant_option)
+def _find_expiring_groups(policy: Policy) -> set[str]:
+    """Return the roles with ``until`` that have members or cannot log in."""
+    with_members = {group for group, _member in policy.memberships}
+    groups = set()
+    for name, role in policy.roles.items():
+        is_group = name in with_members or not role.attributes.get("login")
+        if is_group and role.until is not None:
+            groups.add(name)
+    return groups
+
+
+def _derive_defaults(entry: GrantEntry, creator: str) -> Iterator[DefaultPrivilegeEntry]:
+    """Yield the default privileges that apply a wildcard entry to one role's future objects."""
+    for role in entry.roles:
+        if role == creator:
+            continue
+        if role == PUBLIC and not entry.present and KINDS[entry.kind].public:
+            continue  # Per-schema default privileges cannot revoke what PUBLIC has globally.
         yield DefaultPrivilegeEntry(
-            creator, rule.schema, rule.kind, role, rule.privileges, *made, implied=True, expired=rule.expired
+            creator,
+            entry.schema,
+            entry.kind,
+            role,
+            entry.privileges,
+            entry.source,
+            present=entry.present,
+            with_grant_option=entry.with_grant_option,
+            implied=True,
+            expired=entry.expired,
         )
-        if rule.present and rule.kind == "table" and rule.privileges & {"INSERT", ALL}:
-            # For serial columns. Which sequences will be behind one is not known.
+        if entry.present and entry.kind == "table" and entry.privileges & {"INSERT", ALL}:
+            # Serial columns need USAGE, and any future sequence may belong to one.
             usage = frozenset({"USAGE"})
             yield DefaultPrivilegeEntry(
-                creator, rule.schema, "sequence", role, usage, rule.source, implied=True, allows_existing=True
+                creator, entry.schema, "sequence", role, usage, entry.source, implied=True, allows_existing=True
             )
 
 
 class CreatorFinder:
-    """Finds who creates objects in a schema after a plan: who owns it or something in it, may create there, or is a
-    member of such a role. An object belongs to the person who made it, not to a group.
+    """Finds the roles that can be expected to create objects in a schema after a plan.
 
-    ``state`` has the plan's roles, memberships and schemas, with the privileges on schemas after it.
+    Unless the manifest lists them, these are the owners of the schema and its objects, the roles with CREATE on it, and
+    their inheriting members. Members count because a new object belongs to the role that created it, not to a group.
+
+    Args:
+        policy: The manifest.
+        snapshot: The snapshot after the plan's changes to roles, memberships, schemas and schema privileges.
+        retiring: The roles that the plan drops.
     """
 
-    def __init__(self, policy: Policy, state: Snapshot, leaving: RetiringRoles = NO_RETIRING_ROLES) -> None:
+    def __init__(self, policy: Policy, snapshot: Snapshot, retiring: RetiringRoles = NO_RETIRING_ROLES) -> None:
         self._policy = policy
-        self._state = state
-        self._leaving = leaving
-        self._found: dict[str, Sequence[str]] = {}
-        self._owners = find_owners(state.groups, state, leaving)
-        for schema in state.schemas.values():
-            self._owners[schema.name].add(schema.owner)
-            creating = {entry.grantee for entry in schema.acl.entries if entry.privilege == "CREATE"}
-            self._owners[schema.name] |= creating & state.roles.keys()
-
-    def _find_oids(self, names: Iterable[str]) -> set[int]:
-        return {oid for oid in map(self._state.role_oid, names) if oid is not None}
+        self._snapshot = snapshot
+        self._retiring = retiring
+        self._cache: dict[str, Sequence[str]] = {}
+        self._direct_creators = find_owners(snapshot.groups, snapshot, retiring)
+        for schema in snapshot.schemas.values():
+            creators = self._direct_creators[schema.name]
+            creators.add(schema.owner)
+            for entry in schema.acl.entries:
+                if entry.privilege == "CREATE" and entry.grantee in snapshot.roles:
+                    creators.add(entry.grantee)
 
     def find(self, schema: str) -> Sequence[str]:
-        """Return the names of these roles."""
-        if schema not in self._found:
-            desired = self._policy.schemas.get(schema)
-            if desired is not None and desired.creators:
-                found = self._find_oids(desired.creators)
-            else:
-                owners = set(self._owners[schema])
-                database_owner = self._state.role_oid(DATABASE_OWNER)
-                if database_owner in owners:
-                    owners = (owners - {database_owner}) | {self._state.database.owner}
-                found = find_inheriting(self._state, owners)
-            self._found[schema] = sorted(self._state.ref(oid).name for oid in found - self._leaving.roles)
-        return self._found[schema]
+        """Return the sorted names of a schema's creators."""
+        if schema not in self._cache:
+            oids = self._find_oids(schema) - self._retiring.roles
+            self._cache[schema] = sorted(self._snapshot.ref(oid).name for oid in oids)
+        return self._cache[schema]
+
+    def _find_oids(self, schema: str) -> Set[int]:
+        snapshot = self._snapshot
+        declared = self._policy.schemas.get(schema)
+        if declared is not None and declared.creators:
+            oids = map(snapshot.role_oid, declared.creators)
+            return {oid for oid in oids if oid is not None}
+
+        creators = set(self._direct_creators[schema])
+        pg_database_owner = snapshot.role_oid(DATABASE_OWNER)
+        if pg_database_owner in creators:
+            creators.remove(pg_database_owner)
+            creators.add(snapshot.database.owner)
+        return find_inheriting(snapshot, creators)
 
     def warn_about_public(self, policy: Policy) -> Iterator[str]:
-        """Return a warning for each line that takes from PUBLIC what it has on new objects by default."""
-        closed: set[tuple[int | None, str]] = {
-            (row.owner, row.kind)
-            for row in self._state.default_acls
-            if row.schema is None and not row.acl.of(PUBLIC_OID)
-        }
-        closed |= {
-            (self._state.role_oid(rule.owner), rule.kind)
-            for rule in policy.default_privileges
-            if rule.schema is None and rule.role == PUBLIC and not rule.present
-        }
-        for rule in policy.grants:
-            usual = KINDS[rule.kind].public
-            closes = rule.exclusive if rule.present else PUBLIC in rule.roles
-            if not closes or not usual or not rule.covers_future:
+        """Yield a warning for each wildcard entry that revokes a privilege that PUBLIC still gets on new objects."""
+        restricted = self._find_defaults_without_public(policy)
+        for entry in policy.grants:
+            built_in = KINDS[entry.kind].public
+            revokes_from_public = entry.exclusive if entry.present else PUBLIC in entry.roles
+            if not revokes_from_public or not built_in or not entry.covers_future:
                 continue
-            names = [
-                name for name in self.find(str(rule.schema)) if (self._state.role_oid(name), rule.kind) not in closed
-            ]
-            if names:
-                grant = f"{{role: PUBLIC, privileges: {next(iter(usual))}, on_type: {rule.kind}, state: absent}}"
-                line = f"{{owner: [{', '.join(names[:3])}], grant: [{grant}]}}"
-                yield (
-                    f"new {rule.kind}s in {rule.schema} are open to PUBLIC until the next run. To close them at once,"
-                    f" add to default_privileges: {line}"
-                )
+            creators = []
+            for name in self.find(str(entry.schema)):
+                if (self._snapshot.role_oid(name), entry.kind) not in restricted:
+                    creators.append(name)
+            if not creators:
+                continue
+            privilege = next(iter(built_in))
+            grant = f"{{role: PUBLIC, privileges: {privilege}, on_type: {entry.kind}, state: absent}}"
+            suggestion = f"{{owner: [{', '.join(creators[:3])}], grant: [{grant}]}}"
+            yield (
+                f'PUBLIC has {privilege} on new {entry.kind}s in schema "{entry.schema}" until the next run. '
+                f"To prevent this, add to default_privileges: {suggestion}"
+            )
+
+    def _find_defaults_without_public(self, policy: Policy) -> set[tuple[int | None, str]]:
+        """Return the owner and kind of each global layer that excludes PUBLIC, now or according to the manifest."""
+        layers: set[tuple[int | None, str]] = set()
+        for row in self._snapshot.default_acls:
+            if row.schema is None and not row.acl.of(PUBLIC_OID):
+                layers.add((row.owner, row.kind))
+        for entry in policy.default_privileges:
+            if entry.schema is None and entry.role == PUBLIC and not entry.present:
+                layers.add((self._snapshot.role_oid(entry.owner), entry.kind))
+        return layers

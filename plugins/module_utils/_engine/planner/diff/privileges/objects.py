@@ -4,39 +4,50 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Compare privileges on objects with the rules: once for each group of objects with equal ACLs.
+"""Compare the privileges on existing objects with the manifest.
 
-Only objects that a rule names are looked at one by one.
+Objects with equal ACLs are compared once as a group. Only those that an entry singles out are handled separately.
 """
 
 from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence, Set
-from dataclasses import dataclass, replace
-from typing import (
-    NamedTuple,
-)
+from dataclasses import dataclass
+from typing import NamedTuple
 
 from ....common.privileges import BOOTSTRAP_OID, KINDS, PUBLIC_OID
 from ....model.acl import Acl
 from ....model.acl_lookup import AclLookup, list_shared_groups, select_groups
 from ....model.changes import Grant, Revoke, Target
-from ....model.memberships import Memberships
 from ....model.policy import Policy
 from ....model.snapshot import Object, ObjectGroup, ObjectList, Snapshot
 from ..roles.retirements import RetiringRoles, find_owners
 from ..scope import Scope
-from .bound_entries import BoundEntries, DesiredPrivileges, Grantees, Lookups
+from .bound_entries import (
+    NO_PRIVILEGES,
+    BoundEntries,
+    DesiredPrivileges,
+    Grantees,
+    Lookups,
+    Partition,
+    split_by_entries,
+)
 from .defaults import bind_defaults, find_allowed
-from .differences import Difference, compare_acl
-
-_NOTHING = DesiredPrivileges()
+from .differences import Difference, SparedPrivileges, compare_acl
+from .entry_warnings import EntryWarnings
 
 
 @dataclass(frozen=True)
 class ObjectSet:
-    """Objects with equal ACLs and the same rules. ``managed``: privileges that no rule mentions are revoked."""
+    """Objects that have equal ACLs, and to which the same entries apply.
+
+    Attributes:
+        group: The snapshot's group that contains the objects.
+        target: The objects.
+        wanted: The declared privileges.
+        managed: Whether undeclared privileges are revoked.
+    """
 
     group: ObjectGroup
     target: Target
@@ -44,328 +55,321 @@ class ObjectSet:
     managed: bool
 
 
-class Compared(NamedTuple):
-    """``onward``: the buckets with entries that another role than the owner granted. ``warnings``: what state: absent
-    cannot take from owners. ``idle``: lines that do nothing, and why.
+class PrivilegeComparison(NamedTuple):
+    """The result of ``compare_privileges``.
+
+    Attributes:
+        changes: The grants and revocations, before filtering.
+        with_other_grantors: The objects on which a role other than the owner has granted a privilege.
+        owner_warnings: The warnings about entries that try to revoke an owner's privileges.
+        entry_warnings: The warnings about other ineffective entries.
     """
 
     changes: list[Grant | Revoke]
-    onward: list[ObjectSet]
-    warnings: list[str]
-    idle: list[str]
+    with_other_grantors: list[ObjectSet]
+    owner_warnings: list[str]
+    entry_warnings: list[str]
 
 
-def find_columns_without_acl(state: Snapshot, rules: BoundEntries, lookups: Lookups) -> Iterator[ObjectGroup]:
-    """Return columns that rules mention and that have no ACL yet, in the groups of their tables."""
-    if not rules.columns:
+def compare_privileges(
+    policy: Policy,
+    snapshot: Snapshot,
+    scope: Scope,
+    entries: BoundEntries,
+    lookups: Lookups,
+    retiring: RetiringRoles,
+    *,
+    additive: bool = False,
+    only_schemas: bool = False,
+) -> PrivilegeComparison:
+    """Compare the ACLs in a snapshot with the declared privileges.
+
+    Args:
+        policy: The manifest.
+        snapshot: The snapshot after the plan's role and schema changes.
+        scope: The objects on which undeclared privileges are revoked.
+        entries: The manifest's grant entries, bound to this snapshot.
+        lookups: What the server has resolved about the names in the manifest.
+        retiring: The roles that the plan drops. Reassigned objects are compared as those of their new owner.
+        additive: Whether the run is in additive mode, in which PUBLIC keeps its undeclared privileges.
+        only_schemas: Whether to compare only the ACLs of the schemas themselves.
+    """
+    if only_schemas:
+        groups = list(select_groups(snapshot, "schema"))
+    else:
+        groups = [*list_shared_groups(snapshot), *snapshot.groups]
+        groups += find_columns_without_acl(snapshot, entries, lookups)
+    comparer = _Comparer(policy, snapshot, scope, entries, retiring, additive)
+    for group in groups:
+        comparer.compare_group(group)
+    return comparer.finish()
+
+
+def find_columns_without_acl(snapshot: Snapshot, entries: BoundEntries, lookups: Lookups) -> Iterator[ObjectGroup]:
+    """Yield groups for the columns that entries name, but that the snapshot omits because they have no ACL yet."""
+    if not entries.columns:
         return
-    with_acl: dict[tuple[int | None, str | None], set[int]] = defaultdict(set)
-    for group in state.groups:
+    with_acl: dict[tuple[int | None, str], set[int]] = defaultdict(set)
+    for group in snapshot.groups:
         if group.column is not None:
             with_acl[group.schema, group.column].update(item.oid for item in group.members.objects())
-    for group in state.groups:
+
+    for group in snapshot.groups:
         if group.column is not None or group.schema is None:
             continue
-        for column in sorted(rules.columns.get((group.kind, state.schemas[group.schema].name), ())):
-            oids = lookups.columns.get(column, frozenset()) - with_acl[group.schema, column]
-            tables = [item for item in group.members.objects() if item.oid in oids]
+        schema = snapshot.schemas[group.schema].name
+        for column in sorted(entries.columns.get((group.kind, schema), ())):
+            without_acl = lookups.columns.get(column, frozenset()) - with_acl[group.schema, column]
+            tables = [item for item in group.members.objects() if item.oid in without_acl]
             if tables:
-                yield ObjectGroup(
-                    group.kind, group.schema, group.owner, Acl(), ObjectList.of(tables), group.extension, column
-                )
+                members = ObjectList.of(tables)
+                yield ObjectGroup(group.kind, group.schema, group.owner, Acl(), members, group.extension, column)
 
 
-def privilege_changes(
-    policy: Policy,
-    state: Snapshot,
-    scope: Scope,
-    rules: BoundEntries,
-    lookups: Lookups,
-    leaving: RetiringRoles,
-    *,
-    only_adds: bool = False,
-    only_schemas: bool = False,
-) -> Compared:
-    """Compare all objects, or only the schemas themselves. What a dropped role leaves to an heir is compared as the
-    heir's. ``only_adds``: the mode takes nothing from PUBLIC.
-    """
-    defaults = bind_defaults(policy, state)[0]
-    acls = AclLookup(state)
-    spared = _Spared(state, scope, leaving)
-    changes: list[Grant | Revoke] = []
-    granted_by_others: list[ObjectSet] = []
-    warnings: set[str] = set()
-    memberships = Memberships(state)
-    #: Lines that give something to some objects, and lines that do not.
-    effective: set[str] = set()
-    idle: set[str] = set()
-    #: What roles keep by other ways, although a line takes it or lets it end.
-    still_open: set[str] = set()
-    ending = {rule.source for rule in policy.grants if rule.until is not None and not rule.expired}
-    groups = (*list_shared_groups(state), *state.groups, *find_columns_without_acl(state, rules, lookups))
-    for group in select_groups(state, "schema") if only_schemas else groups:
-        schema = None if group.schema is None else state.schemas[group.schema].name
-        columns = () if group.column is None else (group.column,)
-        has_other_grantors = any(entry.grantor != group.owner for entry in group.acl.entries)
-        # On columns default privileges grant nothing.
-        allowed = [] if columns else find_allowed(defaults, leaving.owner(group.owner), schema, group.kind)
-        for objects, grantees, named, exclusive in split_by_entries(group, schema, rules):
-            claims = find_claims(group, schema, objects, scope)
-            managed = claims is not None
-            if not (managed or grantees or exclusive):
-                continue
-            kept = spared.find(group, schema, objects) if managed else {}
-            wanted = grantees
-            if has_other_grantors and leaving.roles and not managed:
-                wanted = _take_from_grantors(group, grantees, leaving, policy, state)
-            differences = list(
-                compare_acl(group.owner, group.acl, wanted, managed, allowed, kept, exclusive.keys(), only_adds)
-            )
-            differences = _exempt_extension(group, named, differences)
-            if group.kind == "schema" and managed and not only_adds:
-                differences += spared.keep_for_owners(group, differences, grantees)
-            held = _hold_after(group, differences)
-            for source, is_idle in _find_idle(group, grantees, held):
-                (idle if is_idle else effective).add(source)
-            still_open.update(_find_others_with(state, memberships, group, grantees, held, ending))
-            warnings.update(_warn_about_owner(state, group, schema, objects, named))
-            if not differences and not has_other_grantors:
-                continue
-            found = tuple(group.members.objects() if objects is None else objects)
-            target = Target(group.kind, schema, found, state.ref(group.owner), columns)
-            for difference in differences:
-                attributed = _attribute_to_exclusive(difference, exclusive)
-                changes.extend(_compose_changes(attributed, target, claims, state, acls))
-            if has_other_grantors:
-                granted_by_others.append(ObjectSet(group, target, grantees, managed))
-    still_open.update(
-        f"{source} gives what everybody has. To close it to others, write exclusive: true"
-        for source in idle - effective
-    )
-    return Compared(changes, granted_by_others, sorted(warnings), sorted(still_open))
+def get_schema_name(group: ObjectGroup, snapshot: Snapshot) -> str | None:
+    """Return the name of the schema that contains a group's objects, or None for objects outside schemas."""
+    if group.schema is None:
+        return None
+    return snapshot.schemas[group.schema].name
 
 
-def _exempt_extension(group: ObjectGroup, named: Grantees, differences: list[Difference]) -> list[Difference]:
-    """Return the differences. An extension member keeps its privileges, unless an entry names it."""
-    if not group.extension:
-        return differences
-    by_name = list(compare_acl(group.owner, group.acl, named, managed=False))
-    return [*by_name, *_leave_to_extension(differences, by_name)]
-
-
-def _warn_about_owner(
-    state: Snapshot, group: ObjectGroup, schema: str | None, objects: Sequence[Object] | None, named: Grantees
-) -> Iterator[str]:
-    """Yield a warning if an entry names the objects and revokes privileges from their owner."""
-    if objects and named.get(group.owner, _NOTHING).absent:
-        label = objects[0].label if schema is None else f"{schema}.{objects[0].label}"
-        yield (
-            f"{state.ref(group.owner).name} owns {label}: an owner's own privileges are never revoked, "
-            "so state: absent does nothing there"
-        )
-
-
-def _attribute_to_exclusive(difference: Difference, exclusive: Mapping[str, str]) -> Difference:
-    """Return the difference with the ``exclusive`` entries that cause it, if any, as its source."""
-    if not difference.exclusive:
-        return difference
-    sources = dict.fromkeys(exclusive[name] for name in sorted(difference.privileges))
-    return difference._replace(rules=tuple(sources))
-
-
-def _hold_after(group: ObjectGroup, differences: Iterable[Difference]) -> Mapping[int, set[str]]:
-    """Return what each grantee holds after a plan."""
-    held: dict[int, set[str]] = defaultdict(set)
-    held.update((grantee, set(names)) for grantee, names in group.acl.grantees().items())
-    for difference in differences:
-        if difference.grantor is None:
-            held[difference.grantee] |= difference.privileges
-        elif not difference.option:
-            held[difference.grantee] -= difference.privileges
-    return held
-
-
-def _find_idle(group: ObjectGroup, grantees: Grantees, held: Mapping[int, set[str]]) -> Iterator[tuple[str, bool]]:
-    """Return the lines that give something, and whether everybody has it already."""
-    by_public = held.get(PUBLIC_OID, ())
-    for grantee, wanted in grantees.items():
-        for name in wanted.granted if grantee != PUBLIC_OID else ():
-            is_idle = name in by_public and name not in group.acl.of(grantee)
-            yield from ((source, is_idle) for source in wanted.rules.get(name, ()))
-
-
-def _find_others_with(
-    state: Snapshot,
-    memberships: Memberships,
-    group: ObjectGroup,
-    grantees: Grantees,
-    held: Mapping[int, set[str]],
-    ending: Set[str],
-) -> Iterator[str]:
-    """Return a text for each privilege that a line takes or lets end, and that the role has by another way, too."""
-    for grantee, wanted in grantees.items():
-        names = [
-            (name, source)
-            for name in (*wanted.absent, *(wanted.granted if ending else ()))
-            for source in wanted.rules.get(name, ())
-            if name in wanted.absent or source in ending
-        ]
-        # An export writes such lines about sequences, so that INSERT does not bring USAGE.
-        if not names or grantee == PUBLIC_OID or group.kind == "sequence":
-            continue
-        paths = memberships.find_paths(grantee, "inherit") if grantee in state.roles else {}
-        for name, source in names:
-            others = [oid for oid in (PUBLIC_OID, *paths) if oid != grantee and name in held.get(oid, ())]
-            if others:
-                path = " > ".join(state.ref(oid).name for oid in paths.get(others[0], ()) or others[:1])
-                verb = "does not close" if name in wanted.absent else "will not close, when it ends,"
-                yield f"{source} {verb} {name}: {state.ref(grantee).name} has it through {path}"
-
-
-class _Spared:
-    """Finds what roles and PUBLIC keep on managed objects although no rule gives it."""
-
-    def __init__(self, state: Snapshot, scope: Scope, leaving: RetiringRoles) -> None:
-        self._state = state
-        self._scope = scope
-        #: Who owns something in each schema. Without USAGE of the owner, foreign keys fail for everybody.
-        self._owners = find_owners(state.groups, state, leaving)
-
-    def keep_for_owners(
-        self, group: ObjectGroup, differences: Iterable[Difference], grantees: Grantees
-    ) -> Iterator[Difference]:
-        """Return USAGE for roles that own something in a schema, and had it only through PUBLIC. ``grantees``: what
-        the rules say.
-        """
-        if any(d.grantee == PUBLIC_OID and d.grantor is not None and "USAGE" in d.privileges for d in differences):
-            having = {entry.grantee for entry in group.acl.entries if entry.privilege == "USAGE"}
-            schema = group.members.objects()[0].name
-            refused = {grantee for grantee, wanted in grantees.items() if "USAGE" in wanted.absent}
-            for owner in sorted(self._owners[schema] - having - refused - {group.owner}):
-                if not self._state.roles[owner].superuser:
-                    yield Difference(owner, frozenset({"USAGE"}), rules=self._scope.schemas.get(schema, ()))
-
-    def find(
-        self, group: ObjectGroup, schema: str | None, objects: list[Object] | None
-    ) -> Mapping[int, Set[str] | None]:
-        """Return the privileges by grantee, None for all that it has."""
-        name = (objects or group.members.objects())[0].name if schema is None else schema
-        if (schema is None and group.kind != "schema") or name in self._scope.spares_public:
-            by_public = None
-        elif group.kind == "schema":
-            by_public = get_initial_public_privileges(self._state, group, name)
-        else:
-            by_public = KINDS[group.kind].public if group.column is None else frozenset()
-        if group.kind != "schema":
-            return {PUBLIC_OID: by_public}
-        return {**dict.fromkeys(self._owners[name], KINDS["schema"].privileges.keys()), PUBLIC_OID: by_public}
-
-
-def get_initial_public_privileges(state: Snapshot, group: ObjectGroup, schema: str) -> Set[str]:
-    """Return what PostgreSQL gives to PUBLIC on a schema. ``group``: the schema's.
-
-    Before PostgreSQL 15 that was also CREATE on ``public``, which then belonged to the bootstrap superuser.
-    """
-    if schema != "public":
-        return frozenset()
-    older = state.server.version < 15 or group.owner == BOOTSTRAP_OID
-    return frozenset({"USAGE", "CREATE"} if older else {"USAGE"})
-
-
-def _compose_changes(
-    difference: Difference, target: Target, claims: tuple[str, ...] | None, state: Snapshot, acls: AclLookup
-) -> Iterator[Grant | Revoke]:
-    grantee, privileges, grantor, option, explicit, upgrade, rules, extension, exclusive, ended = difference
-    ref = state.ref(grantee)
-    target = target._replace(extension=extension)
-    if grantor is not None:
-        sources = rules if explicit or exclusive or not claims else claims
-        change = Revoke(target, ref, privileges, state.ref(grantor), option, explicit, sources=sources)
-        yield replace(change, exclusive=exclusive, entry_expired=ended) if exclusive or ended else change
-    elif target.columns and grantee == target.owner.oid:
-        # What an owner holds on its table reaches every column.
-        for privilege in sorted(privileges):
-            tables = tuple(i for i in target.objects if privilege not in acls.of(target.kind, i.oid).of(grantee))
-            if tables:
-                yield Grant(target._replace(objects=tables), ref, frozenset((privilege,)), option, sources=rules)
-    else:
-        yield Grant(target, ref, privileges, option, upgrade, sources=rules)
-
-
-def _take_from_grantors(
-    group: ObjectGroup, grantees: Grantees, leaving: RetiringRoles, policy: Policy, state: Snapshot
-) -> Grantees:
-    """Return the rules, and a revoke for each dropped role that granted what a rule gives. Otherwise DROP OWNED would
-    take it from its grantee, too.
-    """
-    found = dict(grantees)
-    for entry in group.acl.entries:
-        if entry.grantor in leaving.roles and entry.privilege in grantees.get(entry.grantee, _NOTHING).granted:
-            source = policy.retirements[state.ref(entry.grantor).name].source
-            old = found.get(entry.grantor, _NOTHING)
-            found[entry.grantor] = DesiredPrivileges(
-                absent=old.absent | {entry.privilege}, rules={**old.rules, entry.privilege: [source]}
-            )
-    return found
-
-
-def _leave_to_extension(differences: Iterable[Difference], by_name: Iterable[Difference]) -> Iterator[Difference]:
-    """Return what rules ask for that do not name the extension's objects."""
-    asked = {(found[:1] + found[2:4], privilege) for found in by_name for privilege in found.privileges}
-    for found in differences:
-        others = frozenset(name for name in found.privileges if (found[:1] + found[2:4], name) not in asked)
-        if others:
-            yield found._replace(privileges=others, explicit=False, extension=True)
+def make_target(group: ObjectGroup, objects: Sequence[Object] | None, snapshot: Snapshot) -> Target:
+    """Return the target of a change to some objects of a group. None stands for all of them."""
+    if objects is None:
+        objects = group.members.objects()
+    columns = () if group.column is None else (group.column,)
+    return Target(group.kind, get_schema_name(group, snapshot), tuple(objects), snapshot.ref(group.owner), columns)
 
 
 def find_claims(
     group: ObjectGroup, schema: str | None, objects: list[Object] | None, scope: Scope
 ) -> tuple[str, ...] | None:
-    """Return what makes the objects managed, or None if nothing does."""
+    """Return the source locations that make some objects of a group managed, or None if they are unmanaged."""
     if schema is not None:
         return scope.schemas.get(schema)
-    name = (objects or group.members.objects())[0].name
+    name = _get_first_name(group, objects)
     if group.kind == "schema":
         return scope.schemas.get(name)
     return scope.shared.get((group.kind, name))
 
 
-# ---- which rules are about which objects -----------------------------------------------------------------------------
+def get_initial_public_privileges(snapshot: Snapshot, group: ObjectGroup, schema: str) -> Set[str]:
+    """Return the privileges that PUBLIC has on a schema in a new database. ``group`` holds the schema itself.
 
-
-class Part(NamedTuple):
-    """Objects with the same rules; None stands for all of a group. ``grantees``: what all rules about them say.
-    ``named``: what those say that name them. ``exclusive``: privileges that no other role may have, with their rules.
+    Before PostgreSQL 15, the schema ``public`` was owned by the bootstrap superuser, and PUBLIC also had CREATE on it.
+    Upgraded databases retain both.
     """
+    if schema != "public":
+        return frozenset()
+    if snapshot.server.version < 15 or group.owner == BOOTSTRAP_OID:
+        return frozenset({"USAGE", "CREATE"})
+    return frozenset({"USAGE"})
 
-    objects: list[Object] | None
-    grantees: Grantees
-    named: Grantees
-    exclusive: Mapping[str, str]
+
+def _get_first_name(group: ObjectGroup, objects: list[Object] | None) -> str:
+    if objects:
+        return objects[0].name
+    return group.members.objects()[0].name
 
 
-def split_by_entries(group: ObjectGroup, schema: str | None, rules: BoundEntries) -> Iterator[Part]:
-    """Split a group into objects with the same rules."""
-    place = (group.kind, schema or "", group.column)
-    table_place = None if group.column is None else (group.kind, schema or "", None)
-    everywhere, everywhere_on_tables = (rules.everywhere.get(each, ()) if each else () for each in (place, table_place))
-    by_key = [
-        part.get(each, {}) if each else {} for part in (rules.named, rules.matched) for each in (place, table_place)
-    ]
-    if not any(by_key):
-        exclusive = rules.find_exclusive((*everywhere, *everywhere_on_tables))
-        yield Part(None, rules.combine(everywhere, everywhere_on_tables), {}, exclusive)
-        return
-    alike: dict[tuple[tuple[int, ...], ...], list[Object]] = defaultdict(list)
-    for item in group.members.objects():
-        key = item.oid if group.kind == "function" else item.name
-        alike[tuple(numbers.get(key, ()) for numbers in by_key)].append(item)
-    for (named, named_on_tables, matched, matched_on_tables), objects in alike.items():
-        numbers = (*everywhere, *named, *matched)
-        of_tables = (*everywhere_on_tables, *named_on_tables, *matched_on_tables)
-        yield Part(
-            objects,
-            rules.combine(numbers, of_tables),
-            rules.combine(named, named_on_tables),
-            rules.find_exclusive((*numbers, *of_tables)),
+class _Comparer:
+    """Accumulates the result of ``compare_privileges`` one group at a time."""
+
+    def __init__(
+        self,
+        policy: Policy,
+        snapshot: Snapshot,
+        scope: Scope,
+        entries: BoundEntries,
+        retiring: RetiringRoles,
+        additive: bool,
+    ) -> None:
+        self._policy = policy
+        self._snapshot = snapshot
+        self._scope = scope
+        self._entries = entries
+        self._retiring = retiring
+        self._additive = additive
+        self._defaults, _problems = bind_defaults(policy, snapshot)
+        self._acls = AclLookup(snapshot)
+        #: The owners of the objects in each schema. They need USAGE on it, or foreign key checks fail for all roles.
+        self._object_owners = find_owners(snapshot.groups, snapshot, retiring)
+        self._warnings = EntryWarnings(policy, snapshot)
+        self._changes: list[Grant | Revoke] = []
+        self._with_other_grantors: list[ObjectSet] = []
+
+    def compare_group(self, group: ObjectGroup) -> None:
+        """Add the changes and warnings for a group of objects with equal ACLs."""
+        schema = get_schema_name(group, self._snapshot)
+        has_other_grantors = any(entry.grantor != group.owner for entry in group.acl.entries)
+        allowed: list[Grantees] = []
+        if group.column is None:  # Default privileges never apply to columns.
+            allowed = find_allowed(self._defaults, self._retiring.get_final_owner(group.owner), schema, group.kind)
+
+        for partition in split_by_entries(group, schema, self._entries):
+            claims = find_claims(group, schema, partition.objects, self._scope)
+            managed = claims is not None
+            if not (managed or partition.grantees or partition.exclusive):
+                continue
+            wanted = partition.grantees
+            if has_other_grantors and self._retiring.roles and not managed:
+                wanted = self._revoke_from_retiring_grantors(group, wanted)
+            differences = self._find_differences(group, partition, wanted, allowed, managed)
+            self._warnings.inspect(group, schema, partition, differences)
+            if not differences and not has_other_grantors:
+                continue
+
+            target = make_target(group, partition.objects, self._snapshot)
+            for difference in differences:
+                self._add_changes(_attribute_to_exclusive(difference, partition.exclusive), target, claims)
+            if has_other_grantors:
+                self._with_other_grantors.append(ObjectSet(group, target, partition.grantees, managed))
+
+    def finish(self) -> PrivilegeComparison:
+        """Return the result for the groups that have been compared."""
+        return PrivilegeComparison(
+            changes=self._changes,
+            with_other_grantors=self._with_other_grantors,
+            owner_warnings=self._warnings.list_owner_warnings(),
+            entry_warnings=self._warnings.list_entry_warnings(),
         )
+
+    def _find_differences(
+        self, group: ObjectGroup, partition: Partition, wanted: Grantees, allowed: Sequence[Grantees], managed: bool
+    ) -> list[Difference]:
+        spared: SparedPrivileges = {}
+        if managed:
+            spared = self._find_spared(group, partition.objects)
+        exclusive = partition.exclusive.keys()
+        differences = list(
+            compare_acl(group.owner, group.acl, wanted, managed, allowed, spared, exclusive, self._additive)
+        )
+        if group.extension:
+            differences = _mark_extension_differences(group, partition.named, differences)
+        if group.kind == "schema" and managed and not self._additive:
+            differences += self._preserve_owner_usage(group, differences, partition.grantees)
+        return differences
+
+    def _find_spared(self, group: ObjectGroup, objects: list[Object] | None) -> SparedPrivileges:
+        """Return the undeclared privileges that PUBLIC and the owners of a schema's objects keep on managed objects."""
+        spared: dict[int, Set[str] | None] = {}
+        if group.kind == "schema":
+            name = _get_first_name(group, objects)
+            for owner in self._object_owners[name]:
+                spared[owner] = KINDS["schema"].privileges.keys()
+            if name in self._scope.spares_public:
+                spared[PUBLIC_OID] = None
+            else:
+                spared[PUBLIC_OID] = get_initial_public_privileges(self._snapshot, group, name)
+            return spared
+
+        schema = get_schema_name(group, self._snapshot)
+        if schema is None or schema in self._scope.spares_public:
+            spared[PUBLIC_OID] = None
+        elif group.column is None:
+            spared[PUBLIC_OID] = KINDS[group.kind].public
+        else:
+            spared[PUBLIC_OID] = frozenset()
+        return spared
+
+    def _preserve_owner_usage(
+        self, group: ObjectGroup, differences: Iterable[Difference], grantees: Grantees
+    ) -> list[Difference]:
+        """Return grants of USAGE for the owners of a schema's objects, if PUBLIC loses it and they relied on that."""
+        if not any(_revokes_public_usage(difference) for difference in differences):
+            return []
+        schema = group.members.objects()[0].name
+        with_usage = {entry.grantee for entry in group.acl.entries if entry.privilege == "USAGE"}
+        sources = self._scope.schemas.get(schema, ())
+        grants = []
+        for owner in sorted(self._object_owners[schema] - with_usage - {group.owner}):
+            is_denied = "USAGE" in grantees.get(owner, NO_PRIVILEGES).absent
+            if not is_denied and not self._snapshot.roles[owner].superuser:
+                grants.append(Difference(owner, frozenset({"USAGE"}), sources=sources))
+        return grants
+
+    def _revoke_from_retiring_grantors(self, group: ObjectGroup, grantees: Grantees) -> Grantees:
+        """Return the declared privileges, plus a revocation from each retiring role that granted one of them.
+
+        Planning the revocation lets the grantee be given a new grantor. DROP OWNED would simply cascade to it.
+        """
+        extended = dict(grantees)
+        for entry in group.acl.entries:
+            if entry.grantor not in self._retiring.roles:
+                continue
+            if entry.privilege not in grantees.get(entry.grantee, NO_PRIVILEGES).granted:
+                continue
+            retirement = self._policy.retirements[self._snapshot.ref(entry.grantor).name]
+            previous = extended.get(entry.grantor, NO_PRIVILEGES)
+            extended[entry.grantor] = DesiredPrivileges(
+                absent=previous.absent | {entry.privilege},
+                sources={**previous.sources, entry.privilege: [retirement.source]},
+            )
+        return extended
+
+    def _add_changes(self, difference: Difference, target: Target, claims: tuple[str, ...] | None) -> None:
+        grantee = self._snapshot.ref(difference.grantee)
+        target = target._replace(extension=difference.extension)
+        sources = difference.sources
+        if difference.grantor is not None:
+            if claims and not difference.explicit and not difference.exclusive:
+                sources = claims
+            revoke = Revoke(
+                target,
+                grantee,
+                difference.privileges,
+                grantor=self._snapshot.ref(difference.grantor),
+                option_only=difference.option,
+                explicit=difference.explicit,
+                exclusive=difference.exclusive,
+                entry_expired=difference.expired,
+                sources=sources,
+            )
+            self._changes.append(revoke)
+        elif target.columns and difference.grantee == target.owner.oid:
+            self._add_column_grants_to_owner(difference, target)
+        else:
+            grant = Grant(
+                target, grantee, difference.privileges, difference.option, difference.upgrade, sources=sources
+            )
+            self._changes.append(grant)
+
+    def _add_column_grants_to_owner(self, difference: Difference, target: Target) -> None:
+        """Grant column privileges to an owner only where it lacks them on the table, which covers every column."""
+        owner = target.owner
+        for privilege in sorted(difference.privileges):
+            tables = []
+            for table in target.objects:
+                if privilege not in self._acls.of(target.kind, table.oid).of(owner.oid):
+                    tables.append(table)
+            if tables:
+                narrowed = target._replace(objects=tuple(tables))
+                privileges = frozenset({privilege})
+                self._changes.append(Grant(narrowed, owner, privileges, difference.option, sources=difference.sources))
+
+
+def _revokes_public_usage(difference: Difference) -> bool:
+    return difference.grantee == PUBLIC_OID and difference.grantor is not None and "USAGE" in difference.privileges
+
+
+def _attribute_to_exclusive(difference: Difference, exclusive: Mapping[str, str]) -> Difference:
+    """Return the difference with the ``exclusive`` entries that cause it, if any, as its sources."""
+    if not difference.exclusive:
+        return difference
+    sources = dict.fromkeys(exclusive[name] for name in sorted(difference.privileges))
+    return difference._replace(sources=tuple(sources))
+
+
+def _mark_extension_differences(
+    group: ObjectGroup, named: Grantees, differences: Iterable[Difference]
+) -> list[Difference]:
+    """Return the differences on extension members, with those that no entry requests by name marked to be skipped."""
+    result = list(compare_acl(group.owner, group.acl, named, managed=False))
+    requested: dict[tuple[int, int | None, bool], set[str]] = defaultdict(set)
+    for difference in result:
+        requested[difference.grantee, difference.grantor, difference.option] |= difference.privileges
+    for difference in differences:
+        unrequested = difference.privileges - requested[difference.grantee, difference.grantor, difference.option]
+        if unrequested:
+            result.append(difference._replace(privileges=unrequested, explicit=False, extension=True))
+    return result

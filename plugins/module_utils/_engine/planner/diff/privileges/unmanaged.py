@@ -4,87 +4,96 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Find undeclared privileges of declared roles outside managed schemas. A run reports them, and never revokes them."""
+"""Find the undeclared privileges of declared roles on unmanaged objects. A run reports them, but never revokes them."""
 
 from __future__ import annotations
 
 from collections.abc import Collection, Iterator
 
 from ....model.acl_lookup import list_shared_groups
-from ....model.changes import Revoke, SkippedChange, Target
+from ....model.changes import Revoke, SkippedChange
 from ....model.policy import Policy
 from ....model.snapshot import ObjectGroup, Snapshot, Uninspected
 from ..filters import skip_unmanaged
 from ..roles.attributes import find_declared_roles
 from ..roles.retirements import RetiringRoles, find_owners
 from ..scope import Scope
-from .bound_entries import BoundEntries
+from .bound_entries import BoundEntries, Grantees, split_by_entries
 from .defaults import BoundDefaults, bind_defaults, find_allowed
 from .differences import compare_acl
-from .objects import find_claims, split_by_entries
+from .objects import find_claims, get_schema_name, make_target
 
 
 def find_unmanaged_privileges(
-    policy: Policy, state: Snapshot, scope: Scope, rules: BoundEntries, leaving: RetiringRoles
+    policy: Policy, snapshot: Snapshot, scope: Scope, entries: BoundEntries, retiring: RetiringRoles
 ) -> list[SkippedChange]:
-    """Return the revokes for declared roles that a plan would have if all objects were managed.
+    """Return the additional revocations from declared roles that the plan would contain if all objects were managed.
 
-    The list is empty if the state was read without ``uninspected``.
+    The list is empty if the snapshot was read without ``uninspected``.
     """
-    if state.uninspected is None:
+    if snapshot.uninspected is None:
         return []
-    declared = find_declared_roles(policy, state)
-    defaults = bind_defaults(policy, state)[0]
-    owners = _find_object_owners(state, state.uninspected, leaving)
+    declared = find_declared_roles(policy, snapshot)
+    defaults, _problems = bind_defaults(policy, snapshot)
+    owners = _find_object_owners(snapshot, snapshot.uninspected, retiring)
     skipped = []
-    for group in (*list_shared_groups(state), *state.groups, *state.uninspected.groups):
-        if group.owner in leaving.destroyed:
+    for group in (*list_shared_groups(snapshot), *snapshot.groups, *snapshot.uninspected.groups):
+        if group.owner in retiring.destroyed:
             continue
-        grantees = declared.intersection(group.acl.grantees()) - {group.owner, leaving.owner(group.owner)}
+        grantees = declared.intersection(group.acl.grantees())
+        grantees -= {group.owner, retiring.get_final_owner(group.owner)}
         if group.kind == "schema":
             # As in a managed schema, the owners of its objects need no entry for the schema itself.
             grantees -= owners.get(group.members.objects()[0].name, set())
         if not grantees:
             continue
-        for change in _compare_group(group, grantees, state, scope, rules, defaults):
+        for change in _compare_group(group, grantees, snapshot, scope, entries, defaults):
             # DROP OWNED revokes the privileges that a retired role has granted.
-            if change.grantor == change.target.owner or change.grantor.oid not in leaving.with_drop_owned:
-                skipped.append(skip_unmanaged(change, state.server.database))
+            if change.grantor == change.target.owner or change.grantor.oid not in retiring.with_drop_owned:
+                skipped.append(skip_unmanaged(change, snapshot.server.database))
     return skipped
 
 
-def _find_object_owners(state: Snapshot, uninspected: Uninspected, leaving: RetiringRoles) -> dict[str, set[int]]:
-    """Return the roles that own an object in each schema, by the name of the schema."""
-    owners = find_owners(state.groups, state, leaving)
+def _find_object_owners(snapshot: Snapshot, uninspected: Uninspected, retiring: RetiringRoles) -> dict[str, set[int]]:
+    """Return the roles that own an object in each schema, by schema name."""
+    owners = find_owners(snapshot.groups, snapshot, retiring)
     for schema, owner in uninspected.owners:
-        if schema in state.schemas:
-            owners.setdefault(state.schemas[schema].name, set()).add(owner)
+        if schema in snapshot.schemas:
+            owners[snapshot.schemas[schema].name].add(owner)
     return owners
 
 
 def _compare_group(
     group: ObjectGroup,
     grantees: Collection[int],
-    state: Snapshot,
+    snapshot: Snapshot,
     scope: Scope,
-    rules: BoundEntries,
+    entries: BoundEntries,
     defaults: BoundDefaults,
 ) -> Iterator[Revoke]:
-    """Yield a revoke for the privileges of these grantees that no entry mentions, on the group's unmanaged objects."""
-    schema = None if group.schema is None else state.schemas[group.schema].name
+    """Yield the revocations of these grantees' undeclared privileges on the group's unmanaged objects."""
+    schema = get_schema_name(group, snapshot)
     if schema in scope.schemas:
         return
-    columns = () if group.column is None else (group.column,)
-    allowed = [] if columns else find_allowed(defaults, group.owner, schema, group.kind)
-    for objects, wanted, _named, exclusive in split_by_entries(group, schema, rules):
-        if find_claims(group, schema, objects, scope) is not None:
+    allowed: list[Grantees] = []
+    if group.column is None:
+        allowed = find_allowed(defaults, group.owner, schema, group.kind)
+
+    for partition in split_by_entries(group, schema, entries):
+        if find_claims(group, schema, partition.objects, scope) is not None:
             continue
-        for found in compare_acl(group.owner, group.acl, wanted, managed=True, allowed=allowed):
-            if found.grantor is None or found.explicit or found.grantee not in grantees:
+        for difference in compare_acl(group.owner, group.acl, partition.grantees, managed=True, allowed=allowed):
+            if difference.grantor is None or difference.explicit or difference.grantee not in grantees:
                 continue
-            # The plan itself revokes exclusive privileges.
-            privileges = found.privileges if found.option else found.privileges.difference(exclusive)
+            privileges = difference.privileges
+            if not difference.option:
+                # The plan itself revokes exclusive privileges.
+                privileges = privileges.difference(partition.exclusive)
             if privileges:
-                members = tuple(objects or group.members.objects())
-                target = Target(group.kind, schema, members, state.ref(group.owner), columns)
-                yield Revoke(target, state.ref(found.grantee), privileges, state.ref(found.grantor), found.option)
+                yield Revoke(
+                    make_target(group, partition.objects, snapshot),
+                    snapshot.ref(difference.grantee),
+                    privileges,
+                    grantor=snapshot.ref(difference.grantor),
+                    option_only=difference.option,
+                )

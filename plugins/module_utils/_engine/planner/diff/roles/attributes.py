@@ -4,12 +4,11 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Find roles to create, and attributes, settings and comments to change."""
+"""Find the roles to create, and the attributes, settings and comments to change."""
 
 from __future__ import annotations
 
 import difflib
-import re
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import replace
 from datetime import datetime
@@ -18,165 +17,208 @@ from typing import Any
 from ....common.privileges import BOOTSTRAP_OID, is_predefined
 from ....common.problems import Problem
 from ....common.timestamps import MINUS_INFINITY, is_past
-from ....model.changes import AlterRole, Change, CommentRole, CreateRole, SetConfig
+from ....model.changes import AlterRole, Change, CommentRole, CreateRole, SetConfig, Value
 from ....model.policy import ATTRIBUTE_DEFAULTS, DesiredRole, Policy
 from ....model.settings import fold_name, matches_stored_value
 from ....model.snapshot import Membership, Role, RoleRef, Snapshot
 from .settings import can_be_reset
 
-#: For so many missing roles, the nearest name is looked for.
-_SUGGESTED = 20
+#: Searching for a similar name is slow, so only the first missing roles get a suggestion.
+_MAX_SUGGESTIONS = 20
 
-#: From this version on, the server refuses line breaks in names of roles, because pg_dumpall could not write them
-#: safely.
-_NAMES_ON_ONE_LINE = 19
+#: The first version that rejects line breaks in role names, which pg_dumpall cannot write safely.
+_SINGLE_LINE_NAMES_SINCE = 19
 
 
-def find_missing_roles(policy: Policy, state: Snapshot) -> list[Problem]:
-    """Return a problem for each role that the manifest names but does not create, and that does not exist."""
+def find_missing_roles(policy: Policy, snapshot: Snapshot) -> list[Problem]:
+    """Return a problem for each role that the manifest names, but that neither exists nor will be created."""
+    known_names = [role.name for role in snapshot.roles.values()]
+    known_names += policy.roles
     problems: list[Problem] = []
-    known = [role.name for role in state.roles.values()]
     for name, source in policy.named_roles.items():
         declared = policy.roles.get(name)
-        if (declared and not declared.external) or state.role_oid(name) is not None:
+        is_managed = declared is not None and not declared.external
+        if is_managed or snapshot.role_oid(name) is not None:
             continue
-        reason = "is declared external and " if declared else ""
-        near = difflib.get_close_matches(name, [*known, *policy.roles], n=1) if len(problems) < _SUGGESTED else []
-        hint = f"Did you mean {near[0]}?" if near and near[0] != name else "Declare it in roles, or create it first."
-        message = f'role "{name}" {reason}does not exist'
+
+        message = f'role "{name}" does not exist'
+        if declared is not None:
+            message = f"external {message}"
+        hint = "Declare it in roles, or create it first."
+        if len(problems) < _MAX_SUGGESTIONS:
+            similar = difflib.get_close_matches(name, known_names, n=1)
+            if similar and similar[0] != name:
+                hint = f'Did you mean "{similar[0]}"?'
         problems.append(Problem(path=source, role=name, message=message, hint=hint, code="object_missing"))
     return problems
 
 
-def find_refused_names(policy: Policy, state: Snapshot) -> list[Problem]:
-    """Return a problem for each new role whose name the server does not allow."""
-    version = state.server.version
-    return [
-        Problem(
-            path=desired.source,
-            role=name,
-            message=f"PostgreSQL {version} does not allow a line break in the name of a role: {name!r}",
-            hint="Choose a name on one line.",
-            code="not_supported",
-        )
-        for name, desired in policy.roles.items()
-        if version >= _NAMES_ON_ONE_LINE and re.search("[\r\n]", name)
-        if state.role_oid(name) is None and not desired.external
-    ]
+def check_role_names(policy: Policy, snapshot: Snapshot) -> list[Problem]:
+    """Return a problem for each new role whose name the server would reject."""
+    version = snapshot.server.version
+    if version < _SINGLE_LINE_NAMES_SINCE:
+        return []
+    problems = []
+    for name, declared in policy.roles.items():
+        has_line_break = "\r" in name or "\n" in name
+        if has_line_break and snapshot.role_oid(name) is None and not declared.external:
+            message = f"role name {name!r} contains a line break, which PostgreSQL {version} does not allow"
+            hint = "Choose a name without line breaks."
+            problems.append(Problem(path=declared.source, role=name, message=message, hint=hint, code="not_supported"))
+    return problems
 
 
-def is_external(desired: DesiredRole, oid: int | None) -> bool:
-    """Return whether something else manages the role: the manifest says so, or PostgreSQL made it."""
-    return desired.external or is_predefined(desired.name) or oid == BOOTSTRAP_OID
+def is_external(declared: DesiredRole, oid: int | None) -> bool:
+    """Return whether a role is managed elsewhere, because it is declared external or belongs to PostgreSQL."""
+    return declared.external or is_predefined(declared.name) or oid == BOOTSTRAP_OID
 
 
-def find_declared_roles(policy: Policy, state: Snapshot) -> set[int]:
-    """Return the OIDs of the declared roles that exist, including external ones but not PostgreSQL's own."""
-    oids = (state.role_oid(name) for name in policy.roles if not is_predefined(name))
-    return {oid for oid in oids if oid is not None and oid != BOOTSTRAP_OID}
+def find_declared_roles(policy: Policy, snapshot: Snapshot) -> set[int]:
+    """Return the OIDs of the declared roles that exist, including external roles but excluding PostgreSQL's own."""
+    oids = set()
+    for name in policy.roles:
+        oid = snapshot.role_oid(name)
+        if oid is not None and oid != BOOTSTRAP_OID and not is_predefined(name):
+            oids.add(oid)
+    return oids
 
 
-def find_role_changes(policy: Policy, state: Snapshot) -> list[Change]:
-    """Return the changes of roles themselves, without their passwords.
-
-    Attributes that the manifest does not name are in a change of their own, because filters treat them differently.
-    """
+def find_role_changes(policy: Policy, snapshot: Snapshot) -> list[Change]:
+    """Return the changes that create and alter roles, excluding passwords. New roles get negative placeholder OIDs."""
     changes: list[Change] = []
-    created = 0
-    for desired in policy.roles.values():
-        oid = state.role_oid(desired.name)
+    placeholder_oid = 0
+    for declared in policy.roles.values():
+        oid = snapshot.role_oid(declared.name)
         if oid is not None:
-            changes += _alter(desired, state.roles[oid], state)
-        elif not desired.external:
-            created += 1
-            changes += _create(desired, RoleRef(-created, desired.name), state)
+            changes += _compare_role(declared, snapshot.roles[oid], snapshot)
+        elif not declared.external:
+            placeholder_oid -= 1
+            changes += _create_role(declared, RoleRef(placeholder_oid, declared.name), snapshot)
     return changes
 
 
-def _create(desired: DesiredRole, ref: RoleRef, state: Snapshot) -> Iterator[Change]:
-    attributes = {name: value for name, value in desired.attributes.items() if value != ATTRIBUTE_DEFAULTS[name]}
-    yield CreateRole(ref, attributes, desired.source)
-    for change in _set_config(desired, ref, {}, state):
+def _create_role(declared: DesiredRole, ref: RoleRef, snapshot: Snapshot) -> Iterator[Change]:
+    attributes = {name: value for name, value in declared.attributes.items() if value != ATTRIBUTE_DEFAULTS[name]}
+    yield CreateRole(ref, attributes, declared.source)
+    for change in _compare_settings(declared, ref, {}, snapshot):
         yield replace(change, created=True)
-    if desired.comment:
-        yield CommentRole(ref, desired.comment, None, desired.source, created=True)
+    if declared.comment:
+        yield CommentRole(ref, declared.comment, None, declared.source, created=True)
 
 
-def _alter(desired: DesiredRole, role: Role, state: Snapshot) -> Iterator[Change]:
-    external = is_external(desired, role.oid)
-    wanted = {**ATTRIBUTE_DEFAULTS, **desired.attributes}
-    changed = {name: value for name, value in wanted.items() if value != getattr(role, name)}
-    if desired.expired and "login" in changed:
+def _compare_role(declared: DesiredRole, role: Role, snapshot: Snapshot) -> Iterator[Change]:
+    external = is_external(declared, role.oid)
+    yield from _compare_attributes(declared, role)
+    for change in _compare_settings(declared, role.ref, role.config, snapshot):
+        yield replace(change, external=external)
+    if declared.comment is not None and declared.comment != (role.comment or ""):
+        yield CommentRole(role.ref, declared.comment, role.comment, declared.source, external=external)
+
+
+def _compare_attributes(declared: DesiredRole, role: Role) -> Iterator[AlterRole]:
+    """Yield the attribute changes, split into the parts that the filters treat differently."""
+    attributes = {**ATTRIBUTE_DEFAULTS, **declared.attributes}
+    changed = {name: value for name, value in attributes.items() if value != getattr(role, name)}
+    if declared.expired and "login" in changed:
         yield AlterRole(
             role.ref,
-            {"login": changed.pop("login")},
-            {"login": True},
-            frozenset(),
-            desired.source,
+            attributes={"login": changed.pop("login")},
+            before={"login": True},
+            omitted=frozenset(),
+            source=declared.source,
             entry_expired=True,
             terminate_sessions=True,
         )
-    named = {name: value for name, value in changed.items() if name in desired.attributes}
-    omitted = {} if external else {name: value for name, value in changed.items() if name not in named}
-    # Additive mode can extend an expiry, and VALID UNTIL has to move with it.
-    end = {} if desired.until is None else {name: named.pop(name) for name in ("valid_until",) if name in named}
-    for attributes, names in ((end, frozenset()), (named, frozenset()), (omitted, frozenset(omitted))):
-        if attributes:
-            before = {name: getattr(role, name) for name in attributes}
-            altered = AlterRole(role.ref, attributes, before, names, desired.source, external, desired.login_key)
-            only_adds = attributes is end and _is_later(end["valid_until"], role.valid_until)
-            yield replace(
-                altered,
-                removed_user=desired.login_only,
-                terminate_sessions=desired.terminate_sessions,
-                only_adds=only_adds,
-            )
-    for change in _set_config(desired, role.ref, role.config, state):
-        yield replace(change, external=external)
-    if desired.comment is not None and desired.comment != (role.comment or ""):
-        yield CommentRole(role.ref, desired.comment, role.comment, desired.source, external=external)
+
+    explicit = {}
+    omitted = {}
+    for name, value in changed.items():
+        if name in declared.attributes:
+            explicit[name] = value
+        else:
+            omitted[name] = value
+
+    if declared.until is not None and "valid_until" in explicit:
+        # Additive mode can extend an expiry, and VALID UNTIL has to follow it.
+        valid_until = explicit.pop("valid_until")
+        change = _alter_role(declared, role, {"valid_until": valid_until})
+        yield replace(change, only_adds=_is_later(valid_until, role.valid_until))
+    if explicit:
+        yield _alter_role(declared, role, explicit)
+    if omitted and not is_external(declared, role.oid):
+        yield replace(_alter_role(declared, role, omitted), omitted=frozenset(omitted))
+
+
+def _alter_role(declared: DesiredRole, role: Role, attributes: Mapping[str, Value]) -> AlterRole:
+    return AlterRole(
+        role.ref,
+        attributes=attributes,
+        before={name: getattr(role, name) for name in attributes},
+        omitted=frozenset(),
+        source=declared.source,
+        external=is_external(declared, role.oid),
+        login_key=declared.login_key,
+        removed_user=declared.login_only,
+        terminate_sessions=declared.terminate_sessions,
+    )
 
 
 def _is_later(new: object, current: object) -> bool:
-    return isinstance(new, datetime) and current != MINUS_INFINITY and new != current and is_past(current, new)
+    """Return whether a new VALID UNTIL is a finite time that extends a finite one."""
+    if not isinstance(new, datetime) or current == MINUS_INFINITY:
+        return False
+    return new != current and is_past(current, new)
 
 
-def _set_config(desired: DesiredRole, ref: RoleRef, stored: Mapping[str, str], state: Snapshot) -> Iterator[SetConfig]:
-    """Set declared settings and reset others, one by one: without superuser, RESET ALL silently leaves some."""
-    if desired.config is None:
+def _compare_settings(
+    declared: DesiredRole, ref: RoleRef, stored: Mapping[str, str], snapshot: Snapshot
+) -> Iterator[SetConfig]:
+    """Yield the changes that set the declared parameters and reset all others.
+
+    Parameters are reset individually, because RESET ALL silently skips some unless it is run by a superuser.
+    """
+    if declared.config is None:
         return
-    names = {fold_name(name): name for name in stored}
-    for name, value in desired.config.items():
-        known = state.settings.get(name)
-        spelled = names.get(name) or (known.name if known else name)
-        before = stored.get(spelled)
+    stored_spellings = {fold_name(name): name for name in stored}
+    for name, value in declared.config.items():
+        spelling = name
+        if name in stored_spellings:
+            spelling = stored_spellings[name]
+        elif name in snapshot.settings:
+            spelling = snapshot.settings[name].name
+        before = stored.get(spelling)
         if before is None or not matches_stored_value(name, before, value):
-            yield SetConfig(ref, spelled, value, before, desired.source)
-    for name, spelled in sorted(names.items()):
-        if name not in desired.config:
-            yield SetConfig(ref, spelled, None, stored[spelled], desired.source, known=can_be_reset(name, state))
+            yield SetConfig(ref, spelling, value, before, declared.source)
+    for name, spelling in sorted(stored_spellings.items()):
+        if name not in declared.config:
+            yield SetConfig(ref, spelling, None, stored[spelling], declared.source, known=can_be_reset(name, snapshot))
 
 
-def apply_role_changes(state: Snapshot, changes: Iterable[Change]) -> Snapshot:
-    """Return the state after these changes of roles, with the memberships that the creator of a role gets."""
+def apply_role_changes(snapshot: Snapshot, changes: Iterable[Change]) -> Snapshot:
+    """Return the snapshot after these role changes, including the memberships that CREATE ROLE grants its caller."""
     roles: dict[int, Role] = {}
-    created: list[int] = []
+    memberships: list[Membership] = []
     for change in changes:
         if isinstance(change, CreateRole):
             attributes: dict[str, Any] = {**ATTRIBUTE_DEFAULTS, **change.attributes}
             roles[change.role.oid] = Role(change.role.oid, change.role.name, **attributes)
-            created.append(change.role.oid)
+            memberships += _list_creator_rows(change.role.oid, snapshot)
         elif isinstance(change, AlterRole):
-            role = roles.get(change.role.oid, state.roles[change.role.oid])
+            role = roles.get(change.role.oid, snapshot.roles[change.role.oid])
             altered: dict[str, Any] = dict(change.attributes)
             roles[role.oid] = replace(role, **altered)
-    return state.with_roles(roles.values(), [row for oid in created for row in _automatic_rows(oid, state)])
+    return snapshot.with_roles(roles.values(), memberships)
 
 
-def _automatic_rows(role: int, state: Snapshot) -> Iterator[Membership]:
-    """Return what the creator of a role gets unless it is a superuser: ADMIN, and what createrole_self_grant says."""
-    creator, options = state.server.current_user, state.server.self_grant
-    if state.server.version >= 16 and not state.roles[creator].superuser:
-        yield Membership(role, creator, BOOTSTRAP_OID, True, False, False)
-        if options:
-            yield Membership(role, creator, creator, False, "inherit" in options, "set" in options)
+def _list_creator_rows(role: int, snapshot: Snapshot) -> Iterator[Membership]:
+    """Yield the memberships that a non-superuser receives in a role that it creates (CreateRole in user.c).
+
+    On PostgreSQL 16 and later, these are ADMIN OPTION and whatever createrole_self_grant specifies.
+    """
+    creator = snapshot.server.current_user
+    if snapshot.server.version < 16 or snapshot.roles[creator].superuser:
+        return
+    yield Membership(role, creator, grantor=BOOTSTRAP_OID, admin=True, inherit=False, set=False)
+    options = snapshot.server.self_grant
+    if options:
+        yield Membership(role, creator, creator, admin=False, inherit="inherit" in options, set="set" in options)

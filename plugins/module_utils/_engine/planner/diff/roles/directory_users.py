@@ -4,7 +4,7 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Manage the logins of people whom a manifest only lists as members of a group, such as those of a directory."""
+"""Manage the logins of directory users: members of groups with ``manage_logins`` that have no entry of their own."""
 
 from __future__ import annotations
 
@@ -26,136 +26,173 @@ from .memberships import apply_membership_changes
 
 
 def exclude_expired_users(policy: Policy, now: datetime) -> Policy:
-    """Return the policy as if its lists had no ends, and only had the people whose time is not over.
+    """Return the policy as if directory groups listed only their unexpired members, and without ``until``.
 
-    So they leave like all others, within ``max_member_removals``. Their other memberships with the same end count as a part of
-    the list. ``now``: the server's time.
+    An expired user is then removed like any other, subject to ``max_member_removals``. The user's other memberships
+    with the same expiry are treated as part of the list.
+
+    Args:
+        policy: The manifest.
+        now: The server's time.
     """
-    ends = {(edge.member, edge.until) for edge in policy.memberships.values() if edge.group in policy.directory_groups}
-    edges = {}
-    for key, edge in policy.memberships.items():
-        if edge.until is None or (edge.member, edge.until) not in ends:
-            edges[key] = edge
-        elif edge.until > now:
-            edges[key] = replace(edge, until=None)
-    unnamed = (
-        {name for name, _end in ends} - {name for _group, name in edges} - policy.named_as_nonmember - {*policy.roles}
-    )
-    named = {name: path for name, path in policy.named_roles.items() if name not in unnamed}
-    return replace(policy, memberships=edges, named_roles=named)
+    user_expiries = set()
+    for membership in policy.memberships.values():
+        if membership.group in policy.directory_groups:
+            user_expiries.add((membership.member, membership.until))
+
+    memberships = {}
+    for key, membership in policy.memberships.items():
+        if membership.until is None or (membership.member, membership.until) not in user_expiries:
+            memberships[key] = membership
+        elif membership.until > now:
+            memberships[key] = replace(membership, until=None)
+
+    no_longer_named = {member for member, _until in user_expiries}
+    no_longer_named -= {member for _group, member in memberships}
+    no_longer_named.difference_update(policy.named_as_nonmember, policy.roles)
+    named_roles = {name: path for name, path in policy.named_roles.items() if name not in no_longer_named}
+    return replace(policy, memberships=memberships, named_roles=named_roles)
 
 
-def resolve_directory_users(policy: DesiredState, state: Snapshot, users: Sequence[DirectoryUser]) -> DesiredState:
-    """Return the policy with the logins of these people, and without LOGIN and groups for those who have left.
+def resolve_directory_users(
+    desired: DesiredState, snapshot: Snapshot, records: Sequence[DirectoryUser]
+) -> DesiredState:
+    """Return the desired state with a login for each listed user, and without LOGIN and memberships for removed users.
 
-    All else about these roles stays as it is. A role that the manifest declares or retires is left to that entry.
-    Members who were never in the list may be something else (``strangers``).
+    Their other attributes are preserved. A role that the manifest declares or retires is governed by that entry.
+    Members that were never recorded as directory users are removed too, but are also listed in ``unrecorded_users``,
+    because they may be service accounts.
     """
-    leaving: set[str] = set()
-    strangers: set[str] = set()
-    warnings = list(policy.warnings)
-    others = {*policy.roles, *policy.retirements}
-    people = _find_listed_users(policy, state, others)
-    known_people = _find_recorded(state, users)
-    members = {(row.group, row.member) for row in state.memberships if not row.automatic}
-    for key in sorted(members | known_people):
-        group, role, listed = state.ref(key[0]).name, state.roles.get(key[1]), key in known_people
-        if group not in policy.directory_groups or role is None or role.name in people:
+    with_own_entry = {*desired.roles, *desired.retirements}
+    users = _find_listed_users(desired, snapshot, with_own_entry)
+    recorded = _find_recorded_memberships(snapshot, records)
+    current = {(row.group, row.member) for row in snapshot.memberships if not row.automatic}
+
+    removed: set[str] = set()
+    unrecorded: set[str] = set()
+    warnings = list(desired.warnings)
+    for group_oid, member_oid in sorted(current | recorded):
+        group = snapshot.ref(group_oid).name
+        role = snapshot.roles.get(member_oid)
+        if group not in desired.directory_groups or role is None or role.name in users:
             continue
-        if role.name in others:
-            declared = policy.roles.get(role.name)
-            if (
-                declared
-                and declared.attributes.get("login")
-                and listed
-                and (group, role.name) not in policy.memberships
-            ):
-                warnings.append(f"{role.name} has left {group}, but keeps LOGIN because of {declared.source}")
-            continue
-        if role.name in policy.directory_groups[group].excepted or not (role.login or listed):
-            continue
-        if role.oid in state.running_as or role.oid == BOOTSTRAP_OID or is_provider(role.name):
-            continue
-        if not is_ignored(role.name, policy, leaving=listed):
-            leaving.add(role.name)
-            if not listed:
-                strangers.add(role.name)
-            people[role.name] = replace(
-                _make_person(role.name, policy.member_lists[group], role, login=False),
-                terminate_sessions=policy.directory_groups[group].terminate_sessions,
-            )
+        is_recorded = (group_oid, member_oid) in recorded
+        if role.name in with_own_entry:
+            if is_recorded:
+                warnings += _warn_about_declared_login(role.name, group, desired)
+        elif _must_be_removed(role, group, is_recorded, desired, snapshot):
+            removed.add(role.name)
+            if not is_recorded:
+                unrecorded.add(role.name)
+            disabled = _make_user(role.name, desired.member_lists[group], role, login=False)
+            users[role.name] = replace(disabled, terminate_sessions=desired.directory_groups[group].terminate_sessions)
+
+    sources = {name: users[name].source for name in removed}
+    memberships = {key: entry for key, entry in desired.memberships.items() if entry.member not in removed}
     return replace(
-        policy,
-        roles={**policy.roles, **people},
-        memberships={key: edge for key, edge in policy.memberships.items() if edge.member not in leaving},
-        member_of={**{name: people[name].source for name in leaving}, **policy.member_of},
-        named_roles={**{name: people[name].source for name in leaving}, **policy.named_roles},
-        # When the run looks again after the plan, they have left.
-        removed_users=policy.removed_users | leaving,
-        unrecorded_users=policy.unrecorded_users | strangers,
+        desired,
+        roles={**desired.roles, **users},
+        memberships=memberships,
+        member_of={**sources, **desired.member_of},
+        named_roles={**sources, **desired.named_roles},
+        # Keep earlier findings: when an applied plan is verified, the removed users are no longer members.
+        removed_users=desired.removed_users | removed,
+        unrecorded_users=desired.unrecorded_users | unrecorded,
         warnings=tuple(warnings),
     )
 
 
-def _find_listed_users(policy: Policy, state: Snapshot, others: Set[str]) -> dict[str, DesiredRole]:
-    """Return a login for each listed directory user, except the declared and retired roles (``others``)."""
-    people: dict[str, DesiredRole] = {}
-    for (group, name), edge in policy.memberships.items():
-        if group in policy.directory_groups and name not in others and not (is_predefined(name) or is_provider(name)):
-            known = state.roles.get(state.role_oid(name) or 0)
-            people[name] = _make_person(name, edge.source, known, login=True)
-    return people
+def _must_be_removed(role: Role, group: str, is_recorded: bool, policy: Policy, snapshot: Snapshot) -> bool:
+    """Return whether an unlisted member of a directory group loses LOGIN and its memberships."""
+    if role.name in policy.directory_groups[group].excepted:
+        return False
+    if not role.login and not is_recorded:
+        return False
+    if role.oid in snapshot.running_as or role.oid == BOOTSTRAP_OID or is_provider(role.name):
+        return False
+    return not is_ignored(role.name, policy, for_removed_user=is_recorded)
 
 
-def _find_recorded(state: Snapshot, users: Sequence[DirectoryUser]) -> set[tuple[int, int]]:
+def _warn_about_declared_login(name: str, group: str, policy: Policy) -> list[str]:
+    """Warn if a recorded user has been removed from the group, but keeps LOGIN through an entry of its own."""
+    declared = policy.roles.get(name)
+    if declared is None or not declared.attributes.get("login") or (group, name) in policy.memberships:
+        return []
+    return [f'role "{name}" was removed from "{group}", but keeps LOGIN because of {declared.source}']
+
+
+def _find_listed_users(policy: Policy, snapshot: Snapshot, with_own_entry: Set[str]) -> dict[str, DesiredRole]:
+    """Return a login for each listed directory user that the manifest neither declares nor retires."""
+    users: dict[str, DesiredRole] = {}
+    for (group, name), membership in policy.memberships.items():
+        if group not in policy.directory_groups or name in with_own_entry:
+            continue
+        if is_predefined(name) or is_provider(name):
+            continue
+        oid = snapshot.role_oid(name)
+        existing = None if oid is None else snapshot.roles[oid]
+        users[name] = _make_user(name, membership.source, existing, login=True)
+    return users
+
+
+def _find_recorded_memberships(snapshot: Snapshot, records: Sequence[DirectoryUser]) -> set[tuple[int, int]]:
     """Return the group and member OIDs of the recorded users.
 
-    A removed user still counts, so that the runs for other databases recognize it, until its login is enabled again.
+    A removed user counts until its login is enabled again, so that the runs for other databases still recognize it.
     """
     recorded = set()
-    for user in users:
-        group, member = state.role_oid(user.group), state.role_oid(user.member)
+    for record in records:
+        group = snapshot.role_oid(record.group)
+        member = snapshot.role_oid(record.member)
         if group is None or member is None:
             continue
-        if not (user.removed and state.roles[member].login):
+        was_enabled_again = record.removed and snapshot.roles[member].login
+        if not was_enabled_again:
             recorded.add((group, member))
     return recorded
 
 
+def _make_user(name: str, source: str, existing: Role | None, *, login: bool) -> DesiredRole:
+    """Return an entry that sets LOGIN, and preserves the other attributes of an existing role."""
+    attributes: dict[str, Any] = {}
+    if existing is not None:
+        for key in ATTRIBUTE_DEFAULTS:
+            attributes[key] = getattr(existing, key)
+    attributes["login"] = login
+    return DesiredRole(name, source, attributes=attributes, login_only=True)
+
+
 def plan_directory_users(
-    policy: DesiredState, state: Snapshot, changes: Sequence[Change], users: Sequence[DirectoryUser]
+    desired: DesiredState, snapshot: Snapshot, changes: Sequence[Change], records: Sequence[DirectoryUser]
 ) -> list[StateChange]:
     """Return the state changes that record who has joined or left the groups with ``manage_logins``.
 
     Args:
-        policy: The result of ``resolve_directory_users``.
-        state: The state with the plan's role changes.
+        desired: The result of ``resolve_directory_users``.
+        snapshot: The snapshot after the plan's role changes.
         changes: The plan's changes.
-        users: The recorded users.
+        records: The recorded users.
     """
-    if not policy.directory_groups:
+    if not desired.directory_groups:
         return []
     planned: list[StateChange] = []
-    recorded = group_by(users, lambda user: (user.group, user.member))
-    for group, member in sorted(policy.memberships):
-        rows = recorded.get((group, member), [])
-        if group in policy.directory_groups and all(user.removed for user in rows):
-            planned.append(AddDirectoryUser(group, member, tuple(user.id for user in rows)))
+    by_membership = group_by(records, lambda record: (record.group, record.member))
+    for group, member in sorted(desired.memberships):
+        previous = by_membership.get((group, member), [])
+        if group in desired.directory_groups and all(record.removed for record in previous):
+            planned.append(AddDirectoryUser(group, member, tuple(record.id for record in previous)))
 
-    after = apply_membership_changes(state, changes)
-    remaining = {(state.ref(row.group).name, state.ref(row.member).name) for row in after.memberships}
-    logins = {role.name for role in state.roles.values() if role.login}
-    for user in users:
-        edge = user.group, user.member
-        if user.removed or user.group not in policy.directory_groups or edge in policy.memberships or edge in remaining:
+    after = apply_membership_changes(snapshot, changes)
+    remaining = {(snapshot.ref(row.group).name, snapshot.ref(row.member).name) for row in after.memberships}
+    logins = {role.name for role in snapshot.roles.values() if role.login}
+    for record in records:
+        if record.removed or record.group not in desired.directory_groups:
             continue
-        if user.member not in policy.removed_users:
-            planned.append(RemoveDirectoryUser(user, disabled=False))
-        elif user.member not in logins:
-            planned.append(RemoveDirectoryUser(user, disabled=True))
+        key = (record.group, record.member)
+        if key in desired.memberships or key in remaining:
+            continue
+        if record.member not in desired.removed_users:
+            planned.append(RemoveDirectoryUser(record, disabled=False))
+        elif record.member not in logins:
+            planned.append(RemoveDirectoryUser(record, disabled=True))
     return planned
-
-
-def _make_person(name: str, source: str, role: Role | None, *, login: bool) -> DesiredRole:
-    attributes: dict[str, Any] = {key: getattr(role, key) for key in ATTRIBUTE_DEFAULTS} if role else {}
-    return DesiredRole(name, source, attributes={**attributes, "login": login}, login_only=True)

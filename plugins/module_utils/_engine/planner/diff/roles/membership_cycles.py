@@ -4,13 +4,14 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Keep roles from becoming members of themselves, which PostgreSQL refuses even for a moment."""
+"""Prevent circular memberships, which PostgreSQL rejects even as an intermediate state."""
 
 from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import replace
 
+from ....common.grouping import select
 from ....common.problems import Problem
 from ....model.changes import AddMember, Change, RemoveMember
 from ....model.memberships import Memberships
@@ -18,42 +19,53 @@ from ....model.snapshot import Snapshot
 from .memberships import apply_membership_changes
 
 
-def prevent_cycles(changes: Sequence[Change], state: Snapshot) -> tuple[list[Change], list[Problem]]:
-    """Return the changes with removals marked that have to go first, and a problem for each cycle that would remain.
+def prevent_cycles(changes: Sequence[Change], snapshot: Snapshot) -> tuple[list[Change], list[Problem]]:
+    """Mark the removals that must precede the additions to avoid a temporary cycle.
 
-    With one removal all others from the same group are marked: some of them may have to go before it.
+    All removals from the same group are marked together, because they can depend on each other.
+
+    Returns:
+        The changes, and a problem for each addition that is part of a permanent cycle.
     """
-    additions = [change for change in changes if isinstance(change, AddMember) and not change.exists]
+    additions = [change for change in select(changes, AddMember) if not change.exists]
     if not additions:
         return list(changes), []
-    after = Memberships(apply_membership_changes(state, changes))
-    problems: list[Problem] = []
-    for change in additions:
-        group, member = change.group.oid, change.member.oid
-        if member in after.find_groups(group):
-            # A cycle reads from the group that is given, through its members, back to itself.
-            cycle = [group, *reversed(after.find_paths(group, "member")[member]), group]
-            names = " -> ".join(state.ref(oid).name for oid in cycle)
-            problems.append(
-                Problem(
-                    path=change.source,
-                    role=change.member.name,
-                    message=f"the memberships would form a cycle: {names}",
-                    hint="Remove one of these memberships, or declare its group so that the run removes it.",
-                )
-            )
+
+    after = Memberships(apply_membership_changes(snapshot, changes))
+    problems = []
+    for addition in additions:
+        if addition.member.oid in after.find_groups(addition.group.oid):
+            problems.append(_report_cycle(addition, after, snapshot))
     if problems:
         return list(changes), problems
-    # If everything was added before anything is removed, these groups would be members of themselves for a while.
-    during = Memberships(apply_membership_changes(state, additions))
-    early = {
-        change.group.oid
-        for change in changes
-        if isinstance(change, RemoveMember)
-        and change.member.oid in during.find_groups(change.group.oid)
-        and change.group.oid not in after.find_direct_groups(change.member.oid, "member")
-    }
-    return [
-        replace(change, early=True) if isinstance(change, RemoveMember) and change.group.oid in early else change
-        for change in changes
-    ], []
+
+    # Find the groups that would be members of themselves for a while if all additions ran first.
+    during = Memberships(apply_membership_changes(snapshot, additions))
+    early_groups = set()
+    for removal in select(changes, RemoveMember):
+        group = removal.group.oid
+        member = removal.member.oid
+        if member in during.find_groups(group) and group not in after.find_direct_groups(member, "member"):
+            early_groups.add(group)
+
+    marked: list[Change] = []
+    for change in changes:
+        if isinstance(change, RemoveMember) and change.group.oid in early_groups:
+            marked.append(replace(change, early=True))
+        else:
+            marked.append(change)
+    return marked, []
+
+
+def _report_cycle(addition: AddMember, after: Memberships, snapshot: Snapshot) -> Problem:
+    """Describe a cycle, starting at the granted group and following its members back to it."""
+    group = addition.group.oid
+    chain = after.find_paths(group, "member")[addition.member.oid]
+    cycle = [group, *reversed(chain), group]
+    names = " -> ".join(snapshot.ref(oid).name for oid in cycle)
+    return Problem(
+        path=addition.source,
+        role=addition.member.name,
+        message=f"memberships would form a cycle: {names}",
+        hint="Remove one of these memberships, or declare its group so that the run revokes it.",
+    )

@@ -4,10 +4,10 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Choose the grantors of new memberships from PostgreSQL 16 on, and replace memberships that lose theirs.
+"""Choose the grantors of new memberships, and replace the memberships that lose their grantor.
 
-Since then each row of pg_auth_members has a grantor, who needs ADMIN OPTION on the group for as long as the row exists.
-Before, grantors mean nothing.
+On PostgreSQL 16 and later, the grantor of a row in pg_auth_members must hold ADMIN OPTION on the group for as long as
+the row exists. On earlier versions, the grantor has no significance.
 """
 
 from __future__ import annotations
@@ -21,121 +21,202 @@ from ....common.privileges import BOOTSTRAP_OID
 from ....model.changes import AddMember, Change, RemoveMember
 from ....model.memberships import Memberships, find_admins
 from ....model.snapshot import MEMBERSHIP_OPTIONS, Membership, Snapshot
-from .memberships import Edge, apply_membership_changes, find_default_grantor, granted_options, key_of, make_removal
+from .memberships import (
+    Edge,
+    apply_membership_changes,
+    collect_options,
+    find_default_grantor,
+    get_row_key,
+    make_removal,
+)
+
+_RowsByEdge = Mapping[Edge, Sequence[Membership]]
 
 
-def choose_grantors(changes: Sequence[Change], state: Snapshot, leaving: Set[int] = frozenset()) -> list[Change]:
-    """Return the changes with the grantor of each new membership, and with replacements for those that lose theirs.
+def choose_grantors(changes: Sequence[Change], snapshot: Snapshot, retiring: Set[int] = frozenset()) -> list[Change]:
+    """Return the changes with a grantor for each new membership, and with replacements for orphaned memberships.
 
-    A role that loses ADMIN OPTION on a group, or that is ``leaving`` because the plan drops it, cannot remain grantor.
-    Example: boss made kim a member of staff, and boss is to leave staff. The run adds kim again in another role's name,
-    revokes the membership that boss granted, and then removes boss.
+    A role that is dropped, or that loses ADMIN OPTION on a group, cannot remain a grantor. Suppose that alice granted
+    staff to bob, and is now removed from staff. The plan grants staff to bob again with another grantor, revokes the
+    membership that alice granted, and only then removes alice.
+
+    Args:
+        changes: The membership changes.
+        snapshot: The snapshot after the plan's role changes.
+        retiring: The OIDs of the roles that the plan drops.
     """
     removals = select(changes, RemoveMember)
-    additions = {(change.group.oid, change.member.oid): change for change in changes if isinstance(change, AddMember)}
-    if state.server.version < 16 or not (removals or additions or leaving):
+    additions = {(change.group.oid, change.member.oid): change for change in select(changes, AddMember)}
+    if snapshot.server.version < 16 or not (removals or additions or retiring):
         return list(changes)
 
-    before = {row.key: row for row in state.memberships}
-    kept, lost = _split_rows(removals, additions, state, leaving)
-    gone = {row.key for rows in lost.values() for row in rows}
-    # A row that goes altogether cannot lose an option before.
-    removals = [change for change in removals if key_of(change) not in gone]
-    for edge, rows in lost.items():
-        # What a member granted itself ends with the membership that allowed it.
-        replaced = edge in kept or not all(row.self_granted for row in rows)
-        for row in rows:
-            lowered = before[row.key].options - row.options
-            removals.append(make_removal(row, state, replaced=replaced, lowered=lowered))
-        missing = granted_options(rows) - granted_options(kept.get(edge, ()))
-        if replaced and (missing or edge not in kept):
-            again = AddMember(state.ref(edge[0]), state.ref(edge[1]), {}, "", exists=True)
-            change = additions.get(edge, again)
-            options = {name: name in missing or change.options.get(name, False) for name in MEMBERSHIP_OPTIONS}
-            additions[edge] = replace(change, options=options)
+    kept, orphaned = _split_rows(removals, additions, snapshot, retiring)
+    removals = _remove_orphaned_rows(removals, kept, orphaned, snapshot)
+    for edge, rows in orphaned.items():
+        missing = collect_options(rows) - collect_options(kept.get(edge, ()))
+        if _outlives_grantor(edge, rows, kept) and (missing or edge not in kept):
+            additions[edge] = _make_replacement(edge, missing, additions.get(edge), snapshot)
 
-    memberships = Memberships(state)
-    able = find_admins([row for rows in kept.values() for row in rows]).keys()
-    others = [change for change in changes if not isinstance(change, (AddMember, RemoveMember))]
-    return [
-        *others,
-        *(_with_grantor(change, kept.get(edge, ()), able, memberships, state) for edge, change in additions.items()),
-        *order_removals(removals, state),
-    ]
+    kept_rows: list[Membership] = []
+    for rows in kept.values():
+        kept_rows += rows
+    admins = find_admins(kept_rows).keys()
+    memberships = Memberships(snapshot)
+
+    result = [change for change in changes if not isinstance(change, (AddMember, RemoveMember))]
+    for edge, addition in additions.items():
+        result.append(_assign_grantor(addition, kept.get(edge, ()), admins, memberships, snapshot))
+    result += order_removals(removals, snapshot)
+    return result
 
 
 def _split_rows(
-    removals: Sequence[RemoveMember], additions: Mapping[Edge, AddMember], state: Snapshot, leaving: Set[int]
-) -> tuple[Mapping[Edge, Sequence[Membership]], Mapping[Edge, Sequence[Membership]]]:
-    """Return the rows that are left after the removals: those that keep their grantor, and those that lose it."""
-    groups = {change.group.oid for change in removals} | {group for group, _member in additions}
-    groups |= {row.group for row in state.memberships if row.grantor in leaving}
-    rows = [
-        row
-        for row in apply_membership_changes(state, removals).memberships
-        if row.group in groups and leaving.isdisjoint((row.group, row.member))
-    ]
-    # If an admin's own row is lost, it is replaced before, so that admin can remain grantor.
+    removals: Sequence[RemoveMember], additions: Mapping[Edge, AddMember], snapshot: Snapshot, retiring: Set[int]
+) -> tuple[_RowsByEdge, _RowsByEdge]:
+    """Return the affected groups' rows that survive the removals: those that keep their grantor, and the others."""
+    groups = {change.group.oid for change in removals}
+    for group, _member in additions:
+        groups.add(group)
+    for row in snapshot.memberships:
+        if row.grantor in retiring:
+            groups.add(row.group)
+
+    rows = []
+    for row in apply_membership_changes(snapshot, removals).memberships:
+        if row.group in groups and retiring.isdisjoint((row.group, row.member)):
+            rows.append(row)
+
+    # An admin whose own row is orphaned can remain a grantor, because that row is replaced first.
     admins = {(row.group, row.member) for row in rows if row.admin}
     admins |= {edge for edge, change in additions.items() if change.options.get("admin")}
     kept: dict[Edge, list[Membership]] = defaultdict(list)
-    lost: dict[Edge, list[Membership]] = defaultdict(list)
+    orphaned: dict[Edge, list[Membership]] = defaultdict(list)
     for row in rows:
-        stays = row.grantor == BOOTSTRAP_OID or (row.group, row.grantor) in admins
-        (kept if stays else lost)[row.group, row.member].append(row)
-    return kept, lost
+        if row.grantor == BOOTSTRAP_OID or (row.group, row.grantor) in admins:
+            kept[row.group, row.member].append(row)
+        else:
+            orphaned[row.group, row.member].append(row)
+    return kept, orphaned
 
 
-def _with_grantor(
-    change: AddMember, rows: Sequence[Membership], able: Container[Edge], memberships: Memberships, state: Snapshot
+def _outlives_grantor(edge: Edge, orphaned_rows: Sequence[Membership], kept: _RowsByEdge) -> bool:
+    """Return whether a membership continues. A self-granted row disappears with the membership that allowed it."""
+    return edge in kept or not all(row.self_granted for row in orphaned_rows)
+
+
+def _remove_orphaned_rows(
+    removals: Sequence[RemoveMember], kept: _RowsByEdge, orphaned: _RowsByEdge, snapshot: Snapshot
+) -> list[RemoveMember]:
+    """Return the removals, extended by one for each orphaned row."""
+    original_rows = {row.key: row for row in snapshot.memberships}
+    orphaned_keys = set()
+    added = []
+    for edge, rows in orphaned.items():
+        replaced = _outlives_grantor(edge, rows, kept)
+        for row in rows:
+            orphaned_keys.add(row.key)
+            lowered = original_rows[row.key].options - row.options
+            added.append(make_removal(row, snapshot, replaced=replaced, lowered=lowered))
+    # Removing a whole row supersedes revoking one of its options.
+    remaining = [change for change in removals if get_row_key(change) not in orphaned_keys]
+    return remaining + added
+
+
+def _make_replacement(edge: Edge, missing: Set[str], planned: AddMember | None, snapshot: Snapshot) -> AddMember:
+    """Return a grant of the ``missing`` options, merged with the grant that is already planned, if any."""
+    if planned is None:
+        group, member = edge
+        planned = AddMember(snapshot.ref(group), snapshot.ref(member), options={}, source="", exists=True)
+    options = {}
+    for name in MEMBERSHIP_OPTIONS:
+        options[name] = name in missing or planned.options.get(name, False)
+    return replace(planned, options=options)
+
+
+def _assign_grantor(
+    change: AddMember, rows: Sequence[Membership], admins: Container[Edge], memberships: Memberships, snapshot: Snapshot
 ) -> AddMember:
-    """Return the change with its grantor, and with the options that the grantor's row needs.
+    """Return the change with its grantor, and with the options that this grantor's row needs.
 
-    ``rows``: those of the same membership that stay. ``able``: who keeps ADMIN OPTION, as group and role.
+    Args:
+        change: The membership to grant.
+        rows: The rows of the same membership that the plan keeps.
+        admins: The group and member of each membership that keeps ADMIN OPTION.
+        memberships: The memberships before the plan.
+        snapshot: The snapshot after the plan's role changes.
     """
-    group, member = change.group.oid, state.roles[change.member.oid]
-    default = grantor = find_default_grantor(state)
-    unfounded: set[int] = set()
+    group = change.group.oid
+    member = snapshot.roles[change.member.oid]
+    default = find_default_grantor(snapshot)
+    grantor = default
+    lost_admins: set[int] = set()
     if default == BOOTSTRAP_OID:
         if member.createrole and any(row.automatic for row in rows):
-            # As createrole_self_grant does it. A superuser's GRANT would change the row that CREATE ROLE made.
+            # Do as createrole_self_grant does. A superuser's GRANT would modify the row that CREATE ROLE made.
             grantor = member.oid
     else:
         inherited = memberships.find_inherited(default)
-        grantors = [role for role in inherited if role == BOOTSTRAP_OID or (group, role) in able]
-        if grantors:
-            grantor = grantors[0]
+        eligible = [role for role in inherited if role == BOOTSTRAP_OID or (group, role) in admins]
+        if eligible:
+            grantor = eligible[0]
         else:
-            admin_rows = [row for role in inherited for row in memberships.find_admin_rows(role, group)]
-            unfounded = {row.grantor if row.member == default else row.member for row in admin_rows}
+            lost_admins = _find_lost_admins(group, default, inherited, memberships)
+
     options = change.options
     if change.exists:
-        # A new row must not bring more than what is missing. An existing row keeps what the statement does not name.
         has_row = any(row.grantor == grantor for row in rows)
-        options = {name: options.get(name, False) for name in MEMBERSHIP_OPTIONS if options.get(name) or not has_row}
+        options = _select_options(options, has_row)
     return replace(
         change,
         options=options,
-        grantor=None if grantor == default else state.ref(grantor),
-        lost_admins=tuple(state.ref(role) for role in sorted(unfounded)),
+        grantor=None if grantor == default else snapshot.ref(grantor),
+        lost_admins=tuple(snapshot.ref(role) for role in sorted(lost_admins)),
     )
 
 
-def order_removals(removals: Iterable[RemoveMember], state: Snapshot) -> list[RemoveMember]:
-    """Return the removals with the numbers that ``planner/sql/memberships.py`` sorts them by.
+def _find_lost_admins(group: int, login: int, inherited: Iterable[int], memberships: Memberships) -> set[int]:
+    """Return the roles to which the admin login owes the ADMIN OPTION on a group that it holds before the plan."""
+    admins = set()
+    for role in inherited:
+        for row in memberships.find_admin_rows(role, group):
+            if row.member == login:
+                admins.add(row.grantor)
+            else:
+                admins.add(row.member)
+    return admins
 
-    ``depth``: what a grantor granted goes before the grantor's own membership. ``late``: the admin login may need the
-    groups that it inherits to make the other changes, so these lose members last, and the nearest one at the very end.
+
+def _select_options(options: Mapping[str, bool], has_row: bool) -> dict[str, bool]:
+    """Return the options to specify in a GRANT that extends an existing membership.
+
+    An existing row keeps the options that the statement omits. For a new row, every option must be specified, or its
+    defaults could grant more than is missing.
     """
-    admins = find_admins(state.memberships)
-    paths = Memberships(state).find_paths(state.server.current_user, "inherit")
-    farthest = max(len(path) for path in paths.values())
-    late = {group: 1 + farthest - len(path) for group, path in paths.items()}
-    return [
-        replace(
-            change,
-            depth=admins.get((change.group.oid, change.grantor.oid), 0) if change.grantor else 0,
-            late=late.get(change.group.oid, 0),
-        )
-        for change in removals
-    ]
+    selected = {}
+    for name in MEMBERSHIP_OPTIONS:
+        value = options.get(name, False)
+        if value or not has_row:
+            selected[name] = value
+    return selected
+
+
+def order_removals(removals: Iterable[RemoveMember], snapshot: Snapshot) -> list[RemoveMember]:
+    """Return the removals with the sort keys that ``planner/sql/memberships.py`` uses.
+
+    ``depth`` revokes the memberships that a role granted before that role's own. ``late`` postpones removals from the
+    groups that the admin login inherits, since it may need them for other changes. The nearest group comes last.
+    """
+    depths = find_admins(snapshot.memberships)
+    paths = Memberships(snapshot).find_paths(snapshot.server.current_user, "inherit")
+    longest_path = max(len(path) for path in paths.values())
+    ordered = []
+    for change in removals:
+        group = change.group.oid
+        depth = 0
+        if change.grantor:
+            depth = depths.get((group, change.grantor.oid), 0)
+        late = 0
+        if group in paths:
+            late = 1 + longest_path - len(paths[group])
+        ordered.append(replace(change, depth=depth, late=late))
+    return ordered

@@ -4,252 +4,316 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Compare the declared memberships with those of the server, and tell which rows changes leave.
+"""Compare the declared memberships with pg_auth_members, and predict the rows that changes leave there.
 
-Before PostgreSQL 16 a membership is one row of pg_auth_members. Since then each grantor has a row of its own, and a
-member has an option if any of the rows gives it. ``membership_grantors.py`` chooses the grantors afterwards.
+Before PostgreSQL 16, a membership is a single row. On later versions each grantor has a row of its own, and a member
+has an option if any of those rows grants it. ``membership_grantors.py`` chooses the grantors afterward.
 """
 
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
-from typing import Any, Optional
+from typing import Any
 
 from ....common.privileges import BOOTSTRAP_OID, is_predefined
 from ....common.problems import Problem
 from ....model.changes import AddMember, Change, DropRole, MemberChange, RemoveMember
-from ....model.desired_state import DesiredState
+from ....model.desired_state import DesiredState, MembershipKey
 from ....model.memberships import Memberships
 from ....model.policy import DesiredMembership, Policy, TemporaryAccessPolicy
 from ....model.snapshot import Membership, Role, Snapshot
 from .attributes import is_external
 
-#: Group and member.
+#: The OIDs of a group and a member.
 Edge = tuple[int, int]
-#: What a membership comes from that was lent.
-LENT = "lent"
-#: What identifies a row, see ``Membership.key``.
-RowKey = tuple[int, int, Optional[int]]
+
+#: Stands in for the source location of a temporary membership, which has no manifest entry.
+_TEMPORARY_SOURCE = "temporary access"
 
 
-def check_options(policy: Policy, state: Snapshot) -> list[Problem]:
-    """Return a problem for each declared option that a server before PostgreSQL 16 does not have.
+def check_options(policy: Policy, snapshot: Snapshot) -> list[Problem]:
+    """Return a problem for each membership option that the server is too old to support.
 
-    ``state`` has the roles' declared attributes already.
+    Args:
+        policy: The manifest.
+        snapshot: The snapshot after the plan's role changes, which can alter the INHERIT attribute.
     """
+    if snapshot.server.version >= 16:
+        return []
     problems: list[Problem] = []
-    for edge in policy.memberships.values() if state.server.version < 16 else ():
-        oid = state.role_oid(edge.member)
-        inherits = oid is None or state.roles[oid].inherit
-        if edge.set is False:
-            message = "set: false needs PostgreSQL 16; before, every member can SET ROLE to the group"
-            hint = "Remove the option, or the membership."
-        elif edge.inherit is not None and not edge.inherit_omitted and edge.inherit != inherits:
-            wanted = f"inherit: {str(edge.inherit).lower()}"
-            message = (
-                f"{wanted} needs PostgreSQL 16; before, a role inherits {'all' if inherits else 'none'} of its groups"
-            )
-            hint = f"Remove the option, or declare {wanted} for the role {edge.member}."
+    for entry in policy.memberships.values():
+        oid = snapshot.role_oid(entry.member)
+        role_inherits = oid is None or snapshot.roles[oid].inherit
+        if entry.set is False:
+            option = "set: false"
+            hint = "Remove the option or the membership. On earlier versions, every member can SET ROLE to the group."
+        elif entry.inherit is not None and not entry.inherit_omitted and entry.inherit != role_inherits:
+            option = f"inherit: {str(entry.inherit).lower()}"
+            hint = f'Remove the option, or set {option} on role "{entry.member}" to apply it to all of its memberships.'
         else:
             continue
+        message = f'membership of "{entry.member}" in "{entry.group}": {option} requires PostgreSQL 16'
         problems.append(
-            Problem(
-                path=edge.source,
-                role=edge.member,
-                message=f'membership of "{edge.member}" in "{edge.group}": {message}',
-                hint=hint,
-                code="unsupported_version",
-            )
+            Problem(path=entry.source, role=entry.member, message=message, hint=hint, code="unsupported_version")
         )
     return problems
 
 
-def compare_memberships(policy: DesiredState, state: Snapshot) -> list[MemberChange]:
-    """Return every difference of memberships. Those with ``claimed=False`` are only reported."""
-    rows: dict[Edge, list[Membership]] = defaultdict(list)
-    for row in state.memberships:
-        rows[row.group, row.member].append(row)
+def compare_memberships(desired: DesiredState, snapshot: Snapshot) -> list[MemberChange]:
+    """Return all membership differences. Removals with ``claimed=False`` are unmanaged, and are only reported."""
+    unmatched: dict[Edge, list[Membership]] = defaultdict(list)
+    for row in snapshot.memberships:
+        unmatched[row.group, row.member].append(row)
+
     changes: list[MemberChange] = []
-    for desired in policy.memberships.values():
-        group, member = state.role_oid(desired.group), state.role_oid(desired.member)
-        # Missing roles are reported elsewhere.
-        if group is not None and member is not None:
-            changes.extend(_compare(desired, (group, member), rows.pop((group, member), []), state))
-    for surplus in rows.values():
-        changes.extend(_remove(surplus, policy, state))
-    return [
-        replace(change, temporary=True)
-        if isinstance(change, RemoveMember) and key_of(change) in policy.temporary_rows
-        else change
-        for change in (*changes, *_end_loans(changes, policy, state))
-    ]
+    for entry in desired.memberships.values():
+        group = snapshot.role_oid(entry.group)
+        member = snapshot.role_oid(entry.member)
+        if group is None or member is None:
+            continue  # find_missing_roles reports this.
+        rows = unmatched.pop((group, member), [])
+        changes += _compare_membership(entry, group, snapshot.roles[member], rows, snapshot)
+    for rows in unmatched.values():
+        changes += _remove_membership(rows, desired, snapshot)
+    changes += _remove_ineligible_members(changes, desired, snapshot)
+
+    for index, change in enumerate(changes):
+        if isinstance(change, RemoveMember) and get_row_key(change) in desired.temporary_rows:
+            changes[index] = replace(change, temporary=True)
+    return changes
 
 
-def _end_loans(changes: Iterable[MemberChange], policy: DesiredState, state: Snapshot) -> Iterable[MemberChange]:
-    """Yield the removal of lent memberships whose members can no longer borrow the group after the other changes."""
-    lent = [
-        row
-        for row in state.memberships
-        if row.key in policy.temporary_memberships and not policy.temporary_memberships[row.key].expired
-    ]
-    if not lent:
-        return
-    reached = Memberships(apply_membership_changes(state, changes))
-    for row in lent:
-        role = policy.roles.get(state.ref(row.group).name)
-        if (
-            role is not None
-            and role.temporary_access is not None
-            and not can_borrow(reached, state, row.member, role.temporary_access)
-        ):
-            yield make_removal(row, state, source=role.source)
+def _remove_ineligible_members(
+    changes: Sequence[MemberChange], desired: DesiredState, snapshot: Snapshot
+) -> list[RemoveMember]:
+    """Return the removals of temporary memberships whose members are no longer eligible after ``changes``."""
+    active_rows = []
+    for row in snapshot.memberships:
+        temporary = desired.temporary_memberships.get(row.key)
+        if temporary is not None and not temporary.expired:
+            active_rows.append(row)
+    if not active_rows:
+        return []
+
+    after = Memberships(apply_membership_changes(snapshot, changes))
+    removals = []
+    for row in active_rows:
+        group = desired.roles.get(snapshot.ref(row.group).name)
+        if group is None or group.temporary_access is None:
+            continue
+        if not is_eligible(after, snapshot, row.member, group.temporary_access):
+            removals.append(make_removal(row, snapshot, source=group.source))
+    return removals
 
 
-def can_borrow(reached: Memberships, state: Snapshot, member: int, lending: TemporaryAccessPolicy) -> bool:
-    """Return whether a manifest lends a group to a role, or to a group of which it is a member."""
-    return any(state.ref(role).name in lending.eligible for role in reached.find_groups(member))
+def is_eligible(memberships: Memberships, snapshot: Snapshot, member: int, access: TemporaryAccessPolicy) -> bool:
+    """Return whether a role is eligible for temporary access, either itself or through one of its groups."""
+    return any(snapshot.ref(role).name in access.eligible for role in memberships.find_groups(member))
 
 
-def _compare(
-    desired: DesiredMembership, edge: Edge, rows: Sequence[Membership], state: Snapshot
-) -> Iterable[MemberChange]:
-    """Yield the changes that give one declared membership its options."""
-    group, member = state.ref(edge[0]), state.roles[edge[1]]
-    before_16 = state.server.version < 16
-    # A member that cannot create roles did not get such a row by creating the group, whatever it looks like.
-    automatic = [row for row in rows if row.automatic and member.createrole]
-    others = [row for row in rows if row not in automatic]
-    granted = granted_options(rows)
-    new = {
-        "admin": desired.admin and "admin" not in granted,
-        "inherit": desired.inherit
-        if desired.inherit is not None
-        else member.inherit or not desired.inherit_by_attribute,
-        "set": desired.set is not False,
-    }
-    if not others:
+def _compare_membership(
+    entry: DesiredMembership, group_oid: int, member: Role, rows: Sequence[Membership], snapshot: Snapshot
+) -> Iterator[MemberChange]:
+    """Yield the changes that turn the existing rows of a declared membership into the declared options."""
+    group = snapshot.ref(group_oid)
+    before_16 = snapshot.server.version < 16
+    # Without CREATEROLE, the member cannot have obtained a row by creating the group, whatever the row looks like.
+    creator_rows = [row for row in rows if row.automatic and member.createrole]
+    granted_rows = [row for row in rows if row not in creator_rows]
+    current = collect_options(rows)
+    initial = _choose_initial_options(entry, member, current)
+
+    if not granted_rows:
         if before_16:
-            yield AddMember(group, member.ref, {"admin": True} if desired.admin else {}, desired.source)
-        elif not automatic or new["inherit"] or new["set"]:
-            yield AddMember(group, member.ref, new, desired.source)
+            options = {"admin": True} if entry.admin else {}
+            yield AddMember(group, member.ref, options, entry.source)
+        elif not creator_rows or initial["inherit"] or initial["set"]:
+            yield AddMember(group, member.ref, initial, entry.source)
         return
-    wanted: dict[str, bool | None] = {"admin": desired.admin}
+
+    # None means that the option is not managed.
+    target: dict[str, bool | None] = {"admin": entry.admin}
     if not before_16:
-        wanted.update(inherit=desired.inherit, set=desired.set)
-        if member.createrole and desired.admin and not granted:
-            # With nothing but ADMIN OPTION the row would look automatic to the next run.
-            wanted.update(new)
-    raised = {name: True for name, value in wanted.items() if value and name not in granted}
+        target.update(inherit=entry.inherit, set=entry.set)
+        if member.createrole and entry.admin and not current:
+            # With only ADMIN OPTION, the next run would mistake the row for that of the group's creator.
+            target.update(initial)
+    raised = {name: True for name, value in target.items() if value and name not in current}
     if raised:
-        yield AddMember(group, member.ref, raised, desired.source, exists=True, raised=frozenset(raised))
-    for row in others:
+        yield AddMember(group, member.ref, raised, entry.source, exists=True, raised=frozenset(raised))
+
+    # A member with ADMIN OPTION can grant itself any option, so revoking a self-granted one would be futile.
+    is_admin = entry.admin or bool(creator_rows)
+    for row in granted_rows:
         for name in sorted(row.options):
-            if wanted.get(name) is False:
-                # A member with ADMIN OPTION can grant itself what it likes.
-                own = row.self_granted and (desired.admin or bool(automatic))
-                yield make_removal(row, state, option=name, automatic=own, source=desired.source)
+            if target.get(name) is False:
+                automatic = row.self_granted and is_admin
+                yield make_removal(row, snapshot, option=name, automatic=automatic, source=entry.source)
 
 
-def _remove(rows: Sequence[Membership], policy: DesiredState, state: Snapshot) -> Iterable[MemberChange]:
-    """Yield the removal of each row of an undeclared membership, unless the manifest has nothing to do with it."""
-    group, member = state.roles.get(rows[0].group), state.roles.get(rows[0].member)
-    if group is None or member is None or (is_predefined(group.name) and is_predefined(member.name)):
+def _choose_initial_options(entry: DesiredMembership, member: Role, current: set[str]) -> dict[str, bool]:
+    """Return the options for a new row on PostgreSQL 16 and later, given those that other rows already grant."""
+    inherit = entry.inherit
+    if inherit is None:
+        inherit = member.inherit or not entry.inherit_by_attribute
+    return {"admin": entry.admin and "admin" not in current, "inherit": inherit, "set": entry.set is not False}
+
+
+def _remove_membership(rows: Sequence[Membership], desired: DesiredState, snapshot: Snapshot) -> Iterator[RemoveMember]:
+    """Yield the removals for the rows of a membership that is not declared, except active temporary rows."""
+    group = snapshot.roles.get(rows[0].group)
+    member = snapshot.roles.get(rows[0].member)
+    if group is None or member is None:
         return
+    if is_predefined(group.name) and is_predefined(member.name):
+        return
+
+    permanent_rows = []
     for row in rows:
-        loan = policy.temporary_memberships.get(row.key)
-        if loan is not None and loan.expired:
-            yield make_removal(row, state, entry_expired=True, source=LENT)
-    rows = [row for row in rows if row.key not in policy.temporary_memberships]
-    if not rows:
+        temporary = desired.temporary_memberships.get(row.key)
+        if temporary is None:
+            permanent_rows.append(row)
+        elif temporary.expired:
+            yield make_removal(row, snapshot, entry_expired=True, source=_TEMPORARY_SOURCE)
+    if not permanent_rows:
         return
-    role = policy.roles.get(member.name)
-    loses_all = role is not None and role.expired and member.name in policy.member_of
-    if (group.name, member.name) in policy.expired_memberships or loses_all:
-        source = role.source if role is not None and role.expired else policy.member_lists.get(group.name, "")
-        for row in rows:
-            yield make_removal(row, state, entry_expired=True, source=source)
+
+    source = _find_expired_entry(group, member, desired)
+    if source is None:
+        yield from _remove_undeclared(permanent_rows, group, member, desired, snapshot)
         return
-    yield from _remove_undeclared(rows, group, member, policy, state)
+    for row in permanent_rows:
+        yield make_removal(row, snapshot, entry_expired=True, source=source)
+
+
+def _find_expired_entry(group: Role, member: Role, desired: DesiredState) -> str | None:
+    """Return the source location of the expired entry that revokes a membership, or None if there is no such entry."""
+    membership_expired = (group.name, member.name) in desired.expired_memberships
+    declared = desired.roles.get(member.name)
+    if declared is not None and declared.expired and (membership_expired or member.name in desired.member_of):
+        return declared.source
+    if membership_expired:
+        return desired.member_lists.get(group.name, "")
+    return None
 
 
 def _remove_undeclared(
-    rows: Sequence[Membership], group: Role, member: Role, policy: Policy, state: Snapshot
-) -> Iterable[MemberChange]:
-    """Yield the removal of a membership that has no expiry, if the manifest mentions the group or the member."""
-    declared = policy.roles.get(group.name)
-    by_group = group.name in policy.exclusive_groups or (
-        declared is not None and not (declared.login_only or is_external(declared, group.oid))
-    )
+    rows: Sequence[Membership], group: Role, member: Role, policy: Policy, snapshot: Snapshot
+) -> Iterator[RemoveMember]:
+    """Yield the removals for an undeclared membership, if the manifest mentions its group or its member."""
+    by_group = _manages_members(group, policy)
     claimed = by_group or member.name in policy.member_of
     if not claimed and group.name not in policy.member_lists and member.name not in policy.roles:
         return
+
     if claimed and not by_group:
         source = policy.member_of[member.name]
     else:
-        declared = declared or policy.roles.get(member.name)
-        source = policy.member_lists.get(group.name) or (declared.source if declared else "")
+        source = policy.member_lists.get(group.name, "")
+        declared = policy.roles.get(group.name) or policy.roles.get(member.name)
+        if not source and declared is not None:
+            source = declared.source
     for row in rows:
-        # A member that cannot create roles did not get such a row by creating the group. It can take the group.
+        # Without CREATEROLE, the member did not create the group, and the row only gives it control over the group.
         if not (member.createrole and is_creator_row(row, rows)):
-            yield make_removal(row, state, claimed=claimed, source=source)
+            yield make_removal(row, snapshot, claimed=claimed, source=source)
+
+
+def _manages_members(group: Role, policy: Policy) -> bool:
+    """Return whether the manifest lists all members of a group."""
+    if group.name in policy.exclusive_groups:
+        return True
+    declared = policy.roles.get(group.name)
+    return declared is not None and not declared.login_only and not is_external(declared, group.oid)
 
 
 def is_creator_row(row: Membership, rows: Sequence[Membership]) -> bool:
-    """Return whether a row looks as if its member got it by creating the group (PostgreSQL 16).
+    """Return whether a row looks as if its member obtained it by creating the group (PostgreSQL 16 and later).
 
-    That is a row with only ADMIN OPTION, and what the member then granted itself, as createrole_self_grant does.
-    ``rows``: all of the same group and member.
+    Such a row has only ADMIN OPTION, or is a self-grant that accompanies one, as createrole_self_grant produces.
+
+    Args:
+        row: The row to test.
+        rows: All rows with the same group and member.
     """
-    return row.automatic or (row.self_granted and any(other.automatic for other in rows))
+    if row.automatic:
+        return True
+    return row.self_granted and any(other.automatic for other in rows)
 
 
-def granted_options(rows: Iterable[Membership]) -> set[str]:
-    """Return the options that a membership has, because one of its rows gives them."""
-    return {name for row in rows for name in row.options}
+def collect_options(rows: Iterable[Membership]) -> set[str]:
+    """Return the options that at least one of the rows grants."""
+    options: set[str] = set()
+    for row in rows:
+        options.update(row.options)
+    return options
 
 
-def make_removal(row: Membership, state: Snapshot, **fields: Any) -> RemoveMember:
-    """Return the change that removes a row, or with ``option`` only that option of it."""
-    grantor = None if row.key[2] is None else state.ref(row.grantor)
-    return RemoveMember(state.ref(row.group), state.ref(row.member), grantor, settable=bool(row.set), **fields)
+def make_removal(row: Membership, snapshot: Snapshot, **fields: Any) -> RemoveMember:
+    """Return the change that removes a row. ``fields`` are passed to ``RemoveMember``, for example ``option``."""
+    _group, _member, grantor_oid = row.key
+    grantor = None
+    if grantor_oid is not None:
+        grantor = snapshot.ref(grantor_oid)
+    return RemoveMember(snapshot.ref(row.group), snapshot.ref(row.member), grantor, settable=bool(row.set), **fields)
 
 
-def find_default_grantor(state: Snapshot) -> int:
-    """Return the role that a GRANT without GRANTED BY is recorded for, if the admin login itself may grant the group.
+def find_default_grantor(snapshot: Snapshot) -> int:
+    """Return the grantor that a GRANT without GRANTED BY records, provided that the admin login may grant the group.
 
-    For every superuser that is the bootstrap superuser from PostgreSQL 16 on.
+    PostgreSQL 16 and later record the bootstrap superuser for every superuser.
     """
-    current_user = state.server.current_user
-    return BOOTSTRAP_OID if state.server.version >= 16 and state.roles[current_user].superuser else current_user
+    current_user = snapshot.server.current_user
+    if snapshot.server.version >= 16 and snapshot.roles[current_user].superuser:
+        return BOOTSTRAP_OID
+    return current_user
 
 
-def key_of(change: RemoveMember) -> RowKey:
-    """Return the key of the row that a change removes or lowers, see ``Membership.key``."""
-    return change.group.oid, change.member.oid, change.grantor.oid if change.grantor else None
+def get_row_key(change: RemoveMember) -> MembershipKey:
+    """Return the ``Membership.key`` of the row that a change removes or revokes an option from."""
+    grantor = change.grantor.oid if change.grantor else None
+    return change.group.oid, change.member.oid, grantor
 
 
-def apply_membership_changes(state: Snapshot, changes: Iterable[Change]) -> Snapshot:
-    """Return the state with the memberships that these changes leave (AddRoleMems and DelRoleMems in user.c)."""
-    rows = {row.key: row for row in state.memberships}
+def apply_membership_changes(snapshot: Snapshot, changes: Iterable[Change]) -> Snapshot:
+    """Return the snapshot with the memberships that these changes leave (AddRoleMems and DelRoleMems in user.c)."""
+    rows = {row.key: row for row in snapshot.memberships}
     dropped: set[int] = set()
     for change in changes:
         if isinstance(change, AddMember):
-            grantor = change.grantor.oid if change.grantor else find_default_grantor(state)
-            # What a new membership has if the statement does not say otherwise.
-            options = (state.roles[change.member.oid].inherit, True) if state.server.version >= 16 else (None, None)
-            new = Membership(change.group.oid, change.member.oid, grantor, False, *options)
-            old = rows.get(new.key, new)
-            row = old.with_options(change.options)
-            # Before PostgreSQL 16 the last one who changed a membership becomes its grantor.
-            rows[new.key] = row if row == old else replace(row, grantor=grantor)
+            _apply_addition(rows, change, snapshot)
         elif isinstance(change, RemoveMember):
-            key = key_of(change)
-            if key in rows and change.option:
-                rows[key] = rows[key].with_options({change.option: False})
-            elif key in rows:
-                del rows[key]
+            _apply_removal(rows, change)
         elif isinstance(change, DropRole):
             dropped.add(change.role.oid)
-    return replace(state, memberships=tuple(row for key, row in rows.items() if dropped.isdisjoint(key)))
+    remaining = tuple(row for key, row in rows.items() if dropped.isdisjoint(key))
+    return replace(snapshot, memberships=remaining)
+
+
+def _apply_addition(rows: dict[MembershipKey, Membership], change: AddMember, snapshot: Snapshot) -> None:
+    group = change.group.oid
+    member = change.member.oid
+    grantor = change.grantor.oid if change.grantor else find_default_grantor(snapshot)
+    if snapshot.server.version >= 16:
+        default = Membership(group, member, grantor, admin=False, inherit=snapshot.roles[member].inherit, set=True)
+    else:
+        default = Membership(group, member, grantor, admin=False)
+
+    old = rows.get(default.key, default)
+    new = old.with_options(change.options)
+    if new != old:
+        # Before PostgreSQL 16, the last role to change a membership becomes its grantor.
+        new = replace(new, grantor=grantor)
+    rows[default.key] = new
+
+
+def _apply_removal(rows: dict[MembershipKey, Membership], change: RemoveMember) -> None:
+    key = get_row_key(change)
+    if key not in rows:
+        return
+    if change.option:
+        rows[key] = rows[key].with_options({change.option: False})
+    else:
+        del rows[key]

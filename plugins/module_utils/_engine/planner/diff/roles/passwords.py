@@ -4,7 +4,7 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Find passwords to send or to remove, and fingerprints to store. No secret is in the changes."""
+"""Find the passwords to set or remove, and the fingerprints to record. The changes never contain a secret."""
 
 from __future__ import annotations
 
@@ -23,92 +23,111 @@ from .attributes import is_external
 
 
 def get_declared_passwords(policy: Policy) -> dict[str, Password]:
-    """Return the passwords in the manifest by role."""
+    """Return the declared passwords by role name."""
     return {role.name: role.password for role in policy.roles.values() if role.password is not None}
 
 
 def find_password_changes(
-    policy: Policy, state: Snapshot, options: PasswordOptions, created: Iterable[RoleRef]
+    policy: Policy, snapshot: Snapshot, options: PasswordOptions, created: Iterable[RoleRef]
 ) -> list[Change]:
-    """Return the passwords to send or to remove. ``created``: the roles that the plan creates."""
-    new = {role.name: role for role in created}
+    """Return the changes that set or remove passwords.
+
+    Args:
+        policy: The manifest, with its passwords.
+        snapshot: The cluster's roles, with their fingerprints and any readable verifiers.
+        options: The ``update_password`` mode and the fingerprint key.
+        created: The roles that the plan creates.
+    """
+    new_roles = {role.name: role for role in created}
     changes: list[Change] = []
-    for desired in policy.roles.values():
-        password, oid = desired.password, state.role_oid(desired.name)
+    for declared in policy.roles.values():
+        password = declared.password
+        oid = snapshot.role_oid(declared.name)
         if oid is None:
-            if password is not None and desired.name in new:
-                changes.append(SetPassword(new[desired.name], password.source, created=True))
-        elif desired.expired:
-            continue  # it can no longer log in
+            if password is not None and declared.name in new_roles:
+                changes.append(SetPassword(new_roles[declared.name], password.source, created=True))
+        elif declared.expired:
+            continue  # The role can no longer log in.
         elif password is None:
-            changes += _remove(desired, state.roles[oid], state)
-        elif _must_be_sent(desired, password, state.roles[oid], state, options):
-            changes.append(SetPassword(state.ref(oid), password.source, external=is_external(desired, oid)))
+            changes += _plan_removal(declared, snapshot.roles[oid], snapshot)
+        elif _must_be_sent(declared, password, snapshot.roles[oid], snapshot, options):
+            changes.append(SetPassword(snapshot.ref(oid), password.source, external=is_external(declared, oid)))
     return changes
 
 
-def _remove(desired: DesiredRole, role: Role, state: Snapshot) -> Iterator[SetPassword]:
-    """Yield the removal of the password of a role that is not to be a login.
+def _plan_removal(declared: DesiredRole, role: Role, snapshot: Snapshot) -> Iterator[SetPassword]:
+    """Yield the removal of the password of a role that is not declared as a login.
 
     A password is removed if the manifest disables the login, or if a fingerprint shows that this collection set it.
     Any other password is only reported.
     """
-    facts = state.passwords
-    if desired.attributes.get("login") is True or is_external(desired, role.oid):
+    if declared.attributes.get("login") is True or is_external(declared, role.oid):
         return
-    if role.name in facts.fingerprints:
-        yield SetPassword(role.ref, desired.source, clear=True)
-    elif role.oid in state.running_as:
-        return  # It keeps its LOGIN, so there is nothing to report.
-    elif role.login and desired.login_disabled:
+    if role.name in snapshot.passwords.fingerprints:
+        yield SetPassword(role.ref, declared.source, clear=True)
+    elif role.oid in snapshot.running_as:
+        return  # The role keeps LOGIN, so there is nothing to report.
+    elif role.login and declared.login_disabled:
         # Even if no password is stored: a reviewer who cannot read pg_authid must get the same plan as a superuser.
-        yield SetPassword(role.ref, desired.source, clear=True)
-    else:
-        stored = role.login if facts.verifiers is None else facts.verifiers.get(role.oid) is not None
-        if stored:
-            yield SetPassword(role.ref, desired.source, clear=True, managed=False)
+        yield SetPassword(role.ref, declared.source, clear=True)
+    elif _may_have_password(role, snapshot):
+        yield SetPassword(role.ref, declared.source, clear=True, managed=False)
+
+
+def _may_have_password(role: Role, snapshot: Snapshot) -> bool:
+    """Return whether a role has a password. If pg_authid is not readable, assume that every login has one."""
+    verifiers = snapshot.passwords.verifiers
+    if verifiers is None:
+        return role.login
+    return verifiers.get(role.oid) is not None
 
 
 def _must_be_sent(
-    desired: DesiredRole, password: Password, role: Role, state: Snapshot, options: PasswordOptions
+    declared: DesiredRole, password: Password, role: Role, snapshot: Snapshot, options: PasswordOptions
 ) -> bool:
-    if options.update in ("always", "on_create"):
-        return options.update == "always"
-    if desired.attributes.get("login") and not role.login:
+    """Return whether the declared password of an existing role must be sent to the server."""
+    if options.update == "always":
         return True
-    facts = state.passwords
-    if options.update == "on_drift" and facts.verifiers is not None:
-        same = _is_stored(password, facts.verifiers.get(role.oid), role, facts.encryption)
-        if same is not None:
-            return not same
-    record = facts.fingerprints.get(role.name)
+    if options.update == "on_create":
+        return False
+    if declared.attributes.get("login") and not role.login:
+        return True
+
+    stored = snapshot.passwords
+    if options.update == "on_drift" and stored.verifiers is not None:
+        is_current = _matches_verifier(password, stored.verifiers.get(role.oid), role, stored.encryption)
+        if is_current is not None:
+            return not is_current
+    record = stored.fingerprints.get(role.name)
     if record is None or options.key is None:
         return True
-    return not hmac.compare_digest(record, compute_fingerprint(password, role.ref, state, options.key))
+    return not hmac.compare_digest(record, compute_fingerprint(password, role.ref, snapshot, options.key))
 
 
-def _is_stored(password: Password, stored: str | None, role: Role, server: str) -> bool | None:
-    """Return whether the stored verifier is that of the password; None if only the fingerprint can tell."""
-    if stored is None:
+def _matches_verifier(password: Password, verifier: str | None, role: Role, server_encryption: str) -> bool | None:
+    """Return whether the stored verifier matches the password, or None if only the fingerprint can tell."""
+    if verifier is None:
         return False
     if password.verifier:
-        return hmac.compare_digest(stored.encode(), password.text.encode())
-    wanted = MD5 if is_hashed_by_server(password) and server == "md5" else SCRAM
-    if detect_verifier_kind(stored) not in (wanted, None):
+        return hmac.compare_digest(verifier.encode(), password.text.encode())
+    expected_kind = SCRAM
+    if is_hashed_by_server(password) and server_encryption == "md5":
+        expected_kind = MD5
+    if detect_verifier_kind(verifier) not in (expected_kind, None):
         return False
-    return matches(password.text, stored, role.name)
+    return matches(password.text, verifier, role.name)
 
 
 def is_hashed_by_server(password: Password) -> bool:
-    """Return whether a password is sent in clear text."""
+    """Return whether a password is sent in cleartext, for the server to hash."""
     return password.encryption == "server" and not password.verifier
 
 
-def compute_fingerprint(password: Password, role: RoleRef, state: Snapshot, key: bytes) -> bytes:
-    """Return the fingerprint of the declared password of a role that exists."""
+def compute_fingerprint(password: Password, role: RoleRef, snapshot: Snapshot, key: bytes) -> bytes:
+    """Return the fingerprint of a declared password. The role must exist, because its OID is part of the input."""
     return fingerprint(
         key,
-        system_identifier=state.server.system_identifier,
+        system_identifier=snapshot.server.system_identifier,
         oid=role.oid,
         role=role.name,
         encryption="verifier" if password.verifier else password.encryption,
@@ -117,7 +136,7 @@ def compute_fingerprint(password: Password, role: RoleRef, state: Snapshot, key:
 
 
 def plan_fingerprints(changes: Sequence[Change], records: Records, options: PasswordOptions) -> list[StateChange]:
-    """Return the state changes that keep the fingerprints in step with the passwords that ``changes`` set or remove."""
+    """Return the state changes that update the fingerprints of the passwords that ``changes`` set or remove."""
     planned: list[StateChange] = []
     for change in changes:
         if not isinstance(change, (SetPassword, DropRole)):
@@ -127,13 +146,14 @@ def plan_fingerprints(changes: Sequence[Change], records: Records, options: Pass
         elif change.role.name in records.fingerprints:
             planned.append(DeleteFingerprint(change.role.name, change.role.oid))
     if planned:
-        # Roles that were dropped by hand are not worth a change of their own.
-        planned += [DeleteFingerprint(name, oid) for oid, name in records.orphaned_fingerprints.items()]
+        # Cleaning up after manually dropped roles does not justify a change of its own.
+        for oid, name in records.orphaned_fingerprints.items():
+            planned.append(DeleteFingerprint(name, oid))
     return planned
 
 
 def make_verification_options(options: PasswordOptions) -> PasswordOptions:
-    """Return the options for the check before the commit, which must not find the passwords that were just sent."""
+    """Return the options for verifying an applied plan, under which the passwords just sent are not due again."""
     if options.update == "always" or (options.update == "on_change" and not options.keyed):
         return replace(options, update="on_create")
     return options

@@ -4,28 +4,30 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Find the retired roles, and what becomes of their possessions."""
+"""Plan the retirement of roles, and determine what happens to the objects that they own."""
 
 from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence, Set
 from dataclasses import dataclass, field, replace
-from typing import Callable
 
 from ....common.grouping import select
 from ....common.problems import Problem
 from ....model.changes import Change, DropOwned, DropRole, ReassignOwned, RoleChange
 from ....model.dependencies import find_destroyed_objects, group_by_role
 from ....model.policy import Policy
-from ....model.snapshot import ObjectGroup, RoleRef, Snapshot
+from ....model.snapshot import ObjectGroup, RoleRef, Schema, Snapshot
 
 
 @dataclass(frozen=True)
 class RetiringRoles:
-    """The roles that a plan drops, by OID, and what happens to their possessions in one database.
+    """The roles that a plan drops, and what happens to their objects in one database. All roles are OIDs.
 
-    ``new_owners``: the new owner of each role's objects. ``swept``: the roles for which DROP OWNED runs.
+    Attributes:
+        roles: The roles that are dropped.
+        new_owners: The target of REASSIGN OWNED for each role that has one.
+        with_drop_owned: The roles for which DROP OWNED runs.
     """
 
     roles: Set[int] = frozenset()
@@ -34,137 +36,163 @@ class RetiringRoles:
 
     @classmethod
     def from_changes(cls, changes: Sequence[Change], database: str | None = None) -> RetiringRoles:
-        """Find these roles in a plan. ``database``: None for the connected one."""
-        here = [change for change in changes if change.database == database]
+        """Collect the retirements in a plan, as they affect ``database``. None stands for the connected database."""
+        local_changes = [change for change in changes if change.database == database]
         return cls(
-            frozenset(change.role.oid for change in select(changes, DropRole)),
-            {change.role.oid: change.new_owner for change in select(here, ReassignOwned)},
-            frozenset(change.role.oid for change in select(here, DropOwned)),
+            roles=frozenset(change.role.oid for change in select(changes, DropRole)),
+            new_owners={change.role.oid: change.new_owner for change in select(local_changes, ReassignOwned)},
+            with_drop_owned=frozenset(change.role.oid for change in select(local_changes, DropOwned)),
         )
 
     @property
     def destroyed(self) -> Set[int]:
-        """The roles whose possessions are destroyed, because they have no heir."""
+        """The roles whose objects are dropped, because DROP OWNED runs without REASSIGN OWNED."""
         return self.with_drop_owned - self.new_owners.keys()
 
-    def owner(self, oid: int) -> int:
-        """Return who owns after the plan what this role owns now."""
-        return self.new_owners[oid].oid if oid in self.new_owners else oid
+    def get_final_owner(self, owner: int) -> int:
+        """Return the role that owns the objects of ``owner`` after the plan."""
+        if owner in self.new_owners:
+            return self.new_owners[owner].oid
+        return owner
 
 
 NO_RETIRING_ROLES = RetiringRoles()
 
 
 def find_owners(
-    groups: Iterable[ObjectGroup], state: Snapshot, leaving: RetiringRoles = NO_RETIRING_ROLES
+    groups: Iterable[ObjectGroup], snapshot: Snapshot, retiring: RetiringRoles = NO_RETIRING_ROLES
 ) -> dict[str, set[int]]:
-    """Return by schema who owns some of these objects after a plan, apart from those of extensions and ranges."""
+    """Return the roles that own these objects after the plan, by schema name. Extension members do not count.
+
+    The result is a ``defaultdict``, so any schema can be looked up.
+    """
     owners: dict[str, set[int]] = defaultdict(set)
     for group in groups:
         if group.schema is not None and not group.extension:
-            owners[state.schemas[group.schema].name].add(leaving.owner(group.owner))
+            owners[snapshot.schemas[group.schema].name].add(retiring.get_final_owner(group.owner))
     return owners
 
 
-def find_retired_roles(policy: Policy, state: Snapshot) -> Mapping[int, str]:
-    """Return the OIDs of existing roles that the manifest wants to drop, each with the path that says so.
+def find_retired_roles(policy: Policy, snapshot: Snapshot) -> Mapping[int, str]:
+    """Return the source location of each retirement whose role still exists, by the role's OID.
 
-    This includes retired roles that cannot be dropped, such as the admin login, so that the run can refuse it.
+    This includes roles that cannot be dropped, such as the admin login, so that the checks can reject them.
     """
-    found: dict[int, str] = {}
+    sources: dict[int, str] = {}
     for retirement in policy.retirements.values():
-        oid = state.role_oid(retirement.name)
+        oid = snapshot.role_oid(retirement.name)
         if oid is not None:
-            found[oid] = retirement.source
-    return found
+            sources[oid] = retirement.source
+    return sources
 
 
-def exclude_other_databases(state: Snapshot) -> Snapshot:
-    """Return the state without what roles have in other databases."""
-    here = (None, state.server.database)
-    kept = tuple(entry for entry in state.role_dependencies.dependencies if entry.database in here)
-    return replace(state, role_dependencies=replace(state.role_dependencies, dependencies=kept))
+def exclude_other_databases(snapshot: Snapshot) -> Snapshot:
+    """Return the snapshot without the roles' dependencies in other databases."""
+    shared_or_local = (None, snapshot.server.database)
+    dependencies = snapshot.role_dependencies
+    kept = tuple(entry for entry in dependencies.dependencies if entry.database in shared_or_local)
+    return replace(snapshot, role_dependencies=replace(dependencies, dependencies=kept))
 
 
-def find_retirement_changes(policy: Policy, state: Snapshot) -> list[RoleChange]:
-    """Return the changes that drop roles: reassign what they own, drop what is left, then drop the role.
+def find_retirement_changes(policy: Policy, snapshot: Snapshot) -> list[RoleChange]:
+    """Return REASSIGN OWNED, DROP OWNED and DROP ROLE for each retired role, as far as its entry asks for them.
 
-    ``state`` has the roles that the plan creates, because they can be heirs.
+    Args:
+        policy: The manifest.
+        snapshot: Must include the roles that the plan creates, because they can be new owners.
     """
+    all_dependencies = snapshot.role_dependencies.dependencies
+    dependencies = group_by_role(entry for entry in all_dependencies if entry.database == snapshot.server.database)
     changes: list[RoleChange] = []
-    dependencies = group_by_role(
-        entry for entry in state.role_dependencies.dependencies if entry.database == state.server.database
-    )
-    for oid, source in find_retired_roles(policy, state).items():
-        role = state.ref(oid)
+    for oid, source in find_retired_roles(policy, snapshot).items():
+        role = snapshot.ref(oid)
         retirement = policy.retirements[role.name]
-        heir = None if retirement.new_owner is None else state.role_oid(retirement.new_owner)
-        if heir is not None:
-            changes.append(ReassignOwned(role, state.ref(heir), source))
+        new_owner = None
+        if retirement.new_owner is not None:
+            new_owner = snapshot.role_oid(retirement.new_owner)
+        if new_owner is not None:
+            changes.append(ReassignOwned(role, snapshot.ref(new_owner), source))
         if retirement.drop_owned:
-            destroyed = find_destroyed_objects(dependencies[oid], heir is not None)
-            changes.append(DropOwned(role, source, state.role_dependencies.policies.get(oid, ()), *destroyed))
-        terminate, everywhere = retirement.terminate_sessions, retirement.in_all_databases
-        changes.append(DropRole(role, source, terminate_sessions=terminate, in_all_databases=everywhere))
+            policies = snapshot.role_dependencies.policies.get(oid, ())
+            destroyed = find_destroyed_objects(dependencies[oid], new_owner is not None)
+            changes.append(DropOwned(role, source, policies, *destroyed))
+        drop = DropRole(
+            role, source, terminate_sessions=retirement.terminate_sessions, in_all_databases=retirement.in_all_databases
+        )
+        changes.append(drop)
     return changes
 
 
-def exclude_dropped_objects(policy: Policy, state: Snapshot, leaving: RetiringRoles) -> tuple[Snapshot, list[Problem]]:
-    """Return the state without the schemas, objects and default privileges that the plan destroys, and a problem for
-    each declared schema among them.
+def exclude_dropped_objects(
+    policy: Policy, snapshot: Snapshot, retiring: RetiringRoles
+) -> tuple[Snapshot, list[Problem]]:
+    """Remove the schemas, objects and default privileges that DROP OWNED drops from a snapshot.
+
+    Returns:
+        The reduced snapshot, and a problem for each declared schema that would be dropped.
     """
-    if not leaving.with_drop_owned:
-        return state, []
-    destroyed = leaving.destroyed
+    if not retiring.with_drop_owned:
+        return snapshot, []
+    destroyed = retiring.destroyed
     schemas = {}
-    problems: list[Problem] = []
-    for oid, schema in state.schemas.items():
+    problems = []
+    for oid, schema in snapshot.schemas.items():
         if schema.owner not in destroyed:
             schemas[oid] = schema
         elif schema.name in policy.schemas:
-            schemas[oid] = schema  # one problem is enough, without another for each rule about it
-            owner, path = state.ref(schema.owner).name, policy.schemas[schema.name].source
-            message = f"drop_owned of the retired role {owner} would destroy the declared schema {schema.name}"
-            hint = "Give the schema another owner, or the retirement reassign_owned_to."
-            problems.append(
-                Problem(
-                    path=path,
-                    role=owner,
-                    object=f"schema {schema.name}",
-                    message=message,
-                    hint=hint,
-                    code="drop_blocked",
-                )
-            )
-    kept = {None, *schemas}
-    state = replace(
-        state,
+            # The schema stays in the snapshot, or every entry that names it would cause another problem.
+            schemas[oid] = schema
+            problems.append(_report_dropped_schema(schema, policy, snapshot))
+
+    remaining = {None, *schemas}
+    groups = [group for group in snapshot.groups if group.owner not in destroyed and group.schema in remaining]
+    named = [group for group in snapshot.named if group.owner not in destroyed]
+    default_acls = []
+    for row in snapshot.default_acls:
+        if row.owner not in retiring.with_drop_owned and row.schema in remaining:
+            default_acls.append(row)
+    reduced = replace(
+        snapshot,
         schemas=schemas,
-        groups=tuple(group for group in state.groups if group.owner not in destroyed and group.schema in kept),
-        named=tuple(group for group in state.named if group.owner not in destroyed),
-        default_acls=tuple(
-            row for row in state.default_acls if row.owner not in leaving.with_drop_owned and row.schema in kept
-        ),
+        groups=tuple(groups),
+        named=tuple(named),
+        default_acls=tuple(default_acls),
         _schema_names={},
     )
-    return state, problems
+    return reduced, problems
+
+
+def _report_dropped_schema(schema: Schema, policy: Policy, snapshot: Snapshot) -> Problem:
+    owner = snapshot.ref(schema.owner).name
+    return Problem(
+        path=policy.schemas[schema.name].source,
+        role=owner,
+        object=f"schema {schema.name}",
+        message=f'retiring role "{owner}" would drop declared schema "{schema.name}"',
+        hint="Declare another owner for the schema, or set reassign_owned_to on the retirement.",
+        code="drop_blocked",
+    )
 
 
 def explain_missing(
-    missing: Sequence[Problem], before: Callable[[], Sequence[Problem]], state: Snapshot, leaving: RetiringRoles
+    missing: Sequence[Problem], missing_anyway: Sequence[Problem], snapshot: Snapshot, retiring: RetiringRoles
 ) -> list[Problem]:
-    """Return the problems of missing objects, with another text if the plan itself destroys the object. ``before``:
-    finds what is missing without that.
+    """Return the problems about missing objects, reworded where the plan itself drops the object.
+
+    Args:
+        missing: The problems that were found without the objects that DROP OWNED drops.
+        missing_anyway: The problems that were found with those objects.
+        snapshot: Supplies the role names.
+        retiring: The roles that the plan drops.
     """
-    if not missing or not leaving.destroyed:
-        return list(missing)
-    known = {(problem.path, problem.message) for problem in before()}
-    names = ", ".join(sorted(state.ref(oid).name for oid in leaving.destroyed))
-    hint = "Give the retirement reassign_owned_to, or remove this rule."
+    unrelated = {(problem.path, problem.message) for problem in missing_anyway}
+    owners = ", ".join(sorted(snapshot.ref(oid).name for oid in retiring.destroyed))
+    hint = "Set reassign_owned_to on the retirement, or remove this entry."
     problems = []
     for problem in missing:
-        if (problem.path, problem.message) not in known:
-            message = f"after DROP OWNED BY {names}, {problem.message}"
-            problem = replace(problem, message=message, hint=hint, code="drop_blocked")
-        problems.append(problem)
+        if (problem.path, problem.message) in unrelated:
+            problems.append(problem)
+        else:
+            message = f"after DROP OWNED BY {owners}, {problem.message}"
+            problems.append(replace(problem, message=message, hint=hint, code="drop_blocked"))
     return problems

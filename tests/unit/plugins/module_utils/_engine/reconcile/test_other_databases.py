@@ -256,7 +256,7 @@ def test_failure_after_a_partial_commit() -> None:
     failure = Failure("server_error", "not today", sqlstate="P0001", statement="second", detail="d", hint="h")
     assert progress.explain(failure) is failure
     progress.add_commit("b", [DropOwned(OLD, "", destroyed=("t",), destroyed_count=1, database="b")], ["first"], ["w"])
-    assert progress.warnings == ["DROP OWNED BY old in database b destroys what no role inherits: t", "w"]
+    assert progress.warnings == ['retiring role "old" in database "b" drops objects that have no new owner: t', "w"]
     result = progress.explain(failure).masked(str.upper).as_result()
     assert {
         name: result[name]

@@ -33,7 +33,7 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planne
     wait_for_owner,
 )
 from ansible_collections.pg_access.reconcile.tests.support.unit.arguments import read_policy
-from ansible_collections.pg_access.reconcile.tests.support.unit.world import World, get_declared_passwords, rule
+from ansible_collections.pg_access.reconcile.tests.support.unit.world import World, declared, rule
 
 SELECT = frozenset(("SELECT",))
 
@@ -44,7 +44,7 @@ class Case:
     def __init__(self, raw: dict[str, Any] | None = None, **options: Any) -> None:
         self.world = World()
         self.table = self.world.table("s", "t", "o")
-        self.policy = DesiredState.from_policy(read_policy(raw or {"roles": get_declared_passwords("m")}))
+        self.policy = DesiredState.from_policy(read_policy(raw or {"roles": declared("m")}))
         self.options = PolicyOptions(**options)
 
     def revoke(self, grantee: str, **flags: Any) -> Change:
@@ -101,7 +101,7 @@ def test_reserved_roles_keep_what_no_rule_names(grantee: str, reason: str | None
 
 
 def test_a_declared_provider_role_is_what_the_manifest_says() -> None:
-    case = Case({"roles": get_declared_passwords("anon", external=True)})
+    case = Case({"roles": declared("anon", external=True)})
     assert case.reason(case.revoke("anon")) is None
 
 
@@ -157,7 +157,7 @@ def test_unclaimed_and_unknown_default_privileges_are_reported() -> None:
 
 
 def test_public_is_not_undeclared() -> None:
-    policy = read_policy({"roles": get_declared_passwords("m")})
+    policy = read_policy({"roles": declared("m")})
     assert not is_undeclared(PUBLIC_REF, policy)
     assert is_undeclared(RoleRef(5, "x"), policy)
 
@@ -174,7 +174,7 @@ def test_the_run_does_not_disarm_itself() -> None:
 
 def test_what_an_ignored_role_would_lose_is_not_even_reported() -> None:
     """Who granted something does not count. No pattern matches a role that the manifest names."""
-    case = Case({"roles": get_declared_passwords("m"), "ignore_roles": "*"})
+    case = Case({"roles": declared("m"), "ignore_roles": "*"})
     ignored: list[Change] = [
         case.revoke("tmp_1"),
         case.remove("tmp_1", "m"),
@@ -288,7 +288,7 @@ def test_the_override_only_loosens_and_counts_nothing_that_the_mode_did(
         world.role(name)
     world.schema("s", "o", ("other", "USAGE", "o"))
     world.table("s", "t", "o", ("legacy", "UPDATE", "o"), ("other", "SELECT", "o"))
-    raw = {**LEGACY, "roles": LEGACY["roles"] if carries else get_declared_passwords("legacy", "other")}
+    raw = {**LEGACY, "roles": LEGACY["roles"] if carries else declared("legacy", "other")}
     plan = world.plan(raw, mode=mode)
     assert (len(plan.changes), len(plan.suppressed), len(plan.skipped)) == (applied, suppressed, withheld)
     assert plan.unneeded_overrides == ()

@@ -28,7 +28,7 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planne
     merge_columns,
     preserve_column_privileges,
 )
-from ansible_collections.pg_access.reconcile.tests.support.unit.world import Held, World, get_declared_passwords, rule
+from ansible_collections.pg_access.reconcile.tests.support.unit.world import Held, World, declared, rule
 
 T = 'TABLE "s"."t"'
 
@@ -45,7 +45,7 @@ def server(*held: Held, admin_login: str = "postgres", login: str | None = None)
 
 def manifest(*grants: Any, roles: tuple[str, ...] = ("a", "b", "c", "d", "o"), **more: Any) -> dict[str, Any]:
     usage = rule("PUBLIC", "USAGE", "schema", name="s")
-    return {"roles": get_declared_passwords(*roles), "grants": [*grants, usage], **more}
+    return {"roles": declared(*roles), "grants": [*grants, usage], **more}
 
 
 def select(role: str, **keys: Any) -> Any:
@@ -154,7 +154,7 @@ def test_a_grantor_without_usage_on_the_schema_is_lent_it() -> None:
         world.role(name)
     world.table("s", "t", "o", ("a", "SELECT*", "o"), ("b", "SELECT", "a"))
     usage = rule("a", "USAGE", "schema", name="s", state="absent")
-    raw = {"roles": get_declared_passwords("a", "b", "o"), "grants": [select("a", with_grant_option=True), usage]}
+    raw = {"roles": declared("a", "b", "o"), "grants": [select("a", with_grant_option=True), usage]}
     assert world.sql(raw) == [
         'GRANT USAGE ON SCHEMA "s" TO "a"',
         'SET LOCAL ROLE "a"',

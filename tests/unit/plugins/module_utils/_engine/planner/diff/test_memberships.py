@@ -26,7 +26,7 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planne
     compare_memberships,
 )
 from ansible_collections.pg_access.reconcile.tests.support.unit.arguments import read_policy
-from ansible_collections.pg_access.reconcile.tests.support.unit.world import World, get_declared_passwords
+from ansible_collections.pg_access.reconcile.tests.support.unit.world import World, declared
 
 
 def wants(*members: Any, roles: tuple[str, ...] = ("m",), **stanza: Any) -> dict[str, Any]:
@@ -34,7 +34,7 @@ def wants(*members: Any, roles: tuple[str, ...] = ("m",), **stanza: Any) -> dict
     items = [{"name": member} if isinstance(member, str) else member for member in members]
     others = sorted({item["name"] for item in items} - {"g", *roles})
     return {
-        "roles": get_declared_passwords("g", *roles, *others),
+        "roles": declared("g", *roles, *others),
         "memberships": [{"role": "g", "members": items, **stanza}],
     }
 
@@ -134,7 +134,7 @@ def test_every_row_of_a_surplus_member_is_revoked_by_its_grantor() -> None:
 def test_members_of_an_unmanaged_group_are_only_reported() -> None:
     world = World()
     world.member("m", "legacy")
-    (change,) = changes(world, {"roles": get_declared_passwords("m")})
+    (change,) = changes(world, {"roles": declared("m")})
     assert isinstance(change, RemoveMember)
     assert not change.claimed
 
@@ -143,7 +143,7 @@ def test_an_external_group_keeps_other_members_unless_it_is_exclusive() -> None:
     world = World()
     world.member("other", "g")
     raw = wants(roles=())
-    raw["roles"] = get_declared_passwords("g", external=True)
+    raw["roles"] = declared("g", external=True)
     (change,) = changes(world, raw)
     assert not change.claimed
     # Without a list nothing is said about its members.
@@ -159,8 +159,8 @@ def test_member_of_lists_all_groups_of_a_role(group: str) -> None:
     world.member("m", group)
     world.member("m", "g")
     roles = [
-        *get_declared_passwords("declared", "g"),
-        *get_declared_passwords("ext", external=True),
+        *declared("declared", "g"),
+        *declared("ext", external=True),
         {"name": "m", "member_of": ["g"]},
     ]
     (change,) = changes(world, {"roles": roles})
@@ -182,7 +182,7 @@ def test_a_declared_group_has_only_the_members_that_are_listed(external: bool) -
     world.member("m", "g")
     world.member("other", "g")
     raw: dict[str, Any] = {
-        "roles": get_declared_passwords("g", external=external),
+        "roles": declared("g", external=external),
         "memberships": [{"role": "g", "members": "m", "exclusive": True}],
     }
     (change,) = changes(world, raw)
@@ -211,7 +211,7 @@ def test_memberships_between_undeclared_roles_are_ignored() -> None:
     world = World()
     world.member("x", "y")
     world.member("pg_monitor", "pg_read_all_stats")
-    assert changes(world, {"roles": get_declared_passwords("m")}) == []
+    assert changes(world, {"roles": declared("m")}) == []
 
 
 # ---- who reaches whom ------------------------------------------------------------------------------------------------
@@ -516,7 +516,7 @@ def test_the_creator_of_a_role_has_admin_option_on_it() -> None:
     world = World(admin_login="cr")
     world.role("cr", createrole=True, login=True)
     raw: dict[str, Any] = {
-        "roles": [*get_declared_passwords("k", "m"), *get_declared_passwords("cr", external=True)],
+        "roles": [*declared("k", "m"), *declared("cr", external=True)],
         "memberships": [{"role": "k", "members": [*admins("cr"), "m"]}],
     }
     assert world.sql(raw)[-1:] == ['GRANT "k" TO "cr", "m" WITH ADMIN FALSE, INHERIT TRUE, SET TRUE']
@@ -538,7 +538,7 @@ def test_no_statement_names_an_ignored_role() -> None:
     world = World()
     world.member("boss", "g", admin=True)
     world.member("hidden", "g", by="boss")
-    (problem,) = world.outcome({"roles": get_declared_passwords("g"), "ignore_roles": "hidden"}).problems
+    (problem,) = world.outcome({"roles": declared("g"), "ignore_roles": "hidden"}).problems
     assert (problem.role, problem.code) == ("hidden", "dependent_privileges")
 
 
@@ -562,7 +562,7 @@ def test_memberships_that_depend_on_an_early_removal_are_revoked_before_it() -> 
     world.member("a", "b", admin=True)
     world.member("c", "b", by="a")
     raw = {
-        "roles": get_declared_passwords("a", "b", "c"),
+        "roles": declared("a", "b", "c"),
         "memberships": [{"role": "a", "members": "b"}, {"role": "b", "members": "c"}],
     }
     assert world.sql(raw) == [

@@ -11,20 +11,24 @@ from typing import Any
 
 import pytest
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.problems import Problem
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.diff.privileges.bound_entries import (
-    Lookups,
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.diff.privileges.binding import (
     bind_entries,
     check_server_version,
-    qualify_type,
+)
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.diff.privileges.bound_entries import (
+    Lookups,
 )
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.diff.privileges.defaults import (
     bind_defaults,
 )
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.diff.privileges.name_resolution import (
+    qualify_type,
+)
 from ansible_collections.pg_access.reconcile.tests.support.unit.arguments import read_policy
 from ansible_collections.pg_access.reconcile.tests.support.unit.world import (
     World,
+    declared,
     default,
-    get_declared_passwords,
     rule,
 )
 
@@ -39,7 +43,7 @@ def server(*names: str, version: int = 17) -> World:
 
 
 def manifest(*grants: Any, **keys: Any) -> dict[str, Any]:
-    return {"roles": get_declared_passwords("a", "b", "o"), "grants": list(grants), **keys}
+    return {"roles": declared("a", "b", "o"), "grants": list(grants), **keys}
 
 
 # ---- objects ---------------------------------------------------------------------------------------------------------
@@ -86,7 +90,7 @@ def test_an_owners_own_privileges_are_granted_but_never_revoked() -> None:
     plan = world.plan(manifest(rule("o", "SELECT", "table", "public", "t", state="absent")))
     assert plan.changes == ()
     assert plan.warnings == (
-        "o owns public.t: an owner's own privileges are never revoked, so state: absent does nothing there",
+        'state: absent has no effect on role "o", which owns public.t: an owner\'s privileges are never revoked',
     )
 
 
@@ -260,7 +264,7 @@ def test_default_privileges_on_large_objects_need_18() -> None:
     assert check_server_version(frozenset(("SELECT",)), "large_object", 17, "x") is None
     late = check_server_version(frozenset(("SELECT",)), "large_object", 17, "x", default=True)
     assert late is not None
-    assert late.message == "default privileges on large objects need PostgreSQL 18; this server is 17"
+    assert late.message == "default privileges on large objects require PostgreSQL 18, but the server is version 17"
 
 
 # ---- rules and what exists -------------------------------------------------------------------------------------------
@@ -277,11 +281,11 @@ def only_problem(world: World, *grants: Any, lookups: Lookups | None = None) -> 
     [
         (
             rule("a", "SELECT", "table", "public", "orders"),
-            "table public.orders does not exist",
+            'table "public.orders" does not exist',
             'Did you mean "order"?',
         ),
-        (rule("a", "SELECT", "base_table", "public", "v"), "public.v is a view, not a table", "Write type: view."),
-        (rule("a", "SELECT", "view", "public", "order"), "public.order is a table, not a view", "Write type: table."),
+        (rule("a", "SELECT", "base_table", "public", "v"), '"public.v" is a view, not a table', "Set type: view."),
+        (rule("a", "SELECT", "view", "public", "order"), '"public.order" is a table, not a view', "Set type: table."),
         (rule("a", "SELECT", "table", "x", "*"), 'schema "x" does not exist', None),
         (rule("a", "USAGE", "schema", None, "sales"), 'schema "sales" does not exist', 'Did you mean "sale"?'),
         (rule("a", "CONNECT", "database", None, "nope"), 'database "nope" does not exist', None),
@@ -289,7 +293,7 @@ def only_problem(world: World, *grants: Any, lookups: Lookups | None = None) -> 
         (
             rule("a", "EXECUTE", "function", "public", "f(text)"),
             "routine public.f(text) does not exist",
-            "There is: f(integer).",
+            "The existing signatures are: f(integer).",
         ),
         (
             rule("a", "EXECUTE", "function", "public", "ff"),
@@ -298,8 +302,8 @@ def only_problem(world: World, *grants: Any, lookups: Lookups | None = None) -> 
         ),
         (
             rule("a", "EXECUTE", "function", "public", "g"),
-            "routine name public.g is not unique",
-            "Write one of: g(integer), g(text).",
+            'routine name "public.g" is not unique',
+            "Specify one of these signatures: g(integer), g(text).",
         ),
     ],
 )
@@ -345,7 +349,10 @@ def test_two_spellings_of_a_routine_mean_the_same() -> None:
 def test_a_column_that_is_not_there_is_a_problem_at_its_own_place() -> None:
     world = server()
     world.table("public", "t", "o")
-    for name, message in (("t", "public.t has no column c"), ("*", "no table in schema public has a column c")):
+    for name, message in (
+        ("t", 'relation "public.t" has no column "c"'),
+        ("*", 'no table in schema "public" has column "c"'),
+    ):
         problem = only_problem(world, rule("a", "SELECT", "table", "public", name, columns=["c"]))
         assert (problem.message, problem.path) == (message, "grants[0].columns")
 

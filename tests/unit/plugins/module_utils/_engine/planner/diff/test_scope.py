@@ -47,10 +47,12 @@ def test_files_of_other_tools_manage_what_they_name() -> None:
     found = compute_scope(Policy(claims=claims), "app")
     assert found.schemas == {"s": ("grants[0]", "grants[1]", "grants[2]", "and 4 more")}
     assert found.spares_public == {"s"}
-    assert list(found.summary()) == ["database app", "schema s"]
+    assert list(found.describe()) == ["database app", "schema s"]
 
 
-@pytest.mark.parametrize(("name", "message"), [("app", None), ("other", "this is for the database"), ("x", "this is")])
+@pytest.mark.parametrize(
+    ("name", "message"), [("app", None), ("other", "manifest is for database"), ("x", "manifest is for")]
+)
 def test_a_file_for_one_database_is_refused_in_another(name: str, message: str | None) -> None:
     world = World()
     world.database("other")
@@ -125,8 +127,8 @@ def test_lines_mean_the_declared_schemas_that_match() -> None:
     ]
     assert [found.schema for found in policy.default_privileges] == ["tenant_2", "tenant_3"]
     assert policy.warnings == (
-        "schemas[1]: no schema matches shop_*",
-        "grants[1]: no schema under schemas matches shop_*",
+        'schemas[1]: no schema matches "shop_*"',
+        'grants[1]: no managed schema matches "shop_*"',
     )
 
 
@@ -158,12 +160,12 @@ def test_a_profile_makes_a_role_for_each_schema_that_matches() -> None:
     assert set(policy.named_roles) == set(policy.roles)
     with pytest.raises(Failure) as caught:
         tenants().policy({**raw, "roles": [{"name": "tenant_2_reader"}]})
-    assert "makes the role tenant_2_reader for tenant_2" in caught.value.problems[0].message
+    assert 'generates role "tenant_2_reader" for schema "tenant_2"' in caught.value.problems[0].message
 
 
 def test_patterns_that_match_nothing_or_schemas_of_others_are_warnings() -> None:
     policy = tenants().policy({"schemas": [{"name": ["none_*", "tenant_*"], "owner": "p"}]})
     assert policy.warnings == (
-        "schemas[0]: no schema matches none_*",
-        "tenant_1, tenant_2 do not belong to p, and tenant_* changes no owner",
+        'schemas[0]: no schema matches "none_*"',
+        'pattern "tenant_*" does not change ownership, and matches schemas that "p" does not own: tenant_1, tenant_2',
     )

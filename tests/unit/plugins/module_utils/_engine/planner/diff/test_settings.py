@@ -286,7 +286,7 @@ def test_a_setting_that_no_role_can_have(name: str) -> None:
 
 def test_the_nearest_name_is_the_hint() -> None:
     (problem,) = world().outcome(role({"wrok_mem": 1})).problems
-    assert problem.hint == "Did you mean work_mem?"
+    assert problem.hint == 'Did you mean "work_mem"?'
 
 
 def test_an_empty_list_of_libraries_needs_19() -> None:
@@ -297,7 +297,7 @@ def test_an_empty_list_of_libraries_needs_19() -> None:
         one.role("r")
     assert made[19].sql(raw) == ['ALTER ROLE "r" SET "local_preload_libraries" = NULL']
     (text,) = texts(made[18], raw, "unsupported_version")
-    assert "needs PostgreSQL 19" in text
+    assert "requires PostgreSQL 19" in text
     # FROM CURRENT stores one on every version.
     made[18].role("r", config={"local_preload_libraries": ""})
     assert made[18].sql(raw) == []
@@ -361,5 +361,5 @@ def test_an_expiry_that_is_over_or_near(days: int | None, words: str | None) -> 
     warnings = made.plan({"roles": [{"name": "r", "password_valid_until": until}]}).warnings
     assert len(warnings) == (1 if words else 0)
     if words:
-        assert warnings[0].startswith("role r: password_valid_until 202")
+        assert warnings[0].startswith('password_valid_until of role "r" (202')
         assert warnings[0].endswith(words)

@@ -1,0 +1,233 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+# These utilities are private to the collection: their names and signatures may change in any release.
+
+"""Bind a manifest's grant entries to the roles and objects in a database, and add the privileges that they imply."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Mapping
+
+from ....common.patterns import is_pattern
+from ....common.privileges import ALL, KINDS, PUBLIC, PUBLIC_OID, is_system_schema
+from ....common.problems import Problem
+from ....model.policy import GrantEntry, Policy
+from ....model.snapshot import Snapshot
+from .bound_entries import BoundEntries, BoundEntry, Indexes, Location, Lookups, ObjectKey
+from .name_resolution import NameResolver, ResolvedObjects
+
+_USAGE = frozenset({"USAGE"})
+
+_EntryIndex = dict[Location, dict[ObjectKey, list[int]]]
+
+
+def bind_entries(policy: Policy, snapshot: Snapshot, lookups: Lookups) -> tuple[BoundEntries, list[Problem]]:
+    """Resolve the names in a policy's grant entries.
+
+    Returns:
+        The entries that could be resolved, and the problems with the others. Missing roles are not reported here.
+    """
+    binder = _Binder(policy, snapshot, lookups)
+    for entry in policy.grants:
+        binder.add(entry)
+    binder.add_schema_usage()
+    return binder.finish()
+
+
+def find_grantee(name: str, snapshot: Snapshot) -> int | None:
+    """Return the OID of a role or of PUBLIC, or None if the role does not exist."""
+    if name == PUBLIC:
+        return PUBLIC_OID
+    return snapshot.role_oid(name)
+
+
+def expand_privileges(privileges: frozenset[str], kind: str, version: int) -> frozenset[str]:
+    """Return an entry's privileges, with ALL expanded for a major server version."""
+    if ALL in privileges:
+        return KINDS[kind].privileges_on(version)
+    return privileges
+
+
+def check_server_version(
+    privileges: frozenset[str], kind: str, version: int, source: str, *, default: bool = False
+) -> Problem | None:
+    """Return a problem if the server is too old for an entry's object kind or for one of its privileges.
+
+    Args:
+        privileges: The entry's privileges.
+        kind: The entry's object kind.
+        version: The server's major version.
+        source: The entry's source location.
+        default: Whether the entry declares default privileges, which some kinds gained in a later version.
+    """
+    definition = KINDS[kind]
+    subject = f"privileges on {definition.keyword.lower()}s"
+    since = definition.since
+    if default:
+        subject = f"default {subject}"
+        since = definition.default_since
+    if since > version:
+        message = f"{subject} require PostgreSQL {since}, but the server is version {version}"
+        return Problem(path=source, message=message, code="unsupported_version")
+
+    unsupported = {name for name in privileges - {ALL} if definition.privileges.get(name, 0) > version}
+    if not unsupported:
+        return None
+    supported = privileges - unsupported
+    hint = "Omit it for this server" if supported else "Omit this entry for this server"
+    if supported == definition.privileges_on(version):
+        hint += ", or use ALL, which is equivalent to the entry's other privileges on this version"
+    first = min(unsupported)
+    return Problem(
+        path=f"{source}.privileges",
+        message=f"{first} requires PostgreSQL {definition.privileges[first]}, but the server is version {version}",
+        hint=f"{hint}.",
+        code="unsupported_version",
+    )
+
+
+class _Binder:
+    """Builds ``BoundEntries`` one entry at a time."""
+
+    def __init__(self, policy: Policy, snapshot: Snapshot, lookups: Lookups) -> None:
+        self._policy = policy
+        self._snapshot = snapshot
+        self._lookups = lookups
+        self._resolver = NameResolver(policy, snapshot, lookups)
+        self._entries: list[BoundEntry] = []
+        self._everywhere: dict[Location, list[int]] = defaultdict(list)
+        self._named: _EntryIndex = defaultdict(lambda: defaultdict(list))
+        self._matched: _EntryIndex = defaultdict(lambda: defaultdict(list))
+        self._columns: dict[tuple[str, str], set[str]] = defaultdict(set)
+        self._problems: list[Problem] = []
+        # An object under a schema pattern needs to exist in only one schema. Both keys are source location and name.
+        self._missing: dict[tuple[str, str | None], Problem] = {}
+        self._resolved: set[tuple[str, str | None]] = set()
+        #: The grantees that need USAGE on each schema, each with the first entry that requires it.
+        self._schema_users: dict[str, dict[int, str]] = defaultdict(dict)
+
+    def add(self, entry: GrantEntry) -> None:
+        """Bind an entry, or record why it cannot be bound."""
+        version = self._snapshot.server.version
+        problem = check_server_version(entry.privileges, entry.kind, version, entry.source)
+        if problem:
+            self._problems.append(problem)
+            return
+        grantees = self._find_grantees(entry)
+        if entry.roles and not grantees:
+            return  # find_missing_roles reports this.
+        objects = self._resolver.resolve(entry)
+        if isinstance(objects, Problem):
+            self._record_missing(entry, objects)
+            return
+
+        self._resolved.add((entry.source, entry.name))
+        bound = BoundEntry(
+            grantees,
+            expand_privileges(entry.privileges, entry.kind, version),
+            entry.source,
+            present=entry.present,
+            option=entry.with_grant_option,
+            exclusive=entry.exclusive,
+            expired=entry.expired,
+            recorded=bool(entry.recorded_objects),
+        )
+        self._index_entry(self._append(bound), entry, objects)
+        if entry.schema is not None and entry.present and not entry.without_implied:
+            self._add_prerequisites(entry, entry.schema, grantees, objects)
+
+    def add_schema_usage(self) -> None:
+        """Add USAGE on every schema in which a grantee has privileges on existing or future objects."""
+        for default in self._policy.default_privileges:
+            if default.schema is None or not default.present or default.without_implied:
+                continue
+            grantee = find_grantee(default.role, self._snapshot)
+            if grantee is not None and self._snapshot.schema_named(default.schema) is not None:
+                self._schema_users[default.schema].setdefault(grantee, default.source)
+        for schema, users in self._schema_users.items():
+            for grantee, source in users.items():
+                index = self._append(BoundEntry((grantee,), _USAGE, source, implied=True))
+                self._named["schema", "", None][schema].append(index)
+
+    def finish(self) -> tuple[BoundEntries, list[Problem]]:
+        """Return the bound entries and the distinct problems."""
+        for key, problem in self._missing.items():
+            if key not in self._resolved:
+                self._problems.append(problem)
+        entries = BoundEntries(
+            self._entries,
+            everywhere={location: tuple(indexes) for location, indexes in self._everywhere.items()},
+            named=_freeze(self._named),
+            matched=_freeze(self._matched),
+            columns=self._columns,
+        )
+        return entries, list(dict.fromkeys(self._problems))
+
+    def _find_grantees(self, entry: GrantEntry) -> tuple[int, ...]:
+        grantees = []
+        for name in entry.roles:
+            oid = find_grantee(name, self._snapshot)
+            if oid is not None:
+                grantees.append(oid)
+        return tuple(grantees)
+
+    def _record_missing(self, entry: GrantEntry, problem: Problem) -> None:
+        if entry.expired:
+            return  # There is nothing to revoke on an object that no longer exists.
+        if entry.from_schema_pattern:
+            self._missing.setdefault((entry.source, entry.name), problem)
+        else:
+            self._problems.append(problem)
+
+    def _append(self, entry: BoundEntry) -> int:
+        """Append an entry, and return its index."""
+        self._entries.append(entry)
+        return len(self._entries) - 1
+
+    def _index_entry(self, index: int, entry: GrantEntry, objects: ResolvedObjects) -> None:
+        """Register an entry's index for each object and column that the entry applies to."""
+        schema = entry.schema or ""
+        by_object = self._named
+        if KINDS[entry.kind].in_schema and is_pattern(entry.name):
+            by_object = self._matched
+        for kind, keys in objects.items():
+            if entry.columns:
+                self._columns[kind, schema].update(entry.columns)
+            for column in entry.columns or (None,):
+                location = (kind, schema, column)
+                if keys is None:
+                    self._everywhere[location].append(index)
+                    continue
+                for key in keys:
+                    by_object[location][key].append(index)
+
+    def _add_prerequisites(
+        self, entry: GrantEntry, schema: str, grantees: tuple[int, ...], objects: ResolvedObjects
+    ) -> None:
+        """Add USAGE on the entry's schema and, for INSERT, on the sequences of serial columns."""
+        if not is_system_schema(schema):
+            for grantee in grantees:
+                self._schema_users[schema].setdefault(grantee, entry.source)
+        if entry.kind != "table" or not entry.privileges & {"INSERT", ALL}:
+            return
+
+        sequence_oids: list[int] = []
+        for table in self._resolver.list_objects("table", schema, objects.get("table", ())):
+            sequence_oids += self._lookups.serials.get(table.oid, ())
+        sequences = self._resolver.find_sequences(sequence_oids)
+        if not sequences:
+            return
+        index = self._append(BoundEntry(grantees, _USAGE, entry.source, implied=True))
+        for sequence_schema, name in sequences:
+            self._named["sequence", sequence_schema, None][name].append(index)
+
+
+def _freeze(index: _EntryIndex) -> Mapping[Location, Mapping[ObjectKey, Indexes]]:
+    """Return the index with tuples, which can serve as cache keys."""
+    frozen = {}
+    for location, by_key in index.items():
+        frozen[location] = {key: tuple(indexes) for key, indexes in by_key.items()}
+    return frozen

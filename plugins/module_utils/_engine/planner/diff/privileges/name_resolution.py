@@ -1,0 +1,263 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+# These utilities are private to the collection: their names and signatures may change in any release.
+
+"""Resolve the object names, patterns and routine signatures in grant entries."""
+
+from __future__ import annotations
+
+import difflib
+import re
+from collections import defaultdict
+from collections.abc import Collection, Iterable, Iterator, Mapping, Set
+from typing import Optional
+
+from ....common.patterns import is_pattern, matches, matches_any
+from ....common.privileges import KINDS
+from ....common.problems import Problem
+from ....common.signatures import split_signature
+from ....model.policy import GrantEntry, Policy
+from ....model.snapshot import Object, Snapshot
+from .bound_entries import Lookups, ObjectKey, get_object_key
+
+#: The objects that an entry applies to, by kind. None stands for all objects of that kind in the entry's schema.
+ResolvedObjects = Mapping[str, Optional[Collection[ObjectKey]]]
+
+#: A single identifier, optionally with array brackets or a modifier. Multiword type names are always built in.
+_UNQUALIFIED_TYPE = re.compile(r'"(?:[^"]|"")*"(?:\[\d*\])*|[^". ]+')
+
+
+class NameResolver:
+    """Finds the objects that a policy's grant entries refer to.
+
+    To keep large databases fast, it decodes object names only in the schemas where an entry needs them.
+    """
+
+    def __init__(self, policy: Policy, snapshot: Snapshot, lookups: Lookups) -> None:
+        self._snapshot = snapshot
+        self._lookups = lookups
+        #: The objects by kind and schema, and then by name. Only routines can share a name.
+        self._objects: dict[tuple[str, str], dict[str, list[Object]]] = defaultdict(lambda: defaultdict(list))
+        self._extension_members: set[int] = set()
+        #: The schema and name of each sequence behind a serial column, by OID.
+        self._sequences: dict[int, tuple[str, str]] = {}
+
+        serials: set[int] = set()
+        for oids in lookups.serials.values():
+            serials.update(oids)
+        schemas = set()
+        for entry in policy.grants:
+            needs_names = entry.name != "*" or entry.columns or entry.excepted or serials
+            if KINDS[entry.kind].in_schema and needs_names:
+                schemas.add(entry.schema)
+        self._index_objects(schemas, serials)
+
+    def _index_objects(self, schemas: Set[str | None], serials: Set[int]) -> None:
+        for group in (*self._snapshot.groups, *self._snapshot.named):
+            if group.column is not None:
+                continue
+            schema = ""
+            if group.schema is not None:
+                schema = self._snapshot.schemas[group.schema].name
+                if schema not in schemas:
+                    continue
+            for item in group.members.objects():
+                self._objects[group.kind, schema][item.name].append(item)
+                if group.extension:
+                    self._extension_members.add(item.oid)
+                if item.oid in serials:
+                    self._sequences[item.oid] = (schema, item.name)
+
+    def resolve(self, entry: GrantEntry) -> ResolvedObjects | Problem:
+        """Return the objects that an entry applies to, or the reason why its names cannot be resolved."""
+        schema = str(entry.name) if entry.kind == "schema" else entry.schema
+        if schema is None:
+            return self._resolve_outside_schemas(entry)
+        if self._snapshot.schema_named(schema) is None:
+            return self._report_missing_schema(entry, schema)
+        if entry.kind == "schema":
+            return {entry.kind: (schema,)}
+        if entry.recorded_objects:
+            return {entry.kind: self._resolve_recorded(entry, schema)}
+        if is_pattern(entry.name):
+            return self._resolve_pattern(entry, schema)
+        if entry.kind == "function":
+            return self._resolve_routine(entry, schema)
+        return self._resolve_relation_or_type(entry, schema)
+
+    def list_objects(self, kind: str, schema: str, keys: Collection[ObjectKey] | None) -> list[Object]:
+        """Return the objects with these names. If ``keys`` is None, return all objects except extension members."""
+        by_name = self._objects[kind, schema]
+        objects: list[Object] = []
+        if keys is None:
+            for items in by_name.values():
+                objects += self._exclude_extension_members(items)
+        else:
+            for name in keys:
+                objects += by_name.get(str(name), ())
+        return objects
+
+    def find_sequences(self, oids: Iterable[int]) -> list[tuple[str, str]]:
+        """Return the schema and name of each of these serial sequences that is in an indexed schema."""
+        return [self._sequences[oid] for oid in oids if oid in self._sequences]
+
+    def _exclude_extension_members(self, objects: Iterable[Object]) -> list[Object]:
+        return [item for item in objects if item.oid not in self._extension_members]
+
+    def _report_missing_schema(self, entry: GrantEntry, schema: str) -> Problem:
+        names = [known.name for known in self._snapshot.schemas.values()]
+        key = "object" if entry.object_path is None else "schema"
+        return Problem(
+            path=f"{entry.source}.{key}",
+            role=entry.role,
+            object=schema,
+            message=f'schema "{schema}" does not exist',
+            hint=_suggest_name(schema, names) or "Create the schema, or declare it in schemas.",
+            code="object_missing",
+        )
+
+    def _resolve_recorded(self, entry: GrantEntry, schema: str) -> Collection[ObjectKey]:
+        """Return the objects of a recorded expiry. The state store identifies routines by their signatures."""
+        if entry.kind != "function":
+            return entry.recorded_objects
+        oids = []
+        for overloads in self._objects[entry.kind, schema].values():
+            for routine in overloads:
+                if routine.label in entry.recorded_objects:
+                    oids.append(routine.oid)
+        return oids
+
+    def _resolve_outside_schemas(self, entry: GrantEntry) -> ResolvedObjects | Problem:
+        name = entry.name
+        if name is None:
+            name = self._snapshot.server.database
+        if entry.kind == "database":
+            exists = any(database.name == name for database in self._snapshot.databases.values())
+        else:
+            exists = name in self._objects[entry.kind, ""]
+        if entry.kind == "language" and name in self._lookups.untrusted:
+            return _make_problem(entry, f'language "{name}" is not trusted, so privileges on it cannot be granted')
+        if not exists:
+            return _make_problem(entry, f'{KINDS[entry.kind].keyword.lower()} "{name}" does not exist')
+        return {entry.kind: (name,)}
+
+    def _resolve_pattern(self, entry: GrantEntry, schema: str) -> ResolvedObjects | Problem:
+        """Return the objects that a pattern matches. Matching nothing is not an error."""
+        if entry.columns:
+            relations: set[int] = set()
+            for kind in entry.kinds:
+                relations.update(item.oid for item in self._match(entry, kind, schema))
+            missing = self._describe_missing_columns(entry, relations)
+            if relations and missing:
+                return _make_problem(entry, f'no {entry.kind} in schema "{schema}" has column {missing}', key="columns")
+
+        if entry.name == "*" and not entry.excepted:
+            return dict.fromkeys(entry.kinds)
+        objects = {}
+        for kind in entry.kinds:
+            objects[kind] = [get_object_key(kind, item) for item in self._match(entry, kind, schema)]
+        return objects
+
+    def _match(self, entry: GrantEntry, kind: str, schema: str) -> Iterator[Object]:
+        for name, items in self._objects[kind, schema].items():
+            if matches(name, str(entry.name)) and not matches_any(name, entry.excepted):
+                yield from self._exclude_extension_members(items)
+
+    def _describe_missing_columns(self, entry: GrantEntry, relations: Set[int]) -> str:
+        """Return the quoted names of the entry's columns that none of the relations has, or an empty string."""
+        missing = []
+        for column in entry.columns:
+            if not relations & self._lookups.columns.get(column, frozenset()):
+                missing.append(f'"{column}"')
+        return ", ".join(missing)
+
+    def _resolve_relation_or_type(self, entry: GrantEntry, schema: str) -> ResolvedObjects | Problem:
+        name = str(entry.name)
+        for kind in entry.kinds:
+            if name not in self._objects[kind, schema]:
+                continue
+            relations = {item.oid for item in self._objects[kind, schema][name]}
+            missing = self._describe_missing_columns(entry, relations)
+            if missing:
+                return _make_problem(entry, f'relation "{schema}.{name}" has no column {missing}', key="columns")
+            return {kind: (name,)}
+        return self._report_missing_object(entry, schema, name)
+
+    def _report_missing_object(self, entry: GrantEntry, schema: str, name: str) -> Problem:
+        expected = entry.kind.replace("_", " ")
+        for (kind, kind_schema), names in self._objects.items():
+            if kind_schema == schema and kind != "function" and name in names:
+                actual = kind.replace("_", " ")
+                hint = f"Set type: {kind}." if entry.object_path is None else None
+                return _make_problem(entry, f'"{schema}.{name}" is a {actual}, not a {expected}', hint)
+
+        known_names: list[str] = []
+        for kind in entry.kinds:
+            known_names += self._objects[kind, schema]
+        return _make_problem(entry, f'{expected} "{schema}.{name}" does not exist', _suggest_name(name, known_names))
+
+    def _resolve_routine(self, entry: GrantEntry, schema: str) -> ResolvedObjects | Problem:
+        """Find a routine by its name alone, if that is unique, or by its signature."""
+        routines = self._objects["function", schema]
+        name = str(entry.name)
+        overloads = routines.get(name, [])
+        if len(overloads) == 1:
+            return {entry.kind: (overloads[0].oid,)}
+        if overloads:
+            hint = f"Specify one of these signatures: {_join_signatures(overloads)}."
+            return _make_problem(entry, f'routine name "{schema}.{name}" is not unique', hint)
+
+        # A name can contain parentheses, so a signature can have several interpretations.
+        for bare_name, arguments in split_signature(name):
+            if not overloads:
+                overloads = routines.get(bare_name, [])
+            types = tuple(self._find_type(argument, schema) for argument in arguments)
+            for routine in routines.get(bare_name, []):
+                if self._lookups.arguments.get(routine.oid) == types:
+                    return {entry.kind: (routine.oid,)}
+
+        message = f"routine {schema}.{name} does not exist"
+        if overloads:
+            return _make_problem(entry, message, f"The existing signatures are: {_join_signatures(overloads)}.")
+        similar = difflib.get_close_matches(name.partition("(")[0], list(routines), n=1)
+        if similar:
+            return _make_problem(entry, message, f"Did you mean {routines[similar[0]][0].label}?")
+        return _make_problem(entry, message)
+
+    def _find_type(self, name: str, schema: str) -> int | None:
+        oid = self._lookups.types.get(name)
+        if oid is not None:
+            return oid
+        return self._lookups.types.get(qualify_type(name, schema) or "")
+
+
+def qualify_type(name: str, schema: str) -> str | None:
+    """Qualify an argument type with its routine's schema. Return None if the name is qualified or has several words."""
+    if not _UNQUALIFIED_TYPE.fullmatch(name):
+        return None
+    escaped = schema.replace('"', '""')
+    return f'"{escaped}".{name}'
+
+
+def _suggest_name(name: str, known_names: list[str]) -> str | None:
+    similar = difflib.get_close_matches(name, known_names, n=1)
+    if not similar:
+        return None
+    return f'Did you mean "{similar[0]}"?'
+
+
+def _join_signatures(routines: Iterable[Object]) -> str:
+    return ", ".join(routine.label for routine in routines)
+
+
+def _make_problem(entry: GrantEntry, message: str, hint: str | None = None, *, key: str = "object.name") -> Problem:
+    """Return a problem that points to a key of the entry."""
+    path = entry.object_path
+    if path is None:
+        path = f"{entry.source}.{key}"
+    name = str(entry.name)
+    if entry.schema:
+        name = f"{entry.schema}.{name}"
+    return Problem(path=path, role=entry.role, object=name, message=message, hint=hint, code="object_missing")

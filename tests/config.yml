@@ -1,4 +1,4 @@
 ---
-# Read by ansible-test. The controller side follows ansible-core; only the modules promise an older Python.
+# Read by ansible-test. Controller code follows ansible-core; only the modules support older Pythons.
 modules:
   python_requires: ">=3.9"

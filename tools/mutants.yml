@@ -21,7 +21,7 @@ model/policy.py:
     in: ATTRIBUTE_DEFAULTS
     replace: '"inherit": True'
     with: '"inherit": False'
-    tests: tests/unit/plugins/module_utils/_engine/planner/diff/test_grantors.py::test_a_grantor_without_usage_on_the_schema_is_lent_it
+    tests: tests/unit/plugins/module_utils/_engine/planner/diff/test_grantors.py::test_grantor_without_schema_usage_receives_transient_usage
 
 manifest/passwords.py:
   - fault: A password enables a login that the manifest disables
@@ -59,14 +59,14 @@ tasks/argument_secrets.py:
     in: _find_entry_secrets
     replace: if key in ROLE_KEYS
     with: if key not in ROLE_KEYS
-    tests: tests/unit/plugins/module_utils/_engine/tasks/test_argument_secrets.py::test_every_place_of_the_arguments_that_can_hold_a_secret_is_looked_at
+    tests: tests/unit/plugins/module_utils/_engine/tasks/test_argument_secrets.py::test_every_argument_that_can_hold_a_secret_is_searched
 
 model/settings.py:
   - fault: Every run sets the same search_path again
     in: _split_list
     replace: element = fold_name(element)
     with: pass
-    tests: tests/unit/plugins/module_utils/_engine/planner/diff/test_settings.py::test_what_the_catalog_holds_is_compared
+    tests: tests/unit/plugins/module_utils/_engine/planner/diff/test_settings.py::test_settings_are_compared_in_catalog_format
 
 plugin_utils/_loading/foreign/pgroles.py:
   - fault: Undeclared grants are revoked although a pgroles file preserves them
@@ -80,7 +80,7 @@ model/memberships.py:
     in: Memberships.find_direct_groups
     replace: if follows is None
     with: if follows is not None
-    tests: tests/unit/plugins/module_utils/_engine/planner/diff/test_grantors.py::test_from_16_on_each_membership_decides_for_itself
+    tests: tests/unit/plugins/module_utils/_engine/planner/diff/test_grantors.py::test_inherit_is_per_membership_in_16_and_later
 
 catalog/objects.py:
   - fault: A range type in a schema breaks wildcard function grants for non-superuser logins
@@ -151,7 +151,7 @@ common/privileges.py:
     in: _RELATION
     replace: MAINTAIN=17
     with: MAINTAIN=18
-    tests: tests/unit/plugins/module_utils/_engine/planner/diff/test_privilege_changes.py::test_all_means_what_the_server_has
+    tests: tests/unit/plugins/module_utils/_engine/planner/diff/test_privilege_changes.py::test_all_expands_to_the_privileges_of_the_server_version
   - fault: Views lose the privileges that they received from default privileges on tables
     in: DEFAULT_COVERS
     replace: ("table", "view", "materialized_view")
@@ -198,29 +198,29 @@ planner/diff/filters.py:
     in: _classify_reserved_role
     replace: return "provider"
     with: return None
-    tests: tests/unit/plugins/module_utils/_engine/planner/diff/test_filters.py::test_reserved_roles_keep_what_no_rule_names
+    tests: tests/unit/plugins/module_utils/_engine/planner/diff/test_filters.py::test_reserved_roles_keep_undeclared_privileges
   - fault: Privileges on an extension's own objects are revoked
     in: _filter_revoke
     replace: if change.target.extension
     with: if not change.target.extension
-    tests: tests/unit/plugins/module_utils/_engine/planner/diff/test_filters.py::test_an_extensions_object_keeps_its_surplus_but_not_what_a_rule_takes
+    tests: tests/unit/plugins/module_utils/_engine/planner/diff/test_filters.py::test_extension_object_loses_only_explicitly_revoked_privileges
   - fault: Undeclared roles lose CONNECT on other databases
     in: _is_shared
     replace: target.objects[0].name != database
     with: target.objects[0].name == database
-    tests: tests/unit/plugins/module_utils/_engine/planner/diff/test_filters.py::test_on_an_object_that_databases_share_undeclared_grantees_stay
+    tests: tests/unit/plugins/module_utils/_engine/planner/diff/test_filters.py::test_undeclared_grantees_keep_privileges_on_shared_objects
   - fault: The override keeps a privilege that an entry explicitly revokes
     in: suppress_revokes
     replace: and not change.explicit and
     with: and
-    tests: tests/unit/plugins/module_utils/_engine/planner/diff/test_filters.py::test_the_override_keeps_only_undeclared_revokes_whose_grantee_carries_it
+    tests: tests/unit/plugins/module_utils/_engine/planner/diff/test_filters.py::test_override_suppresses_only_undeclared_revokes_from_its_role
 
 model/change_kinds/memberships.py:
   - fault: Additive mode removes memberships
     in: RemoveMember
     replace: only_adds = False
     with: only_adds = True
-    tests: tests/unit/plugins/module_utils/_engine/planner/diff/test_filters.py::test_each_mode_holds_back_what_the_table_says
+    tests: tests/unit/plugins/module_utils/_engine/planner/diff/test_filters.py::test_each_mode_skips_the_documented_changes
 
 planner/diff/privileges/bound_entries.py:
   - fault: An entry with state absent no longer takes precedence over grants
@@ -241,7 +241,7 @@ planner/diff/privileges/differences.py:
     in: _ExcessFinder
     replace: in grantors.items()
     with: in [*grantors.items()][:1]
-    tests: tests/unit/plugins/module_utils/_engine/planner/diff/test_privilege_changes.py::test_a_surplus_privilege_is_revoked_whoever_granted_it
+    tests: tests/unit/plugins/module_utils/_engine/planner/diff/test_privilege_changes.py::test_undeclared_privilege_is_revoked_regardless_of_grantor
 
 planner/diff/roles/memberships.py:
   - fault: member_of does not revoke the role's other memberships
@@ -253,14 +253,14 @@ planner/diff/roles/memberships.py:
     in: _compare_membership
     replace: before_16 = snapshot.server.version < 16
     with: before_16 = snapshot.server.version <= 16
-    tests: tests/unit/plugins/module_utils/_engine/planner/diff/test_memberships.py::test_a_new_membership_names_every_option_of_the_server
+    tests: tests/unit/plugins/module_utils/_engine/planner/diff/test_memberships.py::test_new_membership_specifies_every_supported_option
 
 planner/diff/roles/membership_grantors.py:
   - fault: A member loses SET or INHERIT when the admin who granted it is removed
     in: choose_grantors
     replace: and (missing or edge not in kept)
     with: and edge not in kept
-    tests: tests/unit/plugins/module_utils/_engine/planner/diff/test_memberships.py::test_the_creators_row_does_not_change_when_another_admin_leaves
+    tests: tests/unit/plugins/module_utils/_engine/planner/diff/test_memberships.py::test_creator_row_is_unchanged_when_another_admin_is_removed
 
 planner/diff/roles/membership_cycles.py:
   - fault: A membership cannot be reversed in one run
@@ -288,24 +288,24 @@ planner/diff/roles/passwords.py:
     in: _must_be_sent
     replace: "if record is None or options.key is None:\n        return True"
     with: "if record is None or options.key is None:\n        return False"
-    tests: tests/unit/plugins/module_utils/_engine/planner/diff/test_password_changes.py::test_on_change_what_the_record_does_not_know_is_sent
+    tests: tests/unit/plugins/module_utils/_engine/planner/diff/test_password_changes.py::test_on_change_sends_a_password_without_a_matching_fingerprint
   - fault: A login loses its password if the manifest omits it
     in: _plan_removal
     replace: declared.attributes.get("login") is True or
     with: ''
-    tests: tests/unit/plugins/module_utils/_engine/planner/diff/test_password_changes.py::test_with_login_true_the_stored_password_is_left_alone
+    tests: tests/unit/plugins/module_utils/_engine/planner/diff/test_password_changes.py::test_login_true_preserves_the_stored_password
   - fault: A change of password_encryption is not applied
     in: compute_fingerprint
     replace: encryption="verifier" if password.verifier else password.encryption
     with: encryption="verifier"
-    tests: tests/unit/plugins/module_utils/_engine/planner/diff/test_password_changes.py::test_a_fingerprint_belongs_to_one_life_of_one_role_in_one_cluster
+    tests: tests/unit/plugins/module_utils/_engine/planner/diff/test_password_changes.py::test_fingerprint_is_specific_to_the_role_oid_and_the_cluster
 
 planner/diff/roles/attributes.py:
   - fault: A setting that was removed from the manifest is not reset
     in: _compare_settings
     replace: if name not in declared.config
     with: if name in declared.config and not declared.config[name]
-    tests: tests/unit/plugins/module_utils/_engine/planner/diff/test_settings.py::test_only_what_differs_is_set_and_the_rest_is_reset
+    tests: tests/unit/plugins/module_utils/_engine/planner/diff/test_settings.py::test_changed_settings_are_set_and_undeclared_ones_are_reset
 
 planner/diff/schemas.py:
   - fault: default_owner reassigns schemas that belong to another role
@@ -381,12 +381,12 @@ planner/checks/permissions/grantors.py:
     in: _ChainResolver._revoke_as_grantors
     replace: ', run_as=change.grantor'
     with: ''
-    tests: tests/unit/plugins/module_utils/_engine/planner/diff/test_grantors.py::test_a_chain_of_grants_is_revoked_from_its_end
+    tests: tests/unit/plugins/module_utils/_engine/planner/diff/test_grantors.py::test_grant_chain_is_revoked_dependents_first
   - fault: A declared privilege is lost along with its grantor
     in: _ChainResolver.resolve
     replace: "changes += make_grants(self._target, regranted, self._state, compensating=True)"
     with: "pass"
-    tests: tests/unit/plugins/module_utils/_engine/planner/diff/test_grantors.py::test_the_owner_grants_what_stays_before_its_grantor_loses_it
+    tests: tests/unit/plugins/module_utils/_engine/planner/diff/test_grantors.py::test_owner_regrants_a_declared_privilege_before_its_grantor_loses_it
 
 planner/checks/permissions/privileges.py:
   - fault: A non-superuser run grants a privilege as the wrong grantor
@@ -428,7 +428,7 @@ planner/checks/passwords.py:
     in: _check_cleartext
     replace: if not options.cleartext
     with: if options.cleartext
-    tests: tests/unit/plugins/module_utils/_engine/planner/diff/test_password_changes.py::test_clear_text_goes_over_no_open_network
+    tests: tests/unit/plugins/module_utils/_engine/planner/diff/test_password_changes.py::test_cleartext_is_not_sent_over_an_unencrypted_network
 
 planner/sql/order.py:
   - fault: Statements run as the role that the previous section set
@@ -490,7 +490,7 @@ planner/sql/digest.py:
     in: compute_digest
     replace: ', options.adopt_schema_owners]'
     with: ']'
-    tests: tests/unit/plugins/module_utils/_engine/result/test_result.py::test_a_digest_tells_servers_options_and_statements_apart
+    tests: tests/unit/plugins/module_utils/_engine/result/test_result.py::test_digest_depends_on_server_options_and_statements
   - fault: The plan digest ignores state changes
     in: compute_digest
     replace: content += list_state_to_approve(state_changes)
@@ -514,7 +514,7 @@ db/sealed.py:
     in: seal
     replace: while quote in first
     with: while quote == first
-    tests: tests/unit/plugins/module_utils/_engine/db/test_sealed.py::test_no_name_of_a_role_ends_the_block
+    tests: tests/unit/plugins/module_utils/_engine/db/test_sealed.py::test_role_name_cannot_terminate_the_block
 
 planner/sql/locks.py:
   - fault: A plan that exceeds the server's lock table fails partway
@@ -660,7 +660,7 @@ db/connection.py:
     in: is_private
     replace: .is_loopback
     with: .is_private
-    tests: tests/unit/plugins/module_utils/_engine/db/test_connection.py::test_a_connection_is_private_where_no_network_sees_it
+    tests: tests/unit/plugins/module_utils/_engine/db/test_connection.py::test_connection_is_private_unless_exposed_to_the_network
 
 reconcile/other_databases.py:
   - fault: Behind a pooler, DROP OWNED runs on a different server
@@ -904,7 +904,7 @@ plugin_utils/_controller/plans.py:
     in: find_plan
     replace: str(name) == host
     with: name == host
-    tests: tests/unit/plugins/plugin_utils/_controller/test_plans.py::test_names_that_awx_made_numbers_of_are_found
+    tests: tests/unit/plugins/plugin_utils/_controller/test_plans.py::test_names_that_awx_converted_to_numbers_are_found
 
 model/scripts.py:
   - fault: A module commits a plan whose undo script the controller does not have

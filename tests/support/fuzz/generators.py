@@ -400,7 +400,7 @@ SNIPPETS = (
     '"\\U00110000"', '"\\x"', "'", '"', "[", "{", "]", "}", "- x", "x: y", "? x", "#", "\t", "---", "...", "\u2028", "\u0085", "\x07",
 )  # fmt: skip
 
-#: Ways to write a password in a file. An unquoted one can start with a YAML indicator character.
+#: Notations for a password in a file. An unquoted one can start with a YAML indicator character.
 SECRET_FORMS = ("%s", "'%s'", "!%s", "!!int %s", "!!x %s", "&%s x", "*%s", "&a %s", "@%s", "`%s", "%%s", "|\n  %s", "[%s, %s]", "{%s: %s}", "%s: %s", "'%s",
                 '"%s', "{{ %s }}", "{%s", "? %s", "- %s", "#%s")  # fmt: skip
 

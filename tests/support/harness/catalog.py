@@ -91,11 +91,11 @@ class Catalog:
         return self.cluster.connection
 
     def role_name(self, name: str) -> str:
-        """Return the name as this version accepts it for a role or database: PostgreSQL 19 allows no line breaks."""
+        """Return a role or database name that this version accepts. PostgreSQL 19 disallows line breaks."""
         return re.sub(r"[\r\n]+", " ", name) if self.version >= 19 else name
 
     def connect(self, user: str = "postgres", **options: Any) -> psycopg.Connection[Any]:
-        """Open a session that ends with the test."""
+        """Open a session that is closed when the test ends."""
         address = {**self.cluster.address(self.name), "user": user, **options}
         connection = psycopg.connect(**{"autocommit": True, **address})
         self._connections.append(connection)
@@ -131,7 +131,7 @@ class Catalog:
     def psql(
         self, script: Path, *, user: str = "postgres", database: str | None = None, **variables: str
     ) -> subprocess.CompletedProcess[str]:
-        """Run a script as a DBA does. Standard input is empty, so prompts get no answer."""
+        """Run a script with psql, as a DBA would. Standard input is empty, so prompts receive no input."""
         address = self.cluster.address(database or self.name)
         settings = [part for name, value in variables.items() for part in ("-v", f"{name}={value}")]
         return subprocess.run(
@@ -242,7 +242,7 @@ class Catalog:
                 client_encoding="utf8",
             ).close()
         except psycopg.OperationalError as error:
-            # libpq does not pass on the error code (28P01 or 28000) of a refused connection.
+            # libpq does not expose the SQLSTATE (28P01 or 28000) of a rejected connection.
             if re.search(r"FATAL: +(password authentication failed for user|role .* is not permitted to log in)", str(error)):  # fmt: skip
                 return False
             raise
@@ -277,7 +277,7 @@ class Catalog:
                 f'CREATE ROLE "{name}" LOGIN CREATEROLE; GRANT CREATE ON DATABASE {self.name}, postgres TO "{name}"'
             )
         if self.version >= 16:
-            # Before 16, CREATEROLE is enough to manage every role but superusers.
+            # Before PostgreSQL 16, CREATEROLE is enough to manage every non-superuser role.
             for role in roles:
                 self.sql(f'GRANT "{role}" TO "{name}" WITH ADMIN OPTION, INHERIT FALSE, SET FALSE')
         return {"login_user": name}
@@ -294,7 +294,7 @@ class Catalog:
             with (self.server.directory / "log").open("rb") as log:
                 log.seek(start)
                 text = log.read().decode(errors="replace")
-            # The other lines of a statement follow after tabs.
+            # The continuation lines of a statement start with a tab.
             for line in text.replace("\n\t", " ").splitlines():
                 match = re.search(rf"@{self.name} LOG:  (?:statement|execute [^:]*): (.*)", line)
                 if match and not match.group(1).startswith(f"ALTER DATABASE {self.name} "):

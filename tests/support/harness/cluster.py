@@ -125,8 +125,8 @@ class Cluster:
             self.connection.execute(f"DROP TABLESPACE {name}")
         roles = self._query_names("SELECT quote_ident(rolname) FROM pg_roles WHERE oid >= 16384")
         if roles:
-            # This also revokes privileges on shared objects. One role at a time: with a list, the statement fails if
-            # two of them share a row of pg_default_acl, and that would cost a server.
+            # This also revokes privileges on shared objects. Process one role at a time: with a list, the statement
+            # fails if two roles share a pg_default_acl row, which would force a server replacement.
             for role in roles:
                 self.connection.execute(f"DROP OWNED BY {role} CASCADE")
             self.connection.execute(f"DROP ROLE {', '.join(roles)}")

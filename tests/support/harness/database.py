@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Run a task several times, and check the rules that hold for every run."""
+"""Run a task several times, and check the invariants of every run."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ from tests.support.servers import VERSIONS, list_available
 CHECKED_AGAIN = frozenset({VERSIONS[0], list_available()[-1]})
 
 
-#: Input that is refused before the run connects: the PostgreSQL version makes no difference, so test one.
+#: For input that is rejected before connecting, the PostgreSQL version is irrelevant, so test only one.
 UNCONNECTED = pytest.mark.versions(min=list_available()[-1])
 
 
@@ -30,10 +30,10 @@ class Database(TaskDatabase):
     """The ``db`` fixture: a new database, with methods that run tasks and assert their outcome."""
 
     def converge(self, manifest: Manifest | None = None, **options: Any) -> Result:
-        """Apply the manifest and check the rules for every run.
+        """Apply the manifest and check the invariants of every run.
 
         Check mode predicts the result and changes nothing. The apply has exactly the effect of the planned statements
-        and state changes, and terminates no session without saying so. A second run finds nothing to do.
+        and state changes, and reports every session that it terminates. A second run changes nothing.
         """
         sessions = self._find_sessions()
         before = self.snapshot()
@@ -66,7 +66,7 @@ class Database(TaskDatabase):
             )
             assert any(f"terminated session {process} " in text for text in result.warnings), result.warnings
         if result.sql == [] and after == before:
-            # Both runs saw this state and left it alone. A third would learn nothing new.
+            # Both runs saw this state and did not change it, so a third would add nothing.
             assert result.changed is False
             return result
         for check in (True, False) if self.version in CHECKED_AGAIN else (False,):
@@ -113,7 +113,7 @@ class Database(TaskDatabase):
         for check in (True, False) if check_too else (False,):
             result = self.reconcile(manifest, check=check, **options)
             if check and "insufficient_privilege" in codes and not result.failed:
-                # A login that can only read makes plans, too.
+                # A read-only login can also produce a plan.
                 assert "an apply would fail here" in "".join(result.warnings), result
                 continue
             if check and "not_approved" in codes:
@@ -126,15 +126,17 @@ class Database(TaskDatabase):
         return result
 
     def rejects(self, manifest: Manifest, *words: str, code: str = "manifest_invalid", **options: Any) -> Result:
-        """Check that the manifest is refused before the run connects: there is no server at this address."""
+        """Check that the manifest is rejected before connecting. No server listens at this address."""
         result = self.fails(manifest, code, *words, login_unix_socket="/nonexistent", **options)
         if code == "manifest_invalid":
             assert result.problems, result
         return result
 
-    def export(self, folder: Path, **options: Any) -> Result:
-        """Export and check the rules for every export: it writes nothing, a second one is identical, and reconciling
-        with its manifest, as options or as a file, finds nothing to do.
+    def export(self, directory: Path, **options: Any) -> Result:
+        """Export the database and check the invariants of every export.
+
+        It writes nothing, a second export is identical, and reconciling with its manifest, inline or from a file,
+        changes nothing.
         """
         before = self.snapshot()
         result = self.run_export(**options)
@@ -142,7 +144,7 @@ class Database(TaskDatabase):
         assert self.run_export(**options)["yaml"] == result["yaml"], "the second export differs"
         assert self.snapshot() == before, "the export wrote something"
         assert yaml.safe_load(result["yaml"]) == result["manifest"]
-        file = folder / "access.yml"
+        file = directory / "access.yml"
         file.write_text(result["yaml"], encoding="utf-8")
         for manifest in (result["manifest"], [str(file)]):
             again = self.reconcile(manifest or {"roles": []})

@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Start modules: in the zygote, or as programs of their own."""
+"""Start modules, either in the zygote or as separate programs."""
 
 from __future__ import annotations
 

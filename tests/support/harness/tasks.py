@@ -82,7 +82,7 @@ class TaskDatabase(Catalog):
             approve = given.pop("approve", approve)
         if approve and not check:
             if approve is True:
-                # Not through the proxy of a test.
+                # Bypass any proxy that the test uses.
                 direct = {name: options[name] for name in options if name not in ("login_unix_socket", "login_host")}
                 approve = self.reconcile(given, check=True, **direct).get("plan_digest", "")
             options["plan"] = {options.get("login_db") or self.name: {"digest": approve}}
@@ -105,7 +105,7 @@ class TaskDatabase(Catalog):
                 "_ansible_no_log": False,
                 "_ansible_debug": False,
                 "_ansible_verbosity": verbosity,
-                # From 2.19 on, the result only has an invocation if this asks for it, as -vvv does.
+                # In ansible-core 2.19 and later, the result includes the invocation only on request, as with -vvv.
                 **({"_ansible_inject_invocation": verbosity >= 3} if "inject_invocation" in PASS_VARS else {}),
                 "_ansible_keep_remote_files": False,
                 "_ansible_remote_tmp": remote_tmp,

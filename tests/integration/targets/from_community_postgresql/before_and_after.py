@@ -2,10 +2,10 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Check that the tasks and the manifest of docs/migration.md lead to the same catalog.
+"""Check that the tasks and the manifest in docs/migration.md produce the same catalog.
 
-Both playbooks are read from the page. After the tasks, the manifest has nothing to change. On a new database, it
-creates the same as the tasks.
+Both playbooks are read from the guide. After the tasks have run, the manifest changes nothing. On a new database, it
+produces the same state as the tasks.
 """
 
 from __future__ import annotations
@@ -60,7 +60,7 @@ def run_sql(sandbox: Sandbox, *statements: str) -> list[tuple[Any, ...]]:
 
 
 def create_example(sandbox: Sandbox) -> None:
-    """Create the example's database as on the page."""
+    """Create the example's database as the guide describes it."""
     sandbox.sql(
         "DROP DATABASE IF EXISTS shop", f"DROP ROLE IF EXISTS {ROLES.replace(chr(39), '')}", "CREATE DATABASE shop"
     )
@@ -68,7 +68,7 @@ def create_example(sandbox: Sandbox) -> None:
 
 
 def write_playbook(sandbox: Sandbox, name: str) -> Any:
-    """Write a playbook of the page with the address of this server."""
+    """Write a playbook from the guide, with this server's address."""
     plays = yaml.safe_load(read_block("yaml", f"# {name}"))
     address = {"login_host": sandbox.server.socket_directory, "login_port": sandbox.server.port}
     defaults = plays[0]["module_defaults"]

@@ -4,8 +4,8 @@
 
 """Read passwords and the fingerprint key with real lookup plugins, and rotate both.
 
-``lookups.yml`` has a role for each plugin. After a password has changed, only the new one works. After the key has
-changed, all passwords are sent once. Each time, the next run changes nothing.
+``lookups.yml`` has a role for each plugin. After a password changes, only the new one works. After the key changes,
+every password is sent once. In both cases, the next run changes nothing.
 """
 
 from __future__ import annotations
@@ -69,8 +69,8 @@ def put_into_aws(sandbox: Sandbox) -> Iterator[Put]:
             "AWS_ENDPOINT_URL": f"http://127.0.0.1:{port}",
             # Ignore profiles, proxies and instance metadata of this machine.
             "AWS_EC2_METADATA_DISABLED": "true",
-            "AWS_CONFIG_FILE": str(sandbox.folder / "no-aws-config"),
-            "AWS_SHARED_CREDENTIALS_FILE": str(sandbox.folder / "no-aws-credentials"),
+            "AWS_CONFIG_FILE": str(sandbox.directory / "no-aws-config"),
+            "AWS_SHARED_CREDENTIALS_FILE": str(sandbox.directory / "no-aws-credentials"),
             "NO_PROXY": "127.0.0.1",
             "no_proxy": "127.0.0.1",
         }
@@ -96,8 +96,8 @@ def put_into_aws(sandbox: Sandbox) -> Iterator[Put]:
 def put_into_pass(sandbox: Sandbox) -> Iterator[Put]:
     sandbox.path("gnupg").mkdir(mode=0o700)
     sandbox.environment.update(
-        GNUPGHOME=str(sandbox.folder / "gnupg"),
-        PASSWORD_STORE_DIR=str(sandbox.folder / "store"),
+        GNUPGHOME=str(sandbox.directory / "gnupg"),
+        PASSWORD_STORE_DIR=str(sandbox.directory / "store"),
         PATH=sandbox.environment["PATH"] + os.pathsep + sandbox.config["setup_playbooks_pass"],
     )
     try:
@@ -160,7 +160,7 @@ def put_secrets(stores: Mapping[str, Put], passwords: Mapping[str, str], keys: M
 
 
 def run_and_check(sandbox: Sandbox, passwords: dict[str, str], keys: Mapping[str, str], changed: bool) -> None:
-    """Run the playbook. Either all tasks send their password, or none changes anything. All roles can log in."""
+    """Run the playbook, and check that all tasks or none send their password, and that all roles can log in."""
     run = sandbox.play(HERE / "lookups.yml", "-e", json.dumps({"with_pass": "pass" in passwords}))
     known = {
         **passwords,

@@ -1,15 +1,15 @@
 ---
-# Each task has a role, a password and a key from one lookup. None of them tidies up after the others.
-- name: Passwords and keys from the lookup plugins that people have
+# Each task gets its role's password and the key from one lookup plugin, and leaves the other roles unchanged.
+- name: Read passwords and keys with common lookup plugins
   hosts: localhost
   gather_facts: false
   module_defaults:
-    # Without access to pg_authid, the fingerprints decide.
+    # Without access to pg_authid, changes are detected by fingerprint.
     group/pg_access.reconcile.all: "{{ server | combine({'update_password': 'on_change'}) }}"
   vars_files:
-    - "{{ folder }}/vaulted.yml"
+    - "{{ directory }}/vaulted.yml"
   tasks:
-    - name: From the environment
+    - name: Read from the environment
       pg_access.reconcile.pg_role_reconcile:
         fingerprint_key: "{{ lookup('ansible.builtin.env', 'APP_KEY') }}"
         passwords:
@@ -18,26 +18,26 @@
           roles: [{name: env, login: true}]
       register: from_env
 
-    - name: From files
+    - name: Read from files
       pg_access.reconcile.pg_role_reconcile:
         passwords:
-          file: "{{ lookup('ansible.builtin.file', folder ~ '/file/password') }}"
-        fingerprint_key: "{{ lookup('ansible.builtin.file', folder ~ '/file/key') }}"
+          file: "{{ lookup('ansible.builtin.file', directory ~ '/file/password') }}"
+        fingerprint_key: "{{ lookup('ansible.builtin.file', directory ~ '/file/key') }}"
         manifest:
           roles: [{name: file, login: true}]
       register: from_file
 
-    - name: From files that the lookup makes
+    - name: Read from files that the password lookup generates
       pg_access.reconcile.pg_role_reconcile:
-        passwords: "{{ {role_name: lookup('ansible.builtin.password', folder ~ '/password/password length=30')} }}"
-        fingerprint_key: "{{ lookup('ansible.builtin.password', folder ~ '/password/key length=40') }}"
+        passwords: "{{ {role_name: lookup('ansible.builtin.password', directory ~ '/password/password length=30')} }}"
+        fingerprint_key: "{{ lookup('ansible.builtin.password', directory ~ '/password/key length=40') }}"
         manifest:
           roles: [{name: password, login: true}]
       vars:
         role_name: password
       register: from_password
 
-    - name: From variables that Ansible Vault encrypts
+    - name: Read from Vault-encrypted variables
       pg_access.reconcile.pg_role_reconcile:
         fingerprint_key: "{{ vaulted_key }}"
         passwords: {vault: "{{ vaulted_password }}"}
@@ -45,7 +45,7 @@
           roles: [{name: vault, login: true}]
       register: from_vault
 
-    - name: From variables that Ansible Vault encrypts, through a name that is a variable
+    - name: Read from Vault-encrypted variables, with a templated role name
       pg_access.reconcile.pg_role_reconcile:
         passwords: "{{ {role_name: vaulted_password} }}"
         fingerprint_key: "{{ vaulted_key }}"
@@ -55,7 +55,7 @@
         role_name: vault_too
       register: from_vault_too
 
-    - name: From AWS Secrets Manager
+    - name: Read from AWS Secrets Manager
       pg_access.reconcile.pg_role_reconcile:
         passwords:
           aws: "{{ lookup('amazon.aws.secretsmanager_secret', 'shop/app.password', nested=true) }}"
@@ -64,7 +64,7 @@
           roles: [{name: aws, login: true}]
       register: from_aws
 
-    - name: From pass
+    - name: Read from pass
       pg_access.reconcile.pg_role_reconcile:
         passwords:
           pass: "{{ lookup('community.general.passwordstore', 'shop/app') }}"
@@ -74,9 +74,9 @@
       register: from_pass
       when: with_pass | bool
 
-    - name: Keep what a run did
+    - name: Save the results
       ansible.builtin.copy:
-        dest: "{{ folder }}/results.json"
+        dest: "{{ directory }}/results.json"
         mode: "0600"
         content: "{{ results | to_json }}"
       vars:

@@ -26,7 +26,7 @@ def main() -> None:
             database="shop",
         )
         del sandbox.environment["ANSIBLE_INVENTORY"]
-        sandbox.environment["PWD"] = str(sandbox.folder)
+        sandbox.environment["PWD"] = str(sandbox.directory)
         check_who_can(sandbox)
         check_export(sandbox)
         check_assertions(sandbox)
@@ -51,7 +51,7 @@ def check_who_can(sandbox: Sandbox) -> None:
 
 
 def check_export(sandbox: Sandbox) -> None:
-    """The export describes the database, and a second run changes nothing."""
+    """Check that the export describes the database, and that a second run changes nothing."""
     target = sandbox.path("exported-shop.yml")
     assert [count_changes(play(sandbox, "export")) for _time in range(2)] == [1, 0]
     assert target.stat().st_mode & 0o777 == 0o600
@@ -60,7 +60,7 @@ def check_export(sandbox: Sandbox) -> None:
 
 
 def check_assertions(sandbox: Sandbox) -> None:
-    """Assertions are evaluated without a server."""
+    """Check that assertions are evaluated without a server."""
     grant = "grants: [{role: etl, privileges: UPDATE, object: {type: table, schema: shop, name: orders}}]\n"
     assertion = "assertions: [{only: web, may: write, object: {schema: shop}}]\n"
     manifest = sandbox.write(

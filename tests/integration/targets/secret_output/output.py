@@ -2,9 +2,9 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Check that Ansible's output at -vvv --diff, its logs and files contain no secrets, whether runs succeed or fail.
+"""Check that Ansible's -vvv --diff output, logs and files contain no secrets, whether runs succeed or fail.
 
-The playbooks provoke leaks. The results have to stay exact despite the masking.
+The playbooks try to provoke leaks. The results must remain accurate despite the masking.
 """
 
 from __future__ import annotations
@@ -36,7 +36,7 @@ FAILURES = {
     "in_parameters": "manifest_invalid",
 }
 
-#: Makes the creation of one schema fail, as a rule of the server could.
+#: Makes the creation of one schema fail, as a site policy might.
 REFUSE = """
 CREATE FUNCTION public.refuse() RETURNS event_trigger LANGUAGE plpgsql AS $$
 BEGIN
@@ -84,7 +84,7 @@ def check_module(sandbox: Sandbox, secrets: dict[str, str]) -> None:
         assert result["counts"]["roles"] == {"created": 7, "altered": 0, "dropped": 0}, result["counts"]
         assert re.fullmatch("sha256:[0-9a-f]{64}", result["plan_digest"]), result["plan_digest"]
     assert planned["sql"] == applied["sql"] and planned["plan_digest"] == applied["plan_digest"]
-    # Passwords like numbers, SQL words and parts of names do not mask other text.
+    # Passwords that resemble numbers, SQL keywords or parts of names must not mask other text.
     for name in ("role12", "table"):
         assert any(f'"{name}"' in statement for statement in applied["sql"]), applied["sql"]
     assert not again["changed"] and not again["sql"], again["sql"]

@@ -1,14 +1,14 @@
 ---
-# What succeeds, and what fails in all the ways that people manage to. Every result is printed, as Ansible does at -vvv.
-- name: Passwords in every place
+# Successful runs and common user errors. Ansible prints every result at -vvv.
+- name: Pass passwords in every supported and unsupported location
   hosts: localhost
   gather_facts: false
   module_defaults:
     group/pg_access.reconcile.all: "{{ server }}"
   vars_files:
-    - "{{ folder }}/secrets.json"
+    - "{{ directory }}/secrets.json"
   tasks:
-    - name: Plan all of it
+    - name: Plan the manifest
       pg_access.reconcile.pg_role_reconcile: &all
         manifest:
           roles:
@@ -31,7 +31,7 @@
       check_mode: true
       register: planned
 
-    - name: Apply all of it
+    - name: Apply the manifest
       pg_access.reconcile.pg_role_reconcile: *all
       vars: *second
       register: applied
@@ -41,7 +41,7 @@
       vars: *second
       register: again
 
-    - name: Give the passwords as a JSON text
+    - name: Pass the passwords as a JSON string
       pg_access.reconcile.pg_role_reconcile:
         passwords: '{{ {"six": of.six} | to_json }}'
         fingerprint_key: "{{ of.key }}"
@@ -67,7 +67,7 @@
       register: misspelt_option
       ignore_errors: true
 
-    - name: Misspell the option with the passwords
+    - name: Misspell the passwords option
       pg_access.reconcile.pg_role_reconcile:
         paswords: {bad: "{{ of.bad }}"}
         fingerprint_key: "{{ of.key }}"
@@ -76,7 +76,7 @@
       register: misspelt_passwords
       ignore_errors: true
 
-    - name: Put passwords where none belong
+    - name: Put passwords in the wrong keys
       pg_access.reconcile.pg_role_reconcile:
         passwords: ["{{ of.bad }}"]
         fingerprint_key: {key: "{{ of.key }}"}
@@ -87,7 +87,7 @@
       register: wrong_types
       ignore_errors: true
 
-    - name: Put a variable into a key
+    - name: Use a template as a key
       pg_access.reconcile.pg_role_reconcile:
         passwords: {"{{ '{{ bad }}' }}": "{{ of.bad }}"}
         fingerprint_key: "{{ of.key }}"
@@ -96,7 +96,7 @@
       register: key_with_braces
       ignore_errors: true
 
-    - name: Give a password to a role that nobody declares
+    - name: Set a password for an undeclared role
       pg_access.reconcile.pg_role_reconcile:
         passwords: {nobody: "{{ of.worse }}", bad: "{{ of.bad }}"}
         fingerprint_key: "{{ of.key }}"
@@ -105,7 +105,7 @@
       register: undeclared
       ignore_errors: true
 
-    - name: Give what is almost a verifier
+    - name: Pass a malformed verifier
       pg_access.reconcile.pg_role_reconcile:
         fingerprint_key: "{{ of.key }}"
         passwords: {bad: "SCRAM-SHA-256$4096:{{ of.bad }}"}
@@ -114,7 +114,7 @@
       register: almost_a_verifier
       ignore_errors: true
 
-    - name: Give a key that is too short
+    - name: Pass a key that is too short
       pg_access.reconcile.pg_role_reconcile:
         fingerprint_key: "{{ of.short }}"
         passwords: {bad: "{{ of.bad }}"}
@@ -123,7 +123,7 @@
       register: short_key
       ignore_errors: true
 
-    - name: Give no key
+    - name: Omit the key
       pg_access.reconcile.pg_role_reconcile:
         update_password: on_change
         passwords: {bad: "{{ of.bad }}"}
@@ -132,7 +132,7 @@
       register: no_key
       ignore_errors: true
 
-    - name: Name a table that is not there
+    - name: Reference a table that does not exist
       pg_access.reconcile.pg_role_reconcile:
         fingerprint_key: "{{ of.key }}"
         passwords: {bad: "{{ of.bad }}"}
@@ -143,7 +143,7 @@
       register: object_missing
       ignore_errors: true
 
-    - name: Have the server refuse a statement
+    - name: Make the server reject a statement
       pg_access.reconcile.pg_role_reconcile:
         fingerprint_key: "{{ of.key }}"
         passwords: {bad: "{{ of.bad }}"}
@@ -175,9 +175,9 @@
       register: in_parameters
       ignore_errors: true
 
-    - name: Keep what came of it
+    - name: Save the results
       ansible.builtin.copy:
-        dest: "{{ folder }}/results.json"
+        dest: "{{ directory }}/results.json"
         mode: "0600"
         content: "{{ results | to_json }}"
       vars:

@@ -2,10 +2,10 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Run ansible-playbook as users do, and search everything it writes for secrets.
+"""Run ansible-playbook as a user would, and search everything that it writes for secrets.
 
-These tests start their own playbooks to control the environment and the verbosity, and to check the whole output. All
-files are in one temporary folder, including the home folder.
+These tests start their own playbooks to control the environment and verbosity, and to inspect the complete output. All
+files, including the home directory, are in one temporary directory.
 """
 
 from __future__ import annotations
@@ -57,9 +57,9 @@ class Run:
 
 @dataclass
 class Sandbox:
-    """A server and a folder. `environment` is that of the playbooks."""
+    """A server and a working directory. `environment` is passed to the playbooks."""
 
-    folder: Path
+    directory: Path
     server: Any
     config: Mapping[str, str]
     environment: dict[str, str] = field(default_factory=dict)
@@ -67,7 +67,7 @@ class Sandbox:
     _zygotes: dict[str, Any] = field(default_factory=dict)
 
     def path(self, name: str) -> Path:
-        path = self.folder / name
+        path = self.directory / name
         path.parent.mkdir(parents=True, exist_ok=True)
         return path
 
@@ -97,16 +97,16 @@ class Sandbox:
     def run(self, *words: str | Path, text: str = "", check: bool = True) -> subprocess.CompletedProcess[str]:
         process = subprocess.run(
             [str(word) for word in words],
-            input=text, check=False, cwd=self.folder, env=self.environment, text=True, capture_output=True, timeout=300,
+            input=text, check=False, cwd=self.directory, env=self.environment, text=True, capture_output=True, timeout=300,
         )  # fmt: skip
         if check and process.returncode:
             sys.exit(f"{words[0]} ended with {process.returncode}:\n{process.stdout}\n{process.stderr}")
         return process
 
     def play(self, playbook: Path, *words: str | Path, check: bool = True, program: bool = False) -> Run:
-        """Run a playbook on localhost with high verbosity, like users who look for an error.
+        """Run a playbook on localhost with high verbosity, as a user would when troubleshooting.
 
-        ``program``: start ansible-playbook itself, for tests of what remains after it.
+        With ``program``, start ansible-playbook as a separate program, to test what it leaves behind.
         """
         results = self.path("results.json")
         results.unlink(missing_ok=True)
@@ -116,7 +116,7 @@ class Sandbox:
             process = self.run("ansible-playbook", *arguments, check=False)
             status, output = process.returncode, process.stdout + process.stderr
         else:
-            status, output = self._get_zygote().play(arguments, self.folder, self.environment, 300)
+            status, output = self._get_zygote().play(arguments, self.directory, self.environment, 300)
         if check and status:
             sys.exit(f"ansible-playbook ended with {status}:\n{output}")
         written = json.loads(results.read_text(encoding="utf-8")) if results.is_file() else None
@@ -135,15 +135,15 @@ class Sandbox:
             zygote.close()
 
     def check_secrets(self, run: Run, known: Sequence[str], database: str = "postgres") -> None:
-        """Search the output, Ansible's log, its cached facts, its temporary folders and the server's log for secrets.
+        """Search the output, Ansible's log, fact cache and temporary directories, and the server log for secrets.
 
-        Secrets are the known ones, and all verifiers and fingerprints on the server, which logs all statements.
+        This covers the known secrets, and every verifier and fingerprint on the server, which logs all statements.
         """
         texts = {"the output": run.output, "the server's log": self.server.log}
         stored = self.sql(_STORED) + self.sql(_RECORDS, database=database)
         assert len(stored) > 2, "nothing is stored that could be found"
         for name in ("log", "facts", "local", "remote", "results.json"):
-            for path in [self.folder / name, *(self.folder / name).rglob("*")]:
+            for path in [self.directory / name, *(self.directory / name).rglob("*")]:
                 if path.is_file():
                     texts[str(path)] = path.read_text(encoding="utf-8", errors="replace")
         for source, text in texts.items():
@@ -160,7 +160,7 @@ def count_changes(run: Run, host: str = "localhost") -> int:
 
 
 def list_forms(secret: str) -> set[str]:
-    """Return the secret in all forms in which programs print it, and its parts that are secret, too."""
+    """Return every encoding in which programs might print the secret, and its sensitive substrings."""
     texts = {secret, json.dumps(secret)[1:-1], json.dumps(secret, ensure_ascii=False)[1:-1], repr(secret)[1:-1]}
     texts |= {text.replace("'", "''") for text in texts} | {json.dumps(text)[1:-1] for text in texts}
     texts.add(base64.b64encode(secret.encode()).decode())
@@ -190,18 +190,18 @@ def say(text: str) -> None:
 
 @contextmanager
 def open_sandbox() -> Iterator[Sandbox]:
-    """Start a server that logs all statements, and create a folder for playbooks."""
+    """Start a server that logs all statements, and create a directory for playbooks."""
     file = INTEGRATION / "integration_config.yml"
     config = json.loads(file.read_text(encoding="utf-8")) if file.is_file() else {}
     if config.get("setup_postgresql_servers"):
         os.environ["PG_SERVERS_DIR"] = config["setup_postgresql_servers"]
     servers.prepare([18])
     # Short, because gpg-agent creates sockets in it.
-    folder = Path(tempfile.mkdtemp(prefix="pgar-play-", dir="/tmp"))
+    directory = Path(tempfile.mkdtemp(prefix="pgar-play-", dir="/tmp"))
     try:
         server = servers.start(18, "log_statement = all")
         try:
-            sandbox = Sandbox(folder, server, config)
+            sandbox = Sandbox(directory, server, config)
             sandbox.environment = _build_environment(sandbox)
             try:
                 yield sandbox
@@ -210,7 +210,7 @@ def open_sandbox() -> Iterator[Sandbox]:
         finally:
             server.stop()
     finally:
-        shutil.rmtree(folder, ignore_errors=True)
+        shutil.rmtree(directory, ignore_errors=True)
 
 
 def _build_environment(sandbox: Sandbox) -> dict[str, str]:
@@ -222,7 +222,7 @@ def _build_environment(sandbox: Sandbox) -> dict[str, str]:
         "all": {
             "hosts": {"localhost": {"ansible_connection": "local", "ansible_python_interpreter": sys.executable}},
             "vars": {
-                "folder": str(sandbox.folder),
+                "directory": str(sandbox.directory),
                 "server": {**address, "login_user": "postgres", "login_db": "postgres"},
             },
         }
@@ -231,12 +231,12 @@ def _build_environment(sandbox: Sandbox) -> dict[str, str]:
         sandbox.path(name).mkdir(mode=0o700)
     return {
         **kept,
-        "HOME": str(sandbox.folder / "home"),
+        "HOME": str(sandbox.directory / "home"),
         "ANSIBLE_INVENTORY": str(sandbox.write("inventory.json", json.dumps(inventory))),
-        "ANSIBLE_LOG_PATH": str(sandbox.folder / "log"),
-        "ANSIBLE_LOCAL_TEMP": str(sandbox.folder / "local"),
-        "ANSIBLE_REMOTE_TEMP": str(sandbox.folder / "remote"),
+        "ANSIBLE_LOG_PATH": str(sandbox.directory / "log"),
+        "ANSIBLE_LOCAL_TEMP": str(sandbox.directory / "local"),
+        "ANSIBLE_REMOTE_TEMP": str(sandbox.directory / "remote"),
         "ANSIBLE_CACHE_PLUGIN": "ansible.builtin.jsonfile",
-        "ANSIBLE_CACHE_PLUGIN_CONNECTION": str(sandbox.folder / "facts"),
+        "ANSIBLE_CACHE_PLUGIN_CONNECTION": str(sandbox.directory / "facts"),
         "ANSIBLE_NOCOLOR": "1",
     }

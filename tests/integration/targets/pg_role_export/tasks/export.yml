@@ -1,22 +1,22 @@
 ---
-- name: Make a folder
+- name: Create a temporary directory
   ansible.builtin.tempfile:
     state: directory
-  register: folder
+  register: directory
 
 - name: Export in check mode
   pg_access.reconcile.pg_role_export:
-    dest: "{{ folder.path }}/access.yml"
+    dest: "{{ directory.path }}/access.yml"
   check_mode: true
   diff: true
   register: predicted
 
-- name: Look for the file
+- name: Check whether the file exists
   ansible.builtin.stat:
-    path: "{{ folder.path }}/access.yml"
+    path: "{{ directory.path }}/access.yml"
   register: file
 
-- name: It would be written, and is not
+- name: Assert that check mode reports a change without writing the file
   ansible.builtin.assert:
     that:
       - predicted is changed
@@ -25,20 +25,20 @@
 
 - name: Export
   pg_access.reconcile.pg_role_export:
-    dest: "{{ folder.path }}/access.yml"
+    dest: "{{ directory.path }}/access.yml"
   register: exported
 
 - name: Export again
   pg_access.reconcile.pg_role_export:
-    dest: "{{ folder.path }}/access.yml"
+    dest: "{{ directory.path }}/access.yml"
   register: again
 
-- name: Look at the file
+- name: Inspect the file
   ansible.builtin.stat:
-    path: "{{ folder.path }}/access.yml"
+    path: "{{ directory.path }}/access.yml"
   register: file
 
-- name: The file is there once, for its owner only
+- name: Assert that the file is written once and readable only by its owner
   ansible.builtin.assert:
     that:
       - exported is changed
@@ -53,7 +53,7 @@
 - name: Apply the file
   pg_access.reconcile.pg_role_reconcile:
     manifest:
-      - "{{ folder.path }}/access.yml"
+      - "{{ directory.path }}/access.yml"
   register: applied
 
 - name: Apply the returned manifest
@@ -64,7 +64,7 @@
       grants: "{{ exported.manifest.grants }}"
   register: given
 
-- name: There is nothing to do
+- name: Assert that nothing changed
   ansible.builtin.assert:
     that:
       - applied is not changed
@@ -72,7 +72,7 @@
       - given is not changed
       - given.sql == []
 
-- name: Change something by hand
+- name: Make a manual change
   ansible.builtin.include_role:
     name: setup_postgresql
     tasks_from: sql
@@ -80,13 +80,13 @@
     sql:
       - GRANT INSERT ON inventory.prices TO pgloader_pg
 
-- name: Export a part
+- name: Export a subset
   pg_access.reconcile.pg_role_export:
     schemas: ["inv*"]
     roles: ["pgloader_pg"]
   register: part
 
-- name: It has that in it
+- name: Assert that the export includes the manual change
   ansible.builtin.assert:
     that:
       - part is not changed
@@ -94,21 +94,21 @@
       - part.manifest.roles | map(attribute='name') | list == ['pgloader_pg']
       - part.manifest.grants | selectattr('privileges', 'eq', ['SELECT', 'INSERT', 'DELETE']) | map(attribute='object.name') | list == ['prices']
 
-- name: Ask for what cannot be
+- name: Export with invalid options
   pg_access.reconcile.pg_role_export:
     schemas: inventory
     roles: app
   register: refused
   ignore_errors: true
 
-- name: All of it is told at once
+- name: Assert that all errors are reported together
   ansible.builtin.assert:
     that:
       - refused is failed
       - refused.error_code == 'manifest_invalid'
       - refused.problems | map(attribute='path') | sort == ['roles', 'schemas']
 
-- name: Remove the folder
+- name: Remove the directory
   ansible.builtin.file:
-    path: "{{ folder.path }}"
+    path: "{{ directory.path }}"
     state: absent

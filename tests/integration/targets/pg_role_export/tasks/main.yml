@@ -1,13 +1,13 @@
 ---
-# The module as playbooks call it. What it exports is tested in tests/server, on every PostgreSQL version.
-- name: Test on a server of its own
+# Test the module from a playbook. tests/server covers the exported content on every PostgreSQL version.
+- name: Test against a dedicated server
   block:
     - name: Start a server
       ansible.builtin.include_role:
         name: setup_postgresql
         tasks_from: start
 
-    - name: Load a database with hand-made grants
+    - name: Load a database with manual grants
       ansible.builtin.include_role:
         name: setup_postgresql
         tasks_from: sql
@@ -23,7 +23,7 @@
           - GRANT SELECT, DELETE ON ALL TABLES IN SCHEMA inventory TO pgloader_pg
           - GRANT UPDATE (name) ON inventory.items TO "on" WITH GRANT OPTION
 
-    - name: Test with the connection options of the collection's own group
+    - name: Test with module defaults for the collection's action group
       module_defaults:
         group/pg_access.reconcile.all:
           login_host: "{{ postgresql.login_host }}"
@@ -31,7 +31,7 @@
           login_user: "{{ postgresql.login_user }}"
           login_db: "{{ postgresql.login_db }}"
       block:
-        - name: Export, apply, and find nothing to do
+        - name: Test the export round trip
           ansible.builtin.include_tasks: export.yml
 
   always:

@@ -1,5 +1,5 @@
 ---
-- name: Apply a manifest with two mistakes
+- name: Apply a manifest with two errors
   pg_access.reconcile.pg_role_reconcile:
     manifest:
       roles:
@@ -10,7 +10,7 @@
   register: refused
   ignore_errors: true
 
-- name: Both are reported with their paths
+- name: Assert that both errors are reported with their paths
   ansible.builtin.assert:
     that:
       - refused is failed
@@ -20,7 +20,7 @@
       - refused.problems | map(attribute='path') | select('match', 'grants\\[1\\]') | length > 0
       - "'SELECT' in (refused.problems | string)"
 
-- name: Name a table that is not there
+- name: Reference a table that does not exist
   pg_access.reconcile.pg_role_reconcile:
     manifest:
       roles:
@@ -30,7 +30,7 @@
   register: missing_object
   ignore_errors: true
 
-- name: Look for a server where none is
+- name: Connect to an unreachable server
   pg_access.reconcile.pg_role_reconcile:
     login_host: /nowhere
     manifest:
@@ -41,7 +41,7 @@
   register: unreachable
   ignore_errors: true
 
-- name: Ask for the role that no run may have made
+- name: Query the role that the failed runs must not have created
   ansible.builtin.include_role:
     name: setup_postgresql
     tasks_from: sql
@@ -49,7 +49,7 @@
     sql:
       - SELECT rolname FROM pg_roles WHERE rolname = 'new_role'
 
-- name: Each failure has its code and nothing was applied
+- name: Assert that each failure has its error code and nothing was applied
   ansible.builtin.assert:
     that:
       - missing_object is failed

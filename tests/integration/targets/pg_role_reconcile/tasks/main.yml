@@ -1,13 +1,13 @@
 ---
-# The module as playbooks call it. What it does to privileges is tested in tests/server, on every PostgreSQL version.
-- name: Test on a server of its own
+# Test the module from a playbook. tests/server covers privilege changes on every PostgreSQL version.
+- name: Test against a dedicated server
   block:
     - name: Start a server
       ansible.builtin.include_role:
         name: setup_postgresql
         tasks_from: start
 
-    - name: Load a database with hand-made grants
+    - name: Load a database with manual grants
       ansible.builtin.include_role:
         name: setup_postgresql
         tasks_from: sql
@@ -20,7 +20,7 @@
           - GRANT USAGE ON SCHEMA inventory TO pgloader_pg
           - GRANT SELECT, DELETE ON inventory.items TO pgloader_pg
 
-    - name: Test with the connection options of the collection's own group
+    - name: Test with module defaults for the collection's action group
       module_defaults:
         group/pg_access.reconcile.all: &options
           login_host: "{{ postgresql.login_host }}"
@@ -28,20 +28,20 @@
           login_user: "{{ postgresql.login_user }}"
           login_db: "{{ postgresql.login_db }}"
       block:
-        - name: Plan, apply, and find nothing more to do
+        - name: Test check mode, apply and idempotence
           ansible.builtin.include_tasks: reconcile.yml
 
-        - name: Keep what a legacy login holds
+        - name: Test the override for a legacy login
           ansible.builtin.include_tasks: override.yml
 
-        - name: Refuse what cannot be right
+        - name: Test failures
           ansible.builtin.include_tasks: failures.yml
 
-    - name: Test with those of the group that community.postgresql's modules share
+    - name: Test with module defaults for the community.postgresql action group
       module_defaults:
         group/pg_access.reconcile.postgresql: *options
       block:
-        - name: Reach the server
+        - name: Test the connection
           ansible.builtin.include_tasks: shared_group.yml
 
   always:

@@ -1,5 +1,5 @@
 ---
-- name: Give the legacy login a grant by hand
+- name: Grant a privilege to the legacy login manually
   ansible.builtin.include_role:
     name: setup_postgresql
     tasks_from: sql
@@ -18,7 +18,7 @@
       memberships: "{{ manifest.memberships }}"
   register: kept
 
-- name: The grants are kept and counted
+- name: Assert that the privileges are kept and counted
   ansible.builtin.assert:
     that:
       - kept is not changed
@@ -37,7 +37,7 @@
       memberships: "{{ manifest.memberships }}"
   register: revoked
 
-- name: What was kept is revoked
+- name: Assert that the kept privileges are revoked
   ansible.builtin.assert:
     that:
       - revoked is changed

@@ -10,7 +10,7 @@
   diff: true
   register: planned
 
-- name: Ask which roles there are
+- name: Query the existing roles
   ansible.builtin.include_role:
     name: setup_postgresql
     tasks_from: sql
@@ -18,7 +18,7 @@
     sql:
       - SELECT rolname FROM pg_roles WHERE rolname IN ('app', 'inventory_reader')
 
-- name: A plan tells everything and does nothing
+- name: Assert that check mode reports every change and applies none
   ansible.builtin.assert:
     that:
       - planned is changed
@@ -41,7 +41,7 @@
       memberships: "{{ manifest.memberships }}"
   register: applied
 
-- name: What was planned is what was done
+- name: Assert that the apply matches the plan
   ansible.builtin.assert:
     that:
       - applied is changed
@@ -51,7 +51,7 @@
       - applied.diff is not defined
       - ansible_facts.pg_role_reconcile.sql == applied.sql
 
-- name: Ask the catalog
+- name: Query the catalog
   ansible.builtin.include_role:
     name: setup_postgresql
     tasks_from: sql
@@ -64,7 +64,7 @@
         has_table_privilege('pgloader_pg', 'inventory.items', 'DELETE'),
         shobj_description('app'::regrole, 'pg_authid')
 
-- name: The database is what the manifest says
+- name: Assert that the database matches the manifest
   ansible.builtin.assert:
     that:
       - sql_rows == [[true, false, true, false, 'Order service']]
@@ -89,7 +89,7 @@
       memberships: "{{ manifest.memberships }}"
   register: applied_again
 
-- name: There is nothing more to do
+- name: Assert that the second run changes nothing
   ansible.builtin.assert:
     that:
       - planned_again is not changed

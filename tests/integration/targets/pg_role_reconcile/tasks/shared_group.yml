@@ -1,5 +1,5 @@
 ---
-- name: Give no connection option
+- name: Run without connection options
   pg_access.reconcile.pg_role_reconcile:
     manifest:
       schemas: "{{ manifest.schemas }}"
@@ -8,7 +8,7 @@
       memberships: "{{ manifest.memberships }}"
   register: shared_group
 
-- name: The server was reached
+- name: Assert that the module connected
   ansible.builtin.assert:
     that:
       - shared_group is not changed

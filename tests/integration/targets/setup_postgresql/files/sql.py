@@ -3,7 +3,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Runs the statements of a JSON list on standard input; prints the rows of the last one as JSON."""
+"""Run the statements in a JSON list on standard input, and print the rows of the last one as JSON."""
 
 from __future__ import annotations
 

@@ -9,6 +9,6 @@
   register: setup_postgresql_sql
   changed_when: true
 
-- name: Keep the rows of the last statement
+- name: Save the rows of the last statement
   ansible.builtin.set_fact:
     sql_rows: "{{ setup_postgresql_sql.stdout | from_json }}"

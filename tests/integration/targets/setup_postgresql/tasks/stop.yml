@@ -5,10 +5,10 @@
       kill "$(cat pid)"
       while kill -0 "$(cat pid)" 2> /dev/null; do sleep 0.1; done
       cat problem
-    chdir: "{{ setup_postgresql_folder.path }}"
+    chdir: "{{ setup_postgresql_directory.path }}"
   changed_when: true
 
-- name: Remove its folder
+- name: Remove its directory
   ansible.builtin.file:
-    path: "{{ setup_postgresql_folder.path }}"
+    path: "{{ setup_postgresql_directory.path }}"
     state: absent

@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Save plans for each host and database, and find them again."""
+"""Test saving and looking up plans by host and database."""
 
 from __future__ import annotations
 
@@ -74,7 +74,7 @@ def test_each_approval_counts_once(tmp_path: Path) -> None:
     assert list(list_digests(path, "db1").values()) == ["c"]
 
 
-def test_names_that_awx_made_numbers_of_are_found() -> None:
+def test_names_that_awx_converted_to_numbers_are_found() -> None:
     assert find_plan({7: {83: {"digest": "x"}}}, "7") == {"83": {"digest": "x"}}
 
 

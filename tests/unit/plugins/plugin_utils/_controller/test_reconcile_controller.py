@@ -21,7 +21,7 @@ APP: dict[str, Any] = {"login_db": "app", "roles": [{"name": "app", "login": Tru
 
 
 class RecordingExecutor:
-    """Remembers its requests instead of executing them."""
+    """Records requests instead of executing them."""
 
     is_local = False
 
@@ -67,7 +67,7 @@ def list_paths(result: dict[str, Any]) -> list[str | None]:
         ({"output_dir": ""}, "is empty"),
         ({"expected_system_identifier": ""}, "is empty"),
         ({"plan": 5}, "must be a path or a dict"),
-        # YAML makes 83 of 0123: it would be another database, or another login.
+        # YAML parses 0123 as 83, which would name a different database or login.
         ({"login_db": 83}, "must be a string, not the number 83"),
         ({"login_user": 1.5}, "must be a string, not the number 1.5"),
         ({"session_role": ["x"]}, "must be a string, not a list"),

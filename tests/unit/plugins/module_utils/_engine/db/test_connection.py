@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""From options to libpq's parameters, and failures in the shape in which they are returned."""
+"""Test the conversion of options to libpq parameters, and the format of returned failures."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.db.con
 NAME = {"fallback_application_name": "pg_access.reconcile"}
 
 
-def test_options_become_libpqs_parameters_and_empty_ones_are_left_to_libpq() -> None:
+def test_options_map_to_libpq_parameters_and_empty_ones_are_omitted() -> None:
     options = {
         "login_host": "db",
         "login_port": 5433,
@@ -65,19 +65,19 @@ def test_options_become_libpqs_parameters_and_empty_ones_are_left_to_libpq() -> 
         (None, None, None),
     ],
 )
-def test_a_socket_takes_the_place_of_localhost_only(host: Any, socket: Any, expected: Any) -> None:
+def test_socket_replaces_only_localhost(host: Any, socket: Any, expected: Any) -> None:
     options = {"login_db": "app", "login_host": host, "login_unix_socket": socket}
     assert connection_parameters(options, {}).get("host") == expected
 
 
-def test_connect_params_win_and_may_name_the_application() -> None:
+def test_connect_params_take_precedence_and_can_set_application_name() -> None:
     extra = {"dbname": "other", "connect_timeout": 3, "fallback_application_name": "mine", "options": ""}
     found = connection_parameters({"login_db": "app", "connect_params": extra}, {})
     assert found == {"dbname": "other", "connect_timeout": 3, "fallback_application_name": "mine"}
 
 
 @pytest.mark.parametrize("name", ["password", "passfile", "sslpassword"])
-def test_a_secret_in_connect_params_is_refused_without_being_repeated(name: str) -> None:
+def test_secret_in_connect_params_is_rejected_without_being_shown(name: str) -> None:
     with pytest.raises(Failure) as caught:
         connection_parameters({"login_db": "app", "connect_params": {name: "hush"}}, {})
     assert caught.value.code == "manifest_invalid"
@@ -95,24 +95,24 @@ def test_a_secret_in_connect_params_is_refused_without_being_repeated(name: str)
         ({}, {"PGSERVICE": "x"}),
     ],
 )
-def test_anything_may_name_the_database(options: dict[str, Any], environment: dict[str, str]) -> None:
+def test_database_name_can_come_from_any_source(options: dict[str, Any], environment: dict[str, str]) -> None:
     connection_parameters(options, environment)
 
 
 @pytest.mark.parametrize("environment", [{}, {"PGDATABASE": ""}, {"PGUSER": "app"}])
-def test_a_database_that_nothing_names_is_never_guessed(environment: dict[str, str]) -> None:
+def test_missing_database_name_is_never_guessed(environment: dict[str, str]) -> None:
     with pytest.raises(Failure) as caught:
         connection_parameters({"login_user": "app"}, environment)
     assert [problem.path for problem in caught.value.problems] == ["login_db"]
 
 
-def test_empty_libpq_variables_are_no_values() -> None:
+def test_empty_libpq_variables_are_ignored() -> None:
     environment = {"PGHOST": "", "PGUSER": "u", "OTHER": ""}
     clean_environment(environment)
     assert environment == {"PGUSER": "u", "OTHER": ""}
 
 
-def test_a_root_certificate_in_an_empty_file_is_none(tmp_path: Path) -> None:
+def test_empty_root_certificate_file_is_ignored(tmp_path: Path) -> None:
     empty, full = tmp_path / "empty", tmp_path / "full"
     empty.write_text("")
     full.write_text("x")
@@ -122,7 +122,7 @@ def test_a_root_certificate_in_an_empty_file_is_none(tmp_path: Path) -> None:
         assert ("PGSSLROOTCERT" in environment) is stays
 
 
-def test_without_psycopg_the_failure_says_how_to_get_it(monkeypatch: pytest.MonkeyPatch) -> None:
+def test_missing_psycopg_error_explains_how_to_install_it(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(connection, "PSYCOPG_PROBLEM", "No module named 'psycopg'")
     with pytest.raises(Failure, match="pip install") as caught:
         require_psycopg()
@@ -132,7 +132,7 @@ def test_without_psycopg_the_failure_says_how_to_get_it(monkeypatch: pytest.Monk
 @pytest.mark.parametrize(
     ("version", "enough"), [("3.1.20", False), ("3.2.0", False), ("3.2.1", True), ("3.10.0", True)]
 )
-def test_psycopgs_version_is_compared_as_numbers(monkeypatch: pytest.MonkeyPatch, version: str, enough: bool) -> None:
+def test_psycopg_version_is_compared_numerically(monkeypatch: pytest.MonkeyPatch, version: str, enough: bool) -> None:
     psycopg = pytest.importorskip("psycopg")
     monkeypatch.setattr(psycopg, "__version__", version)
     if enough:
@@ -143,14 +143,14 @@ def test_psycopgs_version_is_compared_as_numbers(monkeypatch: pytest.MonkeyPatch
         assert caught.value.code == "library_too_old"
 
 
-# ---- failures --------------------------------------------------------------------------------------------------------
+# Failures
 
 
-#: The one problem of a failure that names none.
+#: The single problem reported for a failure that lists none.
 ONLY = {"path": None, "file": None, "line": None, "role": None, "object": None, "message": "x", "hint": None}
 
 
-def test_a_failure_returns_only_what_it_knows() -> None:
+def test_failure_omits_unknown_fields() -> None:
     assert Failure("concurrent_update", "x", hint="y").as_result() == {
         "error_code": "concurrent_update",
         "problems": [ONLY],
@@ -159,7 +159,7 @@ def test_a_failure_returns_only_what_it_knows() -> None:
     }
 
 
-def test_a_failure_of_any_size_reaches_awx() -> None:
+def test_failure_of_any_size_fits_in_an_awx_event() -> None:
     problems = [Problem(message=f"{number} {'x' * 100}") for number in range(10_000)]
     plan = [f"GRANT {number} {'x' * 300}" for number in range(10_000)]
     result = Failure("unsafe_plan", "x", problems=problems, plan=plan).as_result()
@@ -171,7 +171,7 @@ def test_a_failure_of_any_size_reaches_awx() -> None:
     assert one["planned_sql"] == [] and one["truncated"] is True
 
 
-def test_a_failure_returns_all_that_it_knows() -> None:
+def test_failure_includes_all_known_fields() -> None:
     full = Failure("database_error", "x", sqlstate="42501", statement="GRANT", detail="d", hint="", plan=[])
     assert full.as_result() == {
         "error_code": "database_error",
@@ -185,7 +185,7 @@ def test_a_failure_returns_all_that_it_knows() -> None:
     }
 
 
-def test_one_failure_stands_for_all_problems() -> None:
+def test_one_failure_summarizes_all_problems() -> None:
     first = Problem(path="roles[0]", message="is wrong", hint="Mend it.", code="object_missing", role="a")
     one = as_failure([first])
     assert (one.code, one.message) == ("object_missing", "roles[0]: is wrong. Hint: Mend it.")
@@ -204,7 +204,7 @@ def test_one_failure_stands_for_all_problems() -> None:
     }
 
 
-# ---- who can read along ----------------------------------------------------------------------------------------------
+# Connection privacy
 
 
 @pytest.mark.parametrize(
@@ -228,7 +228,7 @@ def test_one_failure_stands_for_all_problems() -> None:
         ("", "::ffff:192.0.2.1", "", False),
     ],
 )
-def test_a_connection_is_private_where_no_network_sees_it(mode: str, host: str, address: str, private: bool) -> None:
+def test_connection_is_private_unless_exposed_to_the_network(mode: str, host: str, address: str, private: bool) -> None:
     used = [SimpleNamespace(keyword=b"sslmode", val=mode.encode())]
     connection: Any = SimpleNamespace(
         pgconn=SimpleNamespace(ssl_in_use=bool(mode), info=used), info=SimpleNamespace(host=host, hostaddr=address)
@@ -245,7 +245,7 @@ def test_a_connection_is_private_where_no_network_sees_it(mode: str, host: str, 
         ({"connect_params": {"options": "-c a=b\0"}}, "connect_params.options", "must not contain a NUL character"),
         ({"connect_params": {"options": ["x"]}}, "connect_params.options", "must be a string, not a list"),
         ({"connect_params": {"keepalives": True}}, "connect_params.keepalives", "must be a string, not a boolean"),
-        # 0123 may have become another database's name.
+        # YAML may have converted 0123 to the name of a different database.
         ({"connect_params": {"dbname": 83}}, "connect_params.dbname", "must be a string, not the number 83"),
         ({"connect_params": {"user": 83}}, "connect_params.user", "must be a string, not the number 83"),
         ({"connect_params": {"autocommit": "x"}}, "connect_params.autocommit", "libpq has no such parameter"),
@@ -254,7 +254,7 @@ def test_a_connection_is_private_where_no_network_sees_it(mode: str, host: str, 
         ({"connect_params": {"a b": "x"}}, 'connect_params."a b"', "libpq has no such parameter"),
     ],
 )
-def test_options_that_libpq_cannot_take_are_refused(options: dict[str, Any], path: str, message: str) -> None:
+def test_options_that_libpq_cannot_accept_are_rejected(options: dict[str, Any], path: str, message: str) -> None:
     pytest.importorskip("psycopg")
     with pytest.raises(Failure) as caught:
         connection_parameters({"login_db": "app", **options}, {})
@@ -264,7 +264,7 @@ def test_options_that_libpq_cannot_take_are_refused(options: dict[str, Any], pat
 
 
 @pytest.mark.parametrize("host", ["x" * 64 + ".invalid", "a..invalid"])
-def test_host_that_python_refuses_is_a_failed_connection(host: str, monkeypatch: pytest.MonkeyPatch) -> None:
+def test_host_rejected_by_python_is_a_connection_failure(host: str, monkeypatch: pytest.MonkeyPatch) -> None:
     pytest.importorskip("psycopg")
     monkeypatch.setattr("socket.getaddrinfo", refusing)
     with pytest.raises(Failure) as caught:

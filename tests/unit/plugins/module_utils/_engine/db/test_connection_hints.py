@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Advice for a connection that failed, for causes that the servers of the tests do not have."""
+"""Test the hints for connection failures that the test servers cannot produce."""
 
 from __future__ import annotations
 
@@ -104,7 +104,7 @@ def test_each_cause_has_a_hint(message: str, code: str, words: str) -> None:
 
 
 @pytest.mark.parametrize(
-    ("text", "said"),
+    ("text", "expected"),
     [
         ("one\n\tIs it running?\n", "one. Is it running?"),
         ("failed:\n- host a: refused\n- host b:  refused.", "failed: - host a: refused. - host b: refused."),
@@ -112,5 +112,5 @@ def test_each_cause_has_a_hint(message: str, code: str, words: str) -> None:
         (" \n ", ""),
     ],
 )
-def test_lines_become_sentences(text: str, said: str) -> None:
-    assert join_lines(text) == said
+def test_lines_become_sentences(text: str, expected: str) -> None:
+    assert join_lines(text) == expected

@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""There is one way to send a query, and it finds PostgreSQL's own functions and tables in every database."""
+"""Test that all queries go through one function, which resolves names in pg_catalog in every database."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ ENGINE = Path(queries.__file__).parents[1]
 
 
 def test_only_fetch_sends_queries() -> None:
-    """Anything else that is sent only begins or ends a transaction, or is a statement of the plan."""
+    """Every other statement is either transaction control or part of the plan."""
     harmless = re.compile(r'\.execute\("(COMMIT|(SAVEPOINT|ROLLBACK)( TO)?( \w+)?)"\)')
     found = [
         f"{path.relative_to(ENGINE)}: {line.strip()}"

@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""A statement with a secret inside a block: only who knows the transaction's key can read it."""
+"""Test sealed statements, which can be read only with the transaction's key."""
 
 from __future__ import annotations
 
@@ -17,11 +17,11 @@ SECRET = "ALTER ROLE \"app\" PASSWORD 'hush größe'"
 
 
 @pytest.mark.parametrize("length", [1, 31, 32, 33, 63, 64, 65, 1000])
-def test_the_key_opens_what_it_sealed_whatever_its_length(length: int) -> None:
+def test_statement_of_any_length_can_be_unsealed_with_the_key(length: int) -> None:
     assert opened(seal(KEY, 0, "x" * length, "NULL"), KEY) == b"x" * length
 
 
-def test_a_sealed_statement_shows_nothing_of_itself() -> None:
+def test_sealed_statement_reveals_no_plaintext() -> None:
     block = seal(KEY, 3, SECRET, 'ALTER ROLE "app"')
     assert opened(block, KEY).decode() == SECRET
     for part in ("hush", b"hush".hex(), "PASSWORD", SECRET.encode().hex()[:16], KEY):
@@ -43,7 +43,7 @@ def test_the_locking_statement_runs_first_and_is_readable() -> None:
 
 
 @pytest.mark.parametrize("name", ["$sealed$", "$sealed_$ $sealed$", "{quote}", "a'b\\"])
-def test_no_name_of_a_role_ends_the_block(name: str) -> None:
+def test_role_name_cannot_terminate_the_block(name: str) -> None:
     first = f'ALTER ROLE "{name}"'
     block = seal(KEY, 0, SECRET, first)
     quote = block.split()[1]
@@ -53,14 +53,14 @@ def test_no_name_of_a_role_ends_the_block(name: str) -> None:
     assert f"{first};" in block
 
 
-def test_an_error_inside_is_raised_anew_without_its_context() -> None:
+def test_error_is_reraised_without_its_context() -> None:
     block = seal(KEY, 0, SECRET, "NULL")
     assert "EXCEPTION WHEN OTHERS OR QUERY_CANCELED" in block
     assert "RAISE EXCEPTION USING ERRCODE = state, MESSAGE = message, DETAIL = detail, HINT = hint" in block
     assert "PG_EXCEPTION_CONTEXT" not in block
 
 
-def test_the_key_is_the_servers_own_and_lasts_as_long_as_the_transaction() -> None:
+def test_key_is_generated_by_the_server_and_is_transaction_local() -> None:
     assert re.search(rf"SELECT set_config\('{KEY_SETTING}',[^;]*gen_random_uuid\(\).*?'hex'\), true\)", PRELUDE, re.S)
     assert f"current_setting('{KEY_SETTING}')" in seal(KEY, 0, SECRET, "NULL")
     # Nothing outlives the transaction.

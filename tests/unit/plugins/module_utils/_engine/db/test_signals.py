@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""What a signal does at which time of a run."""
+"""Test signal handling in each phase of a run."""
 
 from __future__ import annotations
 
@@ -41,28 +41,28 @@ def test_a_signal_interrupts_the_run(signals: Signals, number: int) -> None:
         signal.pause()
     assert caught.value.failure.code == "connection_failed"
     assert signal.Signals(number).name in caught.value.failure.message
-    # The next one ends the process.
+    # A second signal terminates the process.
     assert {signal.getsignal(each) for each in NUMBERS} == {signal.SIG_DFL}
 
 
-def test_during_the_commit_it_waits(signals: Signals) -> None:
+def test_signal_is_deferred_during_commit(signals: Signals) -> None:
     signals.hold_back()
     os.kill(os.getpid(), signal.SIGTERM)
     lost = Failure("connection_failed", "The connection was lost")
     assert signals.cause_of(lost) is lost
 
 
-def test_nothing_is_committed_after_a_signal_that_got_lost(signals: Signals) -> None:
+def test_nothing_is_committed_after_a_swallowed_signal(signals: Signals) -> None:
     try:
         os.kill(os.getpid(), signal.SIGTERM)
         signal.pause()
     except Interrupted:
-        pass  # as a library could do it
+        pass  # as a library might
     with pytest.raises(Interrupted):
         signals.hold_back()
 
 
-def test_what_a_library_makes_of_it_is_told_as_the_signal(signals: Signals) -> None:
+def test_exception_wrapped_by_a_library_is_reported_as_the_signal(signals: Signals) -> None:
     with pytest.raises(Interrupted):
         os.kill(os.getpid(), signal.SIGINT)
         signal.pause()
@@ -71,13 +71,13 @@ def test_what_a_library_makes_of_it_is_told_as_the_signal(signals: Signals) -> N
     assert signals.cause_of(other) is other
 
 
-def test_one_that_is_ignored_stays_ignored() -> None:
+def test_ignored_signal_stays_ignored() -> None:
     signal.signal(signal.SIGHUP, signal.SIG_IGN)
     Signals().listen()
     assert signal.getsignal(signal.SIGHUP) is signal.SIG_IGN
 
 
-def test_at_the_end_there_is_nothing_to_stop(signals: Signals) -> None:
+def test_signal_after_completion_has_no_effect(signals: Signals) -> None:
     signals.ignore()
     for number in NUMBERS:
         os.kill(os.getpid(), number)

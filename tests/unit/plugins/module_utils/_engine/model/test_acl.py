@@ -164,7 +164,7 @@ def test_acl_lookup_by_grantee_includes_every_grantor() -> None:
     assert Acl().grantees() == {}
 
 
-def test_acl_equality_depends_only_on_entries() -> None:
+def test_acls_are_compared_by_their_entries() -> None:
     asked = Acl(entries("b/o"))
     asked.grantees()
     assert asked == Acl(entries("b/o"))

@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Which roles a plan creates, alters or drops."""
+"""Test the list of roles that a plan creates, alters or drops."""
 
 from __future__ import annotations
 
@@ -24,8 +24,8 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.result
 A, B, C, D = (RoleRef(number, name) for number, name in enumerate("abcd", 1))
 
 
-def item(role: str, **told: Any) -> dict[str, Any]:
-    return {"role": role, "created": False, "dropped": False, "altered": [], "password": None, **told}
+def item(role: str, **fields: Any) -> dict[str, Any]:
+    return {"role": role, "created": False, "dropped": False, "altered": [], "password": None, **fields}
 
 
 def test_each_role_has_one_item_by_name() -> None:

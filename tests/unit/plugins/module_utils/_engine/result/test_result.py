@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""What a run tells: the diff's text, counts, items, warnings, and what is cut where the result gets too large."""
+"""Test the result of a run: its diff, counts, items and warnings, and truncation at the size limit."""
 
 from __future__ import annotations
 
@@ -66,13 +66,13 @@ def table(*names: str, columns: Sequence[str] = (), first: int = 100) -> Target:
 
 
 def sides(*changes: Change, suppressed: Sequence[Any] = ()) -> tuple[list[str], list[str]]:
-    """The lines before and after."""
+    """Return the diff's before and after lines."""
     (shown,) = write_diff(Plan(changes, suppressed=tuple(suppressed)), "app")
     assert (shown["before_header"], shown["after_header"]) == ("app (current)", "app (planned)")
     return shown["before"].splitlines(), shown["after"].splitlines()
 
 
-# ---- the diff --------------------------------------------------------------------------------------------------------
+# The diff
 
 
 @pytest.mark.parametrize(
@@ -97,14 +97,14 @@ def sides(*changes: Change, suppressed: Sequence[Any] = ()) -> tuple[list[str], 
         ("größe", "größe"),
     ],
 )
-def test_a_value_is_written_so_that_yaml_reads_it_back(value: Any, text: str) -> None:
+def test_diff_values_round_trip_through_yaml(value: Any, text: str) -> None:
     assert to_yaml(value) == text
     yaml = pytest.importorskip("yaml")
     assert yaml.safe_load(f"{{x: {text}}}") == {"x": value}
     assert yaml.safe_load(to_yaml({"x": [value, "y"]})) == {"x": [value, "y"]}
 
 
-def test_nothing_to_do_shows_nothing() -> None:
+def test_empty_plan_has_an_empty_diff() -> None:
     assert write_diff(Plan(), "app") == []
 
 
@@ -140,7 +140,7 @@ def test_roles_read_like_the_manifest() -> None:
     ]
 
 
-def test_memberships_show_what_is_unusual() -> None:
+def test_memberships_show_only_nondefault_options() -> None:
     before, after = sides(
         AddMember(O, A, {"admin": True, "inherit": True, "set": False}, ""),
         AddMember(O, B, {"admin": False, "inherit": False, "set": True}, "", exists=True, raised=frozenset(("set",))),
@@ -188,7 +188,7 @@ def test_schemas_show_their_owners() -> None:
     assert after == ["schemas:", "  - {name: new}", "  - {name: s, owner: a}"]
 
 
-def test_grants_and_revokes_stand_on_their_sides_and_options_on_both() -> None:
+def test_grants_revokes_and_options_appear_on_the_correct_side() -> None:
     before, after = sides(
         Grant(table("t"), A, frozenset(("INSERT", "SELECT")), True),
         Grant(table("u"), A, SELECT, True, upgrade=True),
@@ -209,7 +209,7 @@ def test_grants_and_revokes_stand_on_their_sides_and_options_on_both() -> None:
     ]
 
 
-def test_what_the_plan_only_does_for_a_moment_is_not_shown() -> None:
+def test_transient_changes_are_not_shown() -> None:
     assert (
         write_diff(
             Plan(
@@ -239,13 +239,11 @@ def test_a_global_default_privilege_has_no_schema() -> None:
         ("language", "", list("abcdef"), "language * (6)"),
     ],
 )
-def test_a_handful_of_objects_is_named_and_more_are_counted(
-    kind: str, schema: str, labels: list[str], text: str
-) -> None:
+def test_few_objects_are_named_and_many_are_counted(kind: str, schema: str, labels: list[str], text: str) -> None:
     assert describe_objects(kind, schema, labels) == text
 
 
-# ---- counts ----------------------------------------------------------------------------------------------------------
+# Counts
 
 
 def test_privileges_are_counted_per_object_and_column() -> None:
@@ -307,7 +305,7 @@ def test_passwords_are_counted_but_the_state_store_is_not() -> None:
     assert counted["roles"] == {"created": 0, "altered": 0, "dropped": 0}
 
 
-# ---- items -----------------------------------------------------------------------------------------------------------
+# Items
 
 
 def test_brief_items_name_three_objects_and_count_exactly() -> None:
@@ -331,7 +329,7 @@ def test_brief_items_name_three_objects_and_count_exactly() -> None:
         (SetPassword(A, "", clear=True, managed=False), "alter_role", "a", "a"),
     ],
 )
-def test_what_is_withheld_says_what_whose_where_and_why(
+def test_skipped_change_reports_its_kind_role_object_and_reason(
     change: Change, name: str, role: str, place: str | None
 ) -> None:
     (item,) = list_skipped_changes([SkippedChange(change, "mode")], brief=False).first()
@@ -339,7 +337,7 @@ def test_what_is_withheld_says_what_whose_where_and_why(
     assert item["sql"]
 
 
-def test_a_withheld_password_shows_what_would_have_been_done_with_it() -> None:
+def test_skipped_password_reports_the_intended_action() -> None:
     held = [
         SkippedChange(SetPassword(A, ""), "mode"),
         SkippedChange(SetPassword(B, "", clear=True), "unmanaged_password"),
@@ -350,12 +348,12 @@ def test_a_withheld_password_shows_what_would_have_been_done_with_it() -> None:
     ]
 
 
-def test_items_stand_in_the_same_order_whatever_the_catalogs() -> None:
+def test_item_order_is_independent_of_catalog_order() -> None:
     held = [SkippedChange(Revoke(table(name), role, SELECT, O), "mode") for name in ("b", "a") for role in (B, A)]
     assert list_skipped_changes(held, brief=False).first() == list_skipped_changes(held[::-1], brief=False).first()
 
 
-# ---- the whole result ------------------------------------------------------------------------------------------------
+# The complete result
 
 
 def run_of(plan: Plan, sql: Sequence[str] = ()) -> Outcome:
@@ -372,7 +370,7 @@ def test_warnings_include_unneeded_overrides() -> None:
     ]
 
 
-def test_whose_override_is_not_needed_here_is_in_the_result() -> None:
+def test_result_lists_unneeded_overrides() -> None:
     result = build_return_values([run_of(Plan(unneeded_overrides=("b",)))], diff=False)
     assert (result["changed"], result["unneeded_overrides"]) == (False, ["b"])
 
@@ -386,7 +384,7 @@ def test_suppression_alone_changes_nothing() -> None:
     assert "truncated" not in result
 
 
-def test_facts_repeat_what_matters_under_their_own_name() -> None:
+def test_facts_repeat_the_main_return_values() -> None:
     result = build_return_values([run_of(Plan(), ["SELECT 1"])], diff=True)
     facts = make_facts(result)["pg_role_reconcile"]
     assert facts == {name: result[name] for name in ("changed", "sql", "suppressed_revokes", "suppressed_revoke_count")}
@@ -394,7 +392,7 @@ def test_facts_repeat_what_matters_under_their_own_name() -> None:
     assert result["server"]["executor"] == "postgres"
 
 
-def test_a_digest_tells_servers_options_and_statements_apart() -> None:
+def test_digest_depends_on_server_options_and_statements() -> None:
     server = World().state.server
     digests = {
         compute_digest(server, PolicyOptions(), ["a", "b"]),
@@ -411,7 +409,7 @@ def test_a_digest_tells_servers_options_and_statements_apart() -> None:
     ) == compute_digest(server, PolicyOptions(), ["a"])
 
 
-def test_a_result_that_is_too_large_is_cut_but_its_counts_and_digest_stay_exact(
+def test_oversized_result_is_truncated_with_exact_counts_and_digest(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     names = [f"a_table_with_a_long_name_{number}" for number in range(300)]

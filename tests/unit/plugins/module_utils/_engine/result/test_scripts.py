@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Scripts for psql: comments that nothing ends, the rules behind a statement, what is left out and what is refused."""
+"""Test psql scripts: comment escaping, the entries behind each statement, omissions and blocked plans."""
 
 from __future__ import annotations
 
@@ -50,7 +50,7 @@ def of_plan(world: World, manifest: dict[str, Any], refused: Sequence[Problem] =
 
 
 def body(text: str) -> list[str]:
-    """What follows the beginning that every script has."""
+    """Return the script without its standard preamble."""
     return text.partition("SET LOCAL lock_timeout = 3000;\nSET LOCAL statement_timeout = 0;\n")[2].splitlines()
 
 
@@ -77,7 +77,7 @@ def test_a_comment_stays_on_its_line(text: str, shown: str) -> None:
     assert len(escape_invisible(text).splitlines()) == 1
 
 
-def test_a_statement_has_its_rules_in_front_of_it_once() -> None:
+def test_statement_is_preceded_once_by_its_entries() -> None:
     world = World()
     world.table("s", "t", "o", ("old", "SELECT", "o"))
     manifest = {
@@ -103,7 +103,7 @@ def test_a_statement_has_its_rules_in_front_of_it_once() -> None:
     ]
 
 
-def test_many_rules_are_a_few_and_a_count() -> None:
+def test_many_entries_are_abbreviated_with_a_count() -> None:
     world = World()
     grant = world.grant(world.target("table", "s", [world.table("s", "t", "o")], "o"), "a", "SELECT")
     many = [replace(grant, sources=(f"grants[{number}]",)) for number in range(11, 0, -1)]
@@ -118,7 +118,7 @@ def test_many_rules_are_a_few_and_a_count() -> None:
         ({"sources": ("grants[1]",)}, "grants[1]"),
     ],
 )
-def test_a_grant_that_no_rule_asks_for_says_why(flags: dict[str, Any], reason: str) -> None:
+def test_implied_grant_states_its_reason(flags: dict[str, Any], reason: str) -> None:
     world = World()
     target = world.target("table", "s", [world.table("s", "t", "o")], "o")
     assert list_reasons([Grant(target, world.ref("a"), frozenset({"SELECT"}), **flags)]) == (reason,)
@@ -134,13 +134,13 @@ def test_a_grant_that_no_rule_asks_for_says_why(flags: dict[str, Any], reason: s
         ({}, "not declared"),
     ],
 )  # fmt: skip
-def test_a_revoke_says_what_it_is_for(flags: dict[str, Any], reason: str) -> None:
+def test_revoke_states_its_reason(flags: dict[str, Any], reason: str) -> None:
     world = World()
     target = world.target("table", "s", [world.table("s", "t", "o")], "o")
     assert list_reasons([Revoke(target, world.ref("a"), frozenset({"SELECT"}), world.ref("o"), **flags)]) == (reason,)
 
 
-def test_memberships_and_the_rest_say_what_they_are_for() -> None:
+def test_memberships_and_other_changes_state_their_reasons() -> None:
     world = World()
     a, b = world.ref("a"), world.ref("b")
     assert list_reasons([AddMember(a, b, {}, "roles[0].members[0]")]) == ("roles[0].members[0]",)
@@ -154,7 +154,7 @@ def test_memberships_and_the_rest_say_what_they_are_for() -> None:
     assert list_reasons([]) == ()
 
 
-def test_a_password_is_a_comment_that_asks() -> None:
+def test_password_becomes_a_commented_out_prompt() -> None:
     world = World()
     role = world.ref('we"ird\nname')
     composed = compose_statements([SetPassword(role, "roles[0].password")], {}, 17)
@@ -186,7 +186,7 @@ def test_the_undo_checksum_depends_on_the_database_and_the_statements_only() -> 
     assert make_undo_script(context, other_undo).undo_checksum != checksum
 
 
-def test_a_plan_that_something_else_than_rights_stops_is_all_comments() -> None:
+def test_plan_blocked_by_more_than_missing_privileges_is_commented_out() -> None:
     world = World()
     problems = [
         Problem(message="no", code="insufficient_privilege"),
@@ -210,7 +210,7 @@ def test_the_first_of_many_problems_are_shown() -> None:
     assert "There are no statements." in text
 
 
-def test_a_server_that_may_not_be_asked_for_its_identifier_is_not() -> None:
+def test_system_identifier_is_not_checked_if_unreadable() -> None:
     world = World()
     state = replace(world.state, server=replace(world.state.server, system_identifier=""))
     composed = compose_statements(world.plan({"roles": declared("a")}).changes, {}, 17)
@@ -220,7 +220,7 @@ def test_a_server_that_may_not_be_asked_for_its_identifier_is_not() -> None:
 
 
 @pytest.mark.parametrize("version, pinned", [(16, False), (17, True)])
-def test_what_a_version_does_not_know_is_not_pinned(version: int, pinned: bool) -> None:
+def test_settings_unknown_to_the_server_version_are_not_pinned(version: int, pinned: bool) -> None:
     text = of_plan(World(version), {"roles": declared("a")})
     assert ("SET LOCAL transaction_timeout" in text) is pinned
     assert "\\encoding UTF8" in text

@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""What no output may show: which values of the raw input are secrets, and how they go out of other people's texts."""
+"""Test which raw arguments count as secrets, and how they are masked in third-party messages."""
 
 from __future__ import annotations
 
@@ -38,15 +38,15 @@ def holder(*texts: Any) -> Secrets:
     return secrets
 
 
-# ---- the mask --------------------------------------------------------------------------------------------------------
+# Masking
 
 
 @pytest.mark.parametrize("nothing", ["", None, 5, ["x"], b"x"])
-def test_what_is_empty_or_no_text_is_no_secret(nothing: Any) -> None:
+def test_empty_and_non_string_values_are_not_secrets(nothing: Any) -> None:
     assert not holder(nothing).texts()
 
 
-def test_a_text_without_secrets_stays_as_it_is() -> None:
+def test_string_without_secrets_is_unchanged() -> None:
     assert Secrets().mask("role app") == "role app"
     assert holder("hush").mask("role app") == "role app"
 
@@ -69,7 +69,7 @@ def test_every_occurrence_is_masked() -> None:
         ("a\nb", "a\n\tb"),
     ],
 )
-def test_a_secret_that_somebody_else_quoted_is_masked_too(secret: str, repeated: str) -> None:
+def test_quoted_secret_is_masked(secret: str, repeated: str) -> None:
     masked = holder(secret).mask(f"syntax error at {repeated}!")
     assert MASK in masked
     assert repeated.strip("E'\"") not in masked
@@ -79,17 +79,17 @@ def test_a_secret_that_contains_another_is_masked_as_a_whole() -> None:
     assert holder("hush", "hush-longer").mask("x hush-longer y") == f"x {MASK} y"
 
 
-def test_only_the_secrets_that_are_asked_for_are_masked() -> None:
+def test_only_the_requested_secrets_are_masked() -> None:
     assert holder("hush", "app").mask("app: hush", {"hush"}) == f"app: {MASK}"
 
 
-def test_something_nested_is_masked_and_keeps_its_other_values() -> None:
+def test_nested_secret_is_masked_and_other_values_are_kept() -> None:
     nested = {"x hush": ["hush", 5, None, {"a": True, "b": ("it''s", 1234567890)}], "app": "app"}
     masked = holder("hush", "it's", "1234567890", "app").mask_all(nested, {"hush", "it's", "1234567890"})
     assert masked == {f"x {MASK}": [MASK, 5, None, {"a": True, "b": [MASK, MASK]}], "app": "app"}
 
 
-# ---- nested values ---------------------------------------------------------------------------------------------------
+# Nested values
 
 
 def test_leaves_are_found_at_any_depth_and_keys_only_when_asked_for() -> None:
@@ -99,7 +99,7 @@ def test_leaves_are_found_at_any_depth_and_keys_only_when_asked_for() -> None:
     assert sorted(iter_leaves([True, False])) == ["False", "True"]
 
 
-def test_very_deep_nesting_is_no_obstacle() -> None:
+def test_very_deep_nesting_is_handled() -> None:
     value: Any = "hush"
     for _level in range(5000):
         value = [value]
@@ -122,11 +122,11 @@ def test_very_deep_nesting_is_no_obstacle() -> None:
         (None, None),
     ],
 )
-def test_a_text_with_a_list_or_dict_in_it_means_that(text: Any, meant: Any) -> None:
+def test_string_containing_a_list_or_dict_is_parsed(text: Any, meant: Any) -> None:
     assert parse_collection(text) == meant
 
 
-# ---- the secrets of the raw arguments --------------------------------------------------------------------------------
+# Secrets in the raw arguments
 
 
 @pytest.mark.parametrize(
@@ -166,17 +166,17 @@ def test_a_text_with_a_list_or_dict_in_it_means_that(text: Any, meant: Any) -> N
         ({"fingerprnt_key": "hush", "fingerprintkey": "hush2"}, "hush2"),
     ],
 )
-def test_every_place_of_the_arguments_that_can_hold_a_secret_is_looked_at(raw: dict[str, Any], secret: str) -> None:
+def test_every_argument_that_can_hold_a_secret_is_searched(raw: dict[str, Any], secret: str) -> None:
     assert secret in found(raw)
 
 
 @pytest.mark.parametrize("name", ["PGPASSWORD", KEY_VARIABLE])
-def test_secrets_of_the_environment_are_known(name: str) -> None:
+def test_secrets_in_the_environment_are_found(name: str) -> None:
     assert found({}, {name: "hush", "OTHER": "x"}) == {"hush"}
     assert found({}, {name: ""}) == set()
 
 
-def test_what_is_no_secret_stays_readable() -> None:
+def test_non_secret_values_stay_readable() -> None:
     raw = {
         "login_user": "u",
         "login_db": "app",
@@ -197,12 +197,12 @@ def test_what_is_no_secret_stays_readable() -> None:
     assert found(raw) == set()
 
 
-def test_a_flag_under_a_misspelt_key_is_no_secret() -> None:
+def test_boolean_under_a_misspelled_key_is_not_a_secret() -> None:
     assert found({"roles": [{"name": "app", "logn": False, "inherits": True, "passwrod": None}]}) == set()
 
 
 @pytest.mark.parametrize("roles", [None, 5, "x", ["x", None, 5, ["y"]], {}, [{}]])
-def test_roles_of_any_shape_are_no_obstacle(roles: Any) -> None:
+def test_malformed_roles_are_handled(roles: Any) -> None:
     assert list(find_role_secrets(roles)) == []
 
 
@@ -216,20 +216,20 @@ def test_roles_of_any_shape_are_no_obstacle(roles: Any) -> None:
         "[{'password' : 'hush', 'name': app}]",
     ],
 )
-def test_passwords_in_texts_that_mean_no_dict_are_known(roles: Any) -> None:
+def test_passwords_in_unparsable_strings_are_found(roles: Any) -> None:
     assert found({"roles": roles}) == {"hush"}
 
 
-def test_pairs_in_the_option_passwords_are_known() -> None:
+def test_key_value_pairs_in_passwords_are_found() -> None:
     assert {"hush", "hush2"} < found({"passwords": "app=hush other=hush2"})
 
 
-def test_ansible_learns_of_no_password_that_would_make_its_output_unreadable() -> None:
+def test_passwords_that_would_garble_the_output_are_not_registered_with_ansible() -> None:
     passwords = {"a": "long-and-random", "b": "short", "c": "inventory", "d": "shop-reader", "e": 1234567890123}
     roles = [*({"name": name, "password": text} for name, text in passwords.items()), {"name": "f", "logn": "x" * 30}]
     arguments = {"roles": roles, "login_password": "also-long-and-random", "grants": [{"role": "shop-reader-2"}]}
     arguments = as_arguments(arguments)
     assert find_maskable_secrets(arguments, {}) == {"long-and-random", "also-long-and-random", "1234567890123"}
-    # What a result of the module says is a name in the database, and an approver has to read it.
+    # The result contains database object names, which an approver must be able to read.
     result = {"sql": ['GRANT SELECT ON TABLE "s"."long-and-random" TO "a"']}
     assert find_maskable_secrets(arguments, result) == {"also-long-and-random", "1234567890123"}

@@ -18,9 +18,20 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.secrets import KEY_VARIABLE, MASK
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.options import Mode, Options
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.scripts import Script
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.tasks.arguments import read_params, remove_unset
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.tasks.options import find_approved_plans, make_options
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.tasks.protocol import Output, ReportData, Request, Response
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.tasks.arguments import (
+    read_params,
+    remove_unset,
+)
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.tasks.options import (
+    find_approved_plans,
+    make_options,
+)
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.tasks.protocol import (
+    Output,
+    ReportData,
+    Request,
+    Response,
+)
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.tasks.reconcile import ReconcileTask
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.tasks.task import Task
 
@@ -188,7 +199,7 @@ def test_names_are_shown_although_they_contain_a_secret() -> None:
     assert result["msg"] == f"role {SECRET} is connected"
 
 
-def test_a_failure_is_a_result() -> None:
+def test_failure_is_returned_as_a_result() -> None:
     result = ExampleTask(make_server_error("no", plan=["ALTER ROLE"], statement="ALTER ROLE")).run().result
     expected = {"failed": True, "changed": False, "error_code": "server_error", "sqlstate": "XX001", "sql": []}
     assert {name: result[name] for name in expected} == expected

@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""What a run leaves alone: the reasons and their order, the modes, and the per-role override."""
+"""Test skipped changes: the reasons and their precedence, the reconciliation modes, and the per-role override."""
 
 from __future__ import annotations
 
@@ -39,7 +39,7 @@ SELECT = frozenset(("SELECT",))
 
 
 class Case:
-    """A server with one table s.t of owner o, a manifest, and options."""
+    """A server with a table s.t owned by o, a manifest, and options."""
 
     def __init__(self, raw: dict[str, Any] | None = None, **options: Any) -> None:
         self.world = World()
@@ -67,22 +67,22 @@ class Case:
         return AlterSchemaOwner(self.world.schema("s", "o").oid, "s", self.world.ref("m"), self.world.ref("o"), "")
 
     def reason(self, change: Change) -> str | None:
-        kept, withheld = apply_filters([change], FilterContext(self.policy, self.world.state, self.options))
-        assert len(kept) + len(withheld) == 1
-        return withheld[0].reason if withheld else None
+        kept, skipped = apply_filters([change], FilterContext(self.policy, self.world.state, self.options))
+        assert len(kept) + len(skipped) == 1
+        return skipped[0].reason if skipped else None
 
 
-# ---- single reasons --------------------------------------------------------------------------------------------------
+# Individual reasons
 
 
-def test_an_ordinary_surplus_is_revoked() -> None:
+def test_undeclared_privilege_is_revoked() -> None:
     case = Case()
     assert case.reason(case.revoke("m")) is None
     assert case.reason(case.revoke("stranger")) is None
     assert case.reason(case.revoke_default("m")) is None
 
 
-def test_an_entry_whose_grantee_is_gone_is_only_reported() -> None:
+def test_acl_entry_of_a_dropped_grantee_is_only_reported() -> None:
     case = Case()
     target = case.world.target("table", "s", [case.table], "o")
     change = case.world.revoke(target, "m", "SELECT")
@@ -94,13 +94,13 @@ def test_an_entry_whose_grantee_is_gone_is_only_reported() -> None:
 @pytest.mark.parametrize(
     ("grantee", "reason"), [("pg_monitor", "predefined"), ("rds_superuser", "provider"), ("pgx", None)]
 )
-def test_reserved_roles_keep_what_no_rule_names(grantee: str, reason: str | None) -> None:
+def test_reserved_roles_keep_undeclared_privileges(grantee: str, reason: str | None) -> None:
     case = Case()
     assert case.reason(case.revoke(grantee)) == reason
     assert case.reason(case.revoke(grantee, explicit=True)) is None
 
 
-def test_a_declared_provider_role_is_what_the_manifest_says() -> None:
+def test_declared_provider_role_follows_the_manifest() -> None:
     case = Case({"roles": declared("anon", external=True)})
     assert case.reason(case.revoke("anon")) is None
 
@@ -122,19 +122,19 @@ def test_memberships_of_reserved_roles_are_never_removed(member: str, group: str
     assert world_case.reason(world_case.remove(member, group)) == reason
 
 
-def test_an_external_roles_attributes_are_somebody_elses() -> None:
+def test_attributes_of_an_external_role_are_not_managed() -> None:
     case = Case()
     assert case.reason(case.alter("m", external=True)) == "external"
     assert case.reason(case.alter("m")) is None
 
 
-def test_an_extensions_object_keeps_its_surplus_but_not_what_a_rule_takes() -> None:
+def test_extension_object_loses_only_explicitly_revoked_privileges() -> None:
     case = Case()
     assert case.reason(case.revoke("m", extension=True)) == "extension"
     assert case.reason(case.revoke("m", extension=True, explicit=True)) is None
 
 
-def test_on_an_object_that_databases_share_undeclared_grantees_stay() -> None:
+def test_undeclared_grantees_keep_privileges_on_shared_objects() -> None:
     case = Case()
     here = case.world.target("database", None, [case.world.objects("table", "s", ["app"], "o")[0]], "o")
     there = case.world.target("database", None, [case.world.objects("table", "s", ["other"], "o")[0]], "o")
@@ -162,7 +162,7 @@ def test_public_is_not_undeclared() -> None:
     assert is_undeclared(RoleRef(5, "x"), policy)
 
 
-def test_the_run_does_not_disarm_itself() -> None:
+def test_run_does_not_weaken_its_own_admin_login() -> None:
     case = Case()
     case.world = World(admin_login="deploy", login="robot")
     for name in ("deploy", "robot"):
@@ -172,8 +172,8 @@ def test_the_run_does_not_disarm_itself() -> None:
     assert case.reason(case.alter("m", "login")) is None
 
 
-def test_what_an_ignored_role_would_lose_is_not_even_reported() -> None:
-    """Who granted something does not count. No pattern matches a role that the manifest names."""
+def test_changes_to_an_ignored_role_are_not_reported() -> None:
+    """The grantor is irrelevant, and patterns never match a role that the manifest names."""
     case = Case({"roles": declared("m"), "ignore_roles": "*"})
     ignored: list[Change] = [
         case.revoke("tmp_1"),
@@ -182,15 +182,15 @@ def test_what_an_ignored_role_would_lose_is_not_even_reported() -> None:
         case.revoke_default("tmp_1"),
     ]
     others = [case.revoke("m"), case.revoke("m", by="tmp_1")]
-    kept, withheld = apply_filters([*ignored, *others], FilterContext(case.policy, case.world.state, case.options))
+    kept, skipped = apply_filters([*ignored, *others], FilterContext(case.policy, case.world.state, case.options))
     assert kept == others
-    assert withheld == []
+    assert skipped == []
 
 
-# ---- their order -----------------------------------------------------------------------------------------------------
+# Precedence
 
 
-def test_what_nobody_would_touch_anyway_is_withheld_for_that_reason() -> None:
+def test_permanent_skip_reason_takes_precedence() -> None:
     case = Case(mode="additive")
     assert case.reason(case.revoke("pg_monitor", extension=True)) == "predefined"
     assert case.reason(case.revoke("stranger", extension=True)) == "extension"
@@ -202,7 +202,7 @@ def test_what_nobody_would_touch_anyway_is_withheld_for_that_reason() -> None:
     assert case.reason(case.alter("postgres", "login")) == "self_protection"
 
 
-# ---- the modes -------------------------------------------------------------------------------------------------------
+# The modes
 
 
 def changes_by_name(case: Case) -> dict[str, Change]:
@@ -241,7 +241,7 @@ RAISING = {"create role", "create schema", "grant", "grant default", "add member
         ({"mode": "additive", "adopt_schema_owners": True}, None),
     ],
 )
-def test_each_mode_holds_back_what_the_table_says(options: dict[str, Any], held: set[str] | None) -> None:
+def test_each_mode_skips_the_documented_changes(options: dict[str, Any], held: set[str] | None) -> None:
     case = Case(**options)
     found = changes_by_name(case)
     expected = set(found) - RAISING if held is None else held
@@ -250,18 +250,18 @@ def test_each_mode_holds_back_what_the_table_says(options: dict[str, Any], held:
     assert {reason for reason in reasons.values() if reason} <= {"mode"}
 
 
-def test_default_privileges_wait_for_the_owner_that_the_mode_holds_back() -> None:
+def test_default_privileges_are_skipped_with_a_skipped_owner_change() -> None:
     case = Case(mode="adopt")
     move = case.move()
     waiting = GrantDefault(move.owner, "s", "table", case.world.ref("x"), SELECT)
     elsewhere = GrantDefault(move.owner, "t", "table", case.world.ref("x"), SELECT)
     other_owner = GrantDefault(case.world.ref("o"), "s", "table", case.world.ref("x"), SELECT)
-    kept, withheld = wait_for_owner([waiting, elsewhere, other_owner], [SkippedChange(move, "mode")])
+    kept, skipped = wait_for_owner([waiting, elsewhere, other_owner], [SkippedChange(move, "mode")])
     assert kept == [elsewhere, other_owner]
-    assert withheld == [SkippedChange(waiting, "mode")]
+    assert skipped == [SkippedChange(waiting, "mode")]
 
 
-# ---- the override ----------------------------------------------------------------------------------------------------
+# The override
 
 LEGACY: dict[str, Any] = {
     "roles": [{"name": "legacy", "privilege_reconciliation": "additive"}, {"name": "other"}],
@@ -270,7 +270,7 @@ LEGACY: dict[str, Any] = {
 
 
 @pytest.mark.parametrize(
-    ("mode", "carries", "applied", "suppressed", "withheld"),
+    ("mode", "carries", "applied", "suppressed", "skipped"),
     [
         ("authoritative", False, 1, 0, 0),
         ("adopt", False, 1, 0, 0),
@@ -280,8 +280,8 @@ LEGACY: dict[str, Any] = {
         ("additive", True, 0, 0, 1),
     ],
 )
-def test_the_override_only_loosens_and_counts_nothing_that_the_mode_did(
-    mode: str, carries: bool, applied: int, suppressed: int, withheld: int
+def test_override_only_relaxes_and_does_not_count_changes_skipped_by_the_mode(
+    mode: str, carries: bool, applied: int, suppressed: int, skipped: int
 ) -> None:
     world = World()
     for name in ("legacy", "other"):
@@ -290,11 +290,11 @@ def test_the_override_only_loosens_and_counts_nothing_that_the_mode_did(
     world.table("s", "t", "o", ("legacy", "UPDATE", "o"), ("other", "SELECT", "o"))
     raw = {**LEGACY, "roles": LEGACY["roles"] if carries else declared("legacy", "other")}
     plan = world.plan(raw, mode=mode)
-    assert (len(plan.changes), len(plan.suppressed), len(plan.skipped)) == (applied, suppressed, withheld)
+    assert (len(plan.changes), len(plan.suppressed), len(plan.skipped)) == (applied, suppressed, skipped)
     assert plan.unneeded_overrides == ()
 
 
-def test_the_override_keeps_only_undeclared_revokes_whose_grantee_carries_it() -> None:
+def test_override_suppresses_only_undeclared_revokes_from_its_role() -> None:
     case = Case(LEGACY)
     held: list[Change] = [
         case.revoke("legacy"),

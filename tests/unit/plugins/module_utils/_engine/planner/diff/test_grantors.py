@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""What other roles than the owner granted, columns, and in whose name GRANT and REVOKE run."""
+"""Test grants from grantors other than the owner, column privileges, and the role that runs GRANT and REVOKE."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ T = 'TABLE "s"."t"'
 
 
 def server(*held: Held, admin_login: str = "postgres", login: str | None = None) -> World:
-    """A server with a table s.t of owner o in a schema that everybody may use, and roles a to d."""
+    """Return a server with roles a to d and a table s.t, owned by o, in a schema on which PUBLIC has USAGE."""
     world = World(admin_login=admin_login, login=login)
     for name in ("a", "b", "c", "d", "o"):
         world.role(name)
@@ -55,10 +55,10 @@ def select(role: str, **keys: Any) -> Any:
 CHAIN = (("a", "SELECT*", "o"), ("b", "SELECT*", "a"), ("c", "SELECT", "b"))
 
 
-# ---- what other roles granted ----------------------------------------------------------------------------------------
+# Grants from other grantors
 
 
-def test_a_chain_of_grants_is_revoked_from_its_end() -> None:
+def test_grant_chain_is_revoked_dependents_first() -> None:
     assert server(*CHAIN).sql(manifest()) == [
         'SET LOCAL ROLE "b"',
         f'REVOKE SELECT ON {T} FROM "c"',
@@ -70,7 +70,7 @@ def test_a_chain_of_grants_is_revoked_from_its_end() -> None:
     ]
 
 
-def test_the_owner_grants_what_stays_before_its_grantor_loses_it() -> None:
+def test_owner_regrants_a_declared_privilege_before_its_grantor_loses_it() -> None:
     assert server(*CHAIN).sql(manifest(select("c"))) == [
         f'GRANT SELECT ON {T} TO "c"',
         'SET LOCAL ROLE "b"',
@@ -83,7 +83,7 @@ def test_the_owner_grants_what_stays_before_its_grantor_loses_it() -> None:
     ]
 
 
-def test_a_grantor_that_stays_keeps_what_it_granted() -> None:
+def test_remaining_grantor_keeps_its_grants() -> None:
     raw = manifest(select("b", with_grant_option=True), select("c"))
     assert server(*CHAIN).sql(raw) == [
         f'GRANT SELECT ON {T} TO "b" WITH GRANT OPTION',
@@ -94,7 +94,7 @@ def test_a_grantor_that_stays_keeps_what_it_granted() -> None:
     ]
 
 
-def test_what_the_owner_granted_too_needs_no_second_grant() -> None:
+def test_privilege_also_granted_by_the_owner_is_not_regranted() -> None:
     world = server(("a", "SELECT*", "o"), ("b", "SELECT", "a"), ("b", "SELECT", "o"))
     assert world.sql(manifest(select("b"))) == [
         'SET LOCAL ROLE "a"',
@@ -104,7 +104,7 @@ def test_what_the_owner_granted_too_needs_no_second_grant() -> None:
     ]
 
 
-def test_what_depends_on_a_lost_grant_option_is_replaced() -> None:
+def test_grants_that_depend_on_a_revoked_grant_option_are_replaced() -> None:
     world = server(("a", "SELECT*", "o"), ("b", "SELECT", "a"))
     assert world.sql(manifest(select("a"), select("b"))) == [
         f'GRANT SELECT ON {T} TO "b"',
@@ -126,7 +126,7 @@ def test_a_privilege_without_its_grant_option_needs_no_second_grant() -> None:
     ]
 
 
-def test_grantors_are_left_alone_while_nothing_is_revoked() -> None:
+def test_grantors_are_unchanged_if_nothing_is_revoked() -> None:
     raw = manifest(select("a", with_grant_option=True), select("b", with_grant_option=True), select("c"), select("d"))
     assert server(*CHAIN).sql(raw) == [f'GRANT SELECT ON {T} TO "d"']
 
@@ -139,7 +139,7 @@ def test_a_dependent_that_the_manifest_does_not_mention_is_a_problem() -> None:
     assert 'from "a", because it has granted that privilege to "b"' in problem.message
 
 
-def test_the_owner_grants_what_the_override_keeps() -> None:
+def test_owner_regrants_privileges_kept_by_the_override() -> None:
     world = server(("a", "SELECT*", "o"), ("b", "SELECT*", "a"))
     raw = manifest(roles=("a", "c", "d", "o"))
     raw["roles"].append({"name": "b", "privilege_reconciliation": "additive"})
@@ -148,7 +148,7 @@ def test_the_owner_grants_what_the_override_keeps() -> None:
     assert len(plan.suppressed) == 1
 
 
-def test_a_grantor_without_usage_on_the_schema_is_lent_it() -> None:
+def test_grantor_without_schema_usage_receives_transient_usage() -> None:
     world = World()
     for name in ("a", "b", "o"):
         world.role(name)
@@ -164,21 +164,21 @@ def test_a_grantor_without_usage_on_the_schema_is_lent_it() -> None:
     ]
 
 
-def test_the_session_role_is_set_again_after_a_grantors_statements() -> None:
+def test_session_role_is_restored_after_statements_run_as_a_grantor() -> None:
     world = server(("a", "SELECT*", "o"), ("b", "SELECT", "a"))
     plan = world.plan(manifest(select("a", with_grant_option=True)))
     assert world.written(plan, session_role="Deploy")[-1] == 'SET LOCAL ROLE "Deploy"'
 
 
-# ---- if the login cannot become the grantor --------------------------------------------------------------------------
+# When the admin login cannot SET ROLE to the grantor
 
 
 def owner_only(*held: Held) -> World:
-    """A server on which the run is the owner and can become nobody else."""
+    """Return a server on which the admin login is the owner and cannot switch to any other role."""
     return server(*held, admin_login="o")
 
 
-def test_the_owner_uses_cascade_and_grants_again_what_stays() -> None:
+def test_owner_uses_cascade_and_regrants_declared_privileges() -> None:
     world = owner_only(("a", "SELECT*", "o"), ("b", "SELECT", "a"), ("c", "SELECT", "a"))
     assert world.sql(manifest(select("a", with_grant_option=True), select("c"))) == [
         f'REVOKE GRANT OPTION FOR SELECT ON {T} FROM "a" CASCADE',
@@ -187,7 +187,7 @@ def test_the_owner_uses_cascade_and_grants_again_what_stays() -> None:
     ]
 
 
-def test_a_grantor_without_a_grant_option_is_lent_one_for_cascade() -> None:
+def test_grantor_receives_a_transient_grant_option_for_cascade() -> None:
     world = owner_only(("a", "SELECT*", "o"))
     table = world.state.groups[0].members.objects()[0]
     world.column("s", table, "c", "o", ("b", "SELECT", "a"))
@@ -215,7 +215,7 @@ def test_grants_of_superusers_and_members_of_the_owner_are_a_problem() -> None:
     assert f'role "{blocker}" can still grant it, as a superuser or through' in stuck[0].message
 
 
-# ---- columns ---------------------------------------------------------------------------------------------------------
+# Columns
 
 
 def test_columns_that_stay_are_granted_again_after_a_revoke_on_the_table() -> None:
@@ -252,7 +252,7 @@ def test_a_new_grant_on_a_column_waits_for_the_revoke_on_the_table() -> None:
     assert [change.late for change in found if isinstance(change, Grant)] == [True, False]
 
 
-def test_a_revoked_grant_option_only_takes_the_columns_grant_options() -> None:
+def test_revoking_a_grant_option_removes_only_the_column_grant_options() -> None:
     world = server(("a", "SELECT*", "o"))
     table = world.state.groups[0].members.objects()[0]
     world.column("s", table, "c", "o", ("a", "SELECT*", "o"))
@@ -265,7 +265,7 @@ def test_a_revoked_grant_option_only_takes_the_columns_grant_options() -> None:
     assert [TableRevokes([revoke]).affects(entry, option, [table.oid]) for option in (False, True)] == [False, True]
 
 
-def test_a_column_that_loses_its_option_anyway_is_granted_again_without_it() -> None:
+def test_column_that_loses_its_grant_option_is_regranted_without_it() -> None:
     world = server(("a", "SELECT", "o"))
     table = world.state.groups[0].members.objects()[0]
     world.column("s", table, "c", "o", ("a", "SELECT*", "o"))
@@ -278,7 +278,7 @@ def test_a_column_that_loses_its_option_anyway_is_granted_again_without_it() -> 
     assert (again.compensating, again.with_grant_option) == (True, False)
 
 
-def test_changes_that_differ_only_in_the_column_become_one() -> None:
+def test_changes_that_differ_only_in_the_column_are_merged() -> None:
     world = server()
     table = Object(1, "t")
     changes = [
@@ -289,14 +289,14 @@ def test_changes_that_differ_only_in_the_column_become_one() -> None:
     assert (first.target.columns, second.target.columns) == (("b", "z"), ("b",))
 
 
-# ---- authority -------------------------------------------------------------------------------------------------------
+# Authority
 
 
 def authority(world: World, *changes: Any) -> Authority:
     return Authority(world.state, list(changes))
 
 
-def test_before_16_a_roles_own_inherit_decides_for_all_its_memberships() -> None:
+def test_inherit_attribute_applies_to_all_memberships_before_16() -> None:
     world = World(15)
     world.role("eager")
     world.role("shy", inherit=False)
@@ -307,14 +307,14 @@ def test_before_16_a_roles_own_inherit_decides_for_all_its_memberships() -> None
     assert world.oid("g") in authority(world).find_settable(world.oid("shy"))
 
 
-def test_from_16_on_each_membership_decides_for_itself() -> None:
+def test_inherit_is_per_membership_in_16_and_later() -> None:
     world = World(16)
     world.role("m", inherit=False)
-    world.member("m", "heir", set=False)
+    world.member("m", "inherited", set=False)
     world.member("m", "setter", inherit=False)
-    world.member("heir", "above")
+    world.member("inherited", "above")
     member = world.oid("m")
-    assert authority(world).find_inherited(member) == {member, world.oid("heir"), world.oid("above")}
+    assert authority(world).find_inherited(member) == {member, world.oid("inherited"), world.oid("above")}
     assert authority(world).find_settable(member) == {member, world.oid("setter")}
 
 
@@ -328,14 +328,14 @@ def test_the_connected_databases_owner_acts_as_pg_database_owner() -> None:
         assert (world.oid("pg_database_owner") in found.find_inherited(world.oid(name))) is acts
 
 
-def test_a_membership_that_the_plan_adds_counts_already() -> None:
+def test_planned_membership_is_taken_into_account() -> None:
     world = World()
     change = AddMember(world.ref("g"), world.ref("m"), {"admin": False, "inherit": True, "set": False}, "")
     assert world.oid("g") in authority(world, change).find_inherited(world.oid("m"))
     assert world.oid("g") not in authority(world, change).find_settable(world.oid("m"))
 
 
-def test_a_superuser_owns_everything_but_only_the_login_can_become_anybody() -> None:
+def test_superuser_acts_as_any_owner_but_only_the_login_can_set_any_role() -> None:
     world = World(admin_login="deploy", login="postgres")
     assert authority(world).can_become(world.oid("x"))
     assert not authority(world).has_privileges_of(world.oid("deploy"), world.oid("x"))
@@ -357,7 +357,7 @@ def test_usage_comes_from_public_from_a_group_and_from_the_plan() -> None:
 
 
 @pytest.mark.parametrize("group", ["pg_read_all_data", "pg_write_all_data"])
-def test_the_roles_that_reach_all_data_use_every_schema(group: str) -> None:
+def test_all_data_roles_have_usage_on_every_schema(group: str) -> None:
     world = World()
     world.schema("shut", "o")
     world.member("m", group)
@@ -365,7 +365,7 @@ def test_the_roles_that_reach_all_data_use_every_schema(group: str) -> None:
     assert not authority(world).can_use_schema(world.oid("x"), "shut")
 
 
-# ---- in whose name statements run ------------------------------------------------------------------------------------
+# The role that runs each statement
 
 
 def authorized(world: World, grantee: str = "b", *, revoke: bool = False) -> tuple[list[Any], list[Any]]:
@@ -390,7 +390,7 @@ def test_a_login_that_can_only_set_the_owners_role_acts_as_the_owner() -> None:
     assert not problems
 
 
-def test_an_owner_that_cannot_use_the_schema_is_lent_it_by_the_schemas_owner() -> None:
+def test_owner_without_schema_usage_receives_it_from_the_schema_owner() -> None:
     world = World(admin_login="deploy")
     world.schema("s", "so")
     world.table("s", "t", "o")
@@ -402,8 +402,8 @@ def test_an_owner_that_cannot_use_the_schema_is_lent_it_by_the_schemas_owner() -
         'role "o" cannot refer to table s.t without USAGE on schema "s"',
     )
     world.member("deploy", "so", inherit=False)
-    (lend, change), problems = authorized(world)
-    assert lend == TransientUsage(world.ref("o"), "s", world.ref("so"))
+    (transient_usage, change), problems = authorized(world)
+    assert transient_usage == TransientUsage(world.ref("o"), "s", world.ref("so"))
     assert change.run_as == world.ref("o")
     assert not problems
 
@@ -441,7 +441,7 @@ def test_a_problem_names_the_object_its_owner_and_a_solution() -> None:
     assert problem.hint == 'GRANT "o" TO "deploy" WITH SET TRUE'
 
 
-def test_an_admin_login_without_usage_on_the_schema_is_a_problem() -> None:
+def test_admin_login_without_schema_usage_is_a_problem() -> None:
     world = World(admin_login="deploy")
     world.schema("s", "postgres")
     world.table("s", "t", "o")

@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Memberships: rows of several grantors, options, automatic rows, dependents, and cycles."""
+"""Test membership changes: multiple grantors, options, automatic memberships, dependent grants and cycles."""
 
 from __future__ import annotations
 
@@ -29,8 +29,8 @@ from ansible_collections.pg_access.reconcile.tests.support.unit.arguments import
 from ansible_collections.pg_access.reconcile.tests.support.unit.world import World, declared
 
 
-def wants(*members: Any, roles: tuple[str, ...] = ("m",), **stanza: Any) -> dict[str, Any]:
-    """A manifest in which group g has these members."""
+def make_manifest(*members: Any, roles: tuple[str, ...] = ("m",), **stanza: Any) -> dict[str, Any]:
+    """Return a manifest in which group g has these members."""
     items = [{"name": member} if isinstance(member, str) else member for member in members]
     others = sorted({item["name"] for item in items} - {"g", *roles})
     return {
@@ -47,19 +47,19 @@ def changes(world: World, raw: dict[str, Any]) -> list[Any]:
 
 
 def granted(world: World, raw: dict[str, Any]) -> list[AddMember]:
-    """The grants, with their grantors."""
+    """Return the planned grants with their grantors."""
     found = choose_grantors(changes(world, raw), world.state)
     return [change for change in found if isinstance(change, AddMember)]
 
 
-def taken(world: World, member: str, group: str = "g", by: str = "postgres", **keys: Any) -> RemoveMember:
+def revoked(world: World, member: str, group: str = "g", by: str = "postgres", **keys: Any) -> RemoveMember:
     return RemoveMember(world.ref(group), world.ref(member), world.ref(by), **keys)
 
 
 @pytest.mark.parametrize(("version", "options"), [(15, {}), (16, {"admin": False, "inherit": True, "set": True})])
-def test_a_new_membership_names_every_option_of_the_server(version: int, options: dict[str, bool]) -> None:
+def test_new_membership_specifies_every_supported_option(version: int, options: dict[str, bool]) -> None:
     world = World(version)
-    (change,) = changes(world, wants("m"))
+    (change,) = changes(world, make_manifest("m"))
     assert isinstance(change, AddMember)
     assert change.options == options
     assert not change.exists
@@ -67,36 +67,36 @@ def test_a_new_membership_names_every_option_of_the_server(version: int, options
 
 
 @pytest.mark.parametrize("version", [15, 16])
-def test_an_existing_membership_is_no_difference(version: int) -> None:
+def test_existing_membership_needs_no_change(version: int) -> None:
     world = World(version)
     world.member("m", "g")
-    assert changes(world, wants("m")) == []
+    assert changes(world, make_manifest("m")) == []
 
 
 def test_an_omitted_option_keeps_its_value() -> None:
     world = World()
     world.member("m", "g", inherit=False, set=False)
-    assert changes(world, wants("m")) == []
+    assert changes(world, make_manifest("m")) == []
 
 
 def test_an_option_of_any_row_counts() -> None:
     world = World()
     world.member("m", "g", inherit=False)
     world.member("m", "g", by="boss")
-    assert changes(world, wants({"name": "m", "inherit": True})) == []
+    assert changes(world, make_manifest({"name": "m", "inherit": True})) == []
 
 
 def test_a_missing_option_is_added_to_the_admin_logins_own_row() -> None:
     world = World()
     world.member("m", "g", inherit=False)
-    (change,) = granted(world, wants({"name": "m", "inherit": True}))
+    (change,) = granted(world, make_manifest({"name": "m", "inherit": True}))
     assert (change.options, change.exists, change.grantor) == ({"inherit": True}, True, None)
 
 
-def test_a_new_row_beside_another_one_gives_only_what_is_missing() -> None:
+def test_additional_row_grants_only_the_missing_options() -> None:
     world = World()
     world.member("m", "g", by="boss", inherit=False, set=False)
-    (change,) = granted(world, wants({"name": "m", "inherit": True}))
+    (change,) = granted(world, make_manifest({"name": "m", "inherit": True}))
     assert change.options == {"admin": False, "inherit": True, "set": False}
     assert change.raised == {"inherit"}
 
@@ -106,7 +106,7 @@ def test_an_option_is_revoked_from_every_row_that_has_it() -> None:
     world.member("m", "g", admin=True)
     world.member("m", "g", by="boss", admin=True)
     world.member("m", "g", by="other")
-    found = changes(world, wants("m"))
+    found = changes(world, make_manifest("m"))
     assert {(change.option, change.grantor.name) for change in found} == {("admin", "postgres"), ("admin", "boss")}
 
 
@@ -114,7 +114,7 @@ def test_an_option_is_revoked_from_every_row_that_has_it() -> None:
 def test_before_16_admin_option_is_granted_and_revoked(has: bool, wanted: bool) -> None:
     world = World(15)
     world.member("m", "g", admin=has)
-    (change,) = changes(world, wants({"name": "m", "admin": wanted}))
+    (change,) = changes(world, make_manifest({"name": "m", "admin": wanted}))
     if wanted:
         assert isinstance(change, AddMember)
         assert (change.options, change.exists) == ({"admin": True}, True)
@@ -123,11 +123,11 @@ def test_before_16_admin_option_is_granted_and_revoked(has: bool, wanted: bool) 
         assert (change.option, change.grantor) == ("admin", None)
 
 
-def test_every_row_of_a_surplus_member_is_revoked_by_its_grantor() -> None:
+def test_every_row_of_an_undeclared_member_is_revoked_by_its_grantor() -> None:
     world = World()
     world.member("other", "g")
     world.member("other", "g", by="boss")
-    found = changes(world, wants())
+    found = changes(world, make_manifest())
     assert [(change.grantor.name, change.claimed) for change in found] == [("postgres", True), ("boss", True)]
 
 
@@ -142,11 +142,11 @@ def test_members_of_an_unmanaged_group_are_only_reported() -> None:
 def test_an_external_group_keeps_other_members_unless_it_is_exclusive() -> None:
     world = World()
     world.member("other", "g")
-    raw = wants(roles=())
+    raw = make_manifest(roles=())
     raw["roles"] = declared("g", external=True)
     (change,) = changes(world, raw)
     assert not change.claimed
-    # Without a list nothing is said about its members.
+    # Without a member list, the group's members are not managed.
     assert changes(world, {"roles": raw["roles"]}) == []
     raw["memberships"][0]["exclusive"] = True
     (change,) = changes(world, raw)
@@ -214,7 +214,7 @@ def test_memberships_between_undeclared_roles_are_ignored() -> None:
     assert changes(world, {"roles": declared("m")}) == []
 
 
-# ---- who reaches whom ------------------------------------------------------------------------------------------------
+# Membership chains
 
 
 @pytest.mark.parametrize(("version", "inherits"), [(15, False), (16, True)])
@@ -228,7 +228,7 @@ def test_before_16_a_noinherit_owner_of_the_database_does_not_inherit_its_role(v
     assert database_owner in memberships.find_settable(world.oid("dba"))
 
 
-def test_a_member_can_take_what_it_administers() -> None:
+def test_member_with_admin_option_can_grant_itself_the_role() -> None:
     world = World()
     world.member("m", "a", admin=True, inherit=False, set=False)
     world.member("a", "b", admin=True)
@@ -253,55 +253,55 @@ def test_admins_have_a_distance_from_the_bootstrap_superuser() -> None:
     assert find_admins(world.state.memberships) == admins
 
 
-# ---- the rows that PostgreSQL 16 makes by itself ---------------------------------------------------------------------
+# Memberships that PostgreSQL 16 and later create automatically
 
 
 def creator(**attributes: Any) -> World:
-    """A server on which m created g."""
+    """Return a server on which m created g."""
     world = World()
     world.role("m", **attributes)
     world.member("m", "g", admin=True, inherit=False, set=False)
     return world
 
 
-def test_the_creators_membership_is_no_difference() -> None:
-    assert changes(creator(createrole=True), wants()) == []
+def test_creator_membership_needs_no_change() -> None:
+    assert changes(creator(createrole=True), make_manifest()) == []
 
 
 def test_the_creators_membership_is_removed_if_it_can_no_longer_create_roles() -> None:
-    (change,) = changes(creator(), wants())
+    (change,) = changes(creator(), make_manifest())
     assert isinstance(change, RemoveMember)
     assert change.claimed and not change.automatic
 
 
-def test_what_the_creator_granted_itself_is_no_difference() -> None:
+def test_self_grant_of_the_creator_needs_no_change() -> None:
     world = creator(createrole=True)
     world.member("m", "g", by="m")
-    assert changes(world, wants()) == []
+    assert changes(world, make_manifest()) == []
 
 
-def test_a_declared_creator_gets_a_second_row_in_its_own_name() -> None:
-    (change,) = granted(creator(createrole=True), wants("m"))
+def test_declared_creator_gets_a_second_self_granted_row() -> None:
+    (change,) = granted(creator(createrole=True), make_manifest("m"))
     assert change.grantor is not None
     assert change.grantor.name == "m"
     assert change.options == {"admin": False, "inherit": True, "set": True}
 
 
-def test_an_option_missing_beside_the_creators_row_is_added_to_its_own_one() -> None:
+def test_missing_option_is_added_to_the_self_granted_row_of_the_creator() -> None:
     world = creator(createrole=True)
     world.member("m", "g", by="m", inherit=False)
-    (change,) = granted(world, wants({"name": "m", "inherit": True}))
+    (change,) = granted(world, make_manifest({"name": "m", "inherit": True}))
     assert (change.grantor, change.options) == (world.ref("m"), {"inherit": True})
 
 
 def test_a_declared_admin_gets_the_options_that_a_creator_lacks() -> None:
-    (change,) = granted(creator(createrole=True), wants({"name": "m", "admin": True}))
+    (change,) = granted(creator(createrole=True), make_manifest({"name": "m", "admin": True}))
     assert change.options == {"admin": False, "inherit": True, "set": True}
     options = {"admin": True, "inherit": False, "set": False}
-    assert changes(creator(createrole=True), wants({"name": "m", **options})) == []
+    assert changes(creator(createrole=True), make_manifest({"name": "m", **options})) == []
 
 
-# ---- options that the server does not have ---------------------------------------------------------------------------
+# Options that the server does not support
 
 
 @pytest.mark.parametrize(
@@ -318,19 +318,19 @@ def test_before_16_options_must_agree_with_the_role(member: dict[str, Any], inhe
     world, newer = World(15), World(16)
     for server in (world, newer):
         server.role("m", inherit=inherit)
-    policy = read_policy(wants(member))
+    policy = read_policy(make_manifest(member))
     assert [problem.code for problem in check_options(policy, world.state)] == ["unsupported_version"] * wrong
     assert check_options(policy, newer.state) == []
 
 
-# ---- dependents ------------------------------------------------------------------------------------------------------
+# Dependents
 
 
-def test_members_of_a_leaving_admin_are_first_added_by_the_admin_login() -> None:
+def test_members_granted_by_a_removed_admin_are_regranted_first() -> None:
     world = World()
     world.member("boss", "g", admin=True)
     world.member("m", "g", by="boss", inherit=False)
-    removal = taken(world, "boss")
+    removal = revoked(world, "boss")
     found = choose_grantors([removal], world.state)
     (again,) = [change for change in found if isinstance(change, AddMember)]
     assert (again.member.name, again.exists) == ("m", True)
@@ -338,12 +338,12 @@ def test_members_of_a_leaving_admin_are_first_added_by_the_admin_login() -> None
     assert [(c.member.name, c.depth) for c in found if isinstance(c, RemoveMember)] == [("boss", 0), ("m", 1)]
 
 
-def test_a_chain_of_grantors_is_revoked_from_its_end() -> None:
+def test_grantor_chain_is_revoked_dependents_first() -> None:
     world = World()
     world.member("a", "g", admin=True)
     world.member("b", "g", by="a", admin=True)
     world.member("c", "g", by="b")
-    gone = [taken(world, "a"), taken(world, "b", by="a"), taken(world, "c", by="b")]
+    gone = [revoked(world, "a"), revoked(world, "b", by="a"), revoked(world, "c", by="b")]
     found: list[Any] = choose_grantors(gone, world.state)
     assert {c.member.name: c.depth for c in found} == {"a": 0, "b": 1, "c": 2}
 
@@ -352,7 +352,7 @@ def test_a_role_that_loses_only_admin_option_cannot_remain_grantor() -> None:
     world = World()
     world.member("boss", "g", admin=True)
     world.member("m", "g", by="boss")
-    found = choose_grantors([taken(world, "boss", option="admin")], world.state)
+    found = choose_grantors([revoked(world, "boss", option="admin")], world.state)
     assert [c.member.name for c in found if isinstance(c, AddMember)] == ["m"]
 
 
@@ -362,44 +362,44 @@ def test_a_role_remains_grantor_while_another_row_gives_it_admin_option() -> Non
     world.member("chief", "g", admin=True)
     world.member("boss", "g", by="chief", admin=True)
     world.member("m", "g", by="boss")
-    assert choose_grantors([taken(world, "boss")], world.state) == [taken(world, "boss")]
+    assert choose_grantors([revoked(world, "boss")], world.state) == [revoked(world, "boss")]
 
 
-def test_an_admin_whose_grantor_leaves_remains_grantor() -> None:
+def test_admin_remains_grantor_when_its_own_grantor_is_removed() -> None:
     world = World()
     world.member("a", "g", admin=True)
     world.member("b", "g", by="a", admin=True)
     world.member("c", "g", by="b")
-    found = choose_grantors([taken(world, "a")], world.state)
+    found = choose_grantors([revoked(world, "a")], world.state)
     assert [c.member.name for c in found if isinstance(c, AddMember)] == ["b"]
     assert [c.member.name for c in found if isinstance(c, RemoveMember)] == ["a", "b"]
 
 
-def test_what_a_member_granted_itself_ends_with_its_membership() -> None:
+def test_self_grant_is_revoked_with_the_membership() -> None:
     world = World()
     world.member("m", "g", admin=True)
     world.member("m", "g", by="m")
-    found = choose_grantors([taken(world, "m")], world.state)
+    found = choose_grantors([revoked(world, "m")], world.state)
     assert not [change for change in found if isinstance(change, AddMember)]
     assert [c.grantor for c in found if isinstance(c, RemoveMember)] == [world.ref("postgres"), world.ref("m")]
 
 
-def test_what_a_member_granted_itself_ends_with_its_admin_option() -> None:
+def test_self_grant_is_revoked_with_the_admin_option() -> None:
     world = World()
     world.member("m", "g", admin=True, inherit=False)
     world.member("m", "g", by="m")
-    found = choose_grantors(changes(world, wants({"name": "m", "inherit": False})), world.state)
+    found = choose_grantors(changes(world, make_manifest({"name": "m", "inherit": False})), world.state)
     assert not [change for change in found if isinstance(change, AddMember)]
     (row,) = [c for c in found if isinstance(c, RemoveMember) and c.option is None]
     assert (row.grantor, row.replaced, row.lowered) == (world.ref("m"), True, frozenset({"inherit"}))
 
 
-def test_no_option_is_revoked_from_a_row_that_goes_altogether() -> None:
+def test_no_option_is_revoked_from_a_row_that_is_removed() -> None:
     world = World()
     world.member("boss", "g", admin=True)
     world.member("m", "g", by="boss")
-    lowering = taken(world, "m", by="boss", option="set")
-    found: list[Any] = choose_grantors([taken(world, "boss"), lowering], world.state)
+    lowering = revoked(world, "m", by="boss", option="set")
+    found: list[Any] = choose_grantors([revoked(world, "boss"), lowering], world.state)
     assert lowering not in found
     (again,) = [change for change in found if isinstance(change, AddMember)]
     assert again.options["set"] is False
@@ -413,57 +413,57 @@ def test_before_16_no_membership_depends_on_its_grantor() -> None:
     assert choose_grantors([removal], world.state) == [removal]
 
 
-def test_a_member_by_another_row_is_not_added_again() -> None:
+def test_member_with_another_row_is_not_added_again() -> None:
     world = World()
     world.member("boss", "g", admin=True)
     world.member("m", "g")
     world.member("m", "g", by="boss")
-    found = choose_grantors([taken(world, "boss")], world.state)
+    found = choose_grantors([revoked(world, "boss")], world.state)
     assert not [change for change in found if isinstance(change, AddMember)]
     assert {c.member.name: c.replaced for c in found if isinstance(c, RemoveMember)} == {"boss": False, "m": True}
 
 
-def test_the_creators_row_does_not_change_when_another_admin_leaves() -> None:
+def test_creator_row_is_unchanged_when_another_admin_is_removed() -> None:
     world = creator(createrole=True)
     world.member("boss", "g", admin=True)
     world.member("m", "g", by="boss")
-    (again,) = [c for c in choose_grantors([taken(world, "boss")], world.state) if isinstance(c, AddMember)]
+    (again,) = [c for c in choose_grantors([revoked(world, "boss")], world.state) if isinstance(c, AddMember)]
     assert (again.grantor, again.options) == (world.ref("m"), {"admin": False, "inherit": True, "set": True})
 
 
-def test_an_option_that_ends_with_its_row_is_reported() -> None:
+def test_option_lost_with_its_row_is_reported() -> None:
     world = World()
     world.member("boss", "g", admin=True)
     world.member("m", "g", inherit=True, set=False)
     world.member("m", "g", by="boss")
-    lowering = taken(world, "m", by="boss", option="set")
-    found = choose_grantors([taken(world, "boss"), lowering], world.state)
+    lowering = revoked(world, "m", by="boss", option="set")
+    found = choose_grantors([revoked(world, "boss"), lowering], world.state)
     (row,) = [c for c in found if isinstance(c, RemoveMember) and c.member.name == "m"]
     assert (row.option, row.replaced, row.lowered) == (None, True, frozenset({"set"}))
     assert not [change for change in found if isinstance(change, AddMember)]
 
 
-# ---- admin logins that are no superusers --------------------------------------------------------------------------------
+# Non-superuser admin logins
 
 
 def admins(*names: str) -> list[dict[str, Any]]:
-    """Members of a manifest that have ADMIN."""
+    """Return member entries with the ADMIN option."""
     return [{"name": name, "admin": True} for name in names]
 
 
 def admin(*groups: str) -> World:
-    """A server whose admin login inherits these groups."""
+    """Return a server whose admin login inherits these groups."""
     world = World(admin_login="ex")
     for group in groups:
         world.member("ex", group)
     return world
 
 
-def test_an_admin_login_with_admin_option_grants_in_its_own_name() -> None:
+def test_admin_login_with_admin_option_is_the_grantor() -> None:
     world = admin("boss")
     world.member("ex", "g", admin=True)
     world.member("boss", "g", admin=True)
-    (change,) = granted(world, wants("m", *admins("ex", "boss")))
+    (change,) = granted(world, make_manifest("m", *admins("ex", "boss")))
     assert change.grantor is None
 
 
@@ -471,20 +471,20 @@ def test_an_admin_login_that_inherits_admin_option_names_the_nearest_grantor() -
     world = admin("near")
     world.member("near", "far")
     world.member("far", "g", admin=True)
-    assert [c.grantor for c in granted(world, wants("m", *admins("far")))] == [world.ref("far")]
+    assert [c.grantor for c in granted(world, make_manifest("m", *admins("far")))] == [world.ref("far")]
     world.member("near", "g", admin=True)
-    assert [c.grantor for c in granted(world, wants("m", *admins("far", "near")))] == [world.ref("near")]
+    assert [c.grantor for c in granted(world, make_manifest("m", *admins("far", "near")))] == [world.ref("near")]
 
 
-def test_a_group_that_is_not_inherited_is_no_grantor() -> None:
+def test_group_that_is_not_inherited_cannot_be_the_grantor() -> None:
     world = World(admin_login="ex")
     world.member("ex", "boss", inherit=False)
     world.member("boss", "g", admin=True)
-    (change,) = granted(world, wants("m", *admins("boss")))
+    (change,) = granted(world, make_manifest("m", *admins("boss")))
     assert change.grantor is None
 
 
-def test_an_admin_login_that_inherits_the_bootstrap_superuser_grants_in_its_name() -> None:
+def test_inherited_bootstrap_superuser_is_the_grantor() -> None:
     world = admin("old", "postgres")
     world.member("old", "g", admin=True)
     world.member("m", "g", by="old")
@@ -492,12 +492,12 @@ def test_an_admin_login_that_inherits_the_bootstrap_superuser_grants_in_its_name
     assert [(c.member.name, c.grantor) for c in found if isinstance(c, AddMember)] == [("m", world.ref("postgres"))]
 
 
-def test_a_role_that_loses_admin_option_is_no_grantor() -> None:
+def test_role_that_loses_admin_option_cannot_be_the_grantor() -> None:
     world = admin("a", "boss")
     world.member("boss", "g", admin=True)
     world.member("a", "g", by="boss", admin=True)
     world.member("x", "g", by="a")
-    found = choose_grantors(changes(world, wants("m", "x", *admins("boss"))), world.state)
+    found = choose_grantors(changes(world, make_manifest("m", "x", *admins("boss"))), world.state)
     adds = {c.member.name: c.grantor for c in found if isinstance(c, AddMember)}
     assert adds == {"m": world.ref("boss"), "x": world.ref("boss")}
 
@@ -508,7 +508,7 @@ def test_admin_option_is_not_granted_back_to_ones_grantor() -> None:
     world.member("adm", "g", by="boss", admin=True)
     world.member("m", "g", by="adm", admin=True)
     world.member("ex", "g", by="m", admin=True)
-    (again,) = granted(world, wants(*admins("boss", "m", "ex")))
+    (again,) = granted(world, make_manifest(*admins("boss", "m", "ex")))
     assert (again.member.name, again.grantor, again.options["admin"]) == ("m", world.ref("boss"), True)
 
 
@@ -529,7 +529,7 @@ def test_groups_that_the_admin_login_inherits_lose_members_last() -> None:
     world.member("near", "far", by="far2", admin=True)
     world.member("far", "g", admin=True)
     world.member("x", "g", by="far")
-    removals = [taken(world, "near", "far", by="far2"), taken(world, "x", by="far")]
+    removals = [revoked(world, "near", "far", by="far2"), revoked(world, "x", by="far")]
     found = choose_grantors(removals, world.state)
     assert [c.late for c in found if isinstance(c, RemoveMember)] == [2, 1]
 
@@ -542,7 +542,7 @@ def test_no_statement_names_an_ignored_role() -> None:
     assert (problem.role, problem.code) == ("hidden", "dependent_privileges")
 
 
-# ---- cycles ---------------------------------------------------------------------------------------------------------
+# Cycles
 
 
 def added(world: World, member: str, group: str) -> AddMember:
@@ -552,7 +552,7 @@ def added(world: World, member: str, group: str) -> AddMember:
 def test_a_membership_that_would_close_a_cycle_is_revoked_first() -> None:
     world = World()
     world.member("a", "b")
-    found, problems = prevent_cycles([added(world, "b", "a"), taken(world, "a", "b")], world.state)
+    found, problems = prevent_cycles([added(world, "b", "a"), revoked(world, "a", "b")], world.state)
     assert not problems
     assert [change.early for change in found if isinstance(change, RemoveMember)] == [True]
 
@@ -576,7 +576,7 @@ def test_memberships_that_depend_on_an_early_removal_are_revoked_before_it() -> 
 def test_other_removals_come_last() -> None:
     world = World()
     world.member("x", "y")
-    found, _problems = prevent_cycles([added(world, "b", "a"), taken(world, "x", "y")], world.state)
+    found, _problems = prevent_cycles([added(world, "b", "a"), revoked(world, "x", "y")], world.state)
     assert [change.early for change in found if isinstance(change, RemoveMember)] == [False]
 
 
@@ -593,5 +593,5 @@ def test_a_membership_with_another_row_still_closes_a_cycle() -> None:
     world = World()
     world.member("a", "b")
     world.member("a", "b", by="boss")
-    _found, problems = prevent_cycles([added(world, "b", "a"), taken(world, "a", "b")], world.state)
+    _found, problems = prevent_cycles([added(world, "b", "a"), revoked(world, "a", "b")], world.state)
     assert len(problems) == 1

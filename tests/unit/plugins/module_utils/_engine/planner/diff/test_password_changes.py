@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""When a password is sent, removed, skipped or refused, and which fingerprints are recorded."""
+"""Test when a password is sent, removed, skipped or rejected, and which fingerprints are recorded."""
 
 from __future__ import annotations
 
@@ -71,7 +71,7 @@ APP: dict[str, Any] = {"name": "app", "password": HUSH}
 
 
 class Case:
-    """A server with the role app, which has LOGIN unless said otherwise, and a manifest about it."""
+    """A server with the role app, which has LOGIN by default, and a manifest that declares it."""
 
     def __init__(self, entry: Mapping[str, Any] | None = None, *, world: World | None = None, **role: Any) -> None:
         self.world = world or World()
@@ -88,7 +88,7 @@ class Case:
         return compute_fingerprint(password, self.app, self.state, key)
 
     def remembers(self, secret: str = HUSH, key: bytes = KEY) -> Case:
-        """A record of this password is stored."""
+        """Record a fingerprint for this password."""
         self.records(self.print_of(secret, key))
         return self
 
@@ -97,7 +97,7 @@ class Case:
         return self
 
     def stores(self, verifier: str | None, encryption: str = "scram-sha-256") -> Case:
-        """The admin login may read pg_authid, and there this is what is stored."""
+        """Store this verifier in pg_authid, and allow the admin login to read it."""
         self.facts = replace(self.facts, verifiers={self.app.oid: verifier}, encryption=encryption)
         return self
 
@@ -110,19 +110,19 @@ class Case:
         return bool(changes)
 
     def plan(self, options: PasswordOptions = KEYED, **policy: Any) -> tuple[list[Change], dict[str, str]]:
-        """What would be done about passwords, and what is withheld, with the reason."""
+        """Return the planned password changes, and the skipped ones with their reasons."""
         scope = self.world.scope(self.policy)
         outcome = make_plan(self.policy, self.state, scope, Lookups(), PolicyOptions(**policy), passwords=options)
         assert not outcome.problems
-        held = {type(item.change).__name__: item.reason for item in outcome.plan.skipped}
-        return [change for change in outcome.plan.changes if isinstance(change, SetPassword)], held
+        skipped = {type(item.change).__name__: item.reason for item in outcome.plan.skipped}
+        return [change for change in outcome.plan.changes if isinstance(change, SetPassword)], skipped
 
 
 def options(update: str, **more: Any) -> PasswordOptions:
     return PasswordOptions(update=update, **{"key": KEY, **more})
 
 
-# ---- on_change -------------------------------------------------------------------------------------------------------
+# on_change
 
 
 def test_on_change_a_password_that_was_sent_is_not_sent_again() -> None:
@@ -139,11 +139,11 @@ def test_on_change_a_password_that_was_sent_is_not_sent_again() -> None:
     ],
     ids=["no record", "another password", "another key", "another encryption"],
 )
-def test_on_change_what_the_record_does_not_know_is_sent(case: Case) -> None:
+def test_on_change_sends_a_password_without_a_matching_fingerprint(case: Case) -> None:
     assert case.sent()
 
 
-def test_a_fingerprint_belongs_to_one_life_of_one_role_in_one_cluster() -> None:
+def test_fingerprint_is_specific_to_the_role_oid_and_the_cluster() -> None:
     case = Case()
     password, state = get_declared_passwords(case.policy)["app"], case.state
     elsewhere = replace(state, server=replace(state.server, system_identifier="8000"))
@@ -159,13 +159,13 @@ def test_a_fingerprint_belongs_to_one_life_of_one_role_in_one_cluster() -> None:
     assert len(prints) == 7
 
 
-def test_on_change_never_looks_at_what_the_server_stores() -> None:
+def test_on_change_ignores_the_stored_verifier() -> None:
     assert not Case().remembers().stores(scram("changed by hand")).sent()
     assert Case().stores(scram(HUSH)).sent()
 
 
 @pytest.mark.parametrize("update", ["on_change", "on_drift"])
-def test_login_found_missing_brings_the_password_along(update: str) -> None:
+def test_restoring_login_also_sends_the_password(update: str) -> None:
     assert Case(login=False).remembers().sent(options(update))
     assert Case(login=False).remembers().stores(scram(HUSH)).sent(options(update))
 
@@ -174,16 +174,16 @@ def test_an_invalidated_fingerprint_resends_the_password() -> None:
     assert Case().records(None).sent()
 
 
-# ---- always, on_create -----------------------------------------------------------------------------------------------
+# always, on_create
 
 
-def test_always_sends_whatever_is_known() -> None:
+def test_always_sends_the_password_unconditionally() -> None:
     assert Case().remembers().stores(scram(HUSH)).sent(options("always"))
     assert Case().sent(options("always", key=None))
 
 
 @pytest.mark.parametrize("login", [True, False])
-def test_on_create_sends_nothing_to_a_role_that_exists_not_even_where_login_is_missing(login: bool) -> None:
+def test_on_create_skips_an_existing_role_even_without_login(login: bool) -> None:
     case = Case(login=login).stores(None)
     assert not case.sent(options("on_create"))
     scope = case.world.scope(case.policy)
@@ -192,7 +192,7 @@ def test_on_create_sends_nothing_to_a_role_that_exists_not_even_where_login_is_m
 
 
 @pytest.mark.parametrize("update", ["on_change", "on_drift", "on_create", "always"])
-def test_a_role_that_the_run_creates_gets_its_password_in_any_case(update: str) -> None:
+def test_new_role_always_gets_its_password(update: str) -> None:
     case = Case({"name": "new", "password": HUSH})
     ref = RoleRef(-1, "new")
     for key in (KEY, None):
@@ -200,14 +200,14 @@ def test_a_role_that_the_run_creates_gets_its_password_in_any_case(update: str) 
         assert found == [SetPassword(ref, "passwords.new", created=True)]
 
 
-def test_a_role_that_nobody_creates_gets_none() -> None:
+def test_role_that_is_not_created_gets_no_password() -> None:
     case = Case({"name": "new", "password": HUSH})
     assert case.changes() == []
     case = Case({"name": "new"})
     assert find_password_changes(case.policy, case.state, KEYED, [RoleRef(-1, "new")]) == []
 
 
-# ---- on_drift --------------------------------------------------------------------------------------------------------
+# on_drift
 
 MD5 = "md5" + hashlib.md5(b"hush-hushapp", usedforsecurity=False).hexdigest()
 VERIFIER = scram(HUSH)
@@ -220,15 +220,15 @@ VERIFIER = scram(HUSH)
         ({}, scram(HUSH, 10), "scram-sha-256", False),
         ({}, scram("other"), "scram-sha-256", True),
         ({}, None, "scram-sha-256", True),
-        # md5 becomes SCRAM, whatever the server's own setting is
+        # An MD5 hash is replaced with SCRAM, regardless of the server's setting
         ({}, MD5, "scram-sha-256", True),
         ({}, MD5, "md5", True),
-        # unless the server is to hash by its own setting
+        # unless the entry defers to the server's setting
         ({"password_encryption": "server"}, MD5, "md5", False),
         ({"password_encryption": "server"}, MD5, "scram-sha-256", True),
         ({"password_encryption": "server"}, scram(HUSH), "scram-sha-256", False),
         ({"password_encryption": "server"}, scram(HUSH), "md5", True),
-        # a verifier is compared as it is
+        # A verifier is compared verbatim
         ({"password": VERIFIER}, VERIFIER, "scram-sha-256", False),
         ({"password": VERIFIER}, scram(HUSH, 10), "scram-sha-256", True),
         ({"password": MD5}, MD5, "scram-sha-256", False),
@@ -236,24 +236,24 @@ VERIFIER = scram(HUSH)
         ({"password": MD5}, None, "scram-sha-256", True),
     ],
 )
-def test_on_drift_what_the_server_stores_decides(
+def test_on_drift_compares_the_stored_verifier(
     entry: dict[str, Any], stored: str | None, server: str, sent: bool
 ) -> None:
     case = Case({**APP, **entry}).stores(stored, server)
     assert case.sent(options("on_drift")) is sent
-    # With a key or without one, and whatever the record says.
+    # The key and the recorded fingerprint make no difference.
     assert case.sent(options("on_drift", key=None)) is sent
     case.records(case.print_of("other") if sent is False else case.print_of(str(entry.get("password", HUSH))))
     assert case.sent(options("on_drift")) is sent
 
 
-def test_on_drift_where_nobody_may_look_the_fingerprint_decides() -> None:
+def test_on_drift_uses_the_fingerprint_if_pg_authid_is_unreadable() -> None:
     assert not Case().remembers().sent(options("on_drift"))
     assert Case().remembers("other").sent(options("on_drift"))
 
 
 @pytest.mark.parametrize("stored", ["nonsense", scram(HUSH).replace("$4096:", "$99999999999:")])
-def test_on_drift_what_cannot_be_compared_is_left_to_the_fingerprint(stored: str) -> None:
+def test_on_drift_uses_the_fingerprint_if_the_verifier_cannot_be_compared(stored: str) -> None:
     assert not Case().remembers().stores(stored).sent(options("on_drift"))
     assert Case().remembers("other").stores(stored).sent(options("on_drift"))
     assert Case().stores(stored).sent(options("on_drift", key=None))
@@ -265,12 +265,12 @@ def test_on_drift_without_md5_the_fingerprint_decides(monkeypatch: pytest.Monkey
     assert not case.sent(options("on_drift"))
 
 
-# ---- a password that is taken out ------------------------------------------------------------------------------------
+# Removing a password
 
 BARE = {"name": "app"}
 
 
-def taken_out(case: Case, **more: Any) -> list[SetPassword]:
+def plan_removal(case: Case, **more: Any) -> list[SetPassword]:
     return [change for change in case.changes(replace(KEYED, **more)) if isinstance(change, SetPassword)]
 
 
@@ -278,12 +278,12 @@ def taken_out(case: Case, **more: Any) -> list[SetPassword]:
 @pytest.mark.parametrize("entry", [BARE, {**BARE, "login": False}])
 @pytest.mark.parametrize("fingerprint", [b"x" * 32, None])
 @pytest.mark.parametrize("update", ["on_change", "on_drift", "on_create", "always"])
-def test_a_password_of_ours_is_taken_away_also_where_somebody_set_nologin_before(
+def test_managed_password_is_removed_even_if_the_role_is_already_nologin(
     login: bool, entry: Any, fingerprint: bytes | None, update: str
 ) -> None:
     case = Case(entry, login=login).records(fingerprint)
     for key in (KEY, None):
-        (change,) = taken_out(case, key=key, update=update)
+        (change,) = plan_removal(case, key=key, update=update)
         assert change == SetPassword(case.app, "roles[0]", clear=True)
 
 
@@ -294,37 +294,35 @@ def test_a_password_of_ours_is_taken_away_also_where_somebody_set_nologin_before
         (False, "x", True, True),
         (True, None, True, False),
         (False, None, True, False),
-        # Where nobody may look, a role that loses LOGIN may have had one.
+        # If pg_authid is unreadable, a role that loses LOGIN may have a password.
         (True, None, False, True),
         (False, None, False, False),
     ],
 )
-def test_a_password_that_is_not_ours_is_only_reported(
-    login: bool, stored: str | None, readable: bool, reported: bool
-) -> None:
+def test_unmanaged_password_is_only_reported(login: bool, stored: str | None, readable: bool, reported: bool) -> None:
     case = Case(BARE, login=login)
     if readable:
         case.stores(stored)
-    assert taken_out(case) == [SetPassword(case.app, "roles[0]", clear=True, managed=False)] * reported
-    done, held = case.plan()
+    assert plan_removal(case) == [SetPassword(case.app, "roles[0]", clear=True, managed=False)] * reported
+    done, skipped = case.plan()
     assert done == []
-    assert held == ({"SetPassword": "unmanaged_password"} if reported else {})
+    assert skipped == ({"SetPassword": "unmanaged_password"} if reported else {})
 
 
-def test_with_login_true_the_stored_password_is_left_alone() -> None:
+def test_login_true_preserves_the_stored_password() -> None:
     entry = {**BARE, "login": True}
-    assert taken_out(Case(entry).records(b"x" * 32).stores("x")) == []
-    assert taken_out(Case(entry, login=False).records(b"x" * 32).stores("x")) == []
+    assert plan_removal(Case(entry).records(b"x" * 32).stores("x")) == []
+    assert plan_removal(Case(entry, login=False).records(b"x" * 32).stores("x")) == []
 
 
-def test_nothing_is_taken_from_roles_that_somebody_else_looks_after() -> None:
+def test_passwords_of_externally_managed_roles_are_not_removed() -> None:
     for entry, world in (({**BARE, "external": True}, None), ({"name": "postgres"}, None)):
         case = Case(entry, world=world).stores("x")
         case.facts = replace(case.facts, fingerprints={role.name: b"x" for role in case.state.roles.values()})
-        assert taken_out(case) == []
+        assert plan_removal(case) == []
 
 
-# ---- filters ---------------------------------------------------------------------------------------------------------
+# Filters
 
 
 @pytest.mark.parametrize("mode", ["authoritative", "adopt"])
@@ -335,38 +333,38 @@ def test_authoritative_and_adopt_set_and_clear_passwords(mode: str) -> None:
     assert case.plan(mode=mode) == ([SetPassword(case.app, "roles[0]", clear=True)], {})
 
 
-def test_additive_sets_a_password_only_where_the_run_creates_the_role() -> None:
+def test_additive_sets_passwords_only_for_new_roles() -> None:
     assert Case().plan(mode="additive") == ([], {"SetPassword": "mode"})
-    done, held = Case({"name": "new", "password": HUSH}).plan(mode="additive")
+    done, skipped = Case({"name": "new", "password": HUSH}).plan(mode="additive")
     assert done == [SetPassword(RoleRef(-1, "new"), "passwords.new", created=True)]
-    assert held == {}
+    assert skipped == {}
 
 
-def test_additive_takes_no_password_away() -> None:
+def test_additive_removes_no_password() -> None:
     assert Case(BARE).records(b"x").plan(mode="additive") == (
         [],
         {"AlterRole": "mode", "SetPassword": "mode"},
     )
 
 
-def test_the_executors_own_password_is_set_but_never_taken_away() -> None:
+def test_password_of_the_executor_is_set_but_never_removed() -> None:
     done, _held = Case(world=World(admin_login="app")).plan()
     assert [type(change) for change in done] == [SetPassword]
     case = Case(BARE, world=World(admin_login="app")).records(b"x" * 32)
     assert case.plan() == ([], {"AlterRole": "self_protection", "SetPassword": "self_protection"})
-    # A login that became another role with session_role is the admin login as well.
+    # A login that switched roles with session_role still counts as the admin login.
     case = Case(BARE, world=World(login="app")).records(b"x" * 32)
     assert case.plan()[1]["SetPassword"] == "self_protection"
 
 
-def test_the_bootstrap_superusers_password_is_nobodys_to_set_here() -> None:
+def test_password_of_the_bootstrap_superuser_is_never_set() -> None:
     case = Case({"name": "postgres", "password": HUSH})
-    done, held = case.plan()
+    done, skipped = case.plan()
     assert done == []
-    assert held["SetPassword"] == "external"
+    assert skipped["SetPassword"] == "external"
 
 
-# ---- the key ---------------------------------------------------------------------------------------------------------
+# The key
 
 
 @pytest.mark.parametrize(
@@ -392,7 +390,7 @@ def test_fingerprints_need_a_key(options: PasswordOptions, readable: bool, neede
     assert (found in check_passwords([], case.policy, case.state, options)) is needed
 
 
-def test_the_problem_of_a_missing_key_counts_the_roles() -> None:
+def test_missing_key_error_counts_the_roles() -> None:
     policy = read_policy({"roles": [{**APP, "name": name} for name in "abc"]}, Secrets())
     found = check_fingerprint_key(policy, PasswordOptions(), readable=False)
     assert found is not None
@@ -402,11 +400,11 @@ def test_the_problem_of_a_missing_key_counts_the_roles() -> None:
     assert alone.message.endswith('the password of role "app" has changed')
 
 
-def test_without_passwords_no_key_is_missed() -> None:
+def test_key_is_not_required_without_passwords() -> None:
     assert check_fingerprint_key(Case(BARE).policy, PasswordOptions(), readable=False) is None
 
 
-# ---- clear text ------------------------------------------------------------------------------------------------------
+# Cleartext
 
 
 @pytest.mark.parametrize(
@@ -418,23 +416,25 @@ def test_without_passwords_no_key_is_missed() -> None:
         ({"password_encryption": "server", "password": VERIFIER}, False, False),
     ],
 )
-def test_clear_text_goes_over_no_open_network(entry: dict[str, Any], cleartext: bool, refused: bool) -> None:
+def test_cleartext_is_not_sent_over_an_unencrypted_network(
+    entry: dict[str, Any], cleartext: bool, refused: bool
+) -> None:
     case = Case({**APP, **entry})
     found = check_passwords(case.changes(), case.policy, case.state, replace(KEYED, cleartext=cleartext))
     assert [item.role for item in found] == ["app"] * refused
     if refused:
         assert "allow_cleartext" in str(found[0].hint)
         assert HUSH not in found[0].text
-    # Only where it would be sent.
+    # This applies only if the password would be sent.
     assert check_passwords([], case.policy, case.state, replace(KEYED, cleartext=cleartext)) == []
 
 
-def test_taking_a_password_away_shows_none() -> None:
+def test_removing_a_password_sends_no_cleartext() -> None:
     case = Case(BARE).records(b"x" * 32)
     assert check_passwords(case.changes(), case.policy, case.state, PasswordOptions(cleartext=False)) == []
 
 
-# ---- the state store -------------------------------------------------------------------------------------------------
+# The state store
 
 DENIED = Problem(message="denied", code="insufficient_privilege")
 MISSING = StoreStatus("postgres")
@@ -530,7 +530,7 @@ def test_a_record_is_written_whenever_a_password_is_sent_and_a_key_is_known(upda
     assert compute_fingerprints(plan, case.policy, case.state, {"app": case.app.oid}, KEY) == {"app": case.print_of()}
 
 
-def test_a_new_roles_record_is_written_under_the_oid_that_it_got() -> None:
+def test_fingerprint_of_a_new_role_is_recorded_under_its_assigned_oid() -> None:
     case = Case(NEW)
     plan = decide(case, options("on_create")).plan
     expected = compute_fingerprint(get_declared_passwords(case.policy)["new"], RoleRef(777, "new"), case.state, KEY)
@@ -546,7 +546,7 @@ def test_orphaned_fingerprints_are_deleted_only_along_with_another_write() -> No
     ]
 
 
-# ---- verification ----------------------------------------------------------------------------------------------------
+# Verification
 
 
 @pytest.mark.parametrize(
@@ -561,14 +561,14 @@ def test_orphaned_fingerprints_are_deleted_only_along_with_another_write() -> No
         (options("on_create"), "on_create"),
     ],
 )
-def test_before_the_commit_what_was_just_sent_is_not_sent_again(options: PasswordOptions, update: str) -> None:
+def test_verification_does_not_resend_a_password_before_commit(options: PasswordOptions, update: str) -> None:
     assert make_verification_options(options) == replace(options, update=update)
 
 
 @pytest.mark.parametrize("update", ["on_change", "on_drift", "on_create", "always"])
 @pytest.mark.parametrize("key", [KEY, None])
 @pytest.mark.parametrize("readable", [True, False])
-def test_a_run_that_did_its_work_finds_nothing_to_do(update: str, key: bytes | None, readable: bool) -> None:
+def test_verification_finds_no_changes_after_a_successful_apply(update: str, key: bytes | None, readable: bool) -> None:
     used = options(update, key=key)
     case = Case()
     if readable and update == "on_drift":
@@ -576,7 +576,7 @@ def test_a_run_that_did_its_work_finds_nothing_to_do(update: str, key: bytes | N
     if key is not None:
         case.remembers()
     if check_fingerprint_key(case.policy, used, readable=readable and update == "on_drift"):
-        return  # it would not have begun
+        return  # the apply would not have started
     assert not case.sent(make_verification_options(used))
 
 

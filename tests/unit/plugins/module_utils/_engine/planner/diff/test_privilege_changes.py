@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""What differs on objects, columns and default privileges, and how rules are bound to what exists."""
+"""Test privilege changes on objects, columns and default privileges, and how entries resolve to objects."""
 
 from __future__ import annotations
 
@@ -34,7 +34,10 @@ from ansible_collections.pg_access.reconcile.tests.support.unit.world import (
 
 
 def server(*names: str, version: int = 17) -> World:
-    """A server with the roles a, b and o, and these. Everybody has USAGE on ``public``, so no line brings it."""
+    """Return a server with roles a, b, o and any others given.
+
+    PUBLIC has USAGE on the ``public`` schema, so entries do not imply an additional grant.
+    """
     world = World(version)
     world.schema("public", "postgres", ("PUBLIC", "USAGE", "postgres"))
     for name in ("a", "b", "o", *names):
@@ -46,7 +49,7 @@ def manifest(*grants: Any, **keys: Any) -> dict[str, Any]:
     return {"roles": declared("a", "b", "o"), "grants": list(grants), **keys}
 
 
-# ---- objects ---------------------------------------------------------------------------------------------------------
+# Objects
 
 
 def test_a_missing_privilege_is_granted_and_a_present_one_is_not() -> None:
@@ -56,7 +59,7 @@ def test_a_missing_privilege_is_granted_and_a_present_one_is_not() -> None:
     assert world.sql(raw) == ['GRANT INSERT ON TABLE "public"."t" TO "a"']
 
 
-def test_a_surplus_privilege_is_revoked_whoever_granted_it() -> None:
+def test_undeclared_privilege_is_revoked_regardless_of_grantor() -> None:
     world = server()
     world.table("public", "t", "o", ("a", "SELECT", "o"), ("b", "SELECT*", "o"), ("a", "SELECT", "b"))
     assert world.sql(manifest()) == [
@@ -67,7 +70,7 @@ def test_a_surplus_privilege_is_revoked_whoever_granted_it() -> None:
     ]
 
 
-def test_public_keeps_only_what_postgresql_gives_it_by_itself() -> None:
+def test_public_keeps_only_its_built_in_privileges() -> None:
     world = server()
     world.table("public", "t", "o", ("PUBLIC", "SELECT", "o"))
     world.objects("function", "public", ["f"], "o", ("PUBLIC", "EXECUTE", "o"))
@@ -75,7 +78,7 @@ def test_public_keeps_only_what_postgresql_gives_it_by_itself() -> None:
     assert world.sql(manifest(schemas=[])) == []
 
 
-def test_what_public_holds_is_still_granted_to_roles() -> None:
+def test_privilege_held_by_public_is_still_granted_to_roles() -> None:
     world = server()
     world.table("public", "t", "o", ("PUBLIC", "SELECT", "o"))
     assert world.sql(manifest(rule("a", "SELECT", "table", "public", "t"), schemas=[])) == [
@@ -94,7 +97,7 @@ def test_an_owners_own_privileges_are_granted_but_never_revoked() -> None:
     )
 
 
-def test_a_surplus_grant_option_is_revoked_alone() -> None:
+def test_undeclared_grant_option_is_revoked_separately() -> None:
     world = server()
     world.table("public", "t", "o", ("a", "SELECT*", "o"))
     raw = manifest(rule("a", "SELECT", "table", "public", "t"))
@@ -112,7 +115,7 @@ def test_a_missing_grant_option_is_an_upgrade() -> None:
     assert change.with_grant_option
 
 
-def test_a_line_that_takes_wins() -> None:
+def test_absent_entry_takes_precedence() -> None:
     world = server()
     world.objects("table", "public", ["t", "u"], "o")
     raw = manifest(
@@ -123,7 +126,7 @@ def test_a_line_that_takes_wins() -> None:
     assert world.sql(raw) == ['GRANT SELECT, INSERT ON TABLE "public"."t" TO "a"']
 
 
-def test_wildcards_leave_out_objects_of_extensions() -> None:
+def test_wildcards_exclude_extension_objects() -> None:
     world = server()
     world.objects("table", "public", ["t"], "o", extension=True)
     wildcard = manifest(rule("a", "SELECT", "table", "public", "*"))
@@ -136,7 +139,7 @@ def test_wildcards_leave_out_objects_of_extensions() -> None:
     ]
 
 
-def test_an_extensions_object_gets_only_what_a_rule_with_its_name_says() -> None:
+def test_extension_object_is_affected_only_by_entries_that_name_it() -> None:
     world = server()
     world.objects("table", "public", ["t"], "o", ("b", "DELETE", "o"), extension=True)
     plan = world.plan(manifest(rule("a", "SELECT", "table", "public", "t")))
@@ -170,7 +173,7 @@ def test_an_allowed_privilege_keeps_its_grant_option_on_an_unmanaged_object() ->
     assert world.sql(raw) == ['REVOKE INSERT ON TABLE "public"."t" FROM "b"']
 
 
-def test_all_means_what_the_server_has() -> None:
+def test_all_expands_to_the_privileges_of_the_server_version() -> None:
     raw = manifest(rule("a", "ALL", "table", "public", "t"))
     for version, there in ((16, False), (17, True)):
         world = server(version=version)
@@ -179,7 +182,7 @@ def test_all_means_what_the_server_has() -> None:
         assert ("MAINTAIN" in statement) is there
 
 
-# ---- columns ---------------------------------------------------------------------------------------------------------
+# Columns
 
 
 def test_columns_without_an_acl_are_granted_and_those_with_one_compared() -> None:
@@ -194,7 +197,7 @@ def test_columns_without_an_acl_are_granted_and_those_with_one_compared() -> Non
     ]
 
 
-def test_an_absent_rule_for_a_table_is_about_its_columns_too() -> None:
+def test_absent_entry_for_a_table_also_covers_its_columns() -> None:
     world = server()
     table = world.table("public", "t", "o")
     world.column("public", table, "c", "o", ("a", "SELECT", "o"))
@@ -211,17 +214,17 @@ def test_a_grant_on_a_table_is_not_repeated_on_its_columns(name: str) -> None:
     assert world.sql(raw) == ['REVOKE UPDATE ("c") ON TABLE "public"."t" FROM "b"']
 
 
-def test_an_owner_needs_no_column_privilege_beside_its_own() -> None:
+def test_owner_needs_no_separate_column_privilege() -> None:
     world = server()
     table = world.table("public", "t", "o")
     lookups = Lookups(columns={"c": frozenset((table.oid,))})
     assert world.sql(manifest(rule("o", "SELECT", "table", "public", "t", columns=["c"])), lookups) == []
 
 
-# ---- default privileges ----------------------------------------------------------------------------------------------
+# Default privileges
 
 
-def test_default_privileges_in_managed_schemas_converge_whoever_creates_there() -> None:
+def test_default_privileges_in_managed_schemas_converge_for_every_creator() -> None:
     world = server("x")
     world.default("o", "public", "table", ("b", "SELECT", "o"), ("a", "SELECT*", "o"), ("PUBLIC", "SELECT", "o"))
     world.default("x", "public", "table", ("b", "SELECT", "x"))
@@ -235,7 +238,7 @@ def test_default_privileges_in_managed_schemas_converge_whoever_creates_there() 
     ]
 
 
-def test_a_global_layer_starts_from_the_built_in_default_and_a_schemas_from_nothing() -> None:
+def test_global_defaults_start_from_the_built_in_acl_and_schema_defaults_start_empty() -> None:
     world = server()
     raw = manifest(default_privileges=[default("o", None, "function", "public", "EXECUTE", state="absent")])
     assert world.sql(raw) == ['ALTER DEFAULT PRIVILEGES FOR ROLE "o" REVOKE EXECUTE ON ROUTINES FROM PUBLIC']
@@ -245,7 +248,7 @@ def test_a_global_layer_starts_from_the_built_in_default_and_a_schemas_from_noth
     ]
 
 
-def test_in_the_global_layer_a_line_only_adds() -> None:
+def test_global_default_privileges_are_additive() -> None:
     world = server()
     world.default("o", None, "table", ("b", "SELECT", "o"))
     plan = world.plan(manifest(default_privileges=[default("o", None, "table", "a", "SELECT")]))
@@ -267,7 +270,7 @@ def test_default_privileges_on_large_objects_need_18() -> None:
     assert late.message == "default privileges on large objects require PostgreSQL 18, but the server is version 17"
 
 
-# ---- rules and what exists -------------------------------------------------------------------------------------------
+# Resolving entries to objects
 
 
 def only_problem(world: World, *grants: Any, lookups: Lookups | None = None) -> Problem:
@@ -307,7 +310,7 @@ def only_problem(world: World, *grants: Any, lookups: Lookups | None = None) -> 
         ),
     ],
 )
-def test_a_rule_on_what_is_not_there_says_what_is(grant: Any, message: str, hint: str | None) -> None:
+def test_entry_for_a_missing_object_suggests_existing_ones(grant: Any, message: str, hint: str | None) -> None:
     world = server()
     world.schema("sale")
     world.table("public", "order", "o")
@@ -321,7 +324,7 @@ def test_a_rule_on_what_is_not_there_says_what_is(grant: Any, message: str, hint
         assert problem.hint == hint
 
 
-def test_a_routine_is_found_by_what_its_types_mean() -> None:
+def test_routine_is_matched_by_its_resolved_argument_types() -> None:
     world = server()
     (first,) = world.objects("function", "public", ["f"], "o", arguments="integer")
     (second,) = world.objects("function", "public", ["f"], "o", arguments='s."my type"')
@@ -346,7 +349,7 @@ def test_two_spellings_of_a_routine_mean_the_same() -> None:
     assert world.sql(manifest(*lines), lookups) == ['REVOKE EXECUTE ON ROUTINE "public"."f"(integer) FROM "a"']
 
 
-def test_a_column_that_is_not_there_is_a_problem_at_its_own_place() -> None:
+def test_missing_column_is_reported_at_its_own_path() -> None:
     world = server()
     world.table("public", "t", "o")
     for name, message in (
@@ -357,7 +360,7 @@ def test_a_column_that_is_not_there_is_a_problem_at_its_own_place() -> None:
         assert (problem.message, problem.path) == (message, "grants[0].columns")
 
 
-def test_a_wildcard_in_an_empty_schema_may_speak_of_any_column() -> None:
+def test_wildcard_in_an_empty_schema_accepts_any_column() -> None:
     world = server()
     _rules, problems = bind_entries(
         read_policy(manifest(rule("a", "SELECT", "table", "public", "*", columns=["c"]))), world.state, Lookups()
@@ -365,7 +368,7 @@ def test_a_wildcard_in_an_empty_schema_may_speak_of_any_column() -> None:
     assert problems == []
 
 
-def test_an_untrusted_language_takes_no_grants() -> None:
+def test_untrusted_language_cannot_be_granted() -> None:
     world = server()
     world.objects("language", None, ["c"], "postgres")
     problem = only_problem(world, rule("a", "USAGE", "language", None, "c"), lookups=Lookups(untrusted={"c"}))
@@ -381,7 +384,7 @@ def test_an_untrusted_language_takes_no_grants() -> None:
         (rule("a", "ALL", "table", "public", "t"), 14, []),
     ],
 )
-def test_what_the_server_is_too_old_for_is_a_problem(grant: Any, version: int, codes: list[str]) -> None:
+def test_feature_unsupported_by_the_server_version_is_a_problem(grant: Any, version: int, codes: list[str]) -> None:
     world = server(version=version)
     world.table("public", "t", "o")
     world.objects("parameter", None, ["work_mem"], "postgres")

@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Which schemas and objects a manifest manages, and what its patterns mean."""
+"""Test which schemas and objects a manifest manages, and how its patterns match."""
 
 from __future__ import annotations
 
@@ -34,11 +34,11 @@ def test_only_declared_schemas_are_managed() -> None:
     assert not found.shared and not found.spares_public
 
 
-def test_a_rule_on_a_schema_itself_needs_no_look_at_its_objects() -> None:
+def test_entry_for_a_schema_does_not_require_inspecting_its_objects() -> None:
     assert not scope(grants=[rule("public", "CREATE", "schema", None, "public", state="absent")]).inspected
 
 
-def test_files_of_other_tools_manage_what_they_name() -> None:
+def test_files_of_other_tools_manage_the_schemas_they_reference() -> None:
     claims = (
         *(("schema", "s", f"grants[{number}]") for number in range(7)),
         ("schema", "pg_catalog", "grants[7]"),
@@ -62,7 +62,7 @@ def test_a_file_for_one_database_is_refused_in_another(name: str, message: str |
     )
 
 
-# ---- patterns --------------------------------------------------------------------------------------------------------
+# Patterns
 
 
 @pytest.mark.parametrize(
@@ -90,20 +90,20 @@ def test_only_a_star_is_special_in_a_pattern(name: str, pattern: str, matched: b
 
 
 def tenants() -> World:
-    """Make a server with two schemas that a pattern can mean, and others."""
+    """Create a server with two schemas that match a pattern, and others that do not."""
     world = World()
     for name in ("tenant_1", "tenant_2", "shop", "pg_catalog"):
         world.schema(name, "o")
     return world
 
 
-def test_a_policy_without_patterns_stays_as_it_is() -> None:
+def test_policy_without_patterns_is_unchanged() -> None:
     raw = {"schemas": [{"name": "new"}], "grants": [rule("a", "SELECT", "table", "other", "*")]}
     assert tenants().policy(raw) == DesiredState.from_policy(read_policy(raw))
 
 
-def test_patterns_mean_schemas_that_are_there() -> None:
-    """The entry of a single schema wins, whatever their order is."""
+def test_patterns_match_existing_schemas() -> None:
+    """An entry for a specific schema takes precedence, regardless of order."""
     policy = tenants().policy({"schemas": [{"name": "*", "owner": "o"}, {"name": ["shop", "new"], "owner": "p"}]})
     assert {name: (schema.source, schema.owner) for name, schema in policy.schemas.items()} == {
         "shop": ("schemas[1]", "p"),
@@ -113,7 +113,7 @@ def test_patterns_mean_schemas_that_are_there() -> None:
     }
 
 
-def test_lines_mean_the_declared_schemas_that_match() -> None:
+def test_entries_apply_to_matching_managed_schemas() -> None:
     policy = tenants().policy(
         {
             "schemas": [{"name": ["tenant_2", "tenant_3"]}, {"name": "shop_*"}],
@@ -138,7 +138,7 @@ def test_a_pattern_needs_an_entry_under_schemas() -> None:
         tenants().policy({"schemas": [{"name": "shop"}], "grants": [line]})
 
 
-def test_a_profile_makes_a_role_for_each_schema_that_matches() -> None:
+def test_profile_generates_a_role_for_each_matching_schema() -> None:
     raw = {
         "profiles": {
             "reader": {
@@ -163,7 +163,7 @@ def test_a_profile_makes_a_role_for_each_schema_that_matches() -> None:
     assert 'generates role "tenant_2_reader" for schema "tenant_2"' in caught.value.problems[0].message
 
 
-def test_patterns_that_match_nothing_or_schemas_of_others_are_warnings() -> None:
+def test_patterns_matching_no_schema_or_foreign_schemas_cause_warnings() -> None:
     policy = tenants().policy({"schemas": [{"name": ["none_*", "tenant_*"], "owner": "p"}]})
     assert policy.warnings == (
         'schemas[0]: no schema matches "none_*"',

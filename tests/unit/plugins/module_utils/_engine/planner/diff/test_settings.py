@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Settings of roles: how they are written, compared, planned and shown, and what stands in their way."""
+"""Test how role settings are parsed, compared, planned, validated and reported."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ def role(config: Any, **keys: Any) -> dict[str, Any]:
 
 
 def world(config: dict[str, str] | None = None, **keys: Any) -> World:
-    """A server that knows some parameters, with a role r where it has settings."""
+    """Return a server with some known parameters and, if settings are given, a role r that has them."""
     made = World(**keys)
     for name in ("work_mem", "jit", "TimeZone", "search_path", "createrole_self_grant", "transaction_read_only"):
         made.setting(name)
@@ -46,7 +46,7 @@ def world(config: dict[str, str] | None = None, **keys: Any) -> World:
     return made
 
 
-# ---- names and values ------------------------------------------------------------------------------------------------
+# Names and values
 
 
 @pytest.mark.parametrize(
@@ -62,7 +62,7 @@ def world(config: dict[str, str] | None = None, **keys: Any) -> World:
         ('a"b', ('a"b',)),
     ],
 )
-def test_a_declared_list_is_taken_apart(text: str, elements: Any) -> None:
+def test_declared_list_is_split_into_elements(text: str, elements: Any) -> None:
     assert settings.parse_declared_value("search_path", text) == elements
     assert settings.parse_declared_value("search_path", settings.format_value("search_path", elements)) == elements
     assert settings.parse_declared_value("application_name", text) == (text,)
@@ -74,13 +74,13 @@ def test_malformed_list_is_refused(text: str) -> None:
         settings.parse_declared_value("search_path", text)
 
 
-def test_a_library_without_a_name_would_keep_everybody_out() -> None:
+def test_empty_library_name_is_rejected_because_it_prevents_login() -> None:
     with pytest.raises(InvalidValue):
         settings.parse_declared_value("session_preload_libraries", '""')
 
 
 def test_an_empty_list_can_be_declared() -> None:
-    # Every version stores an empty name among names, and it leads nowhere.
+    # Every version accepts an empty name in a list of identifiers, where it matches nothing.
     assert settings.parse_declared_value("search_path", "") == ("",)
     assert settings.parse_declared_value("session_preload_libraries", "") == ()
 
@@ -108,7 +108,7 @@ def test_an_empty_list_can_be_declared() -> None:
         ("application_name", "a,b", ("a, b",), False),
     ],
 )
-def test_what_the_catalog_holds_is_compared(name: str, stored: str, wanted: Any, same: bool) -> None:
+def test_settings_are_compared_in_catalog_format(name: str, stored: str, wanted: Any, same: bool) -> None:
     assert settings.matches_stored_value(name, stored, wanted) is same
 
 
@@ -132,7 +132,7 @@ def test_an_exported_empty_list_can_be_declared_again(name: str) -> None:
         (RawNumber("0x10"), "0x10"),
     ],
 )
-def test_numbers_and_booleans_become_text(raw: Any, text: str) -> None:
+def test_numbers_and_booleans_become_strings(raw: Any, text: str) -> None:
     report = Report()
     option = {"type": "dict", "settings": True}
     assert ManifestValidator(report).read_value({"Work_Mem": raw}, option, "c") == {"work_mem": (text,)}
@@ -140,7 +140,7 @@ def test_numbers_and_booleans_become_text(raw: Any, text: str) -> None:
 
 
 @pytest.mark.parametrize("raw", [["a"], {"a": 1}, datetime.date(2027, 1, 31), float("inf"), float("nan")])
-def test_values_that_are_no_setting_are_refused(raw: Any) -> None:
+def test_invalid_setting_values_are_rejected(raw: Any) -> None:
     with pytest.raises(ManifestInvalid) as caught:
         read(role({"work_mem": raw, "jit": True}))
     (problem,) = caught.value.problems
@@ -150,7 +150,7 @@ def test_values_that_are_no_setting_are_refused(raw: Any) -> None:
 
 
 @pytest.mark.parametrize("name", ["", "a b", "1a", "a..b", "a.", "a-b", "x" * 64, "a." + "x" * 64, 5, True])
-def test_names_that_are_no_parameter_are_refused(name: Any) -> None:
+def test_invalid_parameter_names_are_rejected(name: Any) -> None:
     with pytest.raises(ManifestInvalid) as caught:
         read(role({name: "x"}))
     assert len(caught.value.problems) == 1
@@ -162,7 +162,7 @@ def test_a_name_twice_in_different_case_is_one_problem() -> None:
     (problem,) = caught.value.problems
     assert problem.path == "roles[0].config.work_MEM"
     assert "Work_mem" in problem.message
-    # Only ASCII is folded; null is nothing.
+    # Only ASCII letters are case-folded, and null counts as omitted.
     assert read(role({"a.Ü": 1, "a.ü": 2, "WORK_MEM": None, "work_mem": 3})).roles["r"].config == {
         "a.Ü": ("1",),
         "a.ü": ("2",),
@@ -176,13 +176,13 @@ def test_omitted_and_empty_differ() -> None:
 
 
 @pytest.mark.parametrize("config", [{}, {"work_mem": "1MB"}])
-def test_an_external_role_takes_no_settings(config: Any) -> None:
+def test_external_role_cannot_have_settings(config: Any) -> None:
     with pytest.raises(ManifestInvalid) as caught:
         read(role(config, external=True))
     assert [problem.path for problem in caught.value.problems] == ["roles[0].config"]
 
 
-def test_a_profiles_settings_are_filled_in_element_by_element() -> None:
+def test_placeholders_in_profile_settings_are_substituted_per_element() -> None:
     config = {"search_path": '"{schema}", {profile}, public', "application_name": "{schema}/{profile}/{x}"}
     raw = {"profiles": {"p": {"config": config}, "q": {}}, "schemas": [{"name": 'A, "b"', "profiles": ["p", "q"]}]}
     roles = read_policy(raw).roles
@@ -193,10 +193,10 @@ def test_a_profiles_settings_are_filled_in_element_by_element() -> None:
     assert roles['A, "b"_q'].config is None
 
 
-# ---- the plan --------------------------------------------------------------------------------------------------------
+# The plan
 
 
-def test_only_what_differs_is_set_and_the_rest_is_reset() -> None:
+def test_changed_settings_are_set_and_undeclared_ones_are_reset() -> None:
     stored = {"work_mem": "8MB", "jit": "off", "TimeZone": "UTC", "App.Old": "x"}
     assert world(stored).sql(role({"work_mem": "8MB", "timezone": "Asia/Tokyo", "app.New": "a'b"})) == [
         """ALTER ROLE "r" SET "TimeZone" = 'Asia/Tokyo'""",
@@ -215,7 +215,7 @@ def test_settings_of_a_new_role_come_after_its_attributes_and_before_its_comment
     ]
 
 
-def test_omitted_settings_are_left_alone() -> None:
+def test_omitted_settings_are_not_managed() -> None:
     assert world({"work_mem": "8MB"}).sql({"roles": [{"name": "r"}]}) == []
     assert world({}).sql(role({})) == []
 
@@ -240,7 +240,7 @@ def test_additive_sets_only_new_roles() -> None:
         ({"app.gone": "1"}, 18, None),
     ],
 )
-def test_what_the_server_does_not_reset_is_withheld(stored: Any, version: int, reason: str | None) -> None:
+def test_setting_that_cannot_be_reset_is_skipped(stored: Any, version: int, reason: str | None) -> None:
     plan = world(stored, version=version).plan(role({}))
     assert [held.reason for held in plan.skipped] == ([reason] if reason else [])
     assert len(plan.changes) == (0 if reason else 1)
@@ -261,14 +261,14 @@ def test_the_executor_keeps_its_createrole_self_grant() -> None:
     assert [held.reason for held in plan.skipped] == ["self_protection"]
 
 
-def test_the_bootstrap_superuser_is_somebody_elses() -> None:
+def test_settings_of_the_bootstrap_superuser_are_not_managed() -> None:
     raw = {"roles": [{"name": "postgres", "superuser": True, "config": {"jit": "off"}, "comment": "c"}]}
     plan = world().plan(raw)
     assert plan.changes == ()
     assert [held.reason for held in plan.skipped] == ["external", "external"]
 
 
-# ---- what stands in the way ------------------------------------------------------------------------------------------
+# Validation
 
 
 def texts(made: World, raw: dict[str, Any], code: str) -> list[str]:
@@ -278,13 +278,13 @@ def texts(made: World, raw: dict[str, Any], code: str) -> list[str]:
 
 
 @pytest.mark.parametrize("name", ["wrok_mem", "max_connections", "transaction_read_only"])
-def test_a_setting_that_no_role_can_have(name: str) -> None:
+def test_parameter_that_cannot_be_set_per_role(name: str) -> None:
     (text,) = texts(world(), role({name: "1", "app.anything": 1}), "object_missing")
     assert text.startswith(f"roles[0].config.{name}: ")
     assert name in text
 
 
-def test_the_nearest_name_is_the_hint() -> None:
+def test_hint_suggests_the_closest_name() -> None:
     (problem,) = world().outcome(role({"wrok_mem": 1})).problems
     assert problem.hint == 'Did you mean "work_mem"?'
 
@@ -304,14 +304,16 @@ def test_an_empty_list_of_libraries_needs_19() -> None:
 
 
 @pytest.mark.parametrize(("version", "value", "refused"), [(18, False, False), (19, True, False), (19, "No", True)])
-def test_standard_strings_cannot_be_switched_off_from_19_on(version: int, value: Any, refused: bool) -> None:
+def test_standard_conforming_strings_cannot_be_disabled_in_19_and_later(
+    version: int, value: Any, refused: bool
+) -> None:
     made = World(version)
     made.setting("standard_conforming_strings")
     assert bool(texts(made, role({"standard_conforming_strings": value}), "unsupported_version")) is refused
 
 
 @pytest.mark.parametrize("version", [14, 15])
-def test_what_the_executor_may_not_set(version: int) -> None:
+def test_parameter_that_the_executor_cannot_set(version: int) -> None:
     made = world({"app.old": "1", "jit": "off"}, version=version, admin_login="adm")
     made.role("adm", createrole=True)
     made.setting("app.granted", "custom", granted=True)
@@ -327,7 +329,7 @@ def test_what_the_executor_may_not_set(version: int) -> None:
     assert texts(world(version=version), raw, "insufficient_privilege") == []
 
 
-# ---- reports ---------------------------------------------------------------------------------------------------------
+# Reports
 
 
 def test_the_diff_reads_like_the_manifest() -> None:
@@ -353,7 +355,7 @@ def test_settings_count_as_roles_altered() -> None:
 @pytest.mark.parametrize(
     ("days", "words"), [(-1, "is in the past"), (13, "is less than 14 days away"), (15, None), (None, None)]
 )
-def test_an_expiry_that_is_over_or_near(days: int | None, words: str | None) -> None:
+def test_past_or_imminent_valid_until(days: int | None, words: str | None) -> None:
     made = World()
     moment = datetime.datetime(2027, 1, 1, tzinfo=datetime.timezone.utc)
     made.clock = moment

@@ -2,18 +2,18 @@
 - name: Create a temporary directory
   ansible.builtin.tempfile:
     state: directory
-  register: directory
+  register: temp_dir
 
 - name: Export in check mode
   pg_access.reconcile.pg_role_export:
-    dest: "{{ directory.path }}/access.yml"
+    dest: "{{ temp_dir.path }}/access.yml"
   check_mode: true
   diff: true
   register: predicted
 
 - name: Check whether the file exists
   ansible.builtin.stat:
-    path: "{{ directory.path }}/access.yml"
+    path: "{{ temp_dir.path }}/access.yml"
   register: file
 
 - name: Assert that check mode reports a change without writing the file
@@ -25,17 +25,17 @@
 
 - name: Export
   pg_access.reconcile.pg_role_export:
-    dest: "{{ directory.path }}/access.yml"
+    dest: "{{ temp_dir.path }}/access.yml"
   register: exported
 
 - name: Export again
   pg_access.reconcile.pg_role_export:
-    dest: "{{ directory.path }}/access.yml"
+    dest: "{{ temp_dir.path }}/access.yml"
   register: again
 
 - name: Inspect the file
   ansible.builtin.stat:
-    path: "{{ directory.path }}/access.yml"
+    path: "{{ temp_dir.path }}/access.yml"
   register: file
 
 - name: Assert that the file is written once and readable only by its owner
@@ -53,7 +53,7 @@
 - name: Apply the file
   pg_access.reconcile.pg_role_reconcile:
     manifest:
-      - "{{ directory.path }}/access.yml"
+      - "{{ temp_dir.path }}/access.yml"
   register: applied
 
 - name: Apply the returned manifest
@@ -110,5 +110,5 @@
 
 - name: Remove the directory
   ansible.builtin.file:
-    path: "{{ directory.path }}"
+    path: "{{ temp_dir.path }}"
     state: absent

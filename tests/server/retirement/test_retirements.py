@@ -83,7 +83,7 @@ def test_retired_roles_can_have_odd_names(db: Database, name: str) -> None:
     assert db.value("SELECT count(*) FROM pg_class WHERE relname = %s", name) == 0
     assert db.value("SELECT count(*) FROM pg_policy") == 0
     name = name.replace("\n", "\\n")
-    assert any(name in warning and "destroys" in warning for warning in result.warnings)
+    assert any(name in warning and "drops objects" in warning for warning in result.warnings)
     assert any("drops row-level security policies" in warning for warning in result.warnings)
 
 

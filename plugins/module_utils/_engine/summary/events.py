@@ -11,6 +11,7 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from datetime import datetime
+from typing import NamedTuple
 
 from ..catalog.hba_rules import AuthenticationChange
 from ..common.grouping import group_by, select
@@ -37,28 +38,36 @@ from ..model.settings import format_value
 from ..model.snapshot import Snapshot
 from ..model.terminations import plan_terminations
 from .lines import Action, EventLine, Tenses
-from .names import join_roles, quote_name, quote_role
+from .names import join_roles, pluralize, quote_name, quote_role
 
 #: The beginning of a finding that makes an apply fail.
 WOULD_FAIL = "An apply would fail:"
 
 
-def list_events(changes: Sequence[Change], state: Snapshot) -> list[EventLine]:
-    """Return the lines for these changes. ``state`` is the state before the plan."""
+class _PropertyChange(NamedTuple):
+    """A change to one property of a role: its name, what happens to it, and whether that is a loss."""
+
+    name: str
+    predicate: Tenses
+    lost: bool = False
+
+
+def list_events(changes: Sequence[Change], snapshot: Snapshot) -> list[EventLine]:
+    """Return the lines for these changes. ``snapshot`` was taken before the plan."""
     return [
         *_list_created_and_dropped_roles(changes),
-        *_list_role_properties(changes, state),
-        *_list_schemas(changes, state),
-        *list_other_losses(changes, state),
+        *_list_role_properties(changes, snapshot),
+        *_list_schemas(changes, snapshot),
+        *list_other_losses(changes, snapshot),
     ]
 
 
-def list_other_losses(changes: Sequence[Change], state: Snapshot) -> list[EventLine]:
+def list_other_losses(changes: Sequence[Change], snapshot: Snapshot) -> list[EventLine]:
     """Return the lines about sessions, temporary memberships, and the objects of retired roles."""
     return [
-        *_list_terminations(changes, state),
+        *_list_terminations(changes, snapshot),
         *_list_temporary_memberships(changes),
-        *_list_retirements(changes, state),
+        *_list_retirements(changes, snapshot),
     ]
 
 
@@ -78,7 +87,11 @@ def list_findings(action: Action, label: str, problems: Iterable[Problem]) -> li
     """Return one line for each distinct problem, beginning with ``label``."""
     lines = []
     for text, same in group_by(problems, lambda problem: problem.brief or problem.text).items():
-        roles = tuple(sorted({role for problem in same for role in (problem.role, *problem.roles) if role}))
+        named: set[str | None] = set()
+        for problem in same:
+            named.add(problem.role)
+            named.update(problem.roles)
+        roles = tuple(sorted(role for role in named if role))
         lines.append(EventLine(action, label, Tenses(text, text), roles))
     return lines
 
@@ -88,84 +101,94 @@ def _passive(participle: str, *, plural: bool = False) -> Tenses:
 
 
 def _list_created_and_dropped_roles(changes: Sequence[Change]) -> Iterator[EventLine]:
-    created = select(changes, CreateRole)
-    logins = [change.role.name for change in created if change.attributes.get("login")]
-    groups = [change.role.name for change in created if not change.attributes.get("login")]
+    logins = []
+    groups = []
+    for change in select(changes, CreateRole):
+        if change.attributes.get("login"):
+            logins.append(change.role.name)
+        else:
+            groups.append(change.role.name)
     dropped = [change.role.name for change in select(changes, DropRole)]
-    for action, noun, names, participle in (
-        (Action.CREATE, "login", logins, "created"),
-        (Action.CREATE, "role", groups, "created"),
-        (Action.DROP, "role", dropped, "dropped"),
-    ):
-        if not names:
-            continue
-        roles = tuple(sorted(names))
-        plural = len(roles) > 1
-        subject = f"{noun}{'s' if plural else ''} {join_roles(roles)}"
-        yield EventLine(action, subject, _passive(participle, plural=plural), roles, lost=action is Action.DROP)
+    if logins:
+        yield _describe_roles(Action.CREATE, "login", logins, "created")
+    if groups:
+        yield _describe_roles(Action.CREATE, "role", groups, "created")
+    if dropped:
+        yield _describe_roles(Action.DROP, "role", dropped, "dropped")
 
 
-def _list_role_properties(changes: Sequence[Change], state: Snapshot) -> Iterator[EventLine]:
-    roles: dict[tuple[str, Tenses, bool], set[str]] = defaultdict(set)
+def _describe_roles(action: Action, noun: str, names: Iterable[str], participle: str) -> EventLine:
+    roles = tuple(sorted(names))
+    subject = f"{pluralize(noun, len(roles))} {join_roles(roles)}"
+    predicate = _passive(participle, plural=len(roles) > 1)
+    return EventLine(action, subject, predicate, roles, lost=action is Action.DROP)
+
+
+def _list_role_properties(changes: Sequence[Change], snapshot: Snapshot) -> Iterator[EventLine]:
+    roles: dict[_PropertyChange, set[str]] = defaultdict(set)
     for change in changes:
         if isinstance(change, (AlterRole, CommentRole, CreateRole, SetConfig, SetPassword)):
-            for description in _describe_properties(change, state):
+            for description in _describe_properties(change, snapshot):
                 roles[description].add(change.role.name)
     for (name, predicate, lost), found in sorted(roles.items(), key=lambda item: (sorted(item[1]), item[0])):
         names = tuple(sorted(found))
         yield EventLine(Action.ALTER, f"{join_roles(names)}: {name}", predicate, names, lost=lost)
 
 
-def _describe_properties(change: Change, state: Snapshot) -> Iterator[tuple[str, Tenses, bool]]:
-    """Yield the name of each property that changes, what happens to it, and whether that is a loss."""
+def _describe_properties(change: Change, snapshot: Snapshot) -> Iterator[_PropertyChange]:
     if isinstance(change, SetPassword) and change.clear:
         # Only a superuser can see whether there is one, and all logins must get the same plan.
-        yield "password", Tenses("will be removed, if there is one", "was removed, if there was one"), True
+        predicate = Tenses("will be removed, if there is one", "was removed, if there was one")
+        yield _PropertyChange("password", predicate, lost=True)
     elif isinstance(change, SetPassword):
-        yield "password", _passive("set"), False
+        yield _PropertyChange("password", _passive("set"))
     elif isinstance(change, CommentRole):
-        yield "comment", _passive("set" if change.comment else "removed"), False
+        yield _PropertyChange("comment", _passive("set" if change.comment else "removed"))
     elif isinstance(change, SetConfig):
         # The previous value is omitted, because it may be a secret that this run does not know.
-        participle = (
-            "reset" if change.value is None else f"set to {_quote_value(format_value(change.name, change.value))}"
-        )
-        yield f"setting {quote_name(change.name, 'parameter')}", _passive(participle), False
+        participle = "reset"
+        if change.value is not None:
+            participle = f"set to {_quote_value(format_value(change.name, change.value))}"
+        yield _PropertyChange(f"setting {quote_name(change.name, 'parameter')}", _passive(participle))
     elif isinstance(change, (AlterRole, CreateRole)):
-        yield from _describe_attributes(change, state)
+        yield from _describe_attributes(change, snapshot)
 
 
-def _describe_attributes(change: AlterRole | CreateRole, state: Snapshot) -> Iterator[tuple[str, Tenses, bool]]:
+def _describe_attributes(change: AlterRole | CreateRole, snapshot: Snapshot) -> Iterator[_PropertyChange]:
     """Describe the attributes that have a value. Those that are only granted or revoked are privilege lines."""
     for attribute in ("inherit", "connection_limit", "valid_until"):
         if attribute not in change.attributes:
             continue
         value = change.attributes[attribute]
-        predicate = _passive(f"set to {_show_attribute(attribute, value)}")
+        predicate = _passive(f"set to {_format_attribute(value)}")
         lost = False
         if isinstance(change, AlterRole):
-            values = (
-                f"from {_show_attribute(attribute, change.before[attribute])} to {_show_attribute(attribute, value)}"
-            )
+            values = f"from {_format_attribute(change.before[attribute])} to {_format_attribute(value)}"
             predicate = Tenses(f"will change {values}", f"changed {values}")
             # The password stops working.
-            lost = attribute == "valid_until" and isinstance(value, datetime) and value <= state.server.clock
-        yield attribute.upper().replace("_", " "), predicate, lost
+            lost = attribute == "valid_until" and isinstance(value, datetime) and value <= snapshot.server.clock
+        yield _PropertyChange(attribute.upper().replace("_", " "), predicate, lost)
 
 
-def _show_attribute(attribute: str, value: Value) -> str:
-    return format_timestamp(value) if isinstance(value, datetime) else str(value).lower()
+def _format_attribute(value: Value) -> str:
+    if isinstance(value, datetime):
+        return format_timestamp(value)
+    return str(value).lower()
 
 
 def _quote_value(value: str) -> str:
     return "'" + value.replace("'", "''") + "'"
 
 
-def _list_schemas(changes: Sequence[Change], state: Snapshot) -> Iterator[EventLine]:
+def _list_schemas(changes: Sequence[Change], snapshot: Snapshot) -> Iterator[EventLine]:
     def describe_owner(change: CreateSchema) -> str:
         # Any other owner has a line about its owner privileges.
-        owner = None if change.owner is None else state.roles.get(change.owner.oid)
-        return f" with owner {quote_role(owner.name)}" if owner is not None and owner.superuser else ""
+        if change.owner is None:
+            return ""
+        owner = snapshot.roles.get(change.owner.oid)
+        if owner is None or not owner.superuser:
+            return ""
+        return f" with owner {quote_role(owner.name)}"
 
     for owner_phrase, created in sorted(group_by(select(changes, CreateSchema), describe_owner).items()):
         names = tuple(sorted(change.name for change in created))
@@ -181,12 +204,12 @@ def _list_schemas(changes: Sequence[Change], state: Snapshot) -> Iterator[EventL
 
 
 def _name_schemas(names: Sequence[str]) -> str:
-    noun = "schemas" if len(names) > 1 else "schema"
+    noun = pluralize("schema", len(names))
     return f"{noun} {', '.join(quote_name(name) for name in names)}"
 
 
-def _list_terminations(changes: Sequence[Change], state: Snapshot) -> Iterator[EventLine]:
-    terminations = plan_terminations(changes, state.server.version).values()
+def _list_terminations(changes: Sequence[Change], snapshot: Snapshot) -> Iterator[EventLine]:
+    terminations = plan_terminations(changes, snapshot.server.version).values()
     for only_in_transaction, same in sorted(group_by(terminations, lambda item: item.only_in_transaction).items()):
         roles = tuple(sorted(item.role.name for item in same))
         subject = f"all sessions of {join_roles(roles)}"
@@ -198,17 +221,20 @@ def _list_terminations(changes: Sequence[Change], state: Snapshot) -> Iterator[E
 def _list_temporary_memberships(changes: Sequence[Change]) -> Iterator[EventLine]:
     for change in select(changes, RemoveMember):
         if change.temporary and not (change.option or change.replaced):
-            member, group = change.member.name, change.group.name
+            member = change.member.name
+            group = change.group.name
             subject = f"the temporary membership of {quote_role(member)} in {quote_role(group)}"
             yield EventLine(Action.DROP, subject, _passive("revoked"), (member,), "role", (group,), lost=True)
 
 
-def _list_retirements(changes: Sequence[Change], state: Snapshot) -> Iterator[EventLine]:
+def _list_retirements(changes: Sequence[Change], snapshot: Snapshot) -> Iterator[EventLine]:
     retirements = [change for change in changes if isinstance(change, (DropOwned, ReassignOwned))]
-    members = group_by(state.memberships if retirements else (), lambda row: row.group)
+    if not retirements:
+        return
+    members = group_by(snapshot.memberships, lambda row: row.group)
     for database, same in group_by(retirements, lambda change: change.database).items():
         # A database is missing if an earlier attempt of this run has already committed its statements.
-        source = state if database is None else state.other_databases.get(database)
+        source = snapshot if database is None else snapshot.other_databases.get(database)
         found = () if source is None else source.role_dependencies.dependencies
         dependencies = group_by(found, lambda dependency: dependency.role)
         for change in same:
@@ -216,12 +242,13 @@ def _list_retirements(changes: Sequence[Change], state: Snapshot) -> Iterator[Ev
             if isinstance(change, ReassignOwned):
                 yield _describe_reassignment(change, own)
             else:
-                names = {state.ref(row.member).name for row in members.get(change.role.oid, ())}
+                names = {snapshot.ref(row.member).name for row in members.get(change.role.oid, ())}
                 yield from _describe_drop_owned(change, own, sorted(names))
 
 
 def _describe_reassignment(change: ReassignOwned, dependencies: Sequence[Dependency]) -> EventLine:
-    role, owner = change.role.name, change.new_owner.name
+    role = change.role.name
+    owner = change.new_owner.name
     participle = f"reassigned to {quote_role(owner)}"
     if change.database is not None:
         owned = _name_objects(dependency for dependency in dependencies if dependency.is_reassigned)
@@ -257,12 +284,17 @@ def _describe_drop_owned(
     if database:
         # Effective access is compared only in the connected database.
         held = _name_objects(dependency for dependency in dependencies if dependency.deptype != OWNER)
-        participle += f": {held}" if held else ""
-        participle += f"; this also affects its members {join_roles(members)}" if held and members else ""
+        if held:
+            participle += f": {held}"
+        if held and members:
+            participle += f"; this also affects its members {join_roles(members)}"
     predicate = _passive(participle, plural=True)
     yield EventLine(Action.ALTER, f"all privileges of {role}", predicate, roles, lost=True, database=database)
 
 
 def _name_objects(dependencies: Iterable[Dependency]) -> str:
-    labels = [label for dependency in dependencies for _address, label in dependency.describe()]
+    labels = []
+    for dependency in dependencies:
+        for _address, label in dependency.describe():
+            labels.append(label)
     return ", ".join(labels)

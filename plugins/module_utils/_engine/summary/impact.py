@@ -11,7 +11,7 @@ from __future__ import annotations
 import hashlib
 import json
 from collections import defaultdict
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 
 from ..access.changes import AccessChange
@@ -82,11 +82,7 @@ def assess_impact(
     """
     before, after = sides
     statements = list_statement_facts(change for change in changes if change.database is None)
-    bits = {role.name: side.roles.bits[oid] for side in sides for oid, role in side.state.roles.items()}
-    grantees: dict[tuple[str, str], RoleSet] = defaultdict(int)
-    for fact in statements:
-        for name in fact.roles:
-            grantees[fact.form.kind, fact.schema] |= bits.get(name, 0)
+    grantees = _find_grantees(statements, sides)
     logins = before.roles.logins | after.roles.logins
     access_changes = _omit_impossible_grants(_omit_new_logins(access_changes, sides), sides)
     shown = omit_implied_by_public(access_changes, logins, grantees)
@@ -95,18 +91,35 @@ def assess_impact(
 
     merged = merge_facts([*effective, *unreported], Inventory(before.state))
     lines: tuple[PlanLine, ...] = (*mark_connected(merged, after, marks), *list_authentication_changes(authentication))
-    named = {name for fact in statements for name in fact.roles}
+    named: set[str] = set()
+    for fact in statements:
+        named.update(fact.roles)
     short_lived = {name: pattern for name, pattern in marks.short_lived.items() if name not in named}
     # The members of a new role follow from the statements, except for its creator, which depends on who applies them.
     covered = [change for change in shown if not _is_about_new_group(change, before)]
     return Impact(lines, _compute_digest(covered, after, replace(marks, short_lived=short_lived), authentication))
 
 
-def list_plan_lines(changes: Sequence[Change], state: Snapshot, impact: Impact) -> list[PlanLine]:
-    """Return all lines about a plan's changes, unsorted. ``state`` is the state before the plan."""
+def _find_grantees(
+    statements: Iterable[Fact], sides: tuple[EffectiveAccess, EffectiveAccess]
+) -> dict[tuple[str, str], RoleSet]:
+    """Return the roles that the statements name, by object kind and schema."""
+    bit_by_name = {}
+    for side in sides:
+        for oid, role in side.state.roles.items():
+            bit_by_name[role.name] = side.roles.bits[oid]
+    grantees: dict[tuple[str, str], RoleSet] = defaultdict(int)
+    for fact in statements:
+        for name in fact.roles:
+            grantees[fact.form.kind, fact.schema] |= bit_by_name.get(name, 0)
+    return grantees
+
+
+def list_plan_lines(changes: Sequence[Change], before: Snapshot, impact: Impact) -> list[PlanLine]:
+    """Return all lines about a plan's changes, unsorted. ``before`` is the snapshot before the plan."""
     # Effective access is compared only in the connected database.
     elsewhere = list_statement_facts(change for change in changes if change.database is not None)
-    return [*impact.lines, *merge_facts(elsewhere), *list_events(changes, state)]
+    return [*impact.lines, *merge_facts(elsewhere), *list_events(changes, before)]
 
 
 def sort_lines(lines: Iterable[PlanLine]) -> list[PlanLine]:
@@ -126,25 +139,35 @@ def mark_connected(lines: Iterable[PrivilegeLine], access: EffectiveAccess, mark
     marked = []
     for line in lines:
         sessions = here if line.form.kind in KINDS else anywhere
-        connected = sessions.intersection(line.roles) if line.lost else frozenset()
-        marked.append(replace(line, connected=connected) if connected else line)
+        if line.lost and not sessions.isdisjoint(line.roles):
+            marked.append(replace(line, connected=sessions.intersection(line.roles)))
+        else:
+            marked.append(line)
     return marked
 
 
-def _get_bits(access: EffectiveAccess, names: Iterable[str]) -> RoleSet:
-    wanted = set(names)
-    return sum(1 << number for number, name in enumerate(access.roles.names) if number and name in wanted)
+def _make_role_set(access: EffectiveAccess, names: Collection[str]) -> RoleSet:
+    """Return the set of the roles with these names. Position 0 is PUBLIC, which is never included."""
+    roles = 0
+    for position, name in enumerate(access.roles.names):
+        if position and name in names:
+            roles |= 1 << position
+    return roles
 
 
 def _omit_new_logins(
     changes: Sequence[AccessChange], sides: tuple[EffectiveAccess, EffectiveAccess]
 ) -> list[AccessChange]:
     """Omit LOGIN for created and dropped roles, which have lines of their own."""
-    lasting = sides[0].roles.all & sides[1].roles.all
-    return [
-        change._replace(roles=change.roles & lasting) if change.privileges == ("LOGIN",) else change
-        for change in changes
-    ]
+    before, after = sides
+    surviving = before.roles.all & after.roles.all
+    result = []
+    for change in changes:
+        if change.privileges == ("LOGIN",):
+            result.append(change._replace(roles=change.roles & surviving))
+        else:
+            result.append(change)
+    return result
 
 
 def _omit_impossible_grants(
@@ -156,10 +179,13 @@ def _omit_impossible_grants(
     if login.superuser or login.createrole:
         return list(changes)
     creator = after.roles.find_members(before.roles.bits[login.oid])
-    return [
-        change._replace(roles=change.roles & ~creator) if _is_about_new_group(change, before) else change
-        for change in changes
-    ]
+    result = []
+    for change in changes:
+        if _is_about_new_group(change, before):
+            result.append(change._replace(roles=change.roles & ~creator))
+        else:
+            result.append(change)
+    return result
 
 
 def _is_about_new_group(change: AccessChange, before: EffectiveAccess) -> bool:
@@ -174,11 +200,14 @@ def _compute_digest(
 ) -> str:
     """Hash the changes in effective access, regardless of sessions and of which short-lived logins exist right now."""
     patterns = marks.short_lived
-    short_lived = _get_bits(access, patterns)
+    short_lived = _make_role_set(access, patterns)
     # A short-lived login that shares a change with another role, such as its group, adds nothing to that change.
     # The plan thus also survives the first login that matches a pattern, and the removal of the last one.
-    lasting = [change._replace(roles=change.roles & ~short_lived or change.roles) for change in changes]
-    facts = list_effective_facts(lasting, access.roles, marks.in_use & ~short_lived)
+    stable = []
+    for change in changes:
+        other_roles = change.roles & ~short_lived
+        stable.append(change._replace(roles=other_roles or change.roles))
+    facts = list_effective_facts(stable, access.roles, marks.in_use & ~short_lived)
     if patterns:
         facts = [_replace_roles(fact, patterns) for fact in facts]
 

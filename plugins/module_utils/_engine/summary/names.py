@@ -50,3 +50,10 @@ def join_roles(names: Iterable[str]) -> str:
 
 def _quote(name: str) -> str:
     return '"' + name.replace('"', '""') + '"'
+
+
+def pluralize(noun: str, count: int) -> str:
+    """Return a regular noun in the plural if ``count`` is greater than one."""
+    if count > 1:
+        return f"{noun}s"
+    return noun

@@ -23,7 +23,7 @@ from .wording import describe, get_sign, join_schemas, list_phrases
 #: The most characters of each part of a sentence, in a line that does not fit into the result.
 _LONGEST_PHRASE = 200
 
-#: The sign, indentation, quotes and comma that a line adds to the size of the result.
+#: The characters per summary line, beyond its text: sign, indentation, quotes and comma.
 _OVERHEAD = 8
 
 _SET_ROLE = {AFTER_SET_ROLE: "needed", WITHOUT_SET_ROLE: "changed"}
@@ -36,7 +36,9 @@ class Row(NamedTuple):
     text: str
 
     def __str__(self) -> str:
-        return f"  {self.sign} {self.text}" if self.sign else f"  {self.text}"
+        if self.sign:
+            return f"  {self.sign} {self.text}"
+        return f"  {self.text}"
 
 
 class Body(NamedTuple):
@@ -65,7 +67,7 @@ def make_item(line: PlanLine, *, applied: bool) -> dict[str, Any]:
         objects = list(line.objects)
     else:
         privileges = line
-        objects = [f"{item.schema}.{name}" if item.schema else name for item in line.objects for name in item.names]
+        objects = _list_qualified_names(line)
     form = privileges.form
     roles = [_spell_role(name) for name in line.roles]
     schemas = [item.schema or "*" for item in privileges.objects if item.schema or form.future]
@@ -93,10 +95,25 @@ def make_item(line: PlanLine, *, applied: bool) -> dict[str, Any]:
     }
 
 
+def _list_qualified_names(line: PrivilegeLine) -> list[str]:
+    names = []
+    for item in line.objects:
+        for name in item.names:
+            if item.schema:
+                names.append(f"{item.schema}.{name}")
+            else:
+                names.append(name)
+    return names
+
+
 def shorten_item(item: dict[str, Any]) -> dict[str, Any]:
     """Return an item with only the beginning of its text and of its lists. Its counts remain exact."""
-    lists = {name: value[:MAX_LISTED_NAMES] for name, value in item.items() if isinstance(value, list)}
-    return {**item, **lists, "text": truncate_text(item["text"], 5 * _LONGEST_PHRASE)}
+    shortened = dict(item)
+    for key, value in item.items():
+        if isinstance(value, list):
+            shortened[key] = value[:MAX_LISTED_NAMES]
+    shortened["text"] = truncate_text(item["text"], 5 * _LONGEST_PHRASE)
+    return shortened
 
 
 def _spell_role(name: str) -> str:
@@ -150,8 +167,10 @@ def rank_importance(lines: Sequence[PlanLine]) -> list[int]:
             rank = 0
         elif isinstance(line, PrivilegeLine) and line.form.kind == ATTRIBUTE:
             rank = 1
+        elif line.lost:
+            rank = 2
         else:
-            rank = 2 if line.lost else 4
+            rank = 4
         ranks.append(rank)
     return ranks
 
@@ -179,7 +198,8 @@ def _choose_lines(lines: Sequence[PlanLine], full: list[str], phrases: list[list
     """
     shown: dict[int, str] = {}
     ranks = rank_importance(lines)
-    by_rank = [positions for _rank, positions in sorted(group_by(range(len(lines)), ranks.__getitem__).items())]
+    positions_by_rank = group_by(range(len(lines)), lambda position: ranks[position])
+    by_rank = [positions_by_rank[rank] for rank in sorted(positions_by_rank)]
     for positions in by_rank:
         for position in positions:
             short = escape_invisible(" ".join(_cut(phrase) for phrase in phrases[position]))
@@ -205,4 +225,6 @@ def _expand(shown: dict[int, str], positions: list[int], full: list[str], room: 
 
 
 def _cut(phrase: str) -> str:
-    return phrase if len(phrase) <= _LONGEST_PHRASE else f"{phrase[:_LONGEST_PHRASE]}[...]"
+    if len(phrase) <= _LONGEST_PHRASE:
+        return phrase
+    return f"{phrase[:_LONGEST_PHRASE]}[...]"

@@ -116,22 +116,27 @@ class _Holdings:
 
     def holds(self, fact: Fact, name: str, privilege: str) -> bool:
         """Return whether the fact's role is known to hold a privilege on one of the fact's objects."""
-        roles, form = self._access.roles, fact.form
+        roles = self._access.roles
+        form = fact.form
         (role,) = fact.roles
         # Until it is created, a role counts as PUBLIC.
         bit = roles.bits[self._access.state.role_oid(role) or PUBLIC_OID]
         if form.kind not in KINDS or form.future or form.grant_option:
             return False
         for column in {None, fact.qualifier or None}:
-            alike = self._index(GroupKey(form.kind, fact.schema or None, column)).get(name)
-            if alike is not None and self._access.find_granted(IMMEDIATE, alike, privilege) & bit:
+            group = self._index(GroupKey(form.kind, fact.schema or None, column)).get(name)
+            if group is not None and self._access.find_granted(IMMEDIATE, group, privilege) & bit:
                 return True
         return False
 
     def _index(self, key: GroupKey) -> dict[str, AccessGroup]:
         if key not in self._objects:
             groups = self._access.objects.get(key, ())
-            self._objects[key] = {item.label: alike for alike in groups for item in alike.members.objects()}
+            by_label = {}
+            for group in groups:
+                for item in group.members.objects():
+                    by_label[item.label] = group
+            self._objects[key] = by_label
         return self._objects[key]
 
 

@@ -26,7 +26,7 @@ from ..access.grants import OWNS
 from ..access.role_sets import AFTER_SELF_GRANT, AFTER_SET_ROLE
 from ..common.privileges import KINDS
 from .lines import ATTRIBUTE, MEMBERSHIP, Action, EventLine, PlanLine, PrivilegeLine, SchemaObjects, Tenses
-from .names import quote_name, quote_role
+from .names import pluralize, quote_name, quote_role
 from .statements import INHERIT
 
 #: Stands for each schema in a line about many tenants. No PostgreSQL name can contain it.
@@ -64,7 +64,9 @@ def get_sign(line: PlanLine) -> str:
         return "-"
     if isinstance(line, PrivilegeLine) and line.form.redundant:
         return "~"
-    return "+" if line.action in (Action.CREATE, Action.GAIN, Action.GRANT) else "~"
+    if line.action in (Action.CREATE, Action.GAIN, Action.GRANT):
+        return "+"
+    return "~"
 
 
 def describe(line: PlanLine, *, applied: bool = False) -> str:
@@ -132,20 +134,27 @@ def _quote(name: str, quote: Callable[[str], str]) -> str:
 def _name_roles(line: PrivilegeLine) -> str:
     names = []
     for role in line.roles:
-        marks = ["undeclared"] if line.form.undeclared else []
+        marks = []
+        if line.form.undeclared:
+            marks.append("undeclared")
         if role in line.connected:
             marks.append("connected")
         name = _quote(role, quote_role)
-        names.append(f"{name} ({', '.join(marks)})" if marks else name)
+        if marks:
+            name += f" ({', '.join(marks)})"
+        names.append(name)
     return ", ".join(names)
 
 
 def _name_privileges(line: PrivilegeLine) -> str:
-    form, privileges = line.form, line.privileges
+    form = line.form
+    privileges = line.privileges
     if privileges == (CONNECTION_LIMIT,):
         return "the ability to open connections"
     if form.kind == ATTRIBUTE:
-        return "a way to become SUPERUSER" if form.how == AFTER_SELF_GRANT else ", ".join(privileges)
+        if form.how == AFTER_SELF_GRANT:
+            return "a way to become SUPERUSER"
+        return ", ".join(privileges)
     if form.kind == MEMBERSHIP:
         return _MEMBERSHIP_PHRASES[privileges[0]]
     if privileges == (OWNS,):
@@ -154,7 +163,9 @@ def _name_privileges(line: PrivilegeLine) -> str:
     # Before PostgreSQL 17, the set lacks MAINTAIN and is spelled out.
     if len(privileges) > 3 and privileges == tuple(KINDS[form.kind].privileges):
         names = "ALL PRIVILEGES"
-    return f"the grant option for {names} on" if form.grant_option else f"{names} on"
+    if form.grant_option:
+        return f"the grant option for {names} on"
+    return f"{names} on"
 
 
 def _name_objects(line: PrivilegeLine) -> str:
@@ -164,7 +175,7 @@ def _name_objects(line: PrivilegeLine) -> str:
         return _name_future_objects(line)
     objects = _name_existing_objects(line.form.kind, line.objects)
     if line.columns:
-        noun = "columns" if len(line.columns) > 1 else "column"
+        noun = pluralize("column", len(line.columns))
         return f"{noun} {', '.join(quote_name(column) for column in line.columns)} of {objects}"
     return objects
 
@@ -172,10 +183,13 @@ def _name_objects(line: PrivilegeLine) -> str:
 def _name_future_objects(line: PrivilegeLine) -> str:
     kind = line.form.kind
     schemas = [item.schema for item in line.objects]
-    places = join_schemas([schema for schema in schemas if schema])
+    locations = []
     if "" in schemas and kind in KINDS and KINDS[kind].in_schema:
-        places = f"any schema, and in {places}" if places else "any schema"
-    where = f" in {places}" if places else ""
+        locations.append(" in any schema")
+    named_schemas = [schema for schema in schemas if schema]
+    if named_schemas:
+        locations.append(f" in {join_schemas(named_schemas)}")
+    where = ", and".join(locations)
     creators = ", ".join(_quote(creator, quote_role) for creator in line.creators)
     return f"future {_get_noun(kind)}s{where} (created by {creators})"
 
@@ -184,11 +198,13 @@ def _name_existing_objects(kind: str, objects: Sequence[SchemaObjects]) -> str:
     noun = _get_noun(kind)
     if kind == "schema":
         names = objects[0].names
-        return f"{noun}{'s' if len(names) > 1 else ''} {join_schemas(names)}"
+        return f"{pluralize(noun, len(names))} {join_schemas(names)}"
 
     count = sum(len(item.names) for item in objects)
     is_template = objects[0].schema == PLACEHOLDER
-    whole, nearly_whole, named = [], [], []
+    whole = []
+    nearly_whole = []
+    named = []
     for item in objects:
         if item.excepted is None or (count <= _FEW_OBJECTS and not is_template):
             named += _qualify(kind, item.schema, item.names)
@@ -200,21 +216,29 @@ def _name_existing_objects(kind: str, objects: Sequence[SchemaObjects]) -> str:
     parts = []
     if named:
         # Tables and roles are the common cases, and a routine is recognizable by its argument list.
-        prefix = "" if kind in ("table", "function", MEMBERSHIP) else f"{noun}{'s' if len(named) > 1 else ''} "
-        parts.append(prefix + ", ".join(named))
-    for group in ([whole] if whole else []) + [[item] for item in nearly_whole]:
-        parts.append(_name_whole_schemas(kind, group, counted=not is_template))
+        text = ", ".join(named)
+        if kind not in ("table", "function", MEMBERSHIP):
+            text = f"{pluralize(noun, len(named))} {text}"
+        parts.append(text)
+    if whole:
+        parts.append(_name_whole_schemas(kind, whole, counted=not is_template))
+    for item in nearly_whole:
+        parts.append(_name_whole_schemas(kind, [item], counted=not is_template))
     return "; ".join(parts)
 
 
 def _name_whole_schemas(kind: str, objects: Sequence[SchemaObjects], *, counted: bool) -> str:
-    excepted = [name for item in objects for name in _qualify(kind, item.schema, item.excepted or ())]
+    excepted = []
+    for item in objects:
+        excepted += _qualify(kind, item.schema, item.excepted or ())
     total = len(excepted) + sum(len(item.names) for item in objects)
     if counted and total == 1:
         return f"{_get_noun(kind)} {_qualify(kind, objects[0].schema, objects[0].names)[0]}"
     number = f"{total:,} " if counted else ""
     text = f"all {number}{_get_noun(kind)}s in {join_schemas([item.schema for item in objects])}"
-    return f"{text} except {', '.join(excepted)}" if excepted else text
+    if excepted:
+        text += f" except {', '.join(excepted)}"
+    return text
 
 
 def _qualify(kind: str, schema: str, names: Sequence[str]) -> list[str]:

@@ -150,7 +150,7 @@ def test_project_is_planned_and_applied(playbooks: Playbooks, newest: int, tmp_p
             return run("site.yml", *check, "-e", " ".join(variables.split()))
 
         code, _changed, output = launch("apply")
-        assert code == 2 and "There is no approved plan for shop" in output, output
+        assert code == 2 and 'there is no approved plan for database "shop"' in output.replace('\\"', '"'), output
         code, changed, output = launch("plan")
         assert (code, changed) == (0, True), output
         assert "+ role shop_reader will be created" in output

@@ -168,6 +168,7 @@ def test_each_of_several_databases_has_its_script(
 
     checked = table.reconcile(SHARED_CHANGES[change], check=True, output_dir=str(tmp_path / "check"), **options)
     assert not checked.failed, checked
+    options["plan"] = {name: {"digest": each["plan_digest"]} for name, each in checked["databases"].items()}
     result = table.reconcile(SHARED_CHANGES[change], output_dir=str(tmp_path / "apply"), **options)
     assert not result.failed, result
     for database in (table.name, second):

@@ -68,8 +68,8 @@ def _compose_undo_script(db: Database, proposal: Proposal, outcome: Outcome, opt
     if options.guards.requires_exact_undo:
         return script
     # Check mode cannot know the OIDs of the roles that the task's first database creates, and they determine the order
-    # of the undo statements. So for the other databases, a script that was saved for the same plan suffices.
-    return replace(script, undo_checksum=compute_checksum(script.database, outcome.sql))
+    # of some statements. So for the other databases, a script that was saved for the same statements suffices.
+    return replace(script, undo_checksum=compute_checksum(script.database, sorted(outcome.sql)))
 
 
 def _make_context(db: Database, outcome: Outcome, options: Options) -> ScriptContext:

@@ -67,9 +67,16 @@ def _matches_any(outcome: Outcome, approved: Sequence[Mapping[str, Any]], policy
         )
         content = describe_for_approval(outcome, state_changes)
         for saved in approved:
-            if saved.get("digest") == digest or saved == content:
+            if saved.get("digest") == digest or _has_same_content(saved, content):
                 return True
     return False
+
+
+def _has_same_content(saved: Mapping[str, Any], content: Mapping[str, list[str]]) -> bool:
+    """Compare results of ``describe_for_approval``. New roles can reorder statements once they have their OIDs."""
+    if saved.keys() != content.keys():
+        return False
+    return all(sorted(saved[key]) == sorted(content[key]) for key in content)
 
 
 def _describe_stale_plan(outcome: Outcome, approved: Sequence[Mapping[str, Any]]) -> Problem:

@@ -20,8 +20,8 @@ from collections.abc import Iterable, Iterator, Mapping
 from contextlib import contextmanager
 from typing import Any
 
-#: The most characters that an artifact may have before the details are omitted. AWX repeats it in every later job.
-MOST_CHARACTERS = 100_000
+#: The maximum length of an artifact with details, in characters. AWX repeats the artifact in every later job.
+MAX_ARTIFACT_LENGTH = 100_000
 
 #: The keys of a saved plan that only explain why it is stale, in the order in which an artifact omits them.
 _DETAILS = ("access_changes", "sql")
@@ -65,17 +65,21 @@ def _make_plan(database: str, result: Mapping[str, Any], task: str) -> Plan:
         "access": [line.strip() for line in result["summary"]],
     }
     if result.get("truncated"):
-        return {**plan, "omitted": list(_DETAILS)}
-    return {**plan, **{name: result[name] for name in _DETAILS}}
+        plan["omitted"] = list(_DETAILS)
+        return plan
+    for name in _DETAILS:
+        plan[name] = result[name]
+    return plan
 
 
 def make_artifact(host: str, plans: Iterable[Plan], run: RunCounter) -> dict[str, dict[str, Plan]]:
     """Return a task's part of the AWX artifact. Each plan keeps its digest and summary, and says what it omits."""
     keyed = {}
     for plan in plans:
-        keyed[_make_key(plan["database"], run.count("artifact", host, plan["database"]))] = dict(plan)
+        number = run.count("artifact", host, plan["database"])
+        keyed[_make_key(plan["database"], number)] = dict(plan)
     for name in _DETAILS:
-        if len(json.dumps(keyed)) <= MOST_CHARACTERS:
+        if len(json.dumps(keyed)) <= MAX_ARTIFACT_LENGTH:
             break
         for plan in keyed.values():
             if name in plan:
@@ -86,12 +90,18 @@ def make_artifact(host: str, plans: Iterable[Plan], run: RunCounter) -> dict[str
 
 def check_writable(path: str) -> None:
     """Raise OSError if a file cannot be changed or created. A run that cannot remove an approval must not begin."""
-    if not os.access(path if os.path.exists(path) else os.path.dirname(path), os.W_OK):
+    target = path if os.path.exists(path) else os.path.dirname(path)
+    if not os.access(target, os.W_OK):
         raise OSError(f"{path} cannot be written")
 
 
 def read_plan(path: str, host: str) -> dict[str, Plan]:
-    """Return the plans for a host in a file, or none if there is no file. Raises ValueError for any other content."""
+    """Return a host's plans from a plan file, by key. A missing file has none.
+
+    Raises:
+        OSError: The file could not be read.
+        ValueError: It is not a plan file.
+    """
     try:
         with open(path, encoding="utf-8") as file:
             fcntl.flock(file, fcntl.LOCK_SH)
@@ -103,21 +113,31 @@ def read_plan(path: str, host: str) -> dict[str, Plan]:
 
 
 def find_plan(saved: Any, host: str) -> dict[str, Plan]:
-    """Return the plans for a host. AWX turns names that look like a number into one."""
+    """Return a host's plans from the content of a plan file or an AWX artifact, by key.
+
+    Raises:
+        ValueError: The content does not map hosts to plans.
+    """
     if not isinstance(saved, Mapping) or not all(isinstance(plans, Mapping) for plans in saved.values()):
         raise ValueError("it has no plans")
-    found: Mapping[Any, Any] = next((plans for name, plans in saved.items() if str(name) == host), {})
-    return {str(database): plan for database, plan in found.items()}
+    # AWX converts a name that looks like a number into one.
+    for name, plans in saved.items():
+        if str(name) == host:
+            return {str(key): plan for key, plan in plans.items()}
+    return {}
 
 
 def save_plans(path: str, host: str, plans: Iterable[Plan], run: RunCounter) -> None:
     """Add plans to a file. They replace the plans that earlier playbook runs saved for the same host and database."""
     with _edit_plans(path, host) as saved:
         for plan in plans:
-            if run.count("file", path, host, *_get_target(plan)) == 1:
-                saved[:] = [other for other in saved if _get_target(other) != _get_target(plan)]
+            target = _get_target(plan)
+            is_first_in_run = run.count("file", path, host, *target) == 1
+            if is_first_in_run:
+                saved[:] = [other for other in saved if _get_target(other) != target]
             # Checking a plan twice must not approve it twice.
-            if not plan["changed"] or all(other.get("digest") != plan["digest"] for other in saved):
+            is_duplicate = any(other.get("digest") == plan["digest"] for other in saved)
+            if not (plan["changed"] and is_duplicate):
                 saved.append(plan)
 
 
@@ -125,12 +145,19 @@ def remove_plans(path: str, host: str, applied: Iterable[Plan]) -> None:
     """Remove one saved plan for each applied one, because an approval counts once."""
     with _edit_plans(path, host) as saved:
         for plan in applied:
-            candidates = [other for other in saved if _get_target(other) == _get_target(plan)]
-            exact = [other for other in candidates if other.get("digest") == plan["digest"]]
-            # If the changes were made by other means, the task's approval is obsolete although its digest differs.
-            same_task = [other for other in candidates if other.get("task") == plan["task"]]
-            if exact or same_task:
-                saved.remove((exact or same_task)[0])
+            approval = _find_approval(saved, plan)
+            if approval is not None:
+                saved.remove(approval)
+
+
+def _find_approval(saved: Iterable[Plan], applied: Plan) -> Plan | None:
+    candidates = [plan for plan in saved if _get_target(plan) == _get_target(applied)]
+    # If the changes were made by other means, the task's approval is obsolete although its digest differs.
+    for key in ("digest", "task"):
+        for plan in candidates:
+            if plan.get(key) == applied[key]:
+                return plan
+    return None
 
 
 def _get_target(plan: Plan) -> tuple[str, str]:
@@ -138,20 +165,26 @@ def _get_target(plan: Plan) -> tuple[str, str]:
 
 
 def _make_key(database: str, number: int) -> str:
-    return database if number == 1 else f"{database} ({number})"
+    if number == 1:
+        return database
+    return f"{database} ({number})"
 
 
 @contextmanager
 def _edit_plans(path: str, host: str) -> Iterator[list[Plan]]:
     """Provide the plans for a host as a list, and write it back."""
     with _edit(path) as content:
-        plans = [{"database": key, **plan} for key, plan in content.get(host, {}).items() if isinstance(plan, dict)]
+        plans = []
+        for key, plan in content.get(host, {}).items():
+            if isinstance(plan, dict):
+                plans.append({"database": key, **plan})
         yield plans
         numbers: Counter[str] = Counter()
         content[host] = {}
         for plan in plans:
-            numbers[plan["database"]] += 1
-            content[host][_make_key(plan["database"], numbers[plan["database"]])] = plan
+            database = plan["database"]
+            numbers[database] += 1
+            content[host][_make_key(database, numbers[database])] = plan
         if not plans:
             del content[host]
 

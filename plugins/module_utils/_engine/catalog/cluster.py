@@ -16,7 +16,7 @@ from typing import Any, NamedTuple
 from ..common.driver import Connection
 from ..common.privileges import HIDDEN_SETTINGS
 from ..common.timestamps import INFINITY, from_microseconds, parse_catalog_timestamp
-from ..db.queries import EXPLODED, NESTED_LOGS, SYSTEM_IDENTIFIER, Acls, Query, fetch
+from ..db.queries import EXPLODED, NESTED_LOGS, SYSTEM_IDENTIFIER, AclDecoder, Query, fetch
 from ..model.dependencies import OpenSession
 from ..model.settings import fold_name, is_custom
 from ..model.snapshot import (
@@ -165,7 +165,7 @@ def read_cluster(connection: Connection, databases: Iterable[str], verifiers_of:
     memberships = [Membership(*row) for row in membership_rows]
     memberships.sort(key=lambda row: (row.group, row.member, row.grantor))
 
-    decode_acl = Acls()
+    decode_acl = AclDecoder()
     schemas = {}
     for oid, name, owner, explicit, acl in schema_rows:
         schemas[oid] = Schema(oid, name, owner, decode_acl(acl, explicit))

@@ -20,7 +20,7 @@ from typing import Any
 from ..common.driver import Connection
 from ..common.privileges import DEFAULT_ACL_KINDS
 from ..common.problems import MAX_LISTED_NAMES
-from ..db.queries import EXPLODED, Acls, Query, fetch
+from ..db.queries import EXPLODED, AclDecoder, Query, fetch
 from ..model.acl import Acl
 from ..model.dependencies import (
     AclGroup,
@@ -275,7 +275,7 @@ def read_role_dependencies(
         dependents[role] = (dependent_count, tuple(DependentObject(*row) for row in first_dependents))
         drop_locks[role] = lock_count
 
-    decode_acl = Acls()
+    decode_acl = AclDecoder()
     wrappers = []
     for role, name, acl in rows["wrappers"]:
         wrappers.append(Wrapper(role, name, decode_acl(acl)))
@@ -363,7 +363,7 @@ def _decode_dependencies(rows: Iterable[Sequence[Any]]) -> tuple[Dependency, ...
 
 def _decode_acl_groups(rows: Iterable[Sequence[Any]], roles: Set[int]) -> tuple[AclGroup, ...]:
     """Decode ACLs, keeping only the entries in which one of the roles is the grantee or the grantor."""
-    decode_acl = Acls()
+    decode_acl = AclDecoder()
     groups = []
     for catalog, owner, acl, objects in rows:
         entries = {}

@@ -19,7 +19,7 @@ from typing import Any, NamedTuple
 
 from ..common.driver import Connection
 from ..common.privileges import DEFAULT_ACL_KINDS
-from ..db.queries import EXPLODED, Acls, Query, fetch
+from ..db.queries import EXPLODED, AclDecoder, Query, fetch
 from ..model.snapshot import DefaultAcl, Object, ObjectGroup, ObjectList, Trigger
 
 # aclitem has no sort order, so the grouping must use hashing, which rules out ordered aggregates.
@@ -328,7 +328,7 @@ def read_objects(connection: Connection, schemas: Sequence[int]) -> SchemaObject
             (_TRIGGERS, (oids,)),
         ],
     )
-    decode_acl = Acls()
+    decode_acl = AclDecoder()
     groups = []
     for schema, kind, owner, column, extension, count, items, explicit, acl in relations + columns + routines + types:
         groups.append(
@@ -421,7 +421,7 @@ def _compose_schemaless_query(kind: str, condition: str) -> str:
 
 
 def _decode_schemaless(results: Iterable[Sequence[tuple[Any, ...]]]) -> tuple[ObjectGroup, ...]:
-    decode_acl = Acls()
+    decode_acl = AclDecoder()
     groups = []
     for rows in results:
         for kind, oid, name, owner, explicit, acl, extension in rows:

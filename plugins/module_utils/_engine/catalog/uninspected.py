@@ -16,7 +16,7 @@ from collections.abc import Collection
 
 from ..common.driver import Connection
 from ..common.privileges import KINDS
-from ..db.queries import EXPLODED, Acls, fetch
+from ..db.queries import EXPLODED, AclDecoder, fetch
 from ..model.snapshot import ObjectGroup, ObjectList, Snapshot, Uninspected
 from .objects import SCHEMALESS_CATALOGS, SchemalessCatalog
 
@@ -105,7 +105,7 @@ def read_uninspected(
         for item in group.members.objects():
             known.add((group.kind, item.oid))
 
-    decode_acl = Acls()
+    decode_acl = AclDecoder()
     groups = []
     for schema, kind, owner, column, count, items, acl in rows:
         members = ObjectList(count, items)

@@ -12,10 +12,10 @@ import ipaddress
 import logging
 import os
 import re
-from collections.abc import Iterator, Mapping, MutableMapping
+from collections.abc import Callable, Iterator, Mapping, MutableMapping
 from contextlib import suppress
 from types import MappingProxyType
-from typing import Any, Callable
+from typing import Any
 
 from ..common.driver import PSYCOPG_PROBLEM, Connection, psycopg
 from ..common.failure import Failure, as_failure
@@ -43,39 +43,52 @@ _LIBPQ_NAMES = {
 }
 
 
-def connection_parameters(options: Mapping[str, Any], environment: Mapping[str, str]) -> dict[str, Any]:
-    """Return libpq's parameters for the module's options. libpq takes the others from its environment.
+def build_connection_parameters(options: Mapping[str, Any], environment: Mapping[str, str]) -> dict[str, Any]:
+    """Translate a task's connection options into libpq parameters. libpq reads the rest from the environment.
 
-    Raises Failure if an option is invalid or if nothing names the database.
+    Raises:
+        Failure: An option is invalid, or neither the options nor the environment name a database.
     """
-    given = {name: value for name, value in options.items() if value not in (None, "")}
-    extra = {name: value for name, value in given.pop("connect_params", {}).items() if value not in (None, "")}
+    given = _remove_empty(options)
+    extra = _remove_empty(given.pop("connect_params", {}))
     problems = list(_find_problems(given, extra))
     if given.get("login_unix_socket") and given.get("login_host", "localhost") == "localhost":
         given["login_host"] = given["login_unix_socket"]
-    parameters = {parameter: given[option] for option, parameter in _LIBPQ_NAMES.items() if option in given}
+
+    parameters = {}
+    for option, parameter in _LIBPQ_NAMES.items():
+        if option in given:
+            parameters[parameter] = given[option]
     parameters.update(extra)
-    named = "dbname" in parameters or "service" in parameters
-    if not (named or environment.get("PGDATABASE") or environment.get("PGSERVICE")):
+
+    in_options = "dbname" in parameters or "service" in parameters
+    in_environment = environment.get("PGDATABASE") or environment.get("PGSERVICE")
+    if not (in_options or in_environment):
         problems.append(Problem(path="login_db", message="is missing", hint="Set login_db."))
     if problems:
         raise as_failure(problems)
     return {"fallback_application_name": "pg_access.reconcile", **parameters}
 
 
+def _remove_empty(values: Mapping[str, Any]) -> dict[str, Any]:
+    return {name: value for name, value in values.items() if value not in (None, "")}
+
+
 def _find_problems(given: Mapping[str, Any], extra: Mapping[str, Any]) -> Iterator[Problem]:
-    """Find options that libpq cannot take. ``extra`` is ``connect_params``."""
+    """Yield a problem for each invalid connection option. ``extra`` is the value of ``connect_params``."""
     for name in SECRET_PARAMETERS:
         if name in extra:
             message = f"{name} does not belong in connect_params, which Ansible does not mask"
             yield Problem(path=f"connect_params.{name}", message=message, hint="Use login_password.")
-    values = {**given, **{join_path("connect_params", name): value for name, value in extra.items()}}
+    values = dict(given)
+    for name, value in extra.items():
+        values[join_path("connect_params", name)] = value
     for path, value in values.items():
-        refusal = _check_value(path, value)
-        if refusal is not None:
-            yield Problem(path=path, message=refusal)
-    # psycopg would take other names for its own arguments.
-    known = _known_parameters()
+        fault = _check_value(path, value)
+        if fault is not None:
+            yield Problem(path=path, message=fault)
+    # psycopg would treat an unknown name as one of its own keyword arguments.
+    known = _list_libpq_parameters()
     suggester = Suggester(known)
     for name in extra:
         if known and name not in known:
@@ -88,32 +101,36 @@ def _find_problems(given: Mapping[str, Any], extra: Mapping[str, Any]) -> Iterat
 
 
 def _check_value(path: str, value: Any) -> str | None:
-    """Return why libpq cannot take a value. It would read a text only up to a NUL."""
+    """Return why a value is invalid, or None. In particular, libpq would silently cut a string at a NUL."""
     if isinstance(value, bool) or not isinstance(value, (str, int, float)):
         return describe_non_string(value, secret=True)
     if path in ("connect_params.dbname", "connect_params.user") and not isinstance(value, str):
         return describe_non_string(value)
     try:
-        (check_name if path == "session_role" else check_text)(str(value))
+        if path == "session_role":
+            check_name(str(value))
+        else:
+            check_text(str(value))
     except InvalidValue as exc:
         return str(exc)
     return None
 
 
-def _known_parameters() -> frozenset[str]:
-    """Return the parameters that the installed libpq knows, none without psycopg."""
+def _list_libpq_parameters() -> frozenset[str]:
+    """Return the parameter names of the installed libpq, or an empty set if psycopg is missing."""
     if PSYCOPG_PROBLEM is not None:
         return frozenset()
     return frozenset(option.keyword.decode() for option in psycopg.pq.Conninfo.get_defaults())
 
 
 def clean_environment(environment: MutableMapping[str, str]) -> None:
-    """Remove empty PG* variables, and a root certificate in an empty file.
+    """Remove empty PG* variables, and PGSSLROOTCERT if it names an empty file.
 
-    AWX sets a variable for every field of a credential, also for empty ones.
+    AWX sets a variable for every field of a credential, including empty ones.
     """
-    for name in [name for name in environment if name.startswith("PG") and environment[name] == ""]:
-        del environment[name]
+    for name, value in list(environment.items()):
+        if name.startswith("PG") and value == "":
+            del environment[name]
     certificate = environment.get("PGSSLROOTCERT", "")
     with suppress(OSError):
         if certificate != "system" and os.path.getsize(certificate) == 0:
@@ -154,7 +171,7 @@ def connect(
     clean_environment(os.environ)
     # If a pipeline ends early, psycopg logs to standard error what it also raises.
     logging.getLogger("psycopg").setLevel(logging.CRITICAL)
-    parameters = {**connection_parameters(options, os.environ), **target}
+    parameters = {**build_connection_parameters(options, os.environ), **target}
     try:
         # The run begins its transactions itself, and a pooler can lose prepared statements.
         connection = psycopg.connect(**parameters, autocommit=True, prepare_threshold=None)
@@ -181,20 +198,22 @@ def connect(
 def parse_address(address: str) -> dict[str, Any]:
     """Return libpq's parameters for an address such as ``host`` or ``host:port``."""
     host, _colon, port = address.rpartition(":")
-    return {"host": host, "port": port} if host and port.isdigit() else {"host": address}
+    if host and port.isdigit():
+        return {"host": host, "port": port}
+    return {"host": address}
 
 
 def get_server_address(connection: Connection) -> dict[str, Any]:
-    """Return libpq's parameters for the very server of a connection, even if its host name stands for several."""
+    """Return libpq's parameters for the connected server, even if its host name resolves to several servers."""
     info = connection.info
     parameters = {"host": info.host, "hostaddr": info.hostaddr, "port": info.port}
     return {name: value for name, value in parameters.items() if value}
 
 
 def accept_any_bytes(connection: Connection) -> None:
-    """Accept names that are not UTF-8: databases with different encodings share a cluster's roles.
+    """Accept names that are not valid UTF-8, because databases with different encodings share a cluster's roles.
 
-    Each byte that is not UTF-8 becomes a surrogate, and goes back to the server as that byte.
+    Each invalid byte becomes a lone surrogate, and is sent back to the server unchanged.
     """
 
     class Text(psycopg.adapt.Loader):
@@ -206,12 +225,13 @@ def accept_any_bytes(connection: Connection) -> None:
 
 
 def is_private(connection: Connection) -> bool:
-    """Return whether only the server can read what is sent: over a Unix socket, the loopback address, or TLS.
+    """Return whether a connection is safe from eavesdropping: a Unix socket, the loopback address, or verified TLS.
 
-    TLS counts if the certificate is checked. Otherwise a machine in between can pretend to be the server.
+    TLS without certificate verification does not count, because it allows a man-in-the-middle attack.
     """
     if connection.pgconn.ssl_in_use:
-        mode = next((option.val for option in connection.pgconn.info if option.keyword == b"sslmode"), None)
+        parameters = {option.keyword: option.val for option in connection.pgconn.info}
+        mode = parameters.get(b"sslmode")
         if mode in (b"verify-ca", b"verify-full"):
             return True
     host = connection.info.host
@@ -224,6 +244,6 @@ def is_private(connection: Connection) -> bool:
 
 
 def describe_server(connection: Connection) -> str:
-    """Return where a connection leads, as warnings begin: ``<database>@<host or socket>:<port>``."""
+    """Return ``<database>@<host or socket>:<port>``, the prefix of a connection's warnings."""
     info = connection.info
     return f"{info.dbname}@{info.host or info.hostaddr or 'local'}:{info.port}"

@@ -4,7 +4,7 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Send queries, and decode the ACLs in their answers."""
+"""Send queries, and decode the ACLs in their results."""
 
 from __future__ import annotations
 
@@ -20,14 +20,14 @@ from ..model.session_settings import PIN_SEARCH_PATH
 #: A query and its parameters.
 Query = tuple[str, Sequence[Any]]
 
-#: An ACL as JSON, one list for each entry. PostgreSQL compresses a long ACL, and aclexplode would decompress it for
-#: every entry. A slice is not compressed, but of an empty ACL it would have no dimension.
+#: An ACL as JSON, with one list per entry. PostgreSQL compresses a long ACL, and aclexplode() would decompress it for
+#: every entry. Taking a slice decompresses it once, but the slice of an empty ACL would have no dimensions.
 EXPLODED = """(
     SELECT json_agg(json_build_array(e.grantee::int8, e.privilege_type, e.grantor::int8, e.is_grantable))::text
     FROM (SELECT {acl} AS acl) AS a, aclexplode(CASE WHEN cardinality(a.acl) > 50 THEN a.acl[:] ELSE a.acl END) AS e
 )"""
 
-#: Settings that log or keep statements inside others, with the value that stops it. Only superusers can set them.
+#: The settings that record nested statements, each with the value that turns this off. They require a superuser.
 NESTED_LOGS = """
     ('pg_stat_statements.track', 'top'), ('auto_explain.log_min_duration', '-1'), ('log_statement_stats', 'off'),
     ('log_parser_stats', 'off'), ('log_planner_stats', 'off'), ('log_executor_stats', 'off')
@@ -38,25 +38,36 @@ SYSTEM_IDENTIFIER = "SELECT system_identifier::text FROM pg_catalog.pg_control_s
 
 @contextlib.contextmanager
 def pipelined(connection: Connection) -> Iterator[None]:
-    """Send what follows in one round trip. Without pipeline mode (libpq before 14) it is sent one by one."""
-    with connection.pipeline() if psycopg.Pipeline.is_supported() else contextlib.nullcontext():
+    """Send the block's queries in one round trip, or one by one if libpq is older than 14 and has no pipeline mode."""
+    if not psycopg.Pipeline.is_supported():
+        yield
+        return
+    with connection.pipeline():
         yield
 
 
 def fetch(connection: Connection, queries: Sequence[Query], *, recover: bool = False) -> list[list[tuple[Any, ...]]]:
-    """Return the rows of several queries, in one round trip. No other function sends a query.
+    """Run queries in one round trip, and return the rows of each. Every catalog query goes through this function.
 
-    Outside a transaction, or with another ``search_path``, a name in a query could mean what another role has created.
-    So this refuses the one and sets the other, which also makes ``format_type`` qualify foreign names. With ``recover``
-    the transaction remains usable after an error. Raises psycopg.Error.
+    It pins ``search_path`` for the transaction, so that no name can resolve to an object that another role has created.
+    That also makes ``format_type()`` qualify every name outside ``pg_catalog``.
+
+    Args:
+        connection: A connection in an open transaction.
+        queries: The queries, with their parameters.
+        recover: Whether to keep the transaction usable after an error, by means of a savepoint.
+
+    Raises:
+        psycopg.Error: A query failed, or the connection was lost.
     """
     if connection.info.transaction_status == psycopg.pq.TransactionStatus.IDLE:
-        raise RuntimeError("a query outside a transaction")
+        raise RuntimeError("a query requires an open transaction")
     cursors = [connection.cursor() for _query in queries]
     try:
         with pipelined(connection):
-            for statement in [PIN_SEARCH_PATH, "SAVEPOINT queries"] if recover else [PIN_SEARCH_PATH]:
-                connection.execute(statement)
+            connection.execute(PIN_SEARCH_PATH)
+            if recover:
+                connection.execute("SAVEPOINT queries")
             for cursor, (query, parameters) in zip(cursors, queries):
                 cursor.execute(query, parameters or None)
     except psycopg.Error:
@@ -66,16 +77,18 @@ def fetch(connection: Connection, queries: Sequence[Query], *, recover: bool = F
     return [cursor.fetchall() for cursor in cursors]
 
 
-class Acls:
-    """Decodes exploded ACLs, each different one once."""
+class AclDecoder:
+    """Decodes the JSON that ``EXPLODED`` returns. Equal ACLs are decoded only once, and share one object."""
 
     def __init__(self) -> None:
-        self._known: dict[tuple[str | None, bool], Acl] = {}
+        self._cache: dict[tuple[str | None, bool], Acl] = {}
 
     def __call__(self, text: str | None, explicit: bool = True) -> Acl:
+        """Return the ACL for a JSON string. ``explicit`` is false if the catalog has NULL, meaning the default ACL."""
         key = (text, explicit)
-        if key not in self._known:
-            found = json.loads(text) if text else ()
-            entries = {Entry(grantee, privilege, grantor): option for grantee, privilege, grantor, option in found}
-            self._known[key] = Acl(entries, explicit)
-        return self._known[key]
+        if key not in self._cache:
+            entries = {}
+            for grantee, privilege, grantor, grantable in json.loads(text or "[]"):
+                entries[Entry(grantee, privilege, grantor)] = grantable
+            self._cache[key] = Acl(entries, explicit)
+        return self._cache[key]

@@ -4,13 +4,13 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Send statements, and turn what the server refuses or warns about into failures."""
+"""Send statements, and turn the server's errors and warnings into failures."""
 
 from __future__ import annotations
 
 import re
-from collections.abc import Generator, Mapping, Sequence
-from typing import Any, Callable, NamedTuple
+from collections.abc import Callable, Generator, Mapping, Sequence
+from typing import Any, NamedTuple
 
 from ..common.driver import Connection, psycopg
 from ..common.failure import Failure
@@ -48,7 +48,7 @@ MAX_STATEMENT_LENGTH = 200
 
 
 class _Warning(NamedTuple):
-    """A warning of the server, and the statement that it answers."""
+    """A warning from the server, and the statement that raised it."""
 
     statement: str
     sqlstate: str
@@ -141,47 +141,62 @@ def send(
     Raises:
         Failure: The server rejected a statement, and skipped the rest.
     """
-    answered = 0
-    refusal: psycopg.Error | None = None
+    completed = 0
+    first_error: psycopg.Error | None = None
 
     def forward_notice(diagnostic: Any) -> None:
-        if answered < len(sql):
-            on_notice(sql[answered], diagnostic)
+        if completed < len(sql):
+            on_notice(sql[completed], diagnostic)
 
-    def take_answer(error: psycopg.Error | None) -> None:
-        nonlocal answered, refusal
-        refusal = refusal or error
-        if refusal is None:
-            answered += 1
+    def record_result(error: psycopg.Error | None) -> None:
+        nonlocal completed, first_error
+        first_error = first_error or error
+        if first_error is None:
+            completed += 1
 
+    texts = _encode(sql, replaced or {})
     connection.add_notice_handler(forward_notice)
     try:
-        texts = [(replaced or {}).get(statement, statement).encode("utf-8", "surrogateescape") for statement in sql]
         if psycopg.Pipeline.is_supported():
             # If a signal ends the run, this cancels the running statement.
-            connection.wait(_converse(connection, texts, take_answer))
+            connection.wait(_run_pipeline(connection, texts, record_result))
         else:
             for text in texts:
                 connection.cursor().execute(text)
-                take_answer(None)
-        if refusal is not None:
-            raise refusal
+                record_result(None)
+        if first_error is not None:
+            raise first_error
     except psycopg.Error as exc:
-        statement = sql[answered] if answered < len(sql) else None
+        statement = sql[completed] if completed < len(sql) else None
         planned_sql = list(sql) if plan else None
         raise failure_from_error(exc, connection, statement, planned_sql) from None
     finally:
         connection.remove_notice_handler(forward_notice)
 
 
-def _converse(
-    connection: Connection, texts: Sequence[bytes], take_answer: Callable[[psycopg.Error | None], None]
+def _encode(sql: Sequence[str], replaced: Mapping[str, str]) -> list[bytes]:
+    texts = []
+    for statement in sql:
+        text = replaced.get(statement, statement)
+        texts.append(text.encode("utf-8", "surrogateescape"))
+    return texts
+
+
+def _run_pipeline(
+    connection: Connection, texts: Sequence[bytes], record_result: Callable[[psycopg.Error | None], None]
 ) -> Generator[Any, Any, None]:
     """Send statements in one round trip, as a generator for ``Connection.wait``.
 
-    ``take_answer`` is called for each statement in turn, with None or the error. After an error the server skips the
-    others, and they get the same one. psycopg's own pipeline takes several answers at once: a notice between two of
-    them could belong to either. Raises psycopg.Error if the connection breaks.
+    psycopg's own pipeline mode processes several results at once, so it cannot tell which statement raised a notice.
+
+    Args:
+        connection: The connection.
+        texts: The encoded statements.
+        record_result: Called for each statement in turn, with its error or None. The statements that the server skips
+            after an error get the same error.
+
+    Raises:
+        psycopg.Error: The connection was lost.
     """
     pgconn = connection.pgconn
     status = psycopg.pq.ExecStatus
@@ -193,17 +208,17 @@ def _converse(
     error: psycopg.Error | None = None
     done = False
     while not done:
-        # Answers are read while statements go out. Otherwise both sides could wait forever.
+        # Read results while sending, or both sides could block on full buffers.
         unsent = pgconn.flush()
-        happened = yield wait.RW if unsent else wait.R
-        if not happened & psycopg.waiting.Ready.R:
+        ready = yield wait.RW if unsent else wait.R
+        if not ready & psycopg.waiting.Ready.R:
             continue
         pgconn.consume_input()
-        # is_busy() is false when an answer is complete. Notices before it have been passed on by then, none after it.
+        # Once is_busy() is false, libpq has delivered the notices that precede the next result, and no later ones.
         while not done and not pgconn.is_busy():
             result = pgconn.get_result()
             if result is None:
-                take_answer(error)
+                record_result(error)
             elif result.status == status.PIPELINE_SYNC:
                 done = True
             elif result.status == status.FATAL_ERROR:
@@ -217,17 +232,27 @@ def failure_from_error(
     statement: str | None = None,
     plan: list[str] | None = None,
 ) -> Failure:
-    """Return a server's error as a failure, without its parts that can hold parameters or context."""
+    """Return the failure for a database error. It omits the error's context, which can contain parameter values.
+
+    Args:
+        exc: The error.
+        connection: The connection on which it occurred.
+        statement: The statement that failed, with secrets masked, or None for a catalog query.
+        plan: All statements of the plan, if the statement belongs to one.
+    """
     if exc.sqlstate is None or connection.closed:
         # If the server terminated the session, its last message says why.
-        reason = f" ({exc.diag.message_primary})" if exc.diag.message_primary else ""
+        reason = ""
+        if exc.diag.message_primary:
+            reason = f" ({exc.diag.message_primary})"
         message = f"the connection to the server was lost{reason}, and its transaction was rolled back"
         return Failure("connection_failed", message, sqlstate=exc.sqlstate, plan=plan)
     code = _CODES.get(exc.sqlstate, "server_error")
     message = exc.diag.message_primary or "the server rejected a statement"
     # An error that a DO block re-raises has empty strings for its missing fields.
     hint = exc.diag.message_hint or None
-    if exc.sqlstate in (_PLAN_CONFLICTS if plan is not None else _CONFLICTS):
+    conflicts = _CONFLICTS if plan is None else _PLAN_CONFLICTS
+    if exc.sqlstate in conflicts:
         code = "concurrent_update"
         message = _describe_conflict(message)
         hint = _RETRY_HINT

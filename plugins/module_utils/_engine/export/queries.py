@@ -14,7 +14,7 @@ from typing import NamedTuple
 
 from ..catalog.objects import UNTRUSTED_LANGUAGES, read_serial_sequences
 from ..common.driver import Connection
-from ..db.queries import EXPLODED, Acls, Query, fetch
+from ..db.queries import EXPLODED, AclDecoder, Query, fetch
 from ..model.acl import Acl
 
 # This returns a few hundred rows for built-in objects, plus those of extensions.
@@ -151,7 +151,7 @@ def read_extras(connection: Connection, schemas: Sequence[int]) -> Extras:
         (password_rows,) = fetch(connection, [(_PASSWORDS, ())])
         with_password = frozenset(oid for (oid,) in password_rows)
 
-    decode_acl = Acls()
+    decode_acl = AclDecoder()
     initial_acls = {}
     for catalog, oid, column, acl in rows["initial"]:
         initial_acls[InitialKey(catalog, oid, column)] = decode_acl(acl)

@@ -47,7 +47,11 @@ class Goal:
         return True
 
     def resolve(self, db: Database, snapshot: Snapshot, records: Records) -> DesiredState:
-        """Return the desired state, given the cluster's roles and the store's records. Raises Failure."""
+        """Return the desired state, given the cluster's roles and the store's records.
+
+        Raises:
+            Failure: The goal is invalid for this cluster.
+        """
         raise NotImplementedError
 
     def plan_state(self, decision: Decision, inspection: Inspection, planning: Planning) -> Plan:
@@ -81,7 +85,7 @@ class ApplyManifest(Goal):
         desired = expand_schema_patterns(self.policy, snapshot)
         expired_roles = _find_expired_undeclared(desired, snapshot, records)
         desired = resolve_expiries(desired, snapshot, self._cutoff, expired_roles)
-        _refuse_grant_options(desired)
+        _check_grant_options(desired)
         if desired.directory_groups:
             desired = resolve_directory_users(desired, snapshot, records.directory_users)
         return resolve_temporary_memberships(desired, snapshot, records.open_temporary_access)
@@ -118,15 +122,16 @@ class ApplyManifest(Goal):
         )
 
 
-def _refuse_grant_options(policy: Policy) -> None:
+def _check_grant_options(policy: Policy) -> None:
     """Raise Failure if an expiring role gets a grant option, because its onward grants would block the revocation."""
     expiring = {name for name, role in policy.roles.items() if role.until is not None}
     problems = []
     for entry in policy.grants:
-        if entry.present and entry.with_grant_option:
-            for name in sorted(expiring.intersection(entry.roles)):
-                message = f'with_grant_option is not allowed for role "{name}", which has an expiry'
-                problems.append(Problem(path=entry.source, role=name, message=message, hint="Remove one of the two."))
+        if not (entry.present and entry.with_grant_option):
+            continue
+        for name in sorted(expiring.intersection(entry.roles)):
+            message = f'with_grant_option is not allowed for role "{name}", which has an expiry'
+            problems.append(Problem(path=entry.source, role=name, message=message, hint="Remove one of the two."))
     if problems:
         raise as_failure(problems)
 
@@ -137,11 +142,14 @@ def _find_expired_undeclared(policy: Policy, snapshot: Snapshot, records: Record
     expired = set()
     for record in records.expiries:
         name = record.subject.role
-        if record.subject.kind != ROLE or not record.revoked or record.orphaned or name not in policy.named_roles:
+        is_expired_role = record.subject.kind == ROLE and record.revoked and not record.orphaned
+        if not is_expired_role or name not in policy.named_roles:
             continue
-        is_declared = name in directory_users or (name in policy.roles and not policy.roles[name].external)
+        is_managed = name in policy.roles and not policy.roles[name].external
+        if is_managed or name in directory_users:
+            continue
         oid = snapshot.role_oid(name)
-        if not is_declared and oid is not None and not snapshot.roles[oid].login:
+        if oid is not None and not snapshot.roles[oid].login:
             expired.add(name)
     return expired
 
@@ -194,8 +202,10 @@ class RevokeRecorded(Goal):
             if access.id in self._ids and not access.grantors:
                 closed.append(CloseTemporaryAccess(access))
 
-        warnings = [f'expired access of "{name}" was not revoked, because the run uses that role' for name in protected]
-        return replace(plan, state_changes=tuple(closed), skipped=(), warnings=(*plan.warnings, *warnings))
+        warnings = list(plan.warnings)
+        for name in protected:
+            warnings.append(f'expired access of "{name}" was not revoked, because the run uses that role')
+        return replace(plan, state_changes=tuple(closed), skipped=(), warnings=tuple(warnings))
 
 
 class DisableExpiredLogins(RevokeRecorded):
@@ -212,8 +222,11 @@ def _find_protected_roles(plan: Plan) -> list[str]:
     """Return the roles whose expired access the plan skips, because the run itself acts as them."""
     names = set()
     for item in plan.skipped:
-        if item.change.entry_expired and isinstance(item.change, RemoveMember):
-            names.add(item.change.member.name)
-        elif item.change.entry_expired and isinstance(item.change, Revoke):
-            names.add(item.change.grantee.name)
+        change = item.change
+        if not change.entry_expired:
+            continue
+        if isinstance(change, RemoveMember):
+            names.add(change.member.name)
+        elif isinstance(change, Revoke):
+            names.add(change.grantee.name)
     return sorted(names)

@@ -11,7 +11,7 @@ from typing import Any
 
 import pytest
 from ansible_collections.pg_access.reconcile.plugins.plugin_utils._controller.plans import (
-    MOST_CHARACTERS,
+    MAX_ARTIFACT_LENGTH,
     RunCounter,
     find_plan,
     make_artifact,
@@ -44,7 +44,7 @@ def test_artifact_omits_details_but_no_line_of_the_summary(tmp_path: Path) -> No
     small = make_artifact("db1", make_plans(RESULT), run)["db1"]["shop"]
     assert small["access"] == [line.strip() for line in RESULT["summary"]]  # type: ignore[attr-defined]
     assert (small["sql"], small["access_changes"]) == (RESULT["sql"], RESULT["access_changes"])
-    large = make_artifact("db1", make_plans({**RESULT, "sql": ["x" * MOST_CHARACTERS]}), run)["db1"]["shop (2)"]
+    large = make_artifact("db1", make_plans({**RESULT, "sql": ["x" * MAX_ARTIFACT_LENGTH]}), run)["db1"]["shop (2)"]
     assert (large["access"], large["omitted"]) == (small["access"], ["access_changes", "sql"])
     assert "sql" not in large
 

@@ -20,9 +20,9 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.problems import Problem
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.db import connection
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.db.connection import (
+    build_connection_parameters,
     clean_environment,
     connect,
-    connection_parameters,
     is_private,
     require_psycopg,
 )
@@ -43,7 +43,7 @@ def test_options_map_to_libpq_parameters_and_empty_ones_are_omitted() -> None:
         "ssl_key": None,
         "session_role": "deploy",
     }
-    assert connection_parameters(options, {}) == {
+    assert build_connection_parameters(options, {}) == {
         "host": "db",
         "port": 5433,
         "user": "u",
@@ -67,19 +67,19 @@ def test_options_map_to_libpq_parameters_and_empty_ones_are_omitted() -> None:
 )
 def test_socket_replaces_only_localhost(host: Any, socket: Any, expected: Any) -> None:
     options = {"login_db": "app", "login_host": host, "login_unix_socket": socket}
-    assert connection_parameters(options, {}).get("host") == expected
+    assert build_connection_parameters(options, {}).get("host") == expected
 
 
 def test_connect_params_take_precedence_and_can_set_application_name() -> None:
     extra = {"dbname": "other", "connect_timeout": 3, "fallback_application_name": "mine", "options": ""}
-    found = connection_parameters({"login_db": "app", "connect_params": extra}, {})
+    found = build_connection_parameters({"login_db": "app", "connect_params": extra}, {})
     assert found == {"dbname": "other", "connect_timeout": 3, "fallback_application_name": "mine"}
 
 
 @pytest.mark.parametrize("name", ["password", "passfile", "sslpassword"])
 def test_secret_in_connect_params_is_rejected_without_being_shown(name: str) -> None:
     with pytest.raises(Failure) as caught:
-        connection_parameters({"login_db": "app", "connect_params": {name: "hush"}}, {})
+        build_connection_parameters({"login_db": "app", "connect_params": {name: "hush"}}, {})
     assert caught.value.code == "manifest_invalid"
     assert caught.value.problems[0].path == f"connect_params.{name}"
     assert "hush" not in str(caught.value.as_result()) + caught.value.message
@@ -96,13 +96,13 @@ def test_secret_in_connect_params_is_rejected_without_being_shown(name: str) -> 
     ],
 )
 def test_database_name_can_come_from_any_source(options: dict[str, Any], environment: dict[str, str]) -> None:
-    connection_parameters(options, environment)
+    build_connection_parameters(options, environment)
 
 
 @pytest.mark.parametrize("environment", [{}, {"PGDATABASE": ""}, {"PGUSER": "app"}])
 def test_missing_database_name_is_never_guessed(environment: dict[str, str]) -> None:
     with pytest.raises(Failure) as caught:
-        connection_parameters({"login_user": "app"}, environment)
+        build_connection_parameters({"login_user": "app"}, environment)
     assert [problem.path for problem in caught.value.problems] == ["login_db"]
 
 
@@ -257,7 +257,7 @@ def test_connection_is_private_unless_exposed_to_the_network(mode: str, host: st
 def test_options_that_libpq_cannot_accept_are_rejected(options: dict[str, Any], path: str, message: str) -> None:
     pytest.importorskip("psycopg")
     with pytest.raises(Failure) as caught:
-        connection_parameters({"login_db": "app", **options}, {})
+        build_connection_parameters({"login_db": "app", **options}, {})
     assert caught.value.code == "manifest_invalid"
     problem = next(problem for problem in caught.value.problems if problem.path == path)
     assert message in problem.message

@@ -40,10 +40,10 @@ def compile_request(arguments: dict[str, Any], **invocation: Any) -> Request:
     return executor.requests[-1]
 
 
-def reject(arguments: dict[str, Any], host: str = "localhost") -> dict[str, Any]:
+def reject(arguments: dict[str, Any], **invocation: Any) -> dict[str, Any]:
     """Return the result for invalid arguments, after checking that nothing was executed."""
     executor = RecordingExecutor()
-    result = ReconcileController(Invocation(arguments, host=host)).run(executor)
+    result = ReconcileController(Invocation(arguments, **invocation)).run(executor)
     assert executor.requests == []
     assert result["error_code"] == "manifest_invalid", result
     assert result["changed"] is False
@@ -149,7 +149,10 @@ def test_a_host_name_cannot_escape_from_output_dir(tmp_path: Path, host: str) ->
 
 @pytest.mark.parametrize("host", ["a\0b", "x" * 300])
 def test_an_impossible_directory_name_is_an_error(tmp_path: Path, host: str) -> None:
-    assert list_paths(reject(as_arguments({**APP, "output_dir": str(tmp_path)}), host)) == ["output_dir"]
+    arguments = {**APP, "output_dir": str(tmp_path)}
+    assert list_paths(reject(as_arguments(arguments), host=host, check_mode=True)) == ["output_dir"]
+    # An apply must still revoke expired access, so the module reports the error.
+    assert "could not create directory" in str(compile_request(arguments, host=host).output_error)
 
 
 def test_similar_host_names_have_separate_directories(tmp_path: Path) -> None:

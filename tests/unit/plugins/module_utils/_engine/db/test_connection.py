@@ -124,8 +124,9 @@ def test_empty_root_certificate_file_is_ignored(tmp_path: Path) -> None:
 
 def test_missing_psycopg_error_explains_how_to_install_it(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(connection, "PSYCOPG_PROBLEM", "No module named 'psycopg'")
-    with pytest.raises(Failure, match="pip install") as caught:
+    with pytest.raises(Failure) as caught:
         require_psycopg()
+    assert "pip install" in caught.value.text
     assert caught.value.code == "missing_library"
 
 

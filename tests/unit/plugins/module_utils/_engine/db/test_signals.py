@@ -46,10 +46,10 @@ def test_a_signal_interrupts_the_run(signals: Signals, number: int) -> None:
 
 
 def test_signal_is_deferred_during_commit(signals: Signals) -> None:
-    signals.hold_back()
+    signals.defer()
     os.kill(os.getpid(), signal.SIGTERM)
     lost = Failure("connection_failed", "The connection was lost")
-    assert signals.cause_of(lost) is lost
+    assert signals.find_cause(lost) is lost
 
 
 def test_nothing_is_committed_after_a_swallowed_signal(signals: Signals) -> None:
@@ -59,16 +59,16 @@ def test_nothing_is_committed_after_a_swallowed_signal(signals: Signals) -> None
     except Interrupted:
         pass  # as a library might
     with pytest.raises(Interrupted):
-        signals.hold_back()
+        signals.defer()
 
 
 def test_exception_wrapped_by_a_library_is_reported_as_the_signal(signals: Signals) -> None:
     with pytest.raises(Interrupted):
         os.kill(os.getpid(), signal.SIGINT)
         signal.pause()
-    assert "SIGINT" in signals.cause_of(Failure("connection_failed", "The connection was lost")).message
+    assert "SIGINT" in signals.find_cause(Failure("connection_failed", "The connection was lost")).message
     other = Failure("partially_applied", "Some databases are done")
-    assert signals.cause_of(other) is other
+    assert signals.find_cause(other) is other
 
 
 def test_ignored_signal_stays_ignored() -> None:

@@ -252,12 +252,12 @@ def test_database_name_cannot_terminate_the_comment(name: str, shown: str) -> No
 
 
 def test_failure_after_a_partial_commit() -> None:
-    progress = Progress(plan=["first", "second"])
+    progress = Progress(planned_sql=["first", "second"])
     failure = Failure("server_error", "not today", sqlstate="P0001", statement="second", detail="d", hint="h")
-    assert progress.explain(failure) is failure
+    assert progress.add_commits_to(failure) is failure
     progress.add_commit("b", [DropOwned(OLD, "", destroyed=("t",), destroyed_count=1, database="b")], ["first"], ["w"])
     assert progress.warnings == ['retiring role "old" in database "b" drops objects that have no new owner: t', "w"]
-    result = progress.explain(failure).masked(str.upper).as_result()
+    result = progress.add_commits_to(failure).masked(str.upper).as_result()
     assert {
         name: result[name]
         for name in ("error_code", "committed_databases", "sql", "planned_sql", "cause", "sqlstate", "hint")
@@ -274,8 +274,8 @@ def test_failure_after_a_partial_commit() -> None:
 
 
 def test_internal_error_after_a_partial_commit_reports_that_commit() -> None:
-    assert "Nothing was applied" in internal_failure(ValueError()).message
-    assert "applied" not in internal_failure(ValueError(), "").message
+    assert "Nothing was applied" in internal_failure(ValueError()).text
+    assert "applied" not in internal_failure(ValueError(), "").text
 
 
 # Connections

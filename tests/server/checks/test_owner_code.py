@@ -189,7 +189,7 @@ def test_unprivileged_new_owner_receives_code_with_a_warning(db: Database, super
     result = db.converge(retire("new_owner"), diff=True, **login)
     used = "function api.run(text) for PUBLIC; view api.* (12) for etl, web"
     assert f"can run with the rights of new_owner: {used}; view api.mine (" in get_reassign_statement(result)
-    (warning,) = [text for text in result.warnings if "rights" in text]
+    (warning,) = [text for text in result.warnings if "can run with" in text]
     assert warning.endswith(f'code owned by "old" can run with the privileges of "new_owner": {used}')
     assert "runs_as_new_owner: [function api.run(text) for PUBLIC, " in result.diff[0]["after"]
 
@@ -205,7 +205,7 @@ def test_superuser_is_warned_about_functions_that_its_own_statements_call(db: Da
         "CREATE TABLE api.p (a int); CREATE POLICY p ON api.p USING (api.plain(a) = 1)",
     )
     result = db.converge(retire("postgres"))
-    (warning,) = [text for text in result.warnings if "rights" in text]
+    (warning,) = [text for text in result.warnings if "can run with" in text]
     assert warning.endswith(
         'code owned by "old" can run with the privileges of "postgres", which is a superuser: '
         "functions called by table api.c, api.d, api.p; materialized view api.m"

@@ -201,7 +201,8 @@ def find_names(raw: Mapping[str, Any]) -> Iterator[str]:
 
     Comments and the values of settings are not names.
     """
-    return _find_names_under("", raw)
+    # The keys of ``passwords`` are roles, and one can be named like a key in _NAME_KEYS, such as "owner".
+    return _find_names_under("", {name: value for name, value in raw.items() if name != "passwords"})
 
 
 def _find_names_under(key: str, raw: Any) -> Iterator[str]:

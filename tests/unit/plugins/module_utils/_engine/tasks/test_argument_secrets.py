@@ -233,3 +233,9 @@ def test_passwords_that_would_garble_the_output_are_not_registered_with_ansible(
     # The result contains database object names, which an approver must be able to read.
     result = {"sql": ['GRANT SELECT ON TABLE "s"."long-and-random" TO "a"']}
     assert find_maskable_secrets(arguments, result) == {"also-long-and-random", "1234567890123"}
+
+
+@pytest.mark.parametrize("role", ["owner", "members", "app"])
+def test_password_is_not_a_name_even_if_its_role_is_named_like_a_manifest_key(role: str) -> None:
+    arguments = {"manifest": {"roles": [{"name": role}]}, "passwords": {role: "long-and-random"}}
+    assert find_maskable_secrets(arguments, {}) == {"long-and-random"}

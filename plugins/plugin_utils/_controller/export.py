@@ -17,6 +17,7 @@ from ...module_utils._engine.tasks.failures import errors_as_failures
 from ...module_utils._engine.tasks.protocol import Response
 from ...module_utils._engine.tasks.specs.export import EXPORT_OPTIONS
 from .._rendering.export import write_export
+from .._rendering.files import expand_database
 from .task import ControllerTask
 
 
@@ -43,6 +44,12 @@ class ExportController(ControllerTask):
         invocation = self.invocation
         try:
             with errors_as_failures():
-                return write_export(result, self.params["dest"], check_mode=invocation.check_mode, diff=invocation.diff)
+                path = expand_database(self.params["dest"], self._get_database(result))
+                return write_export(result, path, check_mode=invocation.check_mode, diff=invocation.diff)
         except Failure as failure:
             return self.fail(failure)
+
+    def _get_database(self, result: dict[str, Any]) -> str:
+        """Return the name that the task gives its database, if any, so that a host cannot choose the file."""
+        connect_params = self.params["connect_params"] or {}
+        return str(connect_params.get("dbname") or self.params["login_db"] or result["server"]["database"])

@@ -87,10 +87,10 @@ class ReconcileController(ControllerTask):
         return result
 
     def _write_output(self, result: dict[str, Any], output: Output, directory: OutputDirectory) -> None:
-        # The module returns the undo script of every plan that it may have committed, so any other one is obsolete.
-        directory.discard_provisional(output.scripts)
         for script in output.scripts:
             directory.write_script(script)
+        # The undo script of every plan that may have been committed is now on disk, so any other one is obsolete.
+        directory.discard_provisional(output.scripts)
         for report in output.reports:
             self._write_report(result, report, directory)
 

@@ -12,7 +12,7 @@ then runs it again with their checksums. The module refuses any plan whose undo 
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from dataclasses import replace
 from typing import Any
 
@@ -38,22 +38,47 @@ def apply_with_undo_scripts(request: Request, executor: Executor, directory: Out
         directory: Where to save the scripts. The caller discards those that turn out to be unnecessary.
 
     Returns:
-        The response of the last attempt.
+        The response of the last attempt, with the warnings of every attempt.
     """
     check = executor.execute(replace(request, check_mode=True, diff=False, arguments=_without_trial_apply(request)))
     scripts = check.output.scripts if check.output is not None else []
 
+    responses = []
     for _attempt in range(MAX_ATTEMPTS):
         try:
             _save_undo_scripts(scripts, directory)
         except Failure as failure:
-            return executor.execute(replace(request, output_error=failure.message))
-        response = executor.execute(replace(request, saved_undo=directory.list_provisional_checksums()))
-        # Another attempt would not report what this one has committed, such as an expiry or an earlier database.
-        if response.output is None or not response.output.unsaved_undo or response.result["changed"]:
+            responses.append(executor.execute(replace(request, output_error=failure.message)))
             break
-        scripts = response.output.unsaved_undo
-    return response
+        response = executor.execute(replace(request, saved_undo=directory.list_provisional_checksums()))
+        responses.append(response)
+        scripts = _list_scripts_for_retry(response)
+        if not scripts:
+            break
+    return _merge_warnings(responses)
+
+
+def _list_scripts_for_retry(response: Response) -> list[Script]:
+    """Return the undo scripts to save before another attempt, or none if there must not be another."""
+    if response.output is None or response.result.get("error_code") != "concurrent_update":
+        return []
+    # Another attempt would not report what this one has committed, such as an expiry or an earlier database.
+    if response.result["changed"]:
+        return []
+    return response.output.unsaved_undo
+
+
+def _merge_warnings(responses: Sequence[Response]) -> Response:
+    """Return the last response with the warnings of all. Even a refused attempt can have terminated a session."""
+    warnings = []
+    for response in responses:
+        for warning in response.result.get("warnings", ()):
+            if warning not in warnings:
+                warnings.append(warning)
+    last = responses[-1]
+    if not warnings:
+        return last
+    return replace(last, result={**last.result, "warnings": warnings})
 
 
 def _without_trial_apply(request: Request) -> dict[str, Any]:

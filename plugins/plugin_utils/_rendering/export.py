@@ -16,18 +16,18 @@ from typing import Any
 from ...module_utils._engine.common.failure import MAX_RESULT_SIZE, as_failure
 from ...module_utils._engine.common.problems import Problem
 from ...module_utils._engine.common.read_file import read_whole
-from .files import expand_database, find_fault, write
+from .files import find_fault, write
 
 #: An export has no passwords, but someone may have added one to the existing file.
 _PASSWORD = re.compile(rb"passw", re.IGNORECASE)
 
 
-def write_export(result: dict[str, Any], dest: str, *, check_mode: bool, diff: bool) -> dict[str, Any]:
+def write_export(result: dict[str, Any], path: str, *, check_mode: bool, diff: bool) -> dict[str, Any]:
     """Write the manifest if it differs from the file, except in check mode.
 
     Args:
         result: The module's successful result.
-        dest: The absolute path of the file, in which ``{database}`` stands for the name of the database.
+        path: The absolute path of the file.
         check_mode: Whether to only report the change.
         diff: Whether to include a diff.
 
@@ -37,7 +37,6 @@ def write_export(result: dict[str, Any], dest: str, *, check_mode: bool, diff: b
     Raises:
         Failure: The file could not be read or written. It is unchanged.
     """
-    path = expand_database(dest, result["server"]["database"])
     fault = find_fault(path)
     if fault is not None:
         raise as_failure([Problem(path="dest", message=f"{path!r} {fault}")])

@@ -9,6 +9,7 @@
 from __future__ import annotations
 
 import os
+import re
 from collections.abc import Iterable, Iterator
 from contextlib import closing, contextmanager, suppress
 
@@ -16,6 +17,9 @@ from ...module_utils._engine.common.failure import Failure, as_failure
 from ...module_utils._engine.common.problems import Problem
 from ...module_utils._engine.model.scripts import Script
 from .files import Draft, escape_file_name, write
+
+#: The suffixes of plan scripts and undo scripts. A managed host supplies the suffix, so it must not contain a path.
+_SCRIPT_SUFFIX = re.compile(r"(-undo-[0-9a-f]+)?\.sql")
 
 
 class OutputDirectory:
@@ -100,6 +104,8 @@ class OutputDirectory:
         self._checksums.clear()
 
     def _get_path(self, script: Script) -> str:
+        if not _SCRIPT_SUFFIX.fullmatch(script.suffix):
+            raise as_failure([Problem(path="output_dir", message="the module returned a script with an invalid name")])
         return os.path.join(self.path, escape_file_name(script.database) + script.suffix)
 
 

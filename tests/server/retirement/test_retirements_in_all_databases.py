@@ -754,7 +754,7 @@ def test_script_retires_roles_in_all_databases(db: Database, others: Others, out
     assert "old" not in db.roles()
     assert db.changes_nothing(MANIFEST).sql == []
     left = output.undo.read_text(encoding="utf-8")
-    assert left.count("belongs to new_owner") == len(sessions) + 1
+    assert left.count("belong to new_owner") == len(sessions) + 1
 
 
 def test_script_for_another_cluster_stops_in_the_first_database(

@@ -39,6 +39,8 @@ class _Module(AnsibleModule):  # type: ignore[misc]
         except Exception:
             # ansible-core raises a plain Exception here, whose traceback could quote the arguments.
             _fail("could not read the module's arguments")
+        if not isinstance(self.params, dict):
+            _fail("could not read the module's arguments")
         self.arguments = {}
         for name in list(self.params):
             if not name.startswith("_ansible_"):

@@ -204,7 +204,7 @@ def test_dropped_objects_are_listed_if_there_is_no_new_owner(db: Database, other
     manifest = {"retirements": [{"role": "old", "drop_owned": True}]}
     result = db.converge(manifest)
     (statement,) = [text for text in result.sql if "in database" in text]
-    (warning,) = [text for text in result.warnings if "destroys" in text]
+    (warning,) = [text for text in result.warnings if "drops objects" in text]
     for text in (statement, warning):
         assert f"{db.name}_b" in text
         assert "table public.t00" in text or "table t00" in text

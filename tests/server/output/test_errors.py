@@ -49,18 +49,17 @@ def test_unknown_host_fails(db: Database) -> None:
 CAUSES: dict[str, tuple[dict[str, object], str]] = {
     "refused": (
         {"login_port": 1},
-        "Connection refused. Is the server running on that host and accepting TCP/IP connections? Check login_host, "
-        "login_port and that the server is running.",
+        "Connection refused. Is the server running on that host and accepting TCP/IP connections? Check login_host "
+        "and login_port.",
     ),
     "host": (
         {"login_host": "no-such-host.invalid"},
-        ". Check login_host: the host where the module runs cannot resolve it.",
+        ". Make sure that the host where the module runs can resolve login_host.",
     ),
     "socket": (
         {"login_host": None, "login_unix_socket": "/nonexistent"},
         "No such file or directory. Is the server running locally and accepting connections on that socket? "
-        "Set login_host for a remote server. For a local one, check login_unix_socket, login_port and that the "
-        "server is running.",
+        "Check login_unix_socket and login_port, or set login_host to connect to a remote server.",
     ),
     "no password": (
         {"login_password": None},
@@ -68,8 +67,8 @@ CAUSES: dict[str, tuple[dict[str, object], str]] = {
     ),
     "wrong password": (
         {"login_password": "wrong-s3cret"},
-        'password authentication failed for user "postgres". Check login_user, login_password and whether the password has '
-        "expired (VALID UNTIL).",
+        'password authentication failed for user "postgres". Check login_user and login_password, and make sure that the '
+        "password has not expired (VALID UNTIL).",
     ),
     "no TLS": (
         {"ssl_mode": "require"},
@@ -79,7 +78,7 @@ CAUSES: dict[str, tuple[dict[str, object], str]] = {
     "TLS mode": ({"connect_params": {"sslmode": "none"}}, ". Check ssl_mode."),
     "port": (
         {"connect_params": {"port": "abc"}},
-        ". Check login_port, which is a number from 1 to 65535.",
+        ". Set login_port to a number from 1 to 65535.",
     ),
     "service": (
         {"connect_params": {"service": "nowhere"}},

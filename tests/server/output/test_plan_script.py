@@ -88,7 +88,7 @@ def test_script_runs_on_a_copy_of_the_database(table: Database, output: OutputFi
     maintenance.execute(f"CREATE DATABASE copy TEMPLATE {table.name}")
     refused = table.psql(output.plan, database="copy")
     assert refused.returncode == 3
-    assert f"this script is for database {table.name}, and this is copy" in refused.stderr
+    assert f"this script is for database {table.name}, not copy" in refused.stderr
     table.runs(output.plan, database="copy", elsewhere="1")
     table.connection = table.connect(dbname="copy")
     assert table.acl("s.t") == {f"postgres={table.full}/postgres", "app=r/postgres"}
@@ -105,7 +105,7 @@ def test_script_refuses_another_cluster(table: Database, output: OutputFiles) ->
     output.plan.write_text(output.plan.read_text().replace(identifier, "7000"))
     refused = table.psql(output.plan)
     assert refused.returncode == 3
-    assert f"this script is for cluster 7000, and this is {identifier}" in refused.stderr
+    assert f"this script is for cluster 7000, not {identifier}" in refused.stderr
     assert "app" not in table.roles()
     table.runs(output.plan, elsewhere="1")
     assert "app" in table.roles()
@@ -155,7 +155,7 @@ def test_script_comments_name_the_entries_for_each_statement(table: Database, ou
     assert "-- default_privileges[0].grant[0]\nALTER DEFAULT PRIVILEGES" in text
     assert '-- memberships[0].members[0]\nGRANT "r0" TO "r5"' in text
     assert '-- roles[3]\nCREATE ROLE "r3"' in text
-    assert "-- not declared, and managed by schemas[0]\nREVOKE" in text
+    assert "-- not declared, but in the scope of schemas[0]\nREVOKE" in text
 
 
 @pytest.mark.each_version

@@ -283,8 +283,8 @@ def test_passwords_are_listed_as_not_undone(db: Database, output: OutputFiles) -
     assert not db.reconcile(manifest, fingerprint_key="k" * 20, output_dir=output.output_dir).failed
     assert read_not_undone(output.undo) == [
         "role a keeps its new password",
-        "this change to the state store remains: create the state store: schema role_reconcile in database postgres",
-        "this change to the state store remains: record the password fingerprint of a, b",
+        "state change not reverted: create the state store: schema role_reconcile in database postgres",
+        "state change not reverted: record the password fingerprint of a, b",
     ]
     db.runs(output.undo)
     assert read_access(db) == before

@@ -24,16 +24,16 @@ _HINTS: Sequence[tuple[str, str]] = (
     ),
     (
         r'cannot connect to invalid database "(?P<name>.+?)"(?!\w)',
-        "DROP DATABASE was interrupted there. Check login_db, or finish it: DROP DATABASE {name}",
+        "An attempt to drop this database was interrupted. Check login_db, or finish dropping it: DROP DATABASE {name}",
     ),
     (
         r'too many connections for (?P<kind>role|database) "(?P<name>.+?)"(?!\w)',
-        "Run again when others have disconnected, or raise the limit: ALTER {kind} {name} CONNECTION LIMIT -1",
+        "Try again when other sessions have disconnected, or raise the limit: ALTER {kind} {name} CONNECTION LIMIT -1",
     ),
     (r"no password supplied", "Set login_password"),
     (
         r"password authentication failed",
-        "Check login_user, login_password and whether the password has expired (VALID UNTIL)",
+        "Check login_user and login_password, and make sure that the password has not expired (VALID UNTIL)",
     ),
     (
         r"pg_hba\.conf.*no encryption|pg_hba\.conf.*SSL off",
@@ -68,11 +68,11 @@ _HINTS: Sequence[tuple[str, str]] = (
     (r"sslmode", "Check ssl_mode"),
     (
         r"certificate verify failed|does not match host name",
-        "Check ca_cert, and that login_host is a name in the server's certificate",
+        "Check ca_cert, and make sure that login_host matches a name in the server's certificate",
     ),
     (
         r"invalid port number|integer value .* for connection option .?port",
-        "Check login_port, which is a number from 1 to 65535",
+        "Set login_port to a number from 1 to 65535",
     ),
     (
         r"timeout|timed out|No route to host|unreachable",
@@ -80,12 +80,12 @@ _HINTS: Sequence[tuple[str, str]] = (
     ),
     (
         r"starting up|shutting down|recovery mode|not yet accepting|too many clients|connection slots",
-        "Run again when the server accepts connections",
+        "Try again when the server is accepting connections",
     ),
-    (r"not accepting connections", "Set login_host to the primary: this is a standby"),
+    (r"not accepting connections", "The server is a standby. Set login_host to the primary"),
     (
         r"valid client certificate|private key file|certificate file",
-        "Check ssl_cert and ssl_key, which only the user that runs the module may read",
+        "Check ssl_cert and ssl_key. The key file must be readable only by the user that runs the module",
     ),
     (
         r"server closed the connection unexpectedly|expected authentication request",
@@ -98,13 +98,12 @@ _HINTS: Sequence[tuple[str, str]] = (
     ),
     (
         r"on socket",
-        "Set login_host for a remote server. For a local one, check login_unix_socket, login_port and that the server "
-        "is running",
+        "Check login_unix_socket and login_port, or set login_host to connect to a remote server",
     ),
-    (r"Connection refused", "Check login_host, login_port and that the server is running"),
+    (r"Connection refused", "Check login_host and login_port"),
     (
         r"translate host name|resolve host|Name or service not known|nodename nor servname|encoding with 'idna'",
-        "Check login_host: the host where the module runs cannot resolve it",
+        "Make sure that the host where the module runs can resolve login_host",
     ),
 )
 
@@ -138,7 +137,7 @@ def find_hint(message: str, user: str = "") -> tuple[str, str]:
         name = _quote(groups.get("name", ""))
         hint = template.format(name=name, kind=groups.get("kind", "").upper(), user=_quote(user))
         return code, f"{hint}."
-    return "connection_failed", "Check login_host, login_port, login_db and that the server is running."
+    return "connection_failed", "Check login_host, login_port and login_db, and make sure that the server is running."
 
 
 def _quote(name: str) -> str:

@@ -62,7 +62,7 @@ def _compose_undo_script(db: Database, proposal: Proposal, outcome: Outcome, opt
     undo = compose_undo(proposal.plan, outcome.snapshot, decision.after, decision.authority, session_role=session_role)
     limitations = list(undo.limitations)
     for description in describe_state_changes(outcome.plan.state_changes):
-        limitations.append(f"this change to the state store remains: {description}")
+        limitations.append(f"state change not reverted: {description}")
     undo = replace(undo, limitations=tuple(limitations))
     script = make_undo_script(_make_context(db, outcome, options), undo, db.journal.redactor.leaks)
     if options.guards.requires_exact_undo:

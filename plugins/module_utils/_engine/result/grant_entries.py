@@ -274,7 +274,8 @@ def _choose_comment(grant: _Grant, counts: Mapping[tuple[str, str], int]) -> str
     for schema in grant.schemas:
         if counts.get((schema, grant.type)) != count:
             return None
-    return f'all {count} {grant.type}s; use "*" to include future {grant.type}s'
+    quantity = "both" if count == 2 else f"all {count}"
+    return f'{quantity} {grant.type}s; use "*" to include future {grant.type}s'
 
 
 def _rank_role(name: str) -> tuple[bool, str]:

@@ -113,7 +113,7 @@ def make_plan_script(
     expiry_sql = context.planning.assumed.sql
     lines += _comment(f"An apply first revokes expired access: {text}" for text in expiry_sql)
     state_lines = describe_state_changes(state_changes)
-    lines += _comment(f"Only an apply makes this change to the state store: {text}" for text in state_lines)
+    lines += _comment(f"Not included in this script: {text}" for text in state_lines)
 
     hazard = _find_hazard(statements, problems, state_changes)
     if hazard is not None:
@@ -322,7 +322,7 @@ def _compose_assertion(subject: str, expression: str, expected: str) -> str:
 
     Plain SQL cannot raise an error, so the query casts the error message to an integer.
     """
-    message = f"this script is for {subject} {expected}, and this is "
+    message = f"this script is for {subject} {expected}, not "
     query = f"SELECT CASE WHEN {expression} = {{}} THEN 1 ELSE ({{}} || {expression})::integer END AS right_{subject}"
     return to_text(compose(query, sql.Literal(expected), sql.Literal(message)))
 

@@ -46,7 +46,7 @@ def _explain_revoke(explicit: bool, sources: Sequence[str]) -> Reason:
     managed_by = ", ".join(sources).replace(", and ", " and ")
     if not managed_by:
         return "not declared", ()
-    return f"not declared, and managed by {managed_by}", ()
+    return f"not declared, but in the scope of {managed_by}", ()
 
 
 @dataclass(frozen=True)

@@ -96,7 +96,7 @@ def _check_eligibility(
     elif not is_eligible(memberships, state, member, policy):
         eligible = join_names([f'"{name}"' for name in policy.eligible])
         message = f'role "{request.member}" is not eligible for temporary access to "{request.group}"'
-        hint = f"Only {eligible} and their members are eligible."
+        hint = f"Eligibility is limited to {eligible}, including any members."
         yield Problem(path="member", role=request.member, message=message, hint=hint)
 
 

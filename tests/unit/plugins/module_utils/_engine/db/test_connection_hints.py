@@ -30,8 +30,12 @@ NO_ENTRY = 'FATAL:  no pg_hba.conf entry for host "10.0.0.1", user "app", databa
             "connection_failed",
             "Set ca_cert to a file on the host where the module runs, or to system",
         ),
-        ("SSL error: certificate verify failed", "connection_failed", "Check ca_cert, and that login_host is a name"),
-        ('server certificate for "a" does not match host name "b"', "connection_failed", "Check ca_cert, and that"),
+        ("SSL error: certificate verify failed", "connection_failed", "make sure that login_host matches a name"),
+        (
+            'server certificate for "a" does not match host name "b"',
+            "connection_failed",
+            "Check ca_cert, and make sure",
+        ),
         (
             NO_ENTRY + "no encryption",
             "authentication_failed",
@@ -52,7 +56,7 @@ NO_ENTRY = 'FATAL:  no pg_hba.conf entry for host "10.0.0.1", user "app", databa
         (
             "FATAL: sorry, too many clients already",
             "connection_failed",
-            "Run again when the server accepts connections.",
+            "Try again when the server is accepting connections.",
         ),
         (
             'connection to server at "db", port 5432 failed: FATAL: permission denied for database "my"shop". DETAIL: User',
@@ -77,7 +81,7 @@ NO_ENTRY = 'FATAL:  no pg_hba.conf entry for host "10.0.0.1", user "app", databa
         (
             'FATAL: password authentication failed for user "a"',
             "authentication_failed",
-            "whether the password has expired",
+            "the password has not expired",
         ),
         (
             'connection to server at "db", port 5432 failed: FATAL: keine Berechtigung für Datenbank »shop«',
@@ -92,7 +96,7 @@ NO_ENTRY = 'FATAL:  no pg_hba.conf entry for host "10.0.0.1", user "app", databa
         (
             "something new",
             "connection_failed",
-            "login_db and that the server is running.",
+            "login_db, and make sure that the server is running.",
         ),
     ],
 )

@@ -131,7 +131,7 @@ EXAMPLES = (
     Example(
         model.Revoke(TABLE, B, SELECT, O, sources=("schemas[0]",)),
         'REVOKE SELECT ON TABLE "s"."t" FROM "b"',
-        "not declared, and managed by schemas[0]",
+        "not declared, but in the scope of schemas[0]",
         'GRANT SELECT ON TABLE "s"."t" TO "b"',
         ("- {role: b, privileges: [SELECT], object: table s.t}",),
     ),
@@ -147,7 +147,7 @@ EXAMPLES = (
     Example(
         model.RevokeDefault(O, "s", "table", B, SELECT, sources=("schemas[0]",)),
         'ALTER DEFAULT PRIVILEGES FOR ROLE "o" IN SCHEMA "s" REVOKE SELECT ON TABLES FROM "b"',
-        "not declared, and managed by schemas[0]",
+        "not declared, but in the scope of schemas[0]",
         'ALTER DEFAULT PRIVILEGES FOR ROLE "o" IN SCHEMA "s" GRANT SELECT ON TABLES TO "b"',
         ("- {owner: o, schema: s, role: b, privileges: [SELECT], on_type: table}",),
     ),

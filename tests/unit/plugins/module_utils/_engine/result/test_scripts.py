@@ -96,7 +96,7 @@ def test_statement_is_preceded_once_by_its_entries() -> None:
         'GRANT USAGE ON SCHEMA "s" TO "a", "b";',
         'GRANT SELECT ON TABLE "s"."t" TO "a", "b";',
         "",
-        "-- not declared, and managed by schemas[0]",
+        "-- not declared, but in the scope of schemas[0]",
         'REVOKE SELECT ON TABLE "s"."t" FROM "old";',
         "",
         "COMMIT;",
@@ -130,7 +130,7 @@ def test_implied_grant_states_its_reason(flags: dict[str, Any], reason: str) -> 
         ({"compensating": True}, "so that another statement can run"),
         ({"explicit": True, "sources": ("grants[1]",)}, "grants[1]"),
         ({"sources": ("schemas[0]", "grants[0]", "grants[1]", "and 4 more")},
-         "not declared, and managed by schemas[0], grants[0], grants[1] and 4 more"),
+         "not declared, but in the scope of schemas[0], grants[0], grants[1] and 4 more"),
         ({}, "not declared"),
     ],
 )  # fmt: skip

@@ -16,19 +16,21 @@ options:
     description:
       - The host name or IP address of the server. A value that begins with a slash is the directory of a
         Unix-domain socket.
-      - Defaults to E(PGHOST), or else to libpq's default socket directory.
+      - Defaults to E(PGHOST) if that is set, and otherwise to libpq's default socket directory.
     type: str
   login_port:
     description:
-      - The port that the server listens on. Defaults to E(PGPORT), or else to 5432.
+      - The port that the server listens on. Defaults to E(PGPORT) if that is set, and otherwise to 5432.
     type: int
   login_user:
     description:
-      - The role to connect as. Defaults to E(PGUSER), or else to the name of the operating system user.
+      - The role to connect as.
+      - Defaults to E(PGUSER) if that is set, and otherwise to the name of the operating system user.
     type: str
   login_password:
     description:
-      - The password of O(login_user). Defaults to E(PGPASSWORD), or else to the matching entry in the password file.
+      - The password of O(login_user).
+      - Defaults to E(PGPASSWORD) if that is set, and otherwise to the matching entry in the password file.
     type: str
   login_db:
     description:
@@ -45,7 +47,7 @@ options:
       - Whether to encrypt the connection with SSL, and how to verify the server's certificate. See
         U(https://www.postgresql.org/docs/current/libpq-ssl.html) for the modes.
       - Use V(verify-full) to protect against man-in-the-middle attacks.
-      - Defaults to E(PGSSLMODE), or else to V(prefer).
+      - Defaults to E(PGSSLMODE) if that is set, and otherwise to V(prefer).
     type: str
     choices:
       - allow

@@ -262,7 +262,7 @@ privileges:
       sample: inventory.orders_2026
 temporary_access:
   description:
-    - The temporary memberships that exist, ordered by expiry. This includes expired ones that have not been revoked
+    - The current temporary memberships, ordered by expiry. This includes expired ones that have not been revoked
       yet.
     - If O(roles) is set, only those whose group or member is one of these roles.
   returned: success
@@ -301,7 +301,7 @@ usage_since:
 summary:
   description:
     - The lines that the task prints. The privileges are grouped by table if O(tables) is set, and otherwise by role.
-    - Long tables are cut, and the wording can change between releases. In scripts, use RV(privileges).
+    - Long listings are truncated, and the wording can change between releases. In scripts, use RV(privileges).
   returned: success
   type: list
   elements: str

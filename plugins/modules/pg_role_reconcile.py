@@ -301,7 +301,7 @@ suppressed_revokes:
       type: str
       sample: pgloader_pg
     privileges:
-      description: The privileges that it keeps.
+      description: The privileges that the role keeps.
       returned: for C(grants) entries
       type: list
       elements: str
@@ -318,7 +318,7 @@ suppressed_revokes:
       elements: str
       sample: [price]
     with_grant_option:
-      description: Whether the entry is about the grant option for the privileges.
+      description: Whether the entry applies to the grant option for the privileges.
       returned: if true
       type: bool
       sample: true
@@ -448,8 +448,8 @@ access_changes:
   description:
     - The plan as structured data, with an item for each change and finding in RV(summary). Losses come first.
     - An item applies to every combination of its roles, privileges and objects. Its lists name every role and object, even
-      where the summary abbreviates them or folds several tenants into one line.
-    - If RV(truncated) is true, items may be reordered by importance or omitted, and their lists may be cut to 20 entries.
+      where the summary abbreviates them or combines several schemas on one line.
+    - If RV(truncated) is true, items may be reordered by importance or omitted, and their lists may be limited to 20 entries.
   returned: success
   type: list
   elements: dict
@@ -462,7 +462,7 @@ access_changes:
       description:
         - What the item reports.
         - V(lose) and V(gain) are changes in effective access.
-        - V(revoke) and V(grant) are statements that no change in the grantee's effective access accounts for.
+        - V(revoke) and V(grant) are statements that do not change the grantee's effective access.
         - V(hold) is a privilege that the run grants and then revokes before it commits.
         - V(create), V(alter) and V(drop) are other changes to roles, schemas, owned objects and temporary memberships.
         - V(terminate) reports terminated sessions, and V(record) a change to the state store.
@@ -507,7 +507,7 @@ access_changes:
       elements: str
       sample: [TRUNCATE]
     grant_option:
-      description: Whether the item is about the grant option for the privileges, rather than the privileges themselves.
+      description: Whether the item applies to the grant option for the privileges, rather than the privileges themselves.
       type: bool
       sample: false
     set_role:
@@ -601,7 +601,7 @@ expiring:
 state_changes:
   description:
     - The changes to the state store, such as creating it, or adding, moving or removing an expiry. They are part of the plan
-      and count for RV(changed), but their statements are not in RV(sql).
+      and are reflected in RV(changed), but their statements are not in RV(sql).
   returned: success
   type: list
   elements: dict
@@ -611,7 +611,7 @@ state_changes:
       type: str
       sample: entry_expiry
     roles:
-      description: The roles concerned.
+      description: The affected roles.
       type: list
       elements: str
       sample: [maria]
@@ -646,7 +646,8 @@ summary:
       Check mode uses the future tense, and adds guard findings and the reasons why an apply would fail.
     - V(!) marks a loss for an undeclared role, V(-) any other loss, V(+) a gain, V(~) any other change, and V(=) a difference
       that the run leaves in place.
-    - Above 150,000 characters, the summary is cut and marked INCOMPLETE. The HTML report in O(output_dir) has all of its lines.
+    - Above 150,000 characters, the summary is truncated and marked INCOMPLETE. The HTML report in O(output_dir) contains the
+      full summary.
     - The wording can change between releases. In scripts, use RV(access_changes).
   returned: success
   type: list
@@ -702,7 +703,7 @@ plan_digest:
     - It does not cover new passwords, their fingerprints, usage snapshots, the enforcement of recorded expiries, or which
       roles are connected.
     - Logins that are affected only through a group and match a wildcard pattern in C(ignore_roles), other than V(*) alone,
-      count by that pattern instead of by name.
+      are identified by that pattern instead of by name.
   returned: success
   type: str
   sample: sha256:2d711642b726b04401627ca9fbac32f5c8530fb1903cc4db02258717921a4881
@@ -713,10 +714,10 @@ timings:
   sample: {begin: 0.001, inspect: 0.012, plan: 0.004, guard: 0.0, apply: 0.021, verify: 0.013, commit: 0.002}
 truncated:
   description:
-    - True if RV(summary) was cut, or if lists such as RV(sql), RV(access_changes) and RV(counts.managed) were shortened to keep
+    - True if RV(summary) or lists such as RV(sql), RV(access_changes) and RV(counts.managed) were shortened to keep
       the result under 500,000 characters. After a failure, the shortened lists are RV(planned_sql) and RV(problems).
-    - The numbers in RV(counts) and RV(plan_digest) still cover the whole plan. Set O(output_dir) to get all of it as an HTML
-      report and a SQL script.
+    - RV(plan_digest) and the numbers in RV(counts) still cover the whole plan. Set O(output_dir) to save the full plan as an
+      HTML report and a SQL script.
   returned: when the result was shortened
   type: bool
   sample: true

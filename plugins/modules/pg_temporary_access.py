@@ -57,7 +57,7 @@ options:
     default: present
   duration:
     description:
-      - How long the membership lasts, counted from now. Write an integer followed by V(m) for minutes, V(h) for hours or
+      - How long the membership lasts, starting now. Specify an integer followed by V(m) for minutes, V(h) for hours or
         V(d) for days, such as V(30m), V(2h) or V(7d).
       - It cannot exceed the group's C(max_duration). That limit counts from the first grant if the membership is renewed,
         or granted again less than an hour after it ended.

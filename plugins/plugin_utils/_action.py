@@ -139,9 +139,9 @@ class CollectionAction(ActionBase):  # type: ignore[misc]
     def _choose_executor(self, variables: dict[str, Any], environment: Mapping[str, str], host: str) -> Executor:
         reason = self._find_reason_for_module(variables)
         if reason is None:
-            Display().v("The engine runs on the controller", host=host)
+            Display().v("The task runs on the controller", host=host)
             return _WorkerExecutor(self.CONTROLLER.TASK, self._loader.get_basedir(), environment)
-        Display().v(f"The engine runs as a module ({reason})", host=host)
+        Display().v(f"The task runs as a module ({reason})", host=host)
         return _ModuleExecutor(self, variables)
 
     def _find_reason_for_module(self, variables: dict[str, Any]) -> str | None:

@@ -65,8 +65,8 @@ def test_each_inventory_host_has_its_own_files_on_the_controller(db: Database, t
 
     run = play(db, tmp_path, "site.yml", "-i", "hosts.yml", "-v")
     assert run.status == 0, run.output
-    assert "The engine runs as a module" in run.output
-    assert "The engine runs on the controller" in run.output
+    assert "The task runs as a module" in run.output
+    assert "The task runs on the controller" in run.output
     assert "plan_digest" in run.output
     assert "_output" not in run.output
     assert "DEPRECATION" not in run.output
@@ -90,7 +90,7 @@ def test_result_is_the_same_wherever_the_engine_runs(db: Database, tmp_path: Pat
     )
     run = play(db, tmp_path, "site.yml", "-v")
     assert (run.status, run.changed) == (0, 1), run.output
-    assert f"The engine runs {location}" in run.output
+    assert f"The task runs {location}" in run.output
     assert "2 statements,   + login app was created" in run.output
     assert db.logs_in("app", "s3cret")
 

@@ -52,11 +52,11 @@ def test_skipped_entries_are_grouped_by_reason(db: Database, tmp_path: Path) -> 
     db.sql(WEIRD.format(s="s"), 'GRANT EXECUTE ON FUNCTION s."Weird(Name)"() TO r1')
     db.sql("REVOKE SELECT, INSERT ON t.a FROM postgres")
     omitted = summarize_omissions(db, tmp_path)
-    assert [line for line in omitted if not line.startswith("password: ")] == [
+    assert [line for line in omitted if not line.startswith("the password of ")] == [
         "database_setting: role r1",
         "name: schema s",
         "owner_privileges: postgres on table t.a",
     ]
-    (line,) = [line for line in omitted if line.startswith("password: ")]
+    (line,) = [line for line in omitted if line.startswith("the password of ")]
     assert line.endswith(" more") and line.count("role r") == 5
     assert summarize_omissions(db, tmp_path, roles=["r2"], schemas=["t"]) != omitted

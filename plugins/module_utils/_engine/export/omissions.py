@@ -39,7 +39,9 @@ def summarize_omissions(omissions: Sequence[Omission]) -> list[str]:
     lines = []
     for reason in sorted(by_reason):
         names = [truncate_text(_describe(omission), MAX_NAME_LENGTH) or "" for omission in by_reason[reason]]
-        lines.append(f"{reason}: {join_names(names, most=_MAX_NAMED)}")
+        # "password: role app" would suggest that the role itself was omitted.
+        label = "the password of" if reason == "password" else f"{reason}:"
+        lines.append(f"{label} {join_names(names, most=_MAX_NAMED)}")
     return lines
 
 

@@ -125,7 +125,8 @@ class ReconcileTask(WritingTask):
         outcome = run.run_main(db, store, goal, options.with_planning(selection=Selection.ALL))
 
         is_first = run.options.planning.selection is Selection.ALL
-        if is_first or list_to_approve(outcome.sql, outcome.statements) != previewed["sql"]:
+        as_previewed = sorted(list_to_approve(outcome.sql, outcome.statements)) == sorted(previewed["sql"])
+        if is_first or not as_previewed:
             return outcome
         # Only the preview shows how the changes to the shared roles affect this database.
         digest = compute_digest(

@@ -144,7 +144,7 @@ def test_approval_covers_transferred_code_and_its_users(db: Database) -> None:
     manifest["retirements"][0]["terminate_sessions"] = True
     result = db.converge(manifest)
     assert result.plan_digest not in digests
-    assert result.sql[-1] == 'DROP ROLE "old" /* ends the sessions of old */'
+    assert result.sql[-1] == 'DROP ROLE "old" /* terminates the sessions of old */'
 
 
 def test_script_transfers_nothing_to_a_privileged_new_owner(db: Database, output: OutputFiles) -> None:
@@ -188,7 +188,7 @@ def test_unprivileged_new_owner_receives_code_with_a_warning(db: Database, super
         db.sql("GRANT old, new_owner TO adm WITH ADMIN OPTION")
     result = db.converge(retire("new_owner"), diff=True, **login)
     used = "function api.run(text) for PUBLIC; view api.* (12) for etl, web"
-    assert f"can run with the rights of new_owner: {used}; view api.mine (" in get_reassign_statement(result)
+    assert f"can run with the privileges of new_owner: {used}; view api.mine (" in get_reassign_statement(result)
     (warning,) = [text for text in result.warnings if "can run with" in text]
     assert warning.endswith(f'code owned by "old" can run with the privileges of "new_owner": {used}')
     assert "runs_as_new_owner: [function api.run(text) for PUBLIC, " in result.diff[0]["after"]

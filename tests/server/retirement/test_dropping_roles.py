@@ -131,7 +131,7 @@ def test_terminating_sessions_needs_pg_signal_backend(old: Database, right: bool
     assert 'GRANT "pg_signal_backend" TO "adm"' in failed.problems[0]["hint"]
     if right:
         old.sql(failed.problems[0]["hint"])
-        assert old.converge(want, **options).sql == ['DROP ROLE "old" /* ends the sessions of old */']
+        assert old.converge(want, **options).sql == ['DROP ROLE "old" /* terminates the sessions of old */']
 
 
 @pytest.mark.each_version

@@ -25,7 +25,7 @@ from tests.support.output_files import OutputFiles
 #: The statements for MANIFEST in the connected database.
 HERE = ['REASSIGN OWNED BY "old" TO "new_owner"', 'DROP OWNED BY "old"', 'DROP ROLE "old"']
 
-ENDING = [*HERE[:-1], 'DROP ROLE "old" /* ends the sessions of old */']
+ENDING = [*HERE[:-1], 'DROP ROLE "old" /* terminates the sessions of old */']
 
 #: The comment on DROP OWNED in a database with objects of every type.
 SWEPT = " /* deletes policies: mine on public.kept; destroys: user mapping for old on server srv */"

@@ -42,7 +42,7 @@ ERROR_CODES: Mapping[str, tuple[str, str]] = {
     ),
     "insufficient_privilege": (
         "The admin login lacks a privilege that the plan requires.",
-        "Run the statements in `msg`, or [connect as another role](security.md#privileges-required-by-the-admin-login).",
+        "Run the statements in `msg`, or [use another login](security.md#privileges-required-by-the-admin-login).",
     ),
     "dependent_privileges": (
         "Other roles would lose privileges because their grantor loses the grant option or is dropped.",

@@ -138,7 +138,7 @@ class Failure(Exception):
         progress = f"changes in {noun} {names} were committed, but the rest of the plan was not applied"
         return self._after_commit(progress, sql, plan=plan, databases=databases)
 
-    def after_ends(self, sql: Sequence[str]) -> Failure:
+    def after_expiries(self, sql: Sequence[str]) -> Failure:
         """Return the failure of a task that has already committed ``sql`` to revoke expired access."""
         return self._after_commit("only expiries and directory user removals were applied", [*sql, *self.sql])
 
@@ -146,7 +146,7 @@ class Failure(Exception):
         """Return the failure of a task that has already committed ``sql`` in the first of its databases."""
         return self._after_commit("the plans of earlier databases were applied", [*sql, *self.sql])
 
-    def after_all_else(self, sql: Sequence[str]) -> Failure:
+    def after_other_changes(self, sql: Sequence[str]) -> Failure:
         """Return the failure of a task that has committed ``sql``, which is everything that it could apply."""
         return self._after_commit("all other changes were applied", sql)
 

@@ -28,7 +28,8 @@ _CAN_RECONCILE = """
 
 # A prepared transaction keeps its locks without a session.
 _HOLDERS = f"""
-SELECT coalesce({SESSION_DESCRIPTION}, 'prepared transaction ' || quote_literal(p.gid) || ' of ' || quote_ident(p.owner)),
+SELECT coalesce({SESSION_DESCRIPTION},
+                'prepared transaction ' || quote_literal(p.gid) || ' of ' || quote_ident(p.owner)),
        coalesce('SELECT pg_terminate_backend(' || a.pid || ')', 'ROLLBACK PREPARED ' || quote_literal(p.gid)),
        coalesce(r.rolsuper OR r.rolname = session_user, false),
        coalesce({_CAN_RECONCILE}, false)

@@ -214,7 +214,7 @@ def _run_pipeline(
         if not ready & psycopg.waiting.Ready.R:
             continue
         pgconn.consume_input()
-        # Once is_busy() is false, libpq has delivered the notices that precede the next result, and no later ones.
+        # Once is_busy() is false, libpq has delivered the notices that precede the next result, and only those.
         while not done and not pgconn.is_busy():
             result = pgconn.get_result()
             if result is None:

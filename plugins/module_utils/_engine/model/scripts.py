@@ -34,7 +34,7 @@ class Script:
 
 
 class UndoLog(Protocol):
-    """Guarantees that no plan is committed before its undo script is on the controller's disk."""
+    """Ensures that no plan is committed before its undo script is on the controller's disk."""
 
     def saving(self, script: Script) -> AbstractContextManager[None]:
         """Return a context in which to run the plan. Once it has exited normally, the script is on disk.

@@ -46,8 +46,6 @@ class ReconcileTask(WritingTask):
 
     def make_changes(self) -> None:
         options = make_options(self.request, self.params)
-        for policy in self.request.policies.values():
-            self.journal.redactor.allow(policy.named_roles.keys)
         self.runs = [DatabaseRun(self, name, options) for name in self.request.policies]
         first = self.runs[0]
         passwords = options.planning.passwords

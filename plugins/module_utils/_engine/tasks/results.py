@@ -151,9 +151,9 @@ def describe_partial_failure(
     elif committed:
         result["state_changes"] = list_all_state_changes(committed)
         if any(run.main is committed[-1] for run in runs):
-            failure = failure.after_all_else(sql)
+            failure = failure.after_other_changes(sql)
         else:
-            failure = failure.after_ends(sql)
+            failure = failure.after_expiries(sql)
     result.update(describe_failure(failure, redactor))
     if committed or completed.get("changed"):
         result["changed"] = True

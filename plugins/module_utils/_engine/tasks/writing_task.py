@@ -57,7 +57,7 @@ class WritingTask(Task):
         if not self._finished:
             failure = failure.with_problems(self._list_problems())
         elif completed["changed"]:
-            failure = failure.after_all_else(completed.get("sql", []))
+            failure = failure.after_other_changes(completed.get("sql", []))
         if self.request.check_mode:
             return {**completed, **describe_failure(failure, self.journal.redactor)}
         return describe_partial_failure(failure, self.runs, completed, self.journal.redactor)

@@ -111,7 +111,7 @@ class ReassignOwned(_OwnedObjectsChange):
             statement = compose("REASSIGN OWNED BY {} TO {}", roles, new_owner)
             if descriptions:
                 code = join_names(descriptions, comma="; ")
-                comment = f"can run with the rights of {new_owner.name}: {code} ({', '.join(hashes)})"
+                comment = f"can run with the privileges of {new_owner.name}: {code} ({', '.join(hashes)})"
                 statement = compose("{} {}", statement, make_comment(comment))
             yield statement, owner_changes
 
@@ -210,7 +210,9 @@ class DropRole(RoleChange):
                     terminated.append(change.role.name)
             statement = compose("DROP ROLE {}", roles)
             if terminated:
-                statement = compose("{} {}", statement, make_comment(f"ends the sessions of {', '.join(terminated)}"))
+                statement = compose(
+                    "{} {}", statement, make_comment(f"terminates the sessions of {', '.join(terminated)}")
+                )
             yield statement, batch
 
     def describe_irreversible(self) -> str:

@@ -207,7 +207,7 @@ not_exported:
         - V(dangling_grantee) is an ACL entry whose grantee no longer exists.
         - V(owner_privileges) are privileges that an owner has revoked from itself, or granted to itself on columns. An
           owner's privileges are never managed.
-        - V(provider) is a membership between roles that PostgreSQL or a managed service created.
+        - V(provider) is a membership between roles that PostgreSQL or a cloud service created.
         - V(automatic_membership) is a membership that a role received by creating another role.
         - V(uncovered_type) is a privilege on a table's row type, an array type or a multirange type.
         - V(toast_table) is a privilege on a TOAST table or its columns, which is never managed.

@@ -717,7 +717,7 @@ truncated:
     - True if RV(summary) or lists such as RV(sql), RV(access_changes) and RV(counts.managed) were shortened to keep
       the result under 500,000 characters. After a failure, the shortened lists are RV(planned_sql) and RV(problems).
     - RV(plan_digest) and the numbers in RV(counts) still cover the whole plan. Set O(output_dir) to save the full plan as an
-      HTML report and a SQL script.
+      HTML report and an SQL script.
   returned: when the result was shortened
   type: bool
   sample: true

@@ -109,11 +109,11 @@ class Grants:
     """The privileges that roles hold according to ACLs and memberships.
 
     Args:
-        state: The catalog, including all objects of interest.
+        state: The snapshot, including all objects of interest.
         names: See ``RoleGraph``.
 
     Attributes:
-        state: The catalog.
+        state: The snapshot.
         roles: The closure of the memberships.
         predefined: By kind and privilege, the predefined roles that have the privilege on all objects.
         objects: All groups of objects, including schemas and databases.

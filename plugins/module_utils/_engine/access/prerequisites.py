@@ -75,7 +75,7 @@ class Prerequisites:
         return self._check_once((oid, privilege, view_owner), check_table)
 
     def check_function(self, function: LocatedObject) -> Sequence[Obstacle]:
-        """Return the obstacles to EXECUTE on an aggregate or a function with a SQL-standard body."""
+        """Return the obstacles to EXECUTE on an aggregate or a function with an SQL-standard body."""
         return self._check_once(function.item.oid, partial(self._check_body, function))
 
     def check_calls(self, relation: LocatedObject, privilege: str) -> Iterator[Obstacle]:

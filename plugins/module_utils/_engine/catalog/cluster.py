@@ -141,7 +141,7 @@ class _ServerRow(NamedTuple):
 
 
 def read_cluster(connection: Connection, databases: Iterable[str], verifiers_of: Sequence[str] = ()) -> Snapshot:
-    """Return the state of the cluster without any schema objects, in at most two round trips.
+    """Return a snapshot of the cluster without any schema objects, in at most two round trips.
 
     Args:
         connection: A connection with an open transaction.

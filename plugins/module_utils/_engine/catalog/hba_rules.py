@@ -16,7 +16,7 @@ from ..db.queries import fetch
 from ..model.memberships import Memberships
 from ..model.snapshot import Snapshot
 
-#: Groups whose members authenticate with tokens or tickets on managed services, which do not expose pg_hba.conf.
+#: Groups whose members authenticate with tokens or tickets on cloud services, which do not expose pg_hba.conf.
 _MANAGED_SERVICE_GROUPS = ("rds_iam", "rds_ad", "cloudsqliamuser", "alloydbiamuser")
 
 _READABLE = """
@@ -81,9 +81,9 @@ def find_authentication_changes(
     """Return the logins that will authenticate differently, by name.
 
     Args:
-        rules: The records of pg_hba.conf. If they are None, only the known groups of managed services count.
-        before: The state before the plan.
-        after: The state after the plan.
+        rules: The records of pg_hba.conf. If they are None, only the known groups of cloud services count.
+        before: The snapshot before the plan.
+        after: The snapshot after the plan.
         logins: The names of the logins to examine.
     """
     hba_groups = _list_hba_groups(rules)

@@ -87,9 +87,9 @@ def read_uninspected(
 
     Args:
         connection: A connection with an open transaction.
-        state: The inspected state.
+        state: The inspected snapshot.
         roles: The OIDs of the roles.
-        inspected: The names of the schemas whose objects are already in the state.
+        inspected: The names of the schemas whose objects are already in the snapshot.
     """
     if not roles:
         return Uninspected()

@@ -4,7 +4,7 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""The object kinds and their privileges, and the roles and schemas that PostgreSQL and managed services reserve.
+"""The object kinds and their privileges, and the roles and schemas that PostgreSQL and cloud services reserve.
 
 To support a new privilege, add it to ``_RELATION`` or ``_KINDS``, and add its letter to ``LETTERS``.
 """
@@ -170,7 +170,7 @@ STORE_SCHEMA = "role_reconcile"
 #: Supabase roles whose names are also common elsewhere. They count as Supabase's only if ``supabase_admin`` exists.
 _COMMON_NAMES = frozenset({"anon", "authenticated", "authenticator", "dashboard_user", "pgbouncer", "service_role"})
 
-#: The roles that managed services create and manage: Amazon RDS and Aurora, Google Cloud SQL, Google AlloyDB, Azure
+#: The roles that cloud services create and manage: Amazon RDS and Aurora, Google Cloud SQL, Google AlloyDB, Azure
 #: Database for PostgreSQL, Supabase. Only these exact names count.
 _PROVIDER_NAMES = """
     rdsadmin rdsrepladmin rdstopmgr rdswriteforwarduser rds_ad rds_extension rds_iam rds_password rds_replication
@@ -197,12 +197,12 @@ def is_predefined(role: str) -> bool:
 
 
 def is_provider(role: str) -> bool:
-    """Return whether any managed service creates a role with this name."""
+    """Return whether any cloud service creates a role with this name."""
     return role in _PROVIDER_ROLES
 
 
 def is_provider_here(role: str, present: Set[str]) -> bool:
-    """Return whether a managed service created this role in a cluster whose role names are ``present``."""
+    """Return whether a cloud service created this role in a cluster whose role names are ``present``."""
     if role in _COMMON_NAMES:
         return "supabase_admin" in present
     return role in _PROVIDER_ROLES

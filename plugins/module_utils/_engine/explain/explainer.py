@@ -111,7 +111,7 @@ class Explainer:
 
     Args:
         policy: The desired state.
-        before: The catalog before the plan, including the objects of all schemas.
+        before: The snapshot before the plan, including the objects of all schemas.
         decision: The plan.
         lookups: The resolved names of the manifest's objects.
 

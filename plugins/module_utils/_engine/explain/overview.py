@@ -37,7 +37,7 @@ class AccessOverview(NamedTuple):
 
     Attributes:
         roles: PUBLIC and all roles, except predefined roles without members or grants.
-        after: The catalog with the roles as the plan leaves them.
+        after: The snapshot with the roles as the plan leaves them.
         privileges: Each role's memberships and its own privileges. Those of PUBLIC are listed once.
         chains: Each role's chains to other roles, except to PUBLIC.
         memberships: The options of all direct memberships.

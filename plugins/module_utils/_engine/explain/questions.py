@@ -43,7 +43,7 @@ def explain_access(
     Args:
         role_names: The roles. None selects PUBLIC and all roles other than the predefined ones.
         table_names: The tables and views, as ``schema.table``. None selects all objects and the memberships.
-        before: The catalog before the plan, including the objects of all schemas.
+        before: The snapshot before the plan, including the objects of all schemas.
         decision: The plan, which may be empty.
         lookups: The resolved names of the manifest's objects.
 

@@ -55,7 +55,7 @@ class ReasonFinder:
 
     Args:
         policy: The desired state.
-        after: The catalog, including the roles and schemas that the plan creates.
+        after: The snapshot, including the roles and schemas that the plan creates.
         plan: The plan.
         lookups: The resolved names of the manifest's objects.
     """

@@ -46,7 +46,7 @@ def build_manifest(
     """Return the manifest for a database, and everything that it omits.
 
     Args:
-        state: The catalog, including the objects of all schemas.
+        state: The snapshot, including the objects of all schemas.
         extras: The additional catalog data.
         selection: The schemas and roles to export.
         leaks: Returns whether a string contains one of the task's secrets.

@@ -42,7 +42,7 @@ class SchemaDefaults:
     """The default privileges in one schema, and which of them wildcard grants already express.
 
     Args:
-        state: The catalog.
+        state: The snapshot.
         schema: The schema's OID.
         roles: The export's role filter.
         declared: Whether the manifest declares the schema. Otherwise it cannot name the creators, so the schema gets no

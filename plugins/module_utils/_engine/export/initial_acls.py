@@ -55,7 +55,7 @@ class InitialAcls:
     """The initial privileges of objects. All results omit the owner.
 
     Args:
-        state: The catalog.
+        state: The snapshot.
         recorded: The contents of pg_init_privs.
     """
 

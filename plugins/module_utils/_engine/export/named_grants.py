@@ -31,7 +31,7 @@ class GrantContext:
     """The data that the exports of all schemas share.
 
     Attributes:
-        state: The catalog.
+        state: The snapshot.
         extras: The additional catalog data.
         roles: The export's role filter.
         initial_acls: The initial privileges of objects.

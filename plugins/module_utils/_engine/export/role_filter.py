@@ -49,7 +49,7 @@ class RoleFilter:
                 self._reserved.add(role.oid)
 
     def is_reserved(self, oid: int) -> bool:
-        """Return whether initdb or a managed service created a role."""
+        """Return whether initdb or a cloud service created a role."""
         return oid in self._reserved
 
     def is_dangling(self, oid: int) -> bool:

@@ -59,7 +59,7 @@ class RoleExporter:
     """Builds the entries of a manifest's ``roles`` section.
 
     Args:
-        state: The catalog.
+        state: The snapshot.
         extras: The additional catalog data.
         leaks: Returns whether a string contains one of the task's secrets.
 

@@ -43,7 +43,7 @@ class CurrentAccess:
     """The access in one database.
 
     Attributes:
-        snapshot: The catalog, with the objects of all schemas.
+        snapshot: The roles, and the objects of all schemas.
         records: The state store's records. They are empty if it cannot be read.
         privileges: The selected privileges and memberships.
         usage_since: The start of the tracking period, or None if usage cannot be determined.

@@ -32,7 +32,7 @@ def list_effective_facts(changes: Iterable[AccessChange], roles: RoleGraph, unde
 
     Args:
         changes: The result of ``compare``, or a selection from it.
-        roles: The roles of the state after the plan.
+        roles: The roles of the snapshot after the plan.
         undeclared: The roles whose losses are marked, because the manifest does not declare them.
     """
 

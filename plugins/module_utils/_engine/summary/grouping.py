@@ -49,7 +49,7 @@ class Inventory:
     """The names of all objects in each schema, which tell whether a line covers all of them.
 
     Args:
-        state: A state that has either all objects of a schema or none of them, except for system schemas.
+        state: A snapshot that has either all objects of a schema or none of them, except for system schemas.
     """
 
     def __init__(self, state: Snapshot) -> None:

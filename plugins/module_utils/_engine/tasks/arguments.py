@@ -27,7 +27,7 @@ MIN_KEY_LENGTH = 16
 #: Free-form options, which have validators of their own.
 _VALIDATED_SEPARATELY = frozenset({*MANIFEST_OPTIONS, "passwords", "plan"})
 
-#: Extra variables and AWX surveys supply Booleans as strings.
+#: Extra variables and AWX surveys supply booleans as strings.
 _BOOLEANS = {"true": True, "yes": True, "on": True, "1": True, "false": False, "no": False, "off": False, "0": False}
 
 

@@ -173,7 +173,7 @@ def read_usage(
 
     Args:
         connection: A connection to the primary.
-        state: The catalog.
+        state: The snapshot.
         snapshot: The recorded usage, if any.
         standbys: The statistics of the standbys, or None if the user has not said which standbys to query.
     """

@@ -24,7 +24,7 @@ from .base import Change, ChangeSubject, Composed, Sides
 #: The value of a role attribute.
 Value = Union[bool, int, Timestamp]
 
-#: The Boolean attributes, in the order in which statements list them.
+#: The boolean attributes, in the order in which statements list them.
 _FLAGS = ("superuser", "createdb", "createrole", "replication", "bypassrls", "login", "inherit")
 
 

@@ -51,7 +51,7 @@ def find_drop_blockers(changes: Sequence[Change], state: Snapshot) -> list[Probl
 
     Args:
         changes: All changes of the plan.
-        state: The state with the plan's roles, and with the dependencies as they were read.
+        state: The snapshot with the plan's roles, and with the dependencies as they were read.
     """
     drops = select(changes, DropRole)
     if not drops:
@@ -64,7 +64,7 @@ def find_drop_blockers(changes: Sequence[Change], state: Snapshot) -> list[Probl
 
 
 def assume_expired(state: Snapshot, changes: Sequence[Change]) -> Snapshot:
-    """Return the state without those privileges and sessions of retired roles that an expiry plan removes first."""
+    """Return the snapshot without the retired roles' privileges and sessions that an expiry plan removes first."""
     if not changes:
         return state
     dependencies = state.role_dependencies

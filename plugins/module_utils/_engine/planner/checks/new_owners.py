@@ -37,7 +37,7 @@ _PRIVILEGED_GROUPS = frozenset(
         "pg_read_server_files",
         "pg_write_all_data",
         "pg_write_server_files",
-        # Managed services provide these instead of a superuser.
+        # Cloud services provide these instead of a superuser.
         "alloydbsuperuser",
         "azure_pg_admin",
         "cloudsqlsuperuser",
@@ -82,7 +82,7 @@ def attach_code(change: ReassignOwned, state: Snapshot, changes: Sequence[Change
 
     Args:
         change: The change, with ``escalation`` already set.
-        state: The state of the database in which it runs.
+        state: The snapshot of the database in which it runs.
         changes: All changes of the plan, which determine who can use the code afterward.
     """
     trusted = {change.role.oid, change.new_owner.oid}
@@ -129,7 +129,7 @@ def _find_untrusted_authors(code: OwnedCode, trusted: Set[int], table_creators: 
 
 
 def _find_table_creators(state: Snapshot, trusted: Set[int]) -> Set[int]:
-    """Return the untrusted roles that can create tables in the state's database, and all of their groups."""
+    """Return the untrusted roles that can create tables in the snapshot's database, and all of their groups."""
     acls = [schema.acl for schema in state.schemas.values()]
     acls.append(state.database.acl)
     grantees = set()

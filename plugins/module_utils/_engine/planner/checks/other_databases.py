@@ -41,7 +41,7 @@ def find_databases_to_clean(
 
     Args:
         policy: Supplies the retirements.
-        state: The state of the connected database, with the candidates' dependencies.
+        state: The snapshot of the connected database, with the candidates' dependencies.
         candidates: The roles that the run may drop, keyed by OID.
     """
     excluded = {state.server.database} | state.role_dependencies.closed_databases
@@ -76,7 +76,7 @@ def plan_database_cleanup(database: str, other: Snapshot, changes: Sequence[Chan
 
     Args:
         database: The name of that database.
-        other: Its state.
+        other: Its snapshot.
         changes: All changes of the plan.
     """
     dependencies = group_by_role(other.role_dependencies.dependencies)
@@ -165,8 +165,8 @@ def check_other_databases(
 
     Args:
         changes: All changes of the plan.
-        state: The state with the plan's roles.
-        before: The state before the plan. It determines the permissions, because other databases are changed first.
+        state: The snapshot with the plan's roles.
+        before: The snapshot before the plan. It determines the permissions, because other databases are changed first.
         known: The problems in the connected database. Those that concern only a role are not repeated.
     """
     problems = list(_check_unreadable_databases(changes, state))

@@ -75,7 +75,7 @@ def check_passwords(
 
 
 def _check_cleartext(change: SetPassword, options: PasswordOptions, logs: Sequence[str]) -> Iterator[Problem]:
-    """Yield a problem for each reason why a password must not be sent in clear text."""
+    """Yield a problem for each reason why a password must not be sent in cleartext."""
     role = change.role.name
     fact = f'password_encryption: server sends the password of role "{role}" in clear text'
     if not options.cleartext:

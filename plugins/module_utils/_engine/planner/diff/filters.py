@@ -194,7 +194,7 @@ def _is_risky_for_admin_login(change: RoleChange) -> bool:
 
 
 def _classify_reserved_role(role: RoleRef) -> str | None:
-    """Return ``predefined`` for PostgreSQL's own roles, ``provider`` for those of a managed service, or None."""
+    """Return ``predefined`` for PostgreSQL's own roles, ``provider`` for those of a cloud service, or None."""
     if is_predefined(role.name):
         return "predefined"
     if is_provider(role.name):

@@ -20,7 +20,7 @@ class PlannedAccess:
     """Effective access before and after a plan.
 
     Args:
-        state: The current state, with the objects of all schemas.
+        state: The current snapshot, with the objects of all schemas.
         decision: The plan.
 
     Attributes:

@@ -79,7 +79,7 @@ def group_equivalent_objects(
     """Group objects by their ACLs and changes, so that each combination has to be projected only once.
 
     Args:
-        state: The state before the changes.
+        state: The snapshot before the changes.
         changes: The changes, in statement order.
         unchanged: Also return the objects to which no change applies.
     """
@@ -147,7 +147,7 @@ class AclProjector:
 
     Args:
         changes: All changes of the plan.
-        after: The state with the plan's roles and schemas.
+        after: The snapshot with the plan's roles and schemas.
         authority: The authority in effect for the plan's grants and revokes.
     """
 

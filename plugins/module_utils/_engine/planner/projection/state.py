@@ -4,7 +4,7 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Predict the state that a plan will leave, without running it."""
+"""Predict the snapshot that a plan will leave, without running it."""
 
 from __future__ import annotations
 
@@ -27,13 +27,13 @@ from .acls import AclChange, AclProjector, affects_connected_database, group_equ
 
 
 def apply_plan(before: Snapshot, decision: Decision) -> Snapshot:
-    """Return the state as the plan will leave it.
+    """Return the snapshot as the plan will leave it.
 
     In the result, ``groups`` also holds the objects outside schemas, and ``named`` is empty. Unaffected groups are
     reused, so that their objects never have to be decoded.
 
     Args:
-        before: The current state, with all objects of interest.
+        before: The current snapshot, with all objects of interest.
         decision: The plan.
     """
     plan = decision.plan
@@ -107,7 +107,7 @@ def _partition_groups(
 def _project_groups(
     state: Snapshot, changes: Sequence[AclChange], projector: AclProjector, retiring: RetiringRoles
 ) -> Iterator[ObjectGroup]:
-    """Yield the state's objects, including schemas and databases, as the plan leaves them."""
+    """Yield the snapshot's objects, including schemas and databases, as the plan leaves them."""
     destroyed_owners = retiring.destroyed
     for objects in group_equivalent_objects(state, changes, unchanged=True):
         owner, entries_by_column = projector.project(objects, objects.changes)
@@ -142,14 +142,14 @@ def _project_default_acls(
 
 
 def assume_role_changes(state: Snapshot, changes: Sequence[Change]) -> Snapshot:
-    """Return the state with the role attributes and memberships that an expiry plan leaves."""
+    """Return the snapshot with the role attributes and memberships that an expiry plan leaves."""
     if not changes:
         return state
     return apply_membership_changes(apply_role_changes(state, changes), changes)
 
 
 def assume_privilege_changes(state: Snapshot, changes: Sequence[Change]) -> Snapshot:
-    """Return the state with the ACLs that an expiry plan leaves. Objects that the state lacks are ignored."""
+    """Return the snapshot with the ACLs that an expiry plan leaves. Objects that the snapshot lacks are ignored."""
     on_objects = tuple(change for change in changes if isinstance(change, (Grant, Revoke)))
     if not on_objects:
         return state

@@ -55,8 +55,8 @@ def compose_undo(
 
     Args:
         plan: The plan to undo.
-        before: The state that the plan was made for.
-        after: The same state with the plan's roles and schemas.
+        before: The snapshot that the plan was made for.
+        after: The same snapshot with the plan's roles and schemas.
         authority: The authority in effect for the plan's grants and revokes, or None if it has none.
         session_role: The role to return to after each SET ROLE, or None for the login itself.
     """

@@ -22,7 +22,7 @@ def restore_defaults(plan: Plan, before: Snapshot) -> list[Change]:
     created_schemas = {change.name for change in select(plan.changes, CreateSchema)}
     dropped = RetiringRoles.from_changes(plan.changes).roles
     planned = []
-    roles = {}  # The state lacks the roles that the plan creates.
+    roles = {}  # The snapshot lacks the roles that the plan creates.
     for change in plan.changes:
         if isinstance(change, (GrantDefault, RevokeDefault)):
             planned.append(change)

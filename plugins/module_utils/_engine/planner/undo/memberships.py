@@ -41,8 +41,8 @@ def restore_memberships(plan: Plan, before: Snapshot, after: Snapshot) -> Member
 
     Args:
         plan: The plan to undo.
-        before: The state that the plan was made for.
-        after: The state with the plan's roles, but without its membership changes.
+        before: The snapshot that the plan was made for.
+        after: The snapshot with the plan's roles, but without its membership changes.
     """
     if not any(isinstance(change, (AddMember, RemoveMember, DropRole)) for change in plan.changes):
         return MembershipUndo([], [], [])
@@ -159,7 +159,7 @@ def _select_grantor(
 
     Args:
         row: The membership to restore.
-        state: The state with the plan's roles.
+        state: The snapshot with the plan's roles.
         remaining_roles: The original roles that the plan does not drop.
         admins: The group and the role of each original ADMIN OPTION.
         inherited: The roles whose privileges the admin login has, nearest first.

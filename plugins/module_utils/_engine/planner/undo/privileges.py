@@ -82,8 +82,8 @@ def restore_privileges(plan: Plan, before: Snapshot, after: Snapshot, authority:
 
     Args:
         plan: The plan to undo.
-        before: The state that the plan was made for.
-        after: The same state with the plan's roles and schemas.
+        before: The snapshot that the plan was made for.
+        after: The same snapshot with the plan's roles and schemas.
         authority: The authority in effect when the undo script restores privileges.
     """
     projector = AclProjector(plan.changes, after, authority)
@@ -144,7 +144,7 @@ class _AclRestorer:
         owner: Their owner when the statements run.
         current: Their entries after the plan. They are updated in place as each step is found.
         dropped: The roles that the plan drops.
-        state: The state with the plan's roles and schemas.
+        state: The snapshot with the plan's roles and schemas.
         authority: The authority in effect when the statements run.
 
     Attributes:

@@ -39,7 +39,7 @@ _TRY_TEXTS = "SELECT cardinality(%s::text[])"
 #: Settings that name an object. ALTER ROLE accepts one that does not exist yet, but a session does not.
 _OBJECT_SETTINGS = re.compile("default_(table_access_method|tablespace|text_search_config)|role|session_authorization")
 
-#: A Unicode escape for a non-ASCII character, which a SQL_ASCII database rejects (pg_unicode_to_server in mbutils.c).
+#: A Unicode escape for a non-ASCII character, which an SQL_ASCII database rejects (pg_unicode_to_server in mbutils.c).
 _NON_ASCII_ESCAPE = re.compile(r"(?<!\\)\\(?:u?(?!00[0-7])[0-9A-Fa-f]{4}|[+U])")
 
 _INSUFFICIENT_PRIVILEGE = "42501"

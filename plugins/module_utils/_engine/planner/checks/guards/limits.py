@@ -49,7 +49,7 @@ def check_member_removals(plan: Plan, state: Snapshot, policy: Policy, limit: in
 
     Args:
         plan: The plan, whose scheduled revokes also count.
-        state: The state before the plan.
+        state: The snapshot before the plan.
         policy: Identifies the groups of directory users.
         limit: The value of ``max_member_removals``, or None for the default rules.
     """
@@ -126,7 +126,7 @@ def find_adopted_roles(joining: Sequence[Role], used: Collection[int], state: Sn
     Args:
         joining: The result of ``find_joining_roles``.
         used: The OIDs of the roles that own objects or have privileges.
-        state: The state before the plan.
+        state: The snapshot before the plan.
     """
     in_use = set(used)
     for row in _list_deliberate_memberships(state):

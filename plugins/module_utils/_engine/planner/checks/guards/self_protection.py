@@ -60,8 +60,8 @@ def check_protected_roles(
     Args:
         changes: The role changes that remain after the filters.
         skipped: The changes that the filters removed. Explicitly demoting the bootstrap superuser is an error anyway.
-        before: The state before the plan.
-        after: The state with ``changes`` applied.
+        before: The snapshot before the plan.
+        after: The snapshot with ``changes`` applied.
         drops: The roles that the plan drops.
     """
     alterations = select(changes, AlterRole)

@@ -30,7 +30,7 @@ class Authority(Memberships):
     Args:
         state: The starting point.
         changes: The changes that have run since. Only membership changes and grants of USAGE on schemas count.
-        first: The state before the plan, if it differs from ``state``.
+        first: The snapshot before the plan, if it differs from ``state``.
         usage: The schema name and the grantee of each earlier grant of USAGE in the plan.
     """
 
@@ -52,7 +52,7 @@ class Authority(Memberships):
                     self._usage.add((schema.name, change.grantee.oid))
 
     def with_changes(self, changes: Iterable[Change], state: Snapshot | None = None) -> Authority:
-        """Return the authority after further changes, optionally with the roles and schemas of another state."""
+        """Return the authority after further changes, optionally with the roles and schemas of another snapshot."""
         state = replace(state or self._state, memberships=self._state.memberships)
         return Authority(state, changes, first=self._first, usage=self._usage)
 

@@ -48,7 +48,7 @@ def resolve_grant_chains(
     Args:
         changes: The planned changes. Those on other objects pass through unmodified.
         object_sets: The objects that have such grantors.
-        state: The state with the plan's roles and schemas.
+        state: The snapshot with the plan's roles and schemas.
         authority: The authority in effect when the changes run.
 
     Returns:

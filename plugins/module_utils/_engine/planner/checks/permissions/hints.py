@@ -155,7 +155,7 @@ def add_declarations(
         managed: The managed schemas and shared objects, keyed by type and name (``Plan.managed``).
         policy: The compiled manifest.
         options: Supplies the reconciliation mode.
-        state: The state before the plan.
+        state: The snapshot before the plan.
     """
     owners = find_owners(state.groups, state)
     extended = []

@@ -42,7 +42,7 @@ def authorize_privileges(
 
     Args:
         changes: The planned changes.
-        state: The state with the plan's roles and schemas.
+        state: The snapshot with the plan's roles and schemas.
         authority: The authority in effect when the changes run.
         earlier_changes: The changes that have run since the ACLs in ``state`` were read.
 

@@ -51,7 +51,7 @@ def check_retirement_permissions(changes: Sequence[Change], state: Snapshot, aut
 
     Args:
         changes: All changes of the plan.
-        state: The state with the plan's roles and schemas.
+        state: The snapshot with the plan's roles and schemas.
         authority: The authority before the plan's late membership revokes, which run before the retirements.
     """
     if authority.is_superuser(state.server.current_user) or not select(changes, DropRole):
@@ -73,7 +73,7 @@ def check_retirement_permissions(changes: Sequence[Change], state: Snapshot, aut
 
 
 class _RetirementChecker:
-    """Checks the permissions for single statements. Objects are examined only in the state's database."""
+    """Checks the permissions for single statements. Objects are examined only in the snapshot's database."""
 
     def __init__(self, changes: Sequence[Change], state: Snapshot, authority: Authority) -> None:
         self._changes = changes
@@ -147,7 +147,7 @@ class _RetirementChecker:
             if oid in state.schemas:
                 yield from self._check_privilege(change, new_owner, "CREATE", "schema", state.schemas[oid], "objects")
             else:
-                # Temporary schemas are not in the state, and CREATE cannot be granted on them.
+                # Temporary schemas are not in the snapshot, and CREATE cannot be granted on them.
                 message = f'role "{new_owner.name}" cannot own the temporary objects of "{role.name}"'
                 yield _report(change, new_owner, message, f'Terminate the sessions of "{role.name}" first.')
 

@@ -35,7 +35,7 @@ def check_roles(changes: Sequence[Change], state: Snapshot, authority: Authority
 
     Args:
         changes: The planned role changes.
-        state: The state before the plan.
+        state: The snapshot before the plan.
         authority: The authority with the plan's roles.
     """
     if authority.is_superuser(state.server.current_user):

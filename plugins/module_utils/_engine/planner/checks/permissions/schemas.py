@@ -37,7 +37,7 @@ def authorize_schemas(
 
     Args:
         changes: The planned changes.
-        state: The state with the plan's roles.
+        state: The snapshot with the plan's roles.
         authority: The authority with the plan's memberships, but without its grants.
 
     Returns:

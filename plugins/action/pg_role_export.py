@@ -11,7 +11,7 @@ from ansible_collections.pg_access.reconcile.plugins.plugin_utils._controller.ex
 
 
 class ActionModule(CollectionAction):
-    """Exports a database, and writes ``dest`` on the controller."""
+    """Exports a database's access as a manifest, and writes it to ``dest`` on the controller."""
 
     CONTROLLER = ExportController
     FILE_OPTIONS = ("dest",)

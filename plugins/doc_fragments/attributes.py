@@ -8,7 +8,7 @@ from __future__ import annotations
 
 
 class ModuleDocFragment:
-    """The attributes of all modules. Each module states its own level of support, unless it is the same for all."""
+    """The attributes that all modules share. Where the level of support differs, each module declares its own."""
 
     DOCUMENTATION = r"""
 options: {}

@@ -67,7 +67,7 @@ class CollectionAction(ActionBase):  # type: ignore[misc]
         try:
             result = self.CONTROLLER(invocation).run(executor)
         finally:
-            # This matters most after an exception, which Ansible prints.
+            # Masking matters most after an exception, because Ansible prints it.
             if register_secrets is not None:
                 register_secrets(list(find_maskable_secrets(arguments, result)))
             if not self.is_async:

@@ -40,7 +40,7 @@ class RunCounter:
         self._path = path
 
     def count(self, *event: str) -> int:
-        """Record an event, and return how often it has occurred, including this time."""
+        """Record an event, and return the number of times that it has occurred, including this one."""
         key = json.dumps(event)
         with _edit(self._path) as counts:
             number: int = counts.get(key, 0) + 1
@@ -73,7 +73,7 @@ def _make_plan(database: str, result: Mapping[str, Any], task: str) -> Plan:
 
 
 def make_artifact(host: str, plans: Iterable[Plan], run: RunCounter) -> dict[str, dict[str, Plan]]:
-    """Return a task's part of the AWX artifact. Each plan keeps its digest and summary, and says what it omits."""
+    """Return a task's part of the AWX artifact. Each plan keeps its digest and summary, and lists omitted keys."""
     keyed = {}
     for plan in plans:
         number = run.count("artifact", host, plan["database"])
@@ -142,7 +142,7 @@ def save_plans(path: str, host: str, plans: Iterable[Plan], run: RunCounter) -> 
 
 
 def remove_plans(path: str, host: str, applied: Iterable[Plan]) -> None:
-    """Remove one saved plan for each applied one, because an approval counts once."""
+    """Remove one saved plan for each applied one, because an approval can be used only once."""
     with _edit_plans(path, host) as saved:
         for plan in applied:
             approval = _find_approval(saved, plan)

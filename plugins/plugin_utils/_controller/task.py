@@ -4,7 +4,7 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""The three steps of every task: compile on the controller, execute near PostgreSQL, and render on the controller.
+"""The three steps of every task: compile on the controller, execute against PostgreSQL, and render on the controller.
 
 Nothing here imports Ansible or psycopg.
 """
@@ -45,7 +45,7 @@ class Executor(Protocol):
 
 @dataclass(frozen=True)
 class Invocation:
-    """A task as the playbook states it.
+    """A task as it is written in the playbook.
 
     Attributes:
         arguments: The arguments as JSON data, with the content of manifest files in place of their paths.
@@ -144,7 +144,7 @@ class ControllerTask:
             raise ManifestInvalid(problems)
 
         arguments = {name: value for name, value in self.arguments.items() if name not in _CONTROLLER_OPTIONS}
-        # The host finds the secrets of the admin login by itself. Those in the controller's environment stay here.
+        # The host finds the admin login's secrets itself. Those in the controller's environment are not sent to it.
         manifest_secrets = self.secrets.texts() - self.secrets.own
         request = Request(
             arguments=arguments,

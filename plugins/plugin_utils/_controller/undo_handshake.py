@@ -6,8 +6,8 @@
 
 """Get the undo scripts onto the controller's disk before a module on another host commits their plans.
 
-A module cannot call back to the controller. So the controller first runs it in check mode, saves the undo scripts, and
-then runs it again with their checksums. The module refuses any plan whose undo script is not among them.
+Because a module cannot call back to the controller, the controller first runs it in check mode, saves the undo scripts,
+and then runs it again with their checksums. The module refuses any plan whose undo script is not among them.
 """
 
 from __future__ import annotations
@@ -22,7 +22,7 @@ from ...module_utils._engine.tasks.protocol import Request, Response
 from .._rendering.output_directory import OutputDirectory
 from .task import Executor
 
-#: How often to try to apply a plan that keeps changing.
+#: The maximum number of attempts to apply a plan that keeps changing.
 MAX_ATTEMPTS = 3
 
 

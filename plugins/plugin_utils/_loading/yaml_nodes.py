@@ -6,8 +6,8 @@
 
 """Convert YAML nodes to Python values.
 
-Unlike PyYAML's constructor, this records the line number of every value, and reports what YAML would accept silently:
-duplicate keys, templates, and numbers such as ``010`` whose value is not what it seems.
+Unlike PyYAML's constructor, this records the line number of every value, and reports mistakes that YAML would accept
+silently: duplicate keys, templates, and numbers such as ``010`` whose value is not what it seems.
 """
 
 from __future__ import annotations

@@ -16,7 +16,7 @@ from .effective import EffectiveAccess
 from .grants import GroupKey
 from .role_sets import AFTER_SET_ROLE, IMMEDIATE, NO_USERS, PUBLIC_BIT, RoleSet, Users
 
-# The following qualifiers continue the numbering of the access levels, which are qualifiers too.
+# A qualifier is either an access level or one of the following values, which continue that numbering.
 
 #: The role keeps the access, but starts or stops needing SET ROLE for it.
 WITHOUT_SET_ROLE = 3
@@ -94,7 +94,7 @@ class ChangeCollector:
     """Collects gains and losses on one set of objects, and groups the roles that have the same ones."""
 
     def __init__(self) -> None:
-        # By direction and qualifier, disjoint sets of roles with their privileges.
+        # Disjoint sets of roles with their privileges, keyed by direction and qualifier.
         self._partitions: dict[tuple[bool, int], dict[RoleSet, tuple[str, ...]]] = defaultdict(dict)
 
     def add(
@@ -112,7 +112,7 @@ class ChangeCollector:
 
         Args:
             privilege: The privilege.
-            users: Its users.
+            users: The roles that can use it before and after the plan.
             ignored: Roles to omit.
             broader: The users of a privilege that includes this one and is reported separately, such as the privilege
                 on a column's table.

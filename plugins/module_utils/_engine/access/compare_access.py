@@ -217,7 +217,7 @@ def _find_column_users(
 def _find_continuing_holders(
     before: EffectiveAccess, after: EffectiveAccess, pair: GroupPair, privilege: str
 ) -> tuple[RoleSet, RoleSet]:
-    """Of the roles that hold a privilege before and after the plan, return those for INDIRECT and those for BY_NAME."""
+    """Return the roles that keep a privilege and to which INDIRECT applies, and those to which BY_NAME applies."""
     old = pair.before.group
     new = pair.after.group
     schema = pair.key.schema

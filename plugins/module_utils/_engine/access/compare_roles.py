@@ -114,7 +114,7 @@ def _compare_set_role(before: RoleGraph, after: RoleGraph, role: Role, ignored: 
     can_set = after.find_becoming(AFTER_SET_ROLE, role.oid)
     if could_set == can_set:
         return
-    # For members that do not inherit throughout, this is already reported as a MEMBER change.
+    # For members that do not inherit on both sides of the plan, this is already reported as a MEMBER change.
     bit = after.bits[role.oid]
     inheriting = before.reach(IMMEDIATE, bit) & after.reach(IMMEDIATE, bit)
     users = Transition(Users(could_set, could_set), Users(can_set, can_set))

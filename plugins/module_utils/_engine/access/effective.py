@@ -17,13 +17,13 @@ from .obstacles import NO_POLICY, Obstacle, measure_impact
 from .prerequisites import Prerequisites
 from .role_sets import IMMEDIATE, LEVELS, RoleSet
 
-#: By kind, the privileges that can be granted but have no effect.
+#: The privileges that can be granted but have no effect, by object kind.
 NO_EFFECT = {
     "view": frozenset({"TRUNCATE", "REFERENCES", "MAINTAIN"}),
     "materialized_view": frozenset({"INSERT", "UPDATE", "DELETE", "TRUNCATE", "REFERENCES", "TRIGGER"}),
 }
 
-#: By kind, the privileges that can have prerequisites.
+#: The privileges that can have prerequisites, by object kind.
 _WITH_PREREQUISITES = {
     "table": ("SELECT", "INSERT", "UPDATE", "DELETE", "TRUNCATE"),
     "view": ("SELECT", "INSERT", "UPDATE", "DELETE"),

@@ -24,7 +24,7 @@ OWNS = "OWNER"
 TABLE_KINDS = ("table", "view", "materialized_view")
 RELATION_KINDS = (*TABLE_KINDS, "sequence")
 
-#: By predefined role, each privilege that it has regardless of ACLs, with the kinds of objects that it applies to
+#: The privileges that each predefined role has regardless of ACLs, with the object kinds that they apply to
 #: (pg_class_aclmask_ext and related functions in aclchk.c, which treat sequences like tables).
 PREDEFINED_PRIVILEGES: Mapping[str, Sequence[tuple[str, Sequence[str]]]] = {
     "pg_read_all_data": (("SELECT", (*RELATION_KINDS, "large_object")), ("USAGE", ("schema",))),

@@ -87,7 +87,7 @@ class Prerequisites:
         """Return the distinct obstacles from ``check`` that affect any role, and cache them under ``key``."""
         if key in self._cache:
             return self._cache[key]
-        # Views, policies and functions can refer to each other in a cycle, which this placeholder ends.
+        # Views, policies and functions can refer to each other in a cycle, which this placeholder breaks.
         self._cache[key] = ()
         if self._depth < _MAX_DEPTH:
             self._depth += 1

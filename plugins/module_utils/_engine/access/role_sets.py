@@ -222,7 +222,8 @@ class RoleGraph:
             inherited = tuple(self._memberships.find_direct_groups(role.oid, "inherit"))
             settable = tuple(self._memberships.find_direct_groups(role.oid, "set"))
             administered = frozenset(self._memberships.find_administered(role.oid))
-            # Before PostgreSQL 16, CREATEROLE reaches every role but the role itself, so no two such roles are equal.
+            # Before PostgreSQL 16, a role with CREATEROLE reaches every role but itself, so no two of them are
+            # equivalent.
             identity = role.oid if role.createrole else None
             groups[inherited, settable, administered, identity].append(role.oid)
         return groups.values()

@@ -4,7 +4,7 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Tell the privilege paths that a plan introduces from those that already exist."""
+"""Distinguish the privilege paths that a plan introduces from those that already exist."""
 
 from __future__ import annotations
 

@@ -6,7 +6,7 @@
 
 """Find the mechanisms that let one role act as another, such as SECURITY DEFINER functions.
 
-The search assumes that code does everything that the role it runs as can do.
+The search assumes that such code uses every privilege of the role that it runs as.
 """
 
 from __future__ import annotations

@@ -19,7 +19,7 @@ from .evaluate import NAMES_PER_MESSAGE, Violation, find_violations
 from .links import read_object_links
 from .selection import list_missing_object_warnings
 
-#: Up to this number, each pair of a role and an object is a separate problem. More would not fit into a result.
+#: The maximum number of role and object pairs that get a problem each. More would not fit into a result.
 _MAX_SEPARATE_PROBLEMS = 250
 
 #: The maximum total length of the warnings about failed assertions, which count toward the size limit of a result.

@@ -170,7 +170,7 @@ class SystemGrant(NamedTuple):
 
 @dataclass(frozen=True)
 class ObjectLinks:
-    """The links between a database's objects. All objects are OIDs.
+    """The links between a database's objects, which are identified by OID.
 
     Attributes:
         definers: SECURITY DEFINER functions.

@@ -87,7 +87,8 @@ class HolderLookup:
     def find_actors(self, role: RoleSet) -> RoleSet:
         """Return the roles that can use a role's attributes, which are not inherited."""
         if role & self._code_owners:
-            # Inheriting is enough to put code into the role's objects, for example with CREATE OR REPLACE FUNCTION.
+            # A member that only inherits can still add code to the role's objects, for example with CREATE OR REPLACE
+            # FUNCTION.
             return self.find_members(role)
         return self._roles.find_setting(self._level, role) & ~self._roles.superusers[IMMEDIATE]
 

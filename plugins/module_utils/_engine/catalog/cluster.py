@@ -193,7 +193,7 @@ def read_cluster(connection: Connection, databases: Iterable[str], verifiers_of:
 def _read_restricted(
     connection: Connection, server: _ServerRow, roles: Mapping[int, Role], verifiers_of: Sequence[str]
 ) -> tuple[str, dict[int, str | None] | None]:
-    """Return the system identifier and the verifiers. Without the privileges, they are empty and None, respectively."""
+    """Return the system identifier and the verifiers. If unreadable, they are empty and None, respectively."""
     queries: dict[str, Query] = {}
     if server.can_read_identifier:
         queries["identifier"] = (SYSTEM_IDENTIFIER, ())

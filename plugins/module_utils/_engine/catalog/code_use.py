@@ -119,7 +119,7 @@ WHERE strpos(r.ev_action::text, c.node) > 0
 ORDER BY 1, 4, 5, 3
 """
 
-# The third column says whether the owner needs EXECUTE instead of the caller.
+# The third column indicates whether the owner needs EXECUTE instead of the caller.
 _FUNCTION_CALLS = f"""
 WITH {_CALLS}
 SELECT p.oid::int8, c.function::int8, p.prosecdef

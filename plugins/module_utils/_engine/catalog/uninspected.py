@@ -20,7 +20,7 @@ from ..db.queries import EXPLODED, AclDecoder, fetch
 from ..model.snapshot import ObjectGroup, ObjectList, Snapshot, Uninspected
 from .objects import SCHEMALESS_CATALOGS, SchemalessCatalog
 
-# The bootstrap superuser, with OID 10, owns all parameters.
+# The bootstrap superuser (OID 10) owns all parameters.
 _CATALOGS = {
     **SCHEMALESS_CATALOGS,
     "parameter": SchemalessCatalog("pg_parameter_acl", "parname", "10::oid", "paracl", "p"),

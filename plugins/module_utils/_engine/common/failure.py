@@ -147,7 +147,7 @@ class Failure(Exception):
         return self._after_commit("the plans of earlier databases were applied", [*sql, *self.sql])
 
     def after_other_changes(self, sql: Sequence[str]) -> Failure:
-        """Return the failure of a task that has committed ``sql``, which is everything that it could apply."""
+        """Return the failure of a task that has already applied all that it could, by committing ``sql``."""
         return self._after_commit("all other changes were applied", sql)
 
     def _after_commit(self, progress: str, sql: Sequence[str], **changes: Any) -> Failure:

@@ -51,5 +51,5 @@ def is_valid_routine_label(label: str, name: str) -> bool:
 
 
 def describe_object(kind: str, schema: str | None, name: str | None, columns: Iterable[str] = ()) -> dict[str, Any]:
-    """Return the ``object`` dict that return values use."""
+    """Return the ``object`` of an item in a result: a dict with ``type``, ``schema``, ``name`` and ``columns``."""
     return {"type": kind, "schema": schema, "name": name, "columns": list(columns)}

@@ -26,7 +26,7 @@ PUBLIC_OID = 0
 #: OID of the role that initdb creates (BOOTSTRAP_SUPERUSERID in pg_authid.dat).
 BOOTSTRAP_OID = 10
 
-#: Stands for every privilege of a kind on the connected server.
+#: Stands for all privileges that an object kind has on the connected server.
 ALL = "ALL"
 
 

@@ -161,7 +161,7 @@ def _merge_grants(grants: Sequence[re.Match[str]]) -> list[str]:
         prefix, name, to_clause, option_list = grant.groups()
         options = options_by_grant.setdefault((prefix, name, to_clause), {})
         for option, value in re.findall(r"(\w+) (\w+)", option_list or ""):
-            # If any statement needs an option, the merged one needs it.
+            # The merged statement needs every option that one of its parts needs.
             if value != "FALSE" or option not in options:
                 options[option] = value
 

@@ -187,7 +187,7 @@ def join_names(
     Args:
         names: The names, or at least the first of them.
         count: The total number of names, if ``names`` is incomplete.
-        most: The number of names to show.
+        most: The maximum number of names to show.
         comma: The separator.
     """
     if count is None:
@@ -201,7 +201,7 @@ def join_names(
 
 
 def truncate_text(text: str | None, longest: int) -> str | None:
-    """Return a string cut to ``longest`` characters plus an ellipsis, or unchanged if it is short enough or None."""
+    """Truncate a string to ``longest`` characters plus an ellipsis. None and shorter strings are unchanged."""
     if text is None or len(text) <= longest:
         return text
     return f"{text[:longest]}..."

@@ -16,7 +16,7 @@ from .secrets import Secrets, could_be_coincidence
 
 
 class Redactor:
-    """Tells leaked secrets from text that merely equals a secret, and masks the former.
+    """Masks leaked secrets, but not text that merely happens to equal a secret.
 
     Masking every match would do harm: the password ``12`` would corrupt counts, and a password that equals a role name
     would hide that role from whoever approves the plan.

@@ -31,7 +31,7 @@ KEY_VARIABLE = "PG_ROLE_RECONCILE_FINGERPRINT_KEY"
 _MIN_DISTINCTIVE_LENGTH = 8
 _MAX_WORD_LENGTH = 20
 
-#: A word as results contain them: ``(changed)``, ``on_change``, ``undeclared_grantee``.
+#: A word of the kind that results contain, such as ``(changed)``, ``on_change`` or ``dangling_grantee``.
 _WORD = re.compile(r"\(?[^\W\d]+\)?")
 
 #: Printable ASCII without quotes and backslashes, which no kind of quoting changes.
@@ -72,7 +72,7 @@ class Secrets:
             self.add(text)
 
     def texts(self) -> Set[str]:
-        """Return the secrets themselves."""
+        """Return the secrets, without their quoted spellings."""
         return self._secrets
 
     def within(self, text: str) -> set[str]:

@@ -6,7 +6,7 @@
 
 """Convert records to JSON-compatible data and back.
 
-``None``, booleans, numbers and strings stand for themselves. Every other value becomes a list that starts with a tag,
+``None``, booleans, numbers and strings are unchanged. Every other value becomes a list that starts with a tag,
 such as ``["tuple", 1, 2]`` or ``["DesiredSchema", {"name": "sales", "source": "schemas[0]"}]``. Decoding therefore
 needs no type hints, which Python 3.9 cannot evaluate, and it instantiates only the classes that the caller allows.
 """

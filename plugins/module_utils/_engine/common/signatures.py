@@ -27,9 +27,9 @@ _DEPTH_CHANGES = {"(": 1, ")": -1}
 
 
 def split_signature(text: str) -> Iterator[tuple[str, tuple[str, ...]]]:
-    """Yield each reading of ``name(type, ...)`` as a name and its input types, the most likely one first.
+    """Yield each way to parse ``name(type, ...)`` into a name and its input types, the most likely one first.
 
-    There can be several readings, because the name itself can contain parentheses.
+    There can be several, because the name itself can contain parentheses.
     """
     if not text.endswith(")"):
         return
@@ -40,7 +40,7 @@ def split_signature(text: str) -> Iterator[tuple[str, tuple[str, ...]]]:
 
 
 def list_argument_types(names: Iterable[str]) -> list[str]:
-    """Return the distinct type names in all readings of these signatures, sorted."""
+    """Return the distinct type names in all possible parses of these signatures, sorted."""
     types: set[str] = set()
     for name in names:
         for _routine, arguments in split_signature(name):
@@ -49,7 +49,7 @@ def list_argument_types(names: Iterable[str]) -> list[str]:
 
 
 def parse_arguments(text: str) -> tuple[str, ...] | None:
-    """Return the input types of an argument list, or None if it is malformed. The ``*`` of ``count(*)`` is no type."""
+    """Return the input types of an argument list, or None if it is malformed. ``count(*)`` has no input types."""
     if text.strip() in ("", "*"):
         return ()
     all_tokens = _TOKEN.findall(text)

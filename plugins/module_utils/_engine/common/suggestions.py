@@ -13,7 +13,7 @@ from collections.abc import Iterable
 
 from .formatting import show_value
 
-#: The number of string comparisons that one suggester may spend, which takes a second or two.
+#: The maximum number of string comparisons for one suggester. That many take a second or two.
 _MAX_COMPARISONS = 50_000
 
 

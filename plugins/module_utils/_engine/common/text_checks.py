@@ -32,7 +32,7 @@ MAX_PATTERN_LENGTH = 1000
 #: The start of a Jinja2 expression or statement. Manifest files are not templated, so it would be taken literally.
 TEMPLATE = re.compile(r"\{\{|\{%")
 
-#: What makes Ansible template a string. After a ``#jinja2:`` header, any character can start a template.
+#: The markers that make Ansible template a string. After a ``#jinja2:`` header, any character can start a template.
 _EVALUATED = re.compile(r"\{[{%#]|\A#jinja2:")
 
 _TIMESTAMP = re.compile(
@@ -66,7 +66,7 @@ def is_evaluated(text: str) -> bool:
 
 
 def check_string(value: Any, *, secret: bool = False) -> str:
-    """Accept any string. With ``secret``, the message does not show the value."""
+    """Return a string, or raise InvalidValue for any other type. With ``secret``, the message omits the value."""
     if isinstance(value, str):
         return value
     message = describe_non_string(value, secret=secret)
@@ -76,7 +76,7 @@ def check_string(value: Any, *, secret: bool = False) -> str:
 
 
 def check_text(text: str) -> str:
-    """Accept a string that PostgreSQL can store."""
+    """Return a string unchanged, or raise InvalidValue if PostgreSQL cannot store it."""
     if "\0" in text:
         raise InvalidValue("must not contain a NUL character")
     try:
@@ -93,7 +93,7 @@ def _check_not_empty(text: str) -> str:
 
 
 def check_name(text: str) -> str:
-    """Accept an identifier that PostgreSQL does not truncate."""
+    """Return an identifier unchanged, or raise InvalidValue if it is empty or PostgreSQL would truncate it."""
     _check_not_empty(text)
     size = len(text.encode("utf-8"))
     if size > NAME_BYTES:
@@ -102,7 +102,7 @@ def check_name(text: str) -> str:
 
 
 def check_declared_role(text: str) -> str:
-    """Accept a name that CREATE ROLE allows, or that a predefined role can have."""
+    """Return a role name unchanged, or raise InvalidValue if it is invalid or reserved. ``pg_`` is allowed."""
     if text.lower() in ("public", "none"):
         raise InvalidValue(f"role name {show_value(text)} is reserved")
     return check_name(text)
@@ -239,7 +239,7 @@ def _parse_expiry(text: str) -> datetime:
 
 
 def check_duration(text: str) -> str:
-    """Accept a string that ``parse_duration`` can parse."""
+    """Return a string unchanged, or raise InvalidValue if ``parse_duration`` rejects it."""
     try:
         parse_duration(text)
     except ValueError as error:
@@ -247,7 +247,7 @@ def check_duration(text: str) -> str:
     return text
 
 
-#: The checks by the name that an option spec gives under ``check``.
+#: The checks, keyed by the value of ``check`` in an option spec.
 CHECKS: Mapping[str, Callable[[str], Any]] = {
     "name": check_name,
     "role": _check_role,

@@ -209,6 +209,17 @@ def fingerprint(key: bytes, *, system_identifier: str, oid: int, role: str, encr
 
     The fingerprint reveals nothing without the key. The same password has a different fingerprint for another role, in
     another cluster, and after the role was dropped and created again.
+
+    Args:
+        key: The fingerprint key.
+        system_identifier: The cluster's system identifier.
+        oid: The role's OID.
+        role: The role's name.
+        encryption: The role's ``password_encryption``.
+        password: The declared password or verifier.
+
+    Returns:
+        The 32 bytes of an HMAC-SHA-256.
     """
     parts = [_FINGERPRINT_VERSION]
     for text in (system_identifier, str(oid), role, encryption, password):

@@ -7,7 +7,7 @@
 """Write a manifest as YAML that is deterministic and parses back to exactly the same data.
 
 PyYAML is not used, because it cannot write comments and a managed host need not have it. Any string that YAML could
-take for another type, such as ``on``, ``1e3`` or ``2027-01-31``, is quoted.
+parse as another type, such as ``on``, ``1e3`` or ``2027-01-31``, is quoted.
 """
 
 from __future__ import annotations

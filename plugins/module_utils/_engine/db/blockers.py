@@ -6,7 +6,7 @@
 
 """Identify the sessions that block a statement.
 
-``pg_blocking_pids`` works only while the statement waits, so a thread asks on a second connection.
+``pg_blocking_pids`` works only while the statement waits, so a thread polls it on a second connection.
 """
 
 from __future__ import annotations
@@ -26,7 +26,7 @@ _BLOCKED_BY = "Blocked by:"
 
 _IN_THIS_DATABASE = "l.database = (SELECT oid FROM pg_database WHERE datname = current_database())"
 
-# The lock modes that do not count as explicit are those of SELECT and pg_dump, of DML, and of VACUUM and ANALYZE.
+# A lock counts as explicit unless it has a mode that SELECT, pg_dump, DML, VACUUM or ANALYZE would take.
 # A lock that is only requested counts, because later requests queue behind it. Process 0 is a prepared transaction.
 _DESCRIBE = f"""
 SELECT b.pid, coalesce(a.usesysid::int8, 0), a.usename,

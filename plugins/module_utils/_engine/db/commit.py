@@ -23,14 +23,14 @@ from .send import failure_from_error
 #: The server has crashed or been replaced, so the transaction is not committed there.
 _ID_IN_THE_FUTURE = "22023"
 
-#: Seconds to keep asking for the outcome of a transaction.
+#: How long to keep polling for the outcome of a transaction, in seconds.
 _RECOVERY_SECONDS = 10
 
 
 def commit(db: Database, *, changed: bool, interruptible: bool = True) -> list[str]:
     """Commit the transaction, recovering the outcome if the connection drops.
 
-    Recovery asks ``pg_xact_status()`` on a new connection. It trusts only the same cluster and timeline, because a
+    Recovery calls ``pg_xact_status()`` on a new connection. It trusts only the same cluster and timeline, because a
     promoted standby can reuse the transaction ID. Signals are deferred from here on, until the caller resumes them.
 
     Args:

@@ -101,7 +101,7 @@ def _find_problems(given: Mapping[str, Any], extra: Mapping[str, Any]) -> Iterat
 
 
 def _check_value(path: str, value: Any) -> str | None:
-    """Return why a value is invalid, or None. In particular, libpq would silently cut a string at a NUL."""
+    """Return why a value is invalid, or None. In particular, libpq would silently truncate a string at a NUL."""
     if isinstance(value, bool) or not isinstance(value, (str, int, float)):
         return describe_non_string(value, secret=True)
     if path in ("connect_params.dbname", "connect_params.user") and not isinstance(value, str):
@@ -173,10 +173,10 @@ def connect(
     logging.getLogger("psycopg").setLevel(logging.CRITICAL)
     parameters = {**build_connection_parameters(options, os.environ), **target}
     try:
-        # The run begins its transactions itself, and a pooler can lose prepared statements.
+        # Transactions are started explicitly, and prepared statements may not survive a pooler.
         connection = psycopg.connect(**parameters, autocommit=True, prepare_threshold=None)
     except (psycopg.Error, ValueError, OverflowError) as exc:
-        # ValueError: psycopg resolves host names itself, and Python refuses some. The prefix is psycopg's own.
+        # ValueError: psycopg resolves host names itself, and Python rejects some of them. The prefix is psycopg's own.
         libpq_message = re.sub(r"^connection (failed|is bad): ", "", str(exc))
         message = mask(join_lines(mask(libpq_message)))
         login = getattr(getattr(exc, "pgconn", None), "user", None) or b""

@@ -11,7 +11,7 @@ from __future__ import annotations
 import re
 from collections.abc import Sequence
 
-#: Patterns for the messages of libpq and the server, with their hints. The first match wins. In a hint ``{name}`` and
+#: Patterns for the messages of libpq and the server, with their hints. The first match wins. In a hint, ``{name}`` and
 #: ``{kind}`` stand for groups of the pattern, and ``{user}`` for the login.
 _HINTS: Sequence[tuple[str, str]] = (
     (
@@ -92,7 +92,7 @@ _HINTS: Sequence[tuple[str, str]] = (
         "Check login_port, and read the server's log",
     ),
     (
-        # The server speaks another language (lc_messages).
+        # The server's messages are in another language (lc_messages).
         r" failed: \w+: ",
         "The server rejected this login. Check login_user and login_db, and read the server's log",
     ),
@@ -107,7 +107,7 @@ _HINTS: Sequence[tuple[str, str]] = (
     ),
 )
 
-#: The patterns with one of these words mean that the server refuses the login. libpq passes on no SQLSTATE for that.
+#: A pattern with one of these words means that the server rejected the login, for which libpq reports no SQLSTATE.
 _REFUSED = ("permission denied", "password", "pg_hba", "not permitted", "authentication failed")
 
 

@@ -58,7 +58,13 @@ class _Warning(NamedTuple):
 
 
 def concurrent_update(detail: str, *, problems: Sequence[Problem] = (), plan: Sequence[str] | None = None) -> Failure:
-    """Return the failure for a conflict with another session, after which the transaction is retried."""
+    """Return the failure for a conflict with another session, after which the transaction is retried.
+
+    Args:
+        detail: A description of the conflict, for the message.
+        problems: The individual problems, if any.
+        plan: The planned statements, if planning had finished.
+    """
     return Failure("concurrent_update", _describe_conflict(detail), problems=problems, hint=_RETRY_HINT, plan=plan)
 
 
@@ -105,7 +111,7 @@ def _failure_from_warnings(warnings: Sequence[_Warning], sql: Sequence[str]) -> 
         code = "insufficient_privilege"
         hint = "The login must own the object, or hold the privilege with grant option."
     elif first.sqlstate == "01000" and _REVOKES_MEMBERSHIP.match(first.statement):
-        code = "concurrent_update"  # another session has already revoked the membership
+        code = "concurrent_update"  # Another session has already revoked the membership.
     problems = []
     for warning in warnings:
         problems.append(Problem(message=f"{warning.sqlstate}: {warning.message} (in: {warning.statement})", code=code))

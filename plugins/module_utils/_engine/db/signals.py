@@ -21,7 +21,7 @@ _NAMES = ("SIGTERM", "SIGINT", "SIGHUP")
 
 
 class Interrupted(KeyboardInterrupt):
-    """A signal asked the process to end. psycopg cancels the running statement when it sees a KeyboardInterrupt."""
+    """A termination signal arrived. psycopg cancels the running statement when it sees a KeyboardInterrupt."""
 
     def __init__(self, name: str) -> None:
         super().__init__(name)

@@ -106,7 +106,7 @@ def _describe_set_role_error(connection: Connection, role: str, failure: Failure
 
 @contextmanager
 def translate_errors(connection: Connection) -> Iterator[None]:
-    """Raise the driver's errors and signals from the block as ``Failure``."""
+    """Convert psycopg errors and signals that occur in the block to ``Failure``."""
     try:
         yield
     except psycopg.Error as exc:

@@ -71,7 +71,7 @@ def plan_expiries(
 
 
 def _latest(times: Iterable[datetime | None]) -> datetime | None:
-    """Return the last of one or more expiries, where None means never."""
+    """Return the latest of one or more expiries, where None means never."""
     finite = []
     for time in times:
         if time is None:
@@ -334,7 +334,7 @@ class _PrivilegeComparison:
 
         grantors = group.acl.of(privilege.grantee).get(privilege.name, {})
         granting = privilege.declared and not grantors
-        # A login without members loses nothing more on a date on which it is already recorded to expire.
+        # If a login without members already expires on that date, the privilege's expiry costs it no access.
         role_expiry = self._recorded.get_expiry(Subject(ROLE, role))
         expires_with_role = privilege.grantee in self._plain_logins and until == role_expiry
 

@@ -24,8 +24,8 @@ from .explainer import Explainer, compare_roles
 from .matrix import MatrixCell, build_matrix
 from .model import PREDEFINED, ComparedRole, Explanation, MembershipOption, RoleChain
 
-#: The maximum number of indirect memberships, and of chains, in an overview. Nested groups produce as many as their
-#: members times their depth.
+#: The maximum number of indirect memberships, and of chains, in an overview. With nested groups, these grow with the
+#: number of members times the nesting depth.
 MAX_CHAINS = 60_000
 
 

@@ -17,7 +17,7 @@ from .model import BY_PUBLIC, DIRECT, EVERYTHING, OWNER, OWNS, SUPERUSER
 
 _MAX_ROWS = 100
 
-#: Longer values are not cut off, but they do not widen their column.
+#: Longer values are not truncated, but they do not widen their column.
 _MAX_COLUMN_WIDTH = 50
 
 _Item = Mapping[str, Any]
@@ -145,7 +145,7 @@ def _describe_status(item: _Item) -> str:
 def _describe_unusable(item: _Item) -> str:
     messages = []
     for unusable in item["unusable"]:
-        # Every owner holds the privileges that have no effect, which is not worth a row.
+        # Every owner holds the privileges that have no effect, so listing them would only add noise.
         if item["source"] == OWNER and unusable["reason"] == "no_effect":
             continue
         messages.append(unusable["message"])

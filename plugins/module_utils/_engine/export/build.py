@@ -6,8 +6,8 @@
 
 """Build a manifest from the catalog.
 
-Applying the manifest to the database that it came from changes nothing. Whatever it cannot express is reported, and is
-omitted in such a manner that reconciliation does not change it either.
+Applying the manifest to the database that it came from changes nothing. Anything that a manifest cannot express is
+reported, and is omitted in such a way that reconciliation preserves it.
 """
 
 from __future__ import annotations

@@ -23,7 +23,7 @@ from .model import Omission
 from .queries import Extras
 from .role_filter import RoleFilter
 
-#: Up to this number, each object with the same problem is a separate omission.
+#: The maximum number of objects with the same problem that get an omission each.
 _MAX_SEPARATE_OMISSIONS = 20
 
 

@@ -64,7 +64,7 @@ class RoleExporter:
         leaks: Returns whether a string contains one of the task's secrets.
 
     Attributes:
-        omissions: What the entries built so far omit.
+        omissions: The omissions from the entries that have been built so far.
     """
 
     def __init__(self, state: Snapshot, extras: Extras, leaks: Callable[[str], bool]) -> None:

@@ -157,7 +157,7 @@ class SchemaExporter:
             if excepted is not None:
                 wildcards[_Wildcard(grant_option, excepted)].add(privilege)
         if usage_is_implied and _Wildcard() in wildcards:
-            # Next to other privileges on sequences, an implied USAGE would appear to be missing.
+            # If the entry listed only the other privileges on sequences, a reader would assume that USAGE is missing.
             wildcards[_Wildcard()].add("USAGE")
 
         role = self._roles.get_name(grantee)

@@ -4,7 +4,7 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Convert validated manifest entries to the policy's records, and check how the keys of each entry fit together.
+"""Convert validated manifest entries to the policy's records, and check that the keys of each entry are consistent.
 
 An entry with a problem still contributes its valid parts, so that one mistake causes no errors in the entries that
 refer to it.

@@ -78,8 +78,8 @@ class Declarations:
         profiles: The profiles by name.
         bindings: The uses of profiles by schemas.
         default_privileges: An empty owner stands for the ``default_owner`` of a pgroles file.
-        missing_owners: The paths of omitted ``owner`` keys, each with the reason why it is required unless there is a
-            ``default_owner``.
+        missing_owners: The paths of omitted ``owner`` keys, each with the reason why an owner is required. They are
+            errors unless there is a ``default_owner``.
         clusters: The clusters to which operator resources refer.
         named_roles: Every reference to a role.
         incomplete_sections: The sections that could not be read completely. References into them are not checked.

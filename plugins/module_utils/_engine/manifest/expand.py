@@ -148,7 +148,7 @@ def _generate_grants(profile: Profile, schema: str, role: str) -> list[GrantEntr
 def _generate_default_privileges(
     declared: Declarations, binding: Binding, schema: DesiredSchema, role: str
 ) -> list[DefaultPrivilegeEntry]:
-    """Return a profile's default privileges for one schema, whose owner is taken to create the objects."""
+    """Return a profile's default privileges for one schema, whose owner is assumed to create the objects."""
     templates = declared.profiles[binding.profile].default_privileges
     if templates and schema.create_owner is None and binding.missing_owner_path is not None:
         reason = (

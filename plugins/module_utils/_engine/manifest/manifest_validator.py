@@ -53,7 +53,7 @@ class ManifestValidator(Validator):
         return settings
 
     def _format_setting(self, raw: Any) -> str:
-        """Return a value as a string, with booleans in PostgreSQL's spelling and numbers in the user's."""
+        """Return a value as a string, with booleans in PostgreSQL's spelling and numbers as the user wrote them."""
         if isinstance(raw, str):
             return raw
         if isinstance(raw, bool):

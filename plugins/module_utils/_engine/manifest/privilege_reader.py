@@ -26,7 +26,7 @@ _TYPES_WITH_COLUMNS = [name for name, kinds in COVERS.items() if KINDS[kinds[0]]
 
 @dataclass(frozen=True)
 class PrivilegeReader:
-    """Expands the lists in an entry into one record per combination, and checks how its keys fit together.
+    """Expands the lists in an entry into one record per combination, and checks that its keys are consistent.
 
     Attributes:
         report: Receives the problems.

@@ -45,7 +45,7 @@ class Dependency:
         catalog: The name of the objects' system catalog.
         database: The name of their database, or None for shared objects.
         count: The number of objects.
-        objects: The OID and column number of each. Empty for other databases than the connected one.
+        objects: The OID and column number of each. Empty for databases other than the connected one.
         labels: The description of each.
     """
 
@@ -166,8 +166,8 @@ class OwnedCode(NamedTuple):
         role: The owner's OID.
         kind: The kind of object, as messages name it. Empty for other routines, which such objects may call.
         schema: The name of the schema.
-        elevating_privileges: The privileges that let other roles do more than the owner has agreed to: EXECUTE on a
-            SECURITY DEFINER routine, or SELECT on a view of relations that the owner cannot read.
+        elevating_privileges: The privileges through which other roles could escalate to a new owner's privileges:
+            EXECUTE on a SECURITY DEFINER routine, or SELECT on a view of relations that the owner cannot read.
         rows: The ACL entries of the roles that can use the objects. For ``AUTOMATIC`` kinds, those of the roles that
             wrote the code or can replace it. None if only the owner's own statements run it.
         objects: The OID, the name and a hash of the definition of each object.

@@ -23,7 +23,7 @@ EXPIRY_MODE = "recorded expiry"
 
 
 class Mode(Enum):
-    """How far a transaction goes."""
+    """Whether a transaction only plans, tries the plan, or commits it."""
 
     #: Plan in a read-only transaction.
     CHECK = "check"
@@ -149,8 +149,8 @@ class Options:
     """The options of one transaction.
 
     Attributes:
-        mode: How far the transaction goes.
-        planning: How it plans.
+        mode: Whether it only plans, tries the plan, or commits it.
+        planning: The inputs to the planner.
         guards: The conditions under which its plan may run.
         report: Whether to collect the scripts and the report data for ``output_dir``.
     """

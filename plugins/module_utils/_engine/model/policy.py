@@ -104,7 +104,7 @@ class DesiredRole:
         attributes: The keys of ``ATTRIBUTE_DEFAULTS`` that the entry specifies. Empty for an external role.
         password: Its password, if one is supplied.
         password_encryption: The value for ``Password.encryption``.
-        has_password_source: Whether its entry says where the password is stored.
+        has_password_source: Whether its entry specifies where the password is stored.
         profile: The profile that generated it.
         schema: The schema that it was generated for. A pattern stands for one role per matching schema.
         role_pattern: The pattern that its name was generated from.

@@ -56,7 +56,7 @@ class Expiry:
         id: The row's primary key.
         subject: The access that expires.
         until: When it expires.
-        object_oid: The object's OID, if it was recorded in this very database.
+        object_oid: The object's OID, if it was recorded in this database and not in a copy of it.
         column_number: The ``attnum`` of the column in that object.
         revoked: Whether the expiry has been enforced. Only the rows of roles are kept after that.
         in_flight: Whether the transaction that this row precedes is still running.

@@ -60,7 +60,11 @@ class SavedUndoScripts:
 
     @contextmanager
     def saving(self, script: Script) -> Iterator[None]:
-        """Refuse to run a plan whose undo script the controller does not have."""
+        """Run the block only if the controller has saved the script.
+
+        Raises:
+            Failure: With ``concurrent_update``, if it has not. The script is then added to ``missing``.
+        """
         if script.undo_checksum not in self._checksums:
             self.missing.append(script)
             message = f'database "{script.database}" changed after its undo script was saved'

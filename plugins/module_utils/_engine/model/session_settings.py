@@ -80,7 +80,7 @@ def compose_pinned_settings(version: int, *, sql_ascii: bool = False) -> list[st
 def compose_set_role(session_role: str | None) -> str:
     """Return the statement that switches to a role or, for None, to the session user.
 
-    RESET ROLE would not do, because it restores a ``role`` setting of the login or the database.
+    RESET ROLE is not suitable, because it restores a ``role`` setting of the login or the database.
     """
     return to_text(compose("SET LOCAL ROLE {}", session_role or sql.SQL("NONE")))
 

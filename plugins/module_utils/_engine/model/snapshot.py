@@ -38,7 +38,7 @@ class Role:
     """A row of ``pg_roles``.
 
     Attributes:
-        valid_until: The password's expiry. NULL is stored as the equivalent ``infinity``.
+        valid_until: The password's expiry. NULL is represented by the equivalent ``infinity``.
         config: The role's settings for all databases.
     """
 
@@ -58,6 +58,7 @@ class Role:
 
     @property
     def ref(self) -> RoleRef:
+        """The role's OID and name."""
         return RoleRef(self.oid, self.name)
 
 

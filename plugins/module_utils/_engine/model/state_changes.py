@@ -66,7 +66,7 @@ class SetExpiry(StateChange):
         until: The new expiry, or None to make the access permanent.
         before: The current expiry, or None.
         replaces: The IDs of the subject's current rows.
-        entry: The manifest entry that asks for the change.
+        entry: The manifest entry that requires the change.
         object_oid: The object's OID, if it already exists.
         objects_in_schema: How many objects of the subject's type its schema contains.
     """
@@ -97,7 +97,7 @@ class SetExpiry(StateChange):
 
 @dataclass(frozen=True)
 class CloseExpiry(StateChange):
-    """Record that an expiry has been enforced, so that it does not fire again."""
+    """Record that an expiry has been enforced, so that it is not enforced again."""
 
     record: Expiry
 

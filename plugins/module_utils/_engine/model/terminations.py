@@ -23,7 +23,7 @@ class Termination(NamedTuple):
     Attributes:
         role: The role.
         reason: A clause that follows "because".
-        only_in_transaction: Whether sessions outside a transaction are spared.
+        only_in_transaction: Whether only the sessions with an open transaction are terminated.
     """
 
     role: RoleRef
@@ -86,7 +86,7 @@ def _revokes_temporary_membership(change: RemoveMember) -> bool:
 def _find_common_holders(changes: Sequence[Change]) -> set[int]:
     """Return the roles that lose expired or temporary access in every catalog row that the changes update.
 
-    The server does not say which statement is waiting, so only these roles are known to block their own revocation.
+    The server does not report which statement is waiting, so only these roles are known to block their own revocation.
     """
     holders: dict[object, set[int]] = defaultdict(set)
     for change in changes:

@@ -67,7 +67,7 @@ def make_plan(
         desired: The resolved manifest.
         snapshot: The cluster's roles, and the database's objects in ``scope``.
         scope: The managed schemas and shared objects.
-        lookups: What the server has resolved about the names in the manifest.
+        lookups: The resolved names of the manifest's objects.
         options: The reconciliation mode.
         passwords: When to send passwords. None selects the defaults.
     """
@@ -215,7 +215,7 @@ class _PrivilegePlanner:
         after: The snapshot after the role and schema changes, without the objects that DROP OWNED removes.
         before_drop_owned: The same snapshot with those objects.
         scope: The managed schemas and shared objects.
-        lookups: What the server has resolved about the names in the manifest.
+        lookups: The resolved names of the manifest's objects.
         options: The reconciliation mode.
         retiring: The roles that the plan drops.
     """

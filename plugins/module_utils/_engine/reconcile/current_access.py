@@ -100,7 +100,7 @@ def read_current_access(
 
 
 def _warn_about_store(db: Database, status: StoreStatus) -> None:
-    # Users who keep no state must not notice that their service has no "postgres" database.
+    # Some services have no "postgres" database, which must not affect users who do not need the store.
     is_expected = status.reachable or status.database != DEFAULT_STATE_DB
     if status.read_problem is not None and is_expected:
         db.warn(f"recorded expiries and temporary access were not evaluated: {status.read_problem.text}")

@@ -26,7 +26,7 @@ from ..store.store import Store
 from .goals import DisableExpiredLogins, Goal, RevokeRecorded
 from .retries import reconcile_with_retries
 
-#: Milliseconds that a statement waits for a lock while other expired access waits for it.
+#: How long a statement waits for a lock while other revocations are still pending, in milliseconds.
 _SHORT_LOCK_WAIT = 250
 
 #: Seconds between checks for blockers after a failed attempt. A holder can also block with many short transactions.
@@ -59,7 +59,7 @@ class ExpiryPass:
         """Revoke the access behind the records, in one transaction if possible.
 
         If that fails, the records are split for up to ``lock_timeout`` seconds, so that one blocked or refused
-        revocation does not delay the others. Only the batches that remain wait for their locks in full.
+        revocation does not delay the others. Only the batches that remain after that wait for the full lock timeout.
 
         Raises:
             Failure: The server or the store cannot be used. ``outcomes`` holds everything that was committed before.

@@ -168,7 +168,7 @@ class DisableRemovedUsers(ApplyManifest):
 
 
 class RevokeRecorded(Goal):
-    """Revoke the access behind some records, and close them. No manifest has any influence on this.
+    """Revoke the access behind some records, and close them. The manifest plays no part in this.
 
     Args:
         ids: The IDs of rows in ``entry_expiry`` and ``temporary_access``. Rows that are no longer open are ignored.

@@ -32,6 +32,13 @@ from .validate.findings import validate_plan
 def reconcile(db: Database, store: Store, goal: Goal, options: Options, progress: Progress) -> Outcome:
     """Plan the changes that reach a goal and, depending on the mode, apply and commit them.
 
+    Args:
+        db: The managed database. It must not have an open transaction.
+        store: The cluster's state store.
+        goal: Supplies the desired state and the changes to the store.
+        options: The mode, the planner's options and the guards.
+        progress: Receives the timings and the commits in other databases. Retries share one instance.
+
     Returns:
         The outcome, even if the plan is rejected. The caller decides whether its findings fail the task.
 
@@ -39,7 +46,7 @@ def reconcile(db: Database, store: Store, goal: Goal, options: Options, progress
         Failure: The transaction was not committed, or its outcome is unknown. ``progress`` lists any commits in other
             databases.
     """
-    # Probing first means that a run without state never has two open transactions, so one pooled connection suffices.
+    # Probing first means that a run without a store never has two open transactions, so one pooled connection suffices.
     store.probe()
     progress.start("begin")
     db.journal.signals.resume()

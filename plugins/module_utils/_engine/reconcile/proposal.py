@@ -27,7 +27,7 @@ class Proposal:
     """The result of planning.
 
     Attributes:
-        inspection: What the plan is based on.
+        inspection: The input from which the plan was made.
         decision: The planner's result, with all changes.
         plan: The plan of this transaction: the decision's plan, limited to ``Planning.selection``.
         usage: The usage evidence, if a backlog or a report needs it.

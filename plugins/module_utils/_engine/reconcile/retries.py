@@ -4,7 +4,7 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Run the pipeline until it is not disturbed by other sessions, and turn rejected plans into failures."""
+"""Retry the pipeline after conflicts with other sessions, and turn rejected plans into failures."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ def reconcile_with_retries(db: Database, store: Store, goal: Goal, options: Opti
     """Reconcile one database, starting over if another session changes the same objects.
 
     Returns:
-        The outcome of a plan that is committed or, in check mode, worth showing.
+        The outcome of the committed plan or, in check mode, of the plan to show.
 
     Raises:
         Failure: The plan was rejected or failed. Nothing is committed, except as the failure itself reports.
@@ -81,7 +81,7 @@ def _retry(db: Database, store: Store, goal: Goal, options: Options, progress: P
 
 
 def _attribute_failure(last: Failure, previous: Failure) -> Failure:
-    """Blame other sessions for a plan that did not converge, unless it failed twice in exactly the same way."""
+    """Treat a plan that did not converge as a concurrent update, unless it failed twice in the same way."""
     if last.code != "not_converged":
         return last
     if (previous.code, previous.plan, previous.problems) == (last.code, last.plan, last.problems):

@@ -40,7 +40,7 @@ class GrantTemporaryAccess(Goal):
     """Grant or renew one temporary membership, and change nothing else.
 
     Args:
-        manifest: The compiled manifest, which says who is eligible and for how long.
+        manifest: The compiled manifest, which defines who is eligible and for how long.
         request: The requested membership.
     """
 

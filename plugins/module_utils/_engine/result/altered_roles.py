@@ -4,7 +4,7 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""List the changes that a plan makes to roles themselves. Their effect on access is in ``access_changes``."""
+"""List the changes that a plan makes to the roles themselves. Their effect on access is in ``access_changes``."""
 
 from __future__ import annotations
 

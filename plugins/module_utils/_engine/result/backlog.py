@@ -57,7 +57,7 @@ def list_backlog(
     Args:
         changes: The suppressed revokes.
         state: The snapshot that contains the privileges.
-        usage: The privileges that statements have used, if that is known.
+        usage: The privileges that statements have used, if known.
         brief: Whether to name only the first objects of each entry, and count the others.
 
     Returns:

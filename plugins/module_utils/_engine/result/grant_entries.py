@@ -4,7 +4,7 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Collect privileges object by object, and merge them into few entries for the manifest's ``grants``."""
+"""Collect privileges object by object, and merge them into a compact list of entries for the manifest's ``grants``."""
 
 from __future__ import annotations
 
@@ -57,7 +57,7 @@ class _Grant(NamedTuple):
     exceptions: tuple[str, ...] = ()
 
 
-#: For each partial grant, sets of strings by another string: privileges by object, or columns by privilege.
+#: For each partial grant, either the privileges by object or the columns by privilege.
 _Index = dict[_Grant, dict[str, set[str]]]
 
 
@@ -120,7 +120,10 @@ class GrantEntries:
         present: bool = True,
         excepted: Iterable[str] = (),
     ) -> None:
-        """Add privileges on all objects of a manifest type in a schema, apart from the ``excepted`` names."""
+        """Add privileges on all objects of a manifest type in a schema, apart from the ``excepted`` names.
+
+        ``type_`` is a value of ``object.type``. The other arguments are as in ``add``.
+        """
         grant = _Grant(
             roles=(role,),
             type=type_,

@@ -48,7 +48,7 @@ class Findings:
 
 @dataclass(frozen=True)
 class Outcome:
-    """What one transaction did or would do. A rejected plan has an outcome too.
+    """The result of one transaction, whether its plan was applied, only computed, or rejected.
 
     Attributes:
         snapshot: The database before the plan.
@@ -57,7 +57,7 @@ class Outcome:
         statements: The last attempt's part of ``sql``, with the changes behind each statement.
         digest: The plan digest.
         impact: The plan's effect on access.
-        findings: What stops the plan, if anything.
+        findings: The problems and guards that stop the plan.
         desired: The desired state.
         after: The snapshot with the plan's roles and schemas.
         records: The state store's records before the plan.

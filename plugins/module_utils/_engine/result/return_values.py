@@ -74,7 +74,7 @@ def build_return_values(
     warnings_size = sum(len(text) + WARNING_OVERHEAD for text in list_warnings(main))
     limit = MAX_RESULT_SIZE - warnings_size - 2 * summary_size
 
-    # Building the complete lists is expensive, so don't if they cannot possibly fit. The facts repeat most of them.
+    # The complete lists are expensive to build, so skip them if they cannot fit. The facts repeat most of them.
     if 2 * _estimate_minimum_size(outcomes) <= limit:
         values.update(_build_complete_lists(outcomes))
         if measure(values) <= limit:

@@ -4,7 +4,7 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""What a result says about the server."""
+"""Describe the server for a task's result."""
 
 from __future__ import annotations
 

@@ -69,7 +69,7 @@ def _halve_until_fitting(lists: dict[str, list[Any]], limit: int) -> None:
             return
         longest = max(sizes, key=sizes.__getitem__)
         if longest == "diff":
-            # Half of a diff would be misleading.
+            # A partial diff would be misleading.
             lists[longest] = []
         else:
             lists[longest] = lists[longest][: len(lists[longest]) // 2]

@@ -51,7 +51,7 @@ _Totals = Mapping[tuple[str, str], int]
 
 
 class _Description(NamedTuple):
-    """One or more state changes in words.
+    """A description of one or more state changes.
 
     Attributes:
         table: The state table that is written.

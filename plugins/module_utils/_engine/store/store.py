@@ -53,7 +53,7 @@ WHERE pg_get_userbyid(defaclrole) = current_user AND a.grantee <> defaclrole
 
 
 class Store:
-    """The only access path to the state tables. Each of its transactions begins with the trust check.
+    """The only interface to the state tables. Each of its transactions begins with the trust check.
 
     The store has its own connection and cannot share the main transaction. Call ``prepare`` before the main commit and
     ``confirm`` after it: a crash at any point can then resend a password or expire access early, but never prolong
@@ -159,7 +159,7 @@ class Store:
             except Failure as failure:
                 if failure.code != "outcome_unknown":
                     raise
-                # Whatever became of the records, the main transaction will not commit.
+                # Whether or not the records were written, the main transaction will not commit.
                 raise Failure("connection_failed", "the connection was lost, so the plan was not applied") from None
         self._managed.journal.signals.resume()
 
@@ -173,13 +173,13 @@ class Store:
         if not statements:
             return
         with self._transaction(writing=True) as (db, status):
-            # The trust check vouches only for tables that it has found. Any role could be about to supply others.
+            # The trust check covers only the tables that it found. Another role could still create the missing ones.
             if not status.exists:
                 raise Failure(UNUSABLE, "it no longer exists")
             if write.fingerprints:
                 _store_fingerprints(db.connection, write)
             send(db.connection, statements)
-            # Signals have been deferred since the main commit, and must not abort its second half.
+            # Signals have been deferred since the main commit, and must not abort this second phase.
             _commit(db, interruptible=False)
 
     @contextmanager

@@ -7,7 +7,7 @@
 """Decide from the system catalogs whether the state tables are safe to use.
 
 Even planning a query can run code that the table's owner chose, such as an index expression, with the privileges of the
-admin login. SET ROLE does not contain that code, because it can reset the role. No state table is therefore touched
+admin login. SET ROLE offers no protection, because that code can run RESET ROLE. No state table is therefore touched
 before it has passed this check. The result holds for the rest of the transaction, because only the owners that the
 check has accepted can rename or alter the objects.
 """
@@ -174,7 +174,7 @@ def _check_schema(connection: Connection, status: StoreStatus, environment: _Env
     owners = frozenset(name for (name,) in owner_rows)
     if not owners:
         # Each query of a writing transaction has its own snapshot. A schema that was renamed away for the first one
-        # must not be accepted on the strength of the others.
+        # must not be accepted because of the later ones.
         return status
     tables = {}
     for row in table_rows:

@@ -31,7 +31,7 @@ def list_effective_facts(changes: Iterable[AccessChange], roles: RoleGraph, unde
     """Return the facts for changes in effective access.
 
     Args:
-        changes: The result of ``compare``, or a selection from it.
+        changes: The result of ``compare_access``, or a selection from it.
         roles: The roles of the snapshot after the plan.
         undeclared: The roles whose losses are marked, because the manifest does not declare them.
     """
@@ -61,7 +61,7 @@ def list_effective_facts(changes: Iterable[AccessChange], roles: RoleGraph, unde
 
 
 def _split_privileges(change: AccessChange) -> list[frozenset[str]]:
-    """Separate ownership from privileges, and membership options from each other, because they read differently."""
+    """Separate ownership from privileges, and membership options from each other, because their wording differs."""
     if change.key[0] == MEMBERSHIP:
         return [frozenset({option}) for option in change.privileges]
     privileges = frozenset(change.privileges)
@@ -77,7 +77,7 @@ def omit_implied_by_public(
     it remain listed, except for roles without LOGIN that lose only what a login needs.
 
     Args:
-        changes: The result of ``compare``.
+        changes: The result of ``compare_access``.
         logins: The roles that can log in.
         grantees: The roles that the plan's statements name, by object type and schema. They are always listed there.
     """
@@ -101,6 +101,6 @@ def omit_implied_by_public(
 
 
 def _get_target(change: AccessChange) -> object:
-    # A role whose line has another remark than that of PUBLIC is not covered by it.
+    # The line about PUBLIC does not cover a role whose line has a different annotation.
     qualification = change.qualifier if change.qualifier in _QUALIFIED else IMMEDIATE
     return change.key, change.names, change.creator, change.no_policy, change.grant_option, qualification

@@ -45,7 +45,7 @@ WOULD_FAIL = "An apply would fail:"
 
 
 class _PropertyChange(NamedTuple):
-    """A change to one property of a role: its name, what happens to it, and whether that is a loss."""
+    """A change to one property of a role: its name, a description of the change, and whether it is a loss."""
 
     name: str
     predicate: Tenses

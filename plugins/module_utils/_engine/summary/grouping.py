@@ -46,7 +46,7 @@ class Fact(NamedTuple):
 
 
 class Inventory:
-    """The names of all objects in each schema, which tell whether a line covers all of them.
+    """The names of all objects in each schema, for determining whether a line covers all of them.
 
     Args:
         state: A snapshot that has either all objects of a schema or none of them, except for system schemas.

@@ -32,7 +32,7 @@ _ACTIONS = list(Action)
 
 @dataclass(frozen=True)
 class RoleMarks:
-    """What the summary and the digest need to know about the affected roles.
+    """The facts about the affected roles that the summary and the digest use.
 
     Attributes:
         undeclared: The roles that the manifest does not declare.
@@ -133,7 +133,7 @@ def sort_lines(lines: Iterable[PlanLine]) -> list[PlanLine]:
 
 
 def mark_connected(lines: Iterable[PrivilegeLine], access: EffectiveAccess, marks: RoleMarks) -> list[PrivilegeLine]:
-    """Return the lines, each loss with those of its roles that have a session which the loss can affect."""
+    """Return the lines with ``connected`` set to the roles that have a session which the loss can affect."""
     here = frozenset(list_role_names(access.roles, marks.connected_here))
     anywhere = frozenset(list_role_names(access.roles, marks.connected))
     marked = []

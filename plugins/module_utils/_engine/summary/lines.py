@@ -19,7 +19,7 @@ ATTRIBUTE, MEMBERSHIP = "", "role"
 
 
 class Action(str, Enum):
-    """What a line reports, in the order in which a summary lists them."""
+    """The kinds of change that a line can report, in the order in which a summary lists them."""
 
     LOSE = "lose"
     DROP = "drop"
@@ -36,13 +36,13 @@ class Action(str, Enum):
 
 
 class Form(NamedTuple):
-    """What privilege changes must have in common to share a line.
+    """The properties that privilege changes must have in common to share a line.
 
     Attributes:
         action: LOSE or GAIN for a change in access. GRANT or REVOKE for a statement that no such change of its
             grantee accounts for. HOLD for a privilege that is granted and revoked again before the commit.
         kind: The object type.
-        how: As in ``AccessChange``.
+        how: The ``qualifier`` of the ``AccessChange``.
         future: Whether the line is about default privileges.
         grant_option: Whether the line is about the grant option, rather than the privilege itself.
         no_policy: Whether row security hides every row from the roles.
@@ -100,6 +100,7 @@ class PrivilegeLine:
 
     @property
     def action(self) -> Action:
+        """The kind of change, as in ``EventLine``."""
         return self.form.action
 
     @property
@@ -120,7 +121,7 @@ class EventLine:
     """Any other line: a role or schema that changes, terminated sessions, a state change, or a finding.
 
     Attributes:
-        action: What the line reports.
+        action: The kind of change.
         subject: The beginning of the sentence, with names already quoted.
         predicate: The rest of the sentence.
         roles: The roles concerned.

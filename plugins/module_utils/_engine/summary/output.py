@@ -20,10 +20,10 @@ from .lines import ATTRIBUTE, Action, EventLine, Form, PlanLine, PrivilegeLine
 from .tenants import FoldedLine, fold_tenants
 from .wording import describe, get_sign, join_schemas, list_phrases
 
-#: The most characters of each part of a sentence, in a line that does not fit into the result.
+#: The maximum length of each part of a sentence, in a line that does not fit into the result.
 _LONGEST_PHRASE = 200
 
-#: The characters per summary line, beyond its text: sign, indentation, quotes and comma.
+#: The overhead of a summary line in characters: its sign, indentation, quotes and comma.
 _OVERHEAD = 8
 
 _SET_ROLE = {AFTER_SET_ROLE: "needed", WITHOUT_SET_ROLE: "changed"}
@@ -47,7 +47,7 @@ class Body(NamedTuple):
     Attributes:
         changes: The rows about changes.
         findings: The rows about guards and about what would make an apply fail.
-        notice: The warning that rows were cut or omitted, or None if the plan is complete.
+        notice: The warning that rows were shortened or omitted, or None if the plan is complete.
     """
 
     changes: list[Row]
@@ -128,7 +128,7 @@ def render(lines: Sequence[PlanLine], schemas: Collection[str], *, applied: bool
         lines: The lines.
         schemas: The names of the database's schemas, for recognizing tenants.
         applied: Whether to use the past tense.
-        limit: The most characters in total. If the lines need more, the least important ones are cut or omitted.
+        limit: The maximum total length in characters. Beyond it, the least important lines are shortened or omitted.
     """
     folded = fold_tenants(lines, schemas)
     phrases = [_list_phrases(item, applied) for item in folded]
@@ -155,7 +155,7 @@ def render(lines: Sequence[PlanLine], schemas: Collection[str], *, applied: bool
 
 
 def rank_importance(lines: Sequence[PlanLine]) -> list[int]:
-    """Return a rank for each line. A cut keeps the lines with the lowest ranks."""
+    """Return a rank for each line. Truncation keeps the lines with the lowest ranks."""
     ranks = []
     reported: set[Action] = set()
     for line in lines:
@@ -214,7 +214,7 @@ def _choose_lines(lines: Sequence[PlanLine], full: list[str], phrases: list[list
 
 
 def _expand(shown: dict[int, str], positions: list[int], full: list[str], room: int) -> int:
-    """Replace short forms with full ones as far as they fit. Return the number of characters that this adds."""
+    """Replace short forms with full ones where they fit. Return the number of characters that this adds."""
     used = 0
     for position in positions:
         growth = len(full[position]) - len(shown[position])

@@ -37,12 +37,12 @@ INHERIT = "INHERIT"
 _MEMBERSHIP_OPTIONS = {"admin": ADMIN, "inherit": INHERIT, "set": SET_ROLE}
 _ATTRIBUTES = ("superuser", "createdb", "createrole", "replication", "bypassrls", "login")
 
-#: What a statement is reported as if no change in effective access accounts for it.
+#: The action to report for a statement that no change in effective access accounts for.
 _STATEMENT_ACTIONS = {Action.GAIN: Action.GRANT, Action.LOSE: Action.REVOKE}
 
 
 def list_statement_facts(changes: Iterable[Change]) -> list[Fact]:
-    """Return what the changes grant and revoke, each fact for one role, as if every statement had an effect."""
+    """Return a fact for each role's grants and revokes, as if every statement had an effect."""
     facts: list[Fact] = []
     for change in changes:
         if isinstance(change, (Grant, Revoke)):
@@ -64,8 +64,8 @@ def find_unreported(
 ) -> list[Fact]:
     """Return the parts of the statement facts that no effective fact reports.
 
-    Such a statement is called redundant only if the ACLs and memberships prove it. That the access model considers
-    a privilege unusable is not enough, because the model can be wrong.
+    Such a statement is called redundant only if the ACLs and memberships prove it. It is not enough that the access
+    model considers a privilege unusable, because the model can be wrong.
 
     Args:
         statements: The result of ``list_statement_facts``.
@@ -98,7 +98,7 @@ def find_unreported(
 
 
 def _index_by_target(effective: Iterable[Fact]) -> dict[object, list[Fact]]:
-    """Index facts by their target. Row visibility is left out, because it never accounts for a statement."""
+    """Index facts by their target. Row visibility is omitted, because it never accounts for a statement."""
     reported: dict[object, list[Fact]] = defaultdict(list)
     for fact in effective:
         if fact.form.how != ROW_VISIBILITY:
@@ -108,7 +108,7 @@ def _index_by_target(effective: Iterable[Fact]) -> dict[object, list[Fact]]:
 
 
 class _Holdings:
-    """Answers whether a role holds a privilege without SET ROLE, as ``has_table_privilege`` and its relatives do."""
+    """Checks whether a role holds a privilege without SET ROLE, like ``has_table_privilege`` and similar functions."""
 
     def __init__(self, access: EffectiveAccess) -> None:
         self._access = access
@@ -157,7 +157,7 @@ def _get_names(role: RoleRef) -> frozenset[str]:
 
 
 def _choose_forms(change: Grant | Revoke | GrantDefault | RevokeDefault, form: Form) -> list[Form]:
-    """Return a form for the privilege and one for its grant option, as far as the statement changes them."""
+    """Return a form for the privilege and one for its grant option, if the statement changes them."""
     if isinstance(change, (Revoke, RevokeDefault)):
         action = Action.REVOKE if change.compensating else Action.LOSE
         return [form._replace(action=action, grant_option=change.option_only, redundant=change.compensating)]
@@ -215,6 +215,6 @@ def _list_attributes(change: AlterRole | CreateRole) -> Iterator[Fact]:
         if attribute not in change.attributes:
             continue
         if attribute == "login" and isinstance(change, CreateRole):
-            continue  # The line about the new role calls it a login.
+            continue  # The line about the new role already identifies it as a login.
         action = Action.GAIN if change.attributes[attribute] else Action.LOSE
         yield Fact(Form(action, ATTRIBUTE), _get_names(change.role), frozenset({attribute.upper()}), "", ("",))

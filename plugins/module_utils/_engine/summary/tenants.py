@@ -18,7 +18,7 @@ from .lines import MEMBERSHIP, PlanLine, PrivilegeLine, SchemaObjects
 from .names import quote_name, quote_role
 from .wording import PLACEHOLDER
 
-#: Fewer tenants than this keep their own lines, in which every role name is spelled out.
+#: The minimum number of tenants to fold. Fewer keep their own lines, which spell out every role name.
 _FEWEST_TENANTS = 10
 
 _WORD = re.compile(r"[^\W_]+")

@@ -4,7 +4,7 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Put plan lines into words."""
+"""Format plan lines as sentences."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ PLACEHOLDER = "\0"
 #: Up to this many objects are named even if they are all that a schema has.
 _FEW_OBJECTS = 5
 
-#: From this many consecutively numbered schemas on, only the first and the last are named.
+#: The minimum length of a run of consecutively numbered schemas that is written as a range.
 _SHORTEST_RANGE = 10
 
 _NUMBERED = re.compile(r"([\w$@-]*?)([0-9]+)")
@@ -75,7 +75,7 @@ def describe(line: PlanLine, *, applied: bool = False) -> str:
 
 
 def list_phrases(line: PlanLine, *, applied: bool) -> list[str]:
-    """Return the parts of a line's sentence. Each long list is a part of its own, so that it can be cut separately."""
+    """Return the parts of a line's sentence. Each long list is a part of its own, so that it can be shortened alone."""
     if isinstance(line, EventLine):
         database = line.database
         phrases = [line.subject, line.predicate[applied]]
@@ -268,7 +268,7 @@ def _list_remarks(line: PrivilegeLine) -> list[str]:
 
 
 def _describe_access_path(line: PrivilegeLine) -> list[str]:
-    """Return the remark on how the privilege is reached, if that is not the ordinary way."""
+    """Return the annotation for a line's qualifier, such as "(through SET ROLE)", if it has one."""
     form = line.form
     remarks = []
     if form.how == AFTER_SET_ROLE:

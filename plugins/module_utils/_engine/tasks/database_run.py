@@ -65,7 +65,7 @@ class DatabaseRun:
         """Connect, check the cluster's identity, and provide the database and the state store.
 
         Raises:
-            Failure: As the block does, with the manifest's line numbers added.
+            Failure: The connection or the block failed. The failure includes the manifest's line numbers.
         """
         params = self._task.params
         with self._task.connect(self._name) as db:
@@ -81,7 +81,7 @@ class DatabaseRun:
                 raise failure.with_lines(self.policy.line_numbers) from None
 
     def get_cutoff(self) -> datetime:
-        """Return ``cutoff``, after ``connect`` has been called at least once."""
+        """Return ``cutoff``. ``connect`` must have been called at least once."""
         if self.cutoff is None:
             raise RuntimeError("the cutoff time requires a connection")
         return self.cutoff
@@ -124,7 +124,7 @@ class DatabaseRun:
         try:
             self.problems += check_retained_access(db, outcome)
         except Failure as failure:
-            # The plan is committed, and the result has to say so.
+            # The plan is committed, so the result must still report it.
             self.problems += failure.as_problems()
 
         self.announce_problems(db)

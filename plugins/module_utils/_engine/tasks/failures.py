@@ -20,7 +20,7 @@ from ..db.signals import Interrupted
 
 @contextmanager
 def errors_as_failures() -> Iterator[None]:
-    """Raise every error from the block as ``Failure``.
+    """Convert every exception that the block raises to ``Failure``.
 
     A bug becomes ``internal_error`` with only its type and location, because a traceback could contain a secret.
     """

@@ -45,7 +45,7 @@ def make_options(request: Request, params: Mapping[str, Any]) -> Options:
 
 
 def choose_mode(request: Request, *, trial_apply: bool = False) -> Mode:
-    """Return how far a task's transactions go."""
+    """Return the mode of a task's transactions: check, trial apply or apply."""
     if not request.check_mode:
         return Mode.APPLY
     if trial_apply:

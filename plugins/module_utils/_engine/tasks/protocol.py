@@ -4,7 +4,7 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""What the controller sends to a module, and what it gets back. Both travel as JSON."""
+"""The request that the controller sends to a module, and the module's response. Both are encoded as JSON."""
 
 from __future__ import annotations
 
@@ -127,7 +127,7 @@ class Output:
 
 @dataclass(frozen=True)
 class Response:
-    """What a module returns.
+    """A module's response to a ``Request``.
 
     Attributes:
         result: The task's result, with secrets masked.

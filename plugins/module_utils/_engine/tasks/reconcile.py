@@ -239,7 +239,7 @@ class ReconcileTask(WritingTask):
         try:
             return store.read_history()
         except Failure as failure:
-            # The plan is committed, and the result has to say so.
+            # The plan is committed, so the result must still report it.
             run.problems += failure.as_problems()
             return ()
 

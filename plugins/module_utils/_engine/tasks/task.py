@@ -54,7 +54,7 @@ class Task:
         self.reports: list[ReportData] = []
 
     def perform(self) -> None:
-        """Do the task's work, and keep whatever ``build_result`` needs.
+        """Perform the task, and store the data that ``build_result`` needs.
 
         Raises:
             Failure: The task fails.
@@ -70,7 +70,7 @@ class Task:
         return describe_failure(failure, self.journal.redactor)
 
     def run(self) -> Response:
-        """Execute the task. This raises nothing: every error, signal and bug becomes a failed result."""
+        """Execute the task. This never raises: every error, signal and bug becomes a failed result."""
         signals = self.journal.signals
         try:
             with errors_as_failures(), signals.handled():

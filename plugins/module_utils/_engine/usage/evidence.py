@@ -175,7 +175,7 @@ def read_usage(
         connection: A connection to the primary.
         state: The snapshot.
         snapshot: The recorded usage, if any.
-        standbys: The statistics of the standbys, or None if the user has not said which standbys to query.
+        standbys: The statistics of the standbys, or None if the task does not set ``standbys``.
     """
     primary = read_statistics(connection, state)
     servers = [primary, *(standbys or ())]
@@ -263,7 +263,7 @@ class _History:
 
 
 def _merge_activity(servers: Iterable[ServerStatistics]) -> list[TableActivity]:
-    """Return, for each table, what the statistics of all servers prove together."""
+    """Return the activity of each table, combined from the statistics of all servers."""
     tables: dict[tuple[str, str], TableActivity] = {}
     for server in servers:
         for table in server.tables:

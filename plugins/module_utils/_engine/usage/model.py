@@ -18,7 +18,7 @@ from typing import NamedTuple
 
 from ..common.timestamps import EPOCH
 
-#: What the statistics prove about a table, from the least to the most. Views have no statistics of their own.
+#: The levels of evidence that a table was not used, from weakest to strongest. Views have no statistics of their own.
 VIEW = 0
 POSSIBLY_SCANNED = 1
 NOT_SCANNED = 2
@@ -81,7 +81,7 @@ class UsageRecord(NamedTuple):
 
 
 class TableActivity(NamedTuple):
-    """What the cumulative statistics reveal about a table or view.
+    """The activity of a table or view, according to the cumulative statistics.
 
     Attributes:
         schema: Its schema.
@@ -142,11 +142,11 @@ class TableLink(NamedTuple):
 
 @dataclass(frozen=True)
 class ServerStatistics:
-    """What one server knows about the statements in a database.
+    """One server's statistics about the statements in a database.
 
     Attributes:
         name: The standby's address, or an empty string for the primary.
-        problem: Why nothing is known, or None.
+        problem: Why the statistics are unavailable, or None.
         since: The time since which the server has tracked all statements.
         completed: The statements in ``pg_stat_statements``.
         running: The statements that are still running.
@@ -169,7 +169,7 @@ class ServerStatistics:
 
 @dataclass(frozen=True)
 class UsageEvidence:
-    """Everything that is known about the use of privileges in a database.
+    """The combined evidence of privilege usage in a database.
 
     Attributes:
         problem: Why usage cannot be determined, or None.

@@ -25,7 +25,8 @@ from .snapshots import add_recorded_usage
 from .statement_text import Reference, get_keyword
 from .traces import ANY_PRIVILEGE, ANY_ROLE, Trace, keep_highest, trace_statements
 
-#: By kind, the privileges whose use statements reveal. PostgreSQL does not record the use of any others.
+#: The privileges whose use can be inferred from statements, by object kind. PostgreSQL does not record the use of any
+#: others.
 _TRACEABLE: Mapping[str, frozenset[str]] = {
     **dict.fromkeys(TABLE_KINDS, TABLE_PRIVILEGES),
     "sequence": frozenset(["SELECT", "USAGE", "UPDATE"]),
@@ -35,7 +36,7 @@ _TRACEABLE: Mapping[str, frozenset[str]] = {
 
 _USABLE_ON_STANDBY = ("SELECT", "USAGE", "EXECUTE")
 
-#: The privileges that a statement that scans a table can have used.
+#: The privileges that a scan of a table may have required.
 _SCAN_PRIVILEGES = ("SELECT", "UPDATE", "DELETE", "USAGE")
 
 

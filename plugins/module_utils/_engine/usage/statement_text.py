@@ -7,8 +7,8 @@
 """Determine from its text alone which objects a statement in ``pg_stat_statements`` may have used.
 
 Any login controls these texts, and parsing one on the server can run functions, so they are never sent back to it. A
-statement can use only the objects that it names, and the objects that those use in turn. This can find too much, such
-as a column with the name of a table, but never too little.
+statement can use only the objects that it names, and the objects that those use in turn. This can produce false
+positives, such as a column that is named like a table, but no false negatives.
 """
 
 from __future__ import annotations

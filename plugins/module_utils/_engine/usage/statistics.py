@@ -77,8 +77,8 @@ FROM {}.pg_stat_statements_info
 """
 
 # The third column is TableActivity.level. The planner reads the metapage of each valid B-tree index of a table, so a
-# table whose indexes were never read was in no plan. A transaction reports its counters only when it ends, but holds
-# its locks until then.
+# table whose indexes were never read was not part of any query plan. A transaction reports its counters only when it
+# ends, but holds its locks until then.
 _ACTIVITY = """
 SELECT n.nspname, c.relname,
     CASE WHEN c.relkind IN ('v', 'm') THEN 0
@@ -113,11 +113,11 @@ class _Conditions(NamedTuple):
 
 
 def read_statistics(connection: Connection, state: Snapshot, standby: str = "") -> ServerStatistics:
-    """Return what a server knows about the statements in the database. This takes two to four round trips.
+    """Return a server's statistics about the statements in the database. This takes two to four round trips.
 
     Args:
         connection: A connection to the server.
-        state: The catalog of the primary.
+        state: A snapshot of the primary.
         standby: The server's address if it is expected to be a standby.
     """
     database = state.server.database_oid

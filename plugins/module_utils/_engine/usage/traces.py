@@ -4,7 +4,7 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Determine what each role's statements may have used, and what they certainly used."""
+"""Determine which objects each role's statements may have used, and which they certainly used."""
 
 from __future__ import annotations
 

@@ -35,7 +35,7 @@ def _each(keys: str, advice: str) -> Mapping[str, str]:
 
 
 #: Each kind of dict is identified by one of its valid keys, and maps unknown keys to advice. The advice is either a
-#: full sentence, or what to write instead of the key. The first match applies.
+#: full sentence, or a replacement for the key. The first match applies.
 KEY_HINTS: Mapping[str, Mapping[str, str]] = {
     # Connection options
     "login_db": {

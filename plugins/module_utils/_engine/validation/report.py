@@ -11,7 +11,7 @@ from __future__ import annotations
 from ..common.privileges import PUBLIC
 from ..common.problems import Problem, find_line
 
-#: Further problems are dropped.
+#: The maximum number of problems. Any further ones are dropped.
 _MAX_PROBLEMS = 10_000
 
 

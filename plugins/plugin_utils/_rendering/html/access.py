@@ -111,7 +111,7 @@ class AccessReport:
                 self.chains[item["role"]].append(Chain(via, item["set_role"], item["plan"]))
 
     def count_omitted(self, name: str) -> int:
-        """Return the number of items that were cut from a list in the data."""
+        """Return the number of items that were omitted from a list in the data."""
         total: int = self.data["counts"][name]
         return total - len(self.data[name])
 

@@ -20,7 +20,7 @@ from .rows import REVOKED_BY_PLAN, Privilege, is_grantable, split_row
 
 
 class _Lifetime(NamedTuple):
-    """How long a privilege stays. A longer lifetime compares as greater."""
+    """How long a privilege remains. A longer lifetime compares as greater."""
 
     permanent: bool
     last_day: str = ""

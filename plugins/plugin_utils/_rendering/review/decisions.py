@@ -46,7 +46,7 @@ class Decision:
         action: KEEP, REVOKE or UNTIL.
         reviewer: The name of the person who decided.
         until: For UNTIL, the last day of access in ISO format. Otherwise None.
-        key: The key from ``identify_cells``, which says what access the row described.
+        key: The key from ``identify_cells``, which identifies the access that the row described.
         usage: The usage that the reviewer saw.
     """
 
@@ -62,7 +62,7 @@ def read_decisions(content: bytes, today: str) -> tuple[list[Decision], list[str
     """Parse an edited review file. Rows without a decision are skipped.
 
     Args:
-        content: The file's content, which may be anything.
+        content: The file's untrusted content.
         today: The server's date in ISO format. Earlier dates are rejected.
 
     Returns:

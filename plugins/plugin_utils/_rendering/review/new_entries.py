@@ -23,7 +23,7 @@ _DefaultPrivileges = dict[tuple[str, str], set[str]]
 
 
 class NewEntries:
-    """Collects decided privileges and memberships, and merges them into few entries."""
+    """Collects decided privileges and memberships, and merges them into a compact list of entries."""
 
     def __init__(self, group_rows: Mapping[str, Sequence[ReviewRow]]) -> None:
         """Start an empty collection. ``group_rows`` has the current membership rows by the group's name."""

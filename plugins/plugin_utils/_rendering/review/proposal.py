@@ -180,7 +180,7 @@ def _describe_privileges(privileges_by_target: Mapping[str, set[str]]) -> str:
 
 
 class _ProposalBuilder:
-    """Works out the manifest change for one decided privilege at a time."""
+    """Determines the manifest change for one decided privilege at a time."""
 
     def __init__(
         self, current: Mapping[Privilege, ReviewRow], facts: ManifestFacts, edited_entries: Container[str | None]

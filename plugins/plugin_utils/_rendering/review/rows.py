@@ -72,7 +72,7 @@ def is_grantable(row: ReviewRow) -> bool:
 
 
 def describe_target(type_: str, schema: str | None, names: str) -> str:
-    """Return the objects of a row in words, such as ``table sales.orders``."""
+    """Return a description of a row's objects, such as ``table sales.orders``."""
     if type_ == EVERYTHING:
         return "all objects"
     if type_ == CLUSTER:
@@ -87,7 +87,7 @@ def describe_target(type_: str, schema: str | None, names: str) -> str:
 
 
 def describe_usage(row: ReviewRow) -> str:
-    """Return the usage of a row's privileges in words."""
+    """Return a description of the usage of a row's privileges."""
     usage: str = row["usage"]
     return usage.replace("not_seen", "not seen", 1)
 

@@ -89,7 +89,7 @@ class RemoveMember(_MembershipChange):
         lowered: The options that this remaining membership lacks.
         early: Whether it runs before the plan's grants, which would otherwise form a cycle.
         depth: The number of grantors above this one.
-        late: A rank by which revocations are postponed while the admin login still needs the membership.
+        late: A sort key that postpones the revocation for as long as the admin login needs the membership.
         temporary: Whether the membership was granted as temporary access.
         settable: Whether the membership has the SET option (PostgreSQL 16 and later).
     """

@@ -6,8 +6,8 @@
 
 """The three steps that retire a role: REASSIGN OWNED, DROP OWNED and DROP ROLE.
 
-These statements do not name the objects that they affect. Comments in them do, so that the plan digest covers those
-objects too.
+These statements do not name the objects that they affect. SQL comments list those objects, so that the plan digest
+covers them too.
 """
 
 from __future__ import annotations
@@ -44,7 +44,7 @@ class ReassignedCode(NamedTuple):
         schema: The schema, if the kind has one.
         names: The names of the objects.
         users: The roles that can run the code, or None if only the owner's own statements do.
-        elevates: Whether these roles can thereby do more than the new owner has agreed to.
+        elevates: Whether the code would let these roles use privileges that the new owner never granted them.
     """
 
     kind: str

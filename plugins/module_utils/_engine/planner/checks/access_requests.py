@@ -4,7 +4,7 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Check that the manifest allows a request for temporary access, and that the access can really be revoked later."""
+"""Check that the manifest allows a request for temporary access, and that the access can be fully revoked later."""
 
 from __future__ import annotations
 
@@ -48,7 +48,14 @@ class RequestContext:
 def check_request(
     request: AccessRequest, manifest: Policy, state: Snapshot, context: RequestContext
 ) -> Iterator[Problem]:
-    """Yield every reason to deny a request."""
+    """Yield a problem for each reason to deny a request.
+
+    Args:
+        request: The requested membership.
+        manifest: The compiled manifest, which defines who is eligible and for how long.
+        state: A snapshot with the cluster's roles and memberships.
+        context: The facts about the request that the snapshot lacks.
+    """
     entry = manifest.roles.get(request.group)
     if entry is None or entry.temporary_access is None:
         yield _report_unavailable_group(request, manifest)

@@ -115,7 +115,7 @@ class _BlockerFinder:
             for row in _list_remaining_memberships(changes, state):
                 self._granted_memberships[row.grantor].append(row)
 
-        # By role: the objects on which it keeps privileges, and the entries that it granted on other roles' objects.
+        # The objects on which each role keeps privileges, and the entries that it granted on other roles' objects.
         self._accessible_objects: dict[int, set[ObjectAddress]] = defaultdict(set)
         self._granted_entries: dict[int, list[RemainingEntry]] = defaultdict(list)
         for remaining in list_remaining_entries(changes, state.role_dependencies, self._retiring):

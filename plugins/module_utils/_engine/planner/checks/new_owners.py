@@ -121,7 +121,7 @@ def _find_untrusted_authors(code: OwnedCode, trusted: Set[int], table_creators: 
     """Return the ACL entries through which untrusted roles can have their own functions called."""
     authors = set()
     for grantee, privilege, grantor in code.rows or ():
-        # REFERENCES can be exploited only from a table of one's own.
+        # A role can exploit REFERENCES only through a table that it owns.
         is_exploitable = privilege != "REFERENCES" or grantee in table_creators
         if is_exploitable and grantee not in trusted:
             authors.add((grantee, privilege, grantor))

@@ -235,7 +235,7 @@ def _select_drops(changes: Iterable[Change], roles: Set[int]) -> list[DropRole]:
 
 
 def _mention_database(problem: Problem, database: str) -> Problem:
-    """Return the problem with a message and hint that say which database it concerns."""
+    """Return the problem with a message and hint that name the database."""
     location = f'database "{database}"'
     if problem.code == "dependent_privileges":
         # The manifest describes the connected database, so it cannot declare these privileges.

@@ -83,7 +83,7 @@ def _deserves_warning(status: StoreStatus, *, needed: bool, fails_on_problems: b
     """Return whether to warn about a store that cannot be read."""
     if needed:
         return not fails_on_problems
-    # Users who keep no state must not notice that their service has no "postgres" database.
+    # Some services have no "postgres" database, which must not affect users who do not need the store.
     return status.reachable or status.database != DEFAULT_STATE_DB
 
 

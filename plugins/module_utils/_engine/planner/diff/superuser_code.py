@@ -7,8 +7,8 @@
 """Find views and functions that expose a superuser's privileges although no entry names them.
 
 If a superuser runs a migration that recreates a view, every role with a wildcard grant can use that view to read data
-with the superuser's privileges. Where a superuser owns everything, this is intended. So only two cases are reported:
-privileges that this plan grants, and a superuser's objects in a schema that an ordinary role owns.
+with the superuser's privileges. Where a superuser owns everything, this is intended. Therefore, only two cases are
+reported: privileges that this plan grants, and a superuser's objects in a schema that an ordinary role owns.
 """
 
 from __future__ import annotations

@@ -75,7 +75,16 @@ class Locks(NamedTuple):
 def count_locks(
     statements: Sequence[Statement], changes: Iterable[Change], state: Snapshot
 ) -> Mapping[str | None, Locks]:
-    """Return the locks that a plan takes, by database. The key None stands for the connected database."""
+    """Estimate the locks that a plan takes.
+
+    Args:
+        statements: The plan's statements, which determine the objects that GRANT and REVOKE name.
+        changes: The plan's changes.
+        state: The snapshot, with the dependencies of the retired roles in every database.
+
+    Returns:
+        The locks by database name. The key None stands for the connected database.
+    """
     version = state.server.version
     counts: dict[str | None, Locks] = {}
     for database, local_changes in group_by(changes, lambda change: change.database).items():

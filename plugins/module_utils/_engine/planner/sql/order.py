@@ -93,7 +93,7 @@ def compose_statements(
             statements.append(_assign_to_database(statement, str(database)))
 
     if version < LOCKS_NAMED_OBJECTS:
-        inventory = {}  # ALL ... IN SCHEMA only serves to avoid locks.
+        inventory = {}  # The only purpose of ALL ... IN SCHEMA is to avoid locks.
     return statements + _compose_database(local_changes, inventory, session_role)
 
 

@@ -72,7 +72,7 @@ def compose_undo(
     authority = authority or Authority(after)
     memberships = restore_memberships(plan, before, after)
     owner_changes, problems = _restore_schema_owners(plan, after, authority)
-    # From here on, schemas that existed before the plan count with their original owners and privileges.
+    # From here on, schemas that existed before the plan have their original owners and privileges again.
     authority = authority.with_changes([], after.with_schemas(before.schemas.values()))
     privileges = restore_privileges(plan, before, after, authority)
     defaults = authorize_defaults(restore_defaults(plan, before), after, authority)

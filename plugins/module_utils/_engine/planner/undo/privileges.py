@@ -211,7 +211,7 @@ class _AclRestorer:
             table_options = acl.find_grant_options(self._current[None])
         substitutes = self._grant_missing(column, original, table_options)
 
-        # The value says whether only the grant option is surplus.
+        # The value indicates whether only the grant option is surplus.
         surplus = {}
         for entry in acl.find_missing(current, original):
             if entry not in substitutes:

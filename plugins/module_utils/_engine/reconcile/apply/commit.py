@@ -63,7 +63,7 @@ def commit_plan(
     terminations = plan_terminations(plan.changes, outcome.server.version)
     signaled = []
     if options.planning.enforces_expiry:
-        # After a crash just past the commit, no later run would find a reason to terminate these sessions.
+        # If the task crashed right after the commit, no later run would find a reason to terminate these sessions.
         signaled = signal_sessions(db, terminations)
     warnings = _commit(db, plan)
 

@@ -33,7 +33,7 @@ def compose_password_statements(
     if not changes:
         return {}
     passwords = get_declared_passwords(policy)
-    # Even without encryption, this turns off as much statement logging as the login may.
+    # Even without encryption, this turns off as much statement logging as the login is allowed to.
     (rows,) = fetch(connection, [(PRELUDE, ())])
     key = str(rows[0][0])
 
@@ -55,7 +55,8 @@ def _compose(change: SetPassword, secret: str) -> str:
 def _compose_locking_statement(change: SetPassword, snapshot: Snapshot) -> str:
     """Return a statement without secrets that takes the same locks as setting the password."""
     if change.role.oid in snapshot.running_as:
-        # In PostgreSQL 15, this is all that a login without CREATEROLE may do to itself. The password follows at once.
+        # In PostgreSQL 15, a login without CREATEROLE can change nothing else about itself. The real password is set
+        # right afterward.
         return _compose(replace(change, clear=True), MASK)
     return to_text(sql.SQL("ALTER ROLE {}").format(sql.Identifier(change.role.name)))
 

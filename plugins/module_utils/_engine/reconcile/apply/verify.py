@@ -4,7 +4,7 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Before the commit, check that the plan did what it says: inspect again, and find nothing left to do."""
+"""Verify an applied plan before the commit: inspect the database again, and check that no changes remain."""
 
 from __future__ import annotations
 
@@ -117,7 +117,7 @@ def _find_known_oids(before: Snapshot, after: Snapshot, plan: Plan) -> tuple[set
 
 
 def limit_changes(changes: Iterable[Change], objects: Set[int], roles: Set[int]) -> list[Change]:
-    """Return the changes, without the parts that concern other objects or grantees than those with the given OIDs."""
+    """Return the changes, restricted to the objects and grantees with the given OIDs."""
     limited = []
     for change in changes:
         grantee = getattr(change, "grantee", None)

@@ -4,7 +4,7 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Read the objects that a run does not manage, which only questions about effective access need."""
+"""Read the objects that a run does not manage. They are needed only to compute effective access."""
 
 from __future__ import annotations
 

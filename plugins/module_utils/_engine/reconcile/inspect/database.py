@@ -41,7 +41,7 @@ def inspect_database(
     Args:
         db: The managed database.
         store: The state store.
-        goal: What the transaction is to achieve.
+        goal: The goal of the transaction.
         assumed: Uncommitted changes to simulate, so that check mode plans from the same state as an apply.
         options: The transaction's options.
         progress: Receives the timings.

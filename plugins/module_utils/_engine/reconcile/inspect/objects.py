@@ -34,7 +34,7 @@ from .lookups import look_up_names
 
 @dataclass(frozen=True)
 class Inspection:
-    """Everything that the planner needs to know.
+    """The planner's input, as read from the server.
 
     Attributes:
         snapshot: The cluster's roles, and the objects that the desired state concerns.
@@ -57,7 +57,7 @@ def inspect_policy(connection: Connection, policy: Policy, options: Options) -> 
     """Inspect the database for a policy that involves neither expiries nor directory users.
 
     Raises:
-        Failure: As ``read_roles`` and ``inspect_objects`` do.
+        Failure: See ``read_roles`` and ``inspect_objects``.
     """
     snapshot = read_roles(connection, policy, options)
     return inspect_objects(connection, expand_schema_patterns(policy, snapshot), snapshot, options)
@@ -78,7 +78,7 @@ def read_roles(connection: Connection, policy: Policy, options: Options) -> Snap
 
 
 def check_cluster(identifier: str, expected: str | None) -> None:
-    """Raise Failure unless the cluster has the expected system identifier. An empty identifier is an unreadable one."""
+    """Raise Failure unless the cluster has the expected system identifier. ``identifier`` is empty if unreadable."""
     if expected is None or expected == identifier:
         return
     if identifier:

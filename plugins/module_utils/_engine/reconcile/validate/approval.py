@@ -21,7 +21,7 @@ from ...result.summary import collect_lines
 from ...summary.lines import Action
 from ...summary.output import make_item
 
-#: The error message only counts further differences. Check mode shows the whole new plan.
+#: The error message lists this many differences, and counts the rest. Check mode shows the whole new plan.
 _MAX_DIFFERENCES = 12
 
 _FINDINGS = (Action.GUARD.value, Action.FAILURE.value)
@@ -30,7 +30,7 @@ _FINDINGS = (Action.GUARD.value, Action.FAILURE.value)
 def check_approval(outcome: Outcome, options: Options) -> list[Problem]:
     """Return a problem if the task requires approval and this plan is not the approved one.
 
-    Only the ``digest`` of a saved plan decides. Its ``access_changes`` and ``sql``, if present, explain a mismatch.
+    Only the ``digest`` of a saved plan is compared. Its ``access_changes`` and ``sql``, if present, explain a mismatch.
     The result of ``describe_for_approval`` also counts as a saved plan.
     """
     approved = options.guards.approved_plans

@@ -41,7 +41,7 @@ from ..proposal import select_changes
 
 @dataclass
 class Assessment:
-    """What follows from a plan's effect on access.
+    """A plan's effect on access, and the findings that result from it.
 
     Attributes:
         impact: Which roles lose and gain which privileges.
@@ -59,7 +59,7 @@ class Assessment:
 
 
 class _Losses(NamedTuple):
-    """The guards' view of one set of changes.
+    """The result of evaluating the guards for one set of changes.
 
     Attributes:
         guards: Why the changes require approval.

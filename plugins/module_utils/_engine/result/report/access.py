@@ -39,7 +39,7 @@ LIMITS = {
 #: The keys of a matrix cell that hold sets of roles.
 ROLE_SET_KEYS = ("role_sets_before", "role_sets_after")
 
-#: In characters. A single statement can name 500 objects.
+#: The maximum length of a statement, in characters. A single one can name 500 objects.
 _MAX_STATEMENT_LENGTH = 1_000
 
 #: The kinds of objects whose names are all listed.
@@ -62,7 +62,7 @@ def collect_access(
         backlog: The complete entries from ``list_backlog``.
 
     Returns:
-        JSON data. For each list in ``LIMITS``, ``counts`` has its length before it was cut.
+        JSON data. For each list in ``LIMITS``, ``counts`` has its length before truncation.
     """
     privileges = _group_privileges(overview.privileges)
     skipped = list_skipped_changes(outcome.plan.skipped, brief=True)

@@ -56,6 +56,9 @@ def build_report(
         - ``review``: the rows of the review, and the facts needed to act on a reviewer's decisions.
         - ``backlog``: a manifest that resolves the suppressed revokes, or None if there are none.
         - ``temporary_access``: the rows of ``history``.
+
+    Raises:
+        ValueError: The outcome has no overview.
     """
     overview = outcome.overview
     if overview is None:

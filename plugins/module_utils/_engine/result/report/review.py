@@ -76,7 +76,7 @@ def list_review_rows(
 
     Args:
         overview: The access of all roles before and after the plan.
-        usage: The privileges that statements have used, if that is known.
+        usage: The privileges that statements have used, if known.
         state: The database as it is now.
         changes: The plan's changes.
         applied: Whether ``state`` already includes these changes.

@@ -90,7 +90,7 @@ class AccessLossGuard:
         self._in_use = (_find_privileged_roles(before) & before.roles.logins) | self._code_owners
         self._privileged_after = _find_privileged_roles(access.after)
 
-        # A role that logins reach with SET ROLE is a user in its own right, as with PostgREST.
+        # A role that logins reach with SET ROLE is protected like a login. PostgREST works that way.
         self._set_role_logins = _find_set_role_logins(access, self._exempt)
         self._possibly_in_use = self._in_use | self._connected_here
         self._set_by_sessions: RoleSet = 0
@@ -151,7 +151,7 @@ class AccessLossGuard:
         return self._select_unintended(change) & self._privileged_after & ~connected
 
     def _select_unintended(self, change: AccessChange) -> RoleSet:
-        """Select the declared roles that lose the access without the manifest saying so."""
+        """Select the declared roles that lose the access although the manifest does not revoke it explicitly."""
         return change.roles & ~self._undeclared & ~self._exempt & ~self._intended.find_roles(change)
 
     def _find_key_owners(self, change: AccessChange) -> RoleSet:
@@ -256,7 +256,7 @@ class _IntendedLosses:
         self._objects: dict[GroupKey, dict[RoleSet, dict[str, set[str]]]] = {}
         for change in plan.changes:
             if change.entry_expired:
-                continue  # A date can be mistyped, so it does not show that the loss is intended.
+                continue  # A date can be mistyped, so an expiry does not prove that the loss is intended.
             if isinstance(change, Revoke) and change.explicit and not change.option_only:
                 self._add_revoke(change)
             elif isinstance(change, AlterRole):

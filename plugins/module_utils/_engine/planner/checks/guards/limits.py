@@ -21,7 +21,7 @@ from ....model.snapshot import Membership, Role, Snapshot
 #: The number of members that a group can lose in one run if the task does not set ``max_member_removals``.
 _DEFAULT_MAX_MEMBER_REMOVALS = 10
 
-#: Up to this many removals are not suspicious merely because they are a large share of the group.
+#: The number of removals that is tolerated even if it is a large share of the group.
 _FEW_REMOVALS = 2
 
 

@@ -19,7 +19,7 @@ _HINT = (
 
 
 def find_omitted_logins(plan: Plan) -> list[Problem]:
-    """Return a guard finding for each role that loses LOGIN although the manifest does not say ``login: false``.
+    """Return a guard finding for each role that loses LOGIN although the manifest does not set ``login: false``.
 
     Sessions and privileges do not matter, because the role may be in use in any database of the cluster.
     """

@@ -272,7 +272,7 @@ class _ChainResolver:
         return all(entry.needs in self._options_before for entry in list_entries(change))
 
     def _find_cascade_blocker(self, options: Iterable[GrantOption]) -> str | None:
-        """Return a role at which CASCADE stops, because it is gone or can grant the privilege without its own entry."""
+        """Return a role at which CASCADE stops, because it no longer exists or can grant by other means."""
         for role, privilege in sorted(options):
             other_entries = acl.remove_grantee(self._entries, role)
             is_dropped = role not in self._state.roles

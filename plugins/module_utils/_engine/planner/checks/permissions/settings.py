@@ -31,7 +31,7 @@ def check_settings(changes: Iterable[Change], state: Snapshot) -> list[Problem]:
     for change in select(changes, SetConfig):
         name = fold_name(change.name)
         if not can_be_set(name, state):
-            continue  # Not even a superuser can, which find_wrong_settings reports.
+            continue  # Not even a superuser can set it. planner/diff/roles/settings.py reports that.
         setting = state.settings.get(name)
         if setting is not None and (setting.context == "user" or setting.granted):
             continue

@@ -103,7 +103,7 @@ class _Binder:
         self._matched: _EntryIndex = defaultdict(lambda: defaultdict(list))
         self._columns: dict[tuple[str, str], set[str]] = defaultdict(set)
         self._problems: list[Problem] = []
-        # An object under a schema pattern needs to exist in only one schema. Both keys are source location and name.
+        # Keyed by source location and name: under a schema pattern, it suffices that one schema has the object.
         self._missing: dict[tuple[str, str | None], Problem] = {}
         self._resolved: set[tuple[str, str | None]] = set()
         #: The grantees that need USAGE on each schema, each with the first entry that requires it.

@@ -147,7 +147,17 @@ def _report_missing_schema(entry: DefaultPrivilegeEntry) -> Problem:
 
 
 def find_allowed(defaults: BoundDefaults, owner: int, schema: str | None, kind: str) -> list[Grantees]:
-    """Return the declared default privileges that cover an existing object. They are neither granted nor revoked."""
+    """Return the declared default privileges that cover an existing object. They are neither granted nor revoked.
+
+    Args:
+        defaults: The manifest's default privileges.
+        owner: The OID of the object's owner.
+        schema: The name of the object's schema, or None.
+        kind: The object's kind.
+
+    Returns:
+        The privileges by grantee, with one item for each layer that applies.
+    """
     default_kind = _COVERED_BY.get(kind, "")
     allowed = []
     for layer in ((owner, schema, default_kind), (owner, None, default_kind)):

@@ -89,7 +89,7 @@ def compare_privileges(
         snapshot: The snapshot after the plan's role and schema changes.
         scope: The objects on which undeclared privileges are revoked.
         entries: The manifest's grant entries, bound to this snapshot.
-        lookups: What the server has resolved about the names in the manifest.
+        lookups: The resolved names of the manifest's objects.
         retiring: The roles that the plan drops. Reassigned objects are compared as those of their new owner.
         additive: Whether the run is in additive mode, in which PUBLIC keeps its undeclared privileges.
         only_schemas: Whether to compare only the ACLs of the schemas themselves.

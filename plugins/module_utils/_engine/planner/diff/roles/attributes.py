@@ -139,7 +139,7 @@ def _compare_attributes(declared: DesiredRole, role: Role) -> Iterator[AlterRole
             omitted[name] = value
 
     if declared.until is not None and "valid_until" in explicit:
-        # Additive mode can extend an expiry, and VALID UNTIL has to follow it.
+        # Additive mode can extend an expiry, so VALID UNTIL must be extended along with it.
         valid_until = explicit.pop("valid_until")
         change = _alter_role(declared, role, {"valid_until": valid_until})
         yield replace(change, only_adds=_is_later(valid_until, role.valid_until))

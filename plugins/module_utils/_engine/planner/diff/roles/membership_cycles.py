@@ -39,7 +39,7 @@ def prevent_cycles(changes: Sequence[Change], snapshot: Snapshot) -> tuple[list[
     if problems:
         return list(changes), problems
 
-    # Find the groups that would be members of themselves for a while if all additions ran first.
+    # Find the groups that would temporarily be members of themselves if all additions ran first.
     during = Memberships(apply_membership_changes(snapshot, additions))
     early_groups = set()
     for removal in select(changes, RemoveMember):

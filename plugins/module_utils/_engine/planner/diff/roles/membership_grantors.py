@@ -152,7 +152,7 @@ def _assign_grantor(
     lost_admins: set[int] = set()
     if default == BOOTSTRAP_OID:
         if member.createrole and any(row.automatic for row in rows):
-            # Do as createrole_self_grant does. A superuser's GRANT would modify the row that CREATE ROLE made.
+            # Mirror createrole_self_grant. A superuser's GRANT would modify the row that CREATE ROLE made.
             grantor = member.oid
     else:
         inherited = memberships.find_inherited(default)
@@ -175,7 +175,7 @@ def _assign_grantor(
 
 
 def _find_lost_admins(group: int, login: int, inherited: Iterable[int], memberships: Memberships) -> set[int]:
-    """Return the roles to which the admin login owes the ADMIN OPTION on a group that it holds before the plan."""
+    """Return the roles on which the admin login's ADMIN OPTION on a group depends before the plan."""
     admins = set()
     for role in inherited:
         for row in memberships.find_admin_rows(role, group):

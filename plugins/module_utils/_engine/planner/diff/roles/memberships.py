@@ -138,7 +138,7 @@ def _compare_membership(
     if not before_16:
         target.update(inherit=entry.inherit, set=entry.set)
         if member.createrole and entry.admin and not current:
-            # With only ADMIN OPTION, the next run would mistake the row for that of the group's creator.
+            # The next run would mistake a row with only ADMIN OPTION for that of the group's creator.
             target.update(initial)
     raised = {name: True for name, value in target.items() if value and name not in current}
     if raised:

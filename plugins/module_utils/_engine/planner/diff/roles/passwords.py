@@ -153,7 +153,7 @@ def plan_fingerprints(changes: Sequence[Change], records: Records, options: Pass
 
 
 def make_verification_options(options: PasswordOptions) -> PasswordOptions:
-    """Return the options for verifying an applied plan, under which the passwords just sent are not due again."""
+    """Return the options for verifying an applied plan, which do not send the same passwords again."""
     if options.update == "always" or (options.update == "on_change" and not options.keyed):
         return replace(options, update="on_create")
     return options

@@ -22,7 +22,7 @@ from ....model.snapshot import ObjectGroup, RoleRef, Schema, Snapshot
 
 @dataclass(frozen=True)
 class RetiringRoles:
-    """The roles that a plan drops, and what happens to their objects in one database. All roles are OIDs.
+    """The roles that a plan drops, and what happens to their objects in one database. Roles are given by OID.
 
     Attributes:
         roles: The roles that are dropped.
@@ -95,7 +95,7 @@ def exclude_other_databases(snapshot: Snapshot) -> Snapshot:
 
 
 def find_retirement_changes(policy: Policy, snapshot: Snapshot) -> list[RoleChange]:
-    """Return REASSIGN OWNED, DROP OWNED and DROP ROLE for each retired role, as far as its entry asks for them.
+    """Return REASSIGN OWNED, DROP OWNED and DROP ROLE for each retired role, as its entry requires.
 
     Args:
         policy: The manifest.

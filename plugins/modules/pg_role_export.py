@@ -192,7 +192,7 @@ not_exported:
           see which roles have one. A role without C(LOGIN) whose password this collection set is exported as external,
           so that applying the manifest does not remove the password.
         - V(password_records) means that the login cannot see which roles without C(LOGIN) have a password that this
-          collection set. A more privileged run would remove those passwords, so export as that login or set them in
+          collection set. A run as a more privileged login would remove them, so export as that login, or set them in
           C(passwords).
         - V(database_setting) is a per-database setting (C(ALTER ROLE ... IN DATABASE)), which manifests do not support.
         - V(secret) is a comment or setting that contains a secret or appears to. If one of a role's settings is
@@ -205,7 +205,7 @@ not_exported:
         - V(name) is a name that a manifest cannot contain. Such a role is added to C(ignore_roles), and a schema that
           needs such a name is omitted entirely.
         - V(dangling_grantee) is an ACL entry whose grantee no longer exists.
-        - V(owner_privileges) are privileges that an owner has revoked from itself, or granted to itself on columns. An
+        - V(owner_privileges) is a privilege that an owner has revoked from itself, or granted to itself on columns. An
           owner's privileges are never managed.
         - V(provider) is a membership between roles that PostgreSQL or a cloud service created.
         - V(automatic_membership) is a membership that a role received by creating another role.

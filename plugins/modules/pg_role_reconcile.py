@@ -151,8 +151,8 @@ options:
     type: str
   allow_cleartext:
     description:
-      - 'Whether to send the password of a role with C(password_encryption: server) over an unencrypted network connection.
-        Other passwords are hashed before they are sent.'
+      - 'Whether to send the password of a role with C(password_encryption: server) over a network connection that does
+        not use TLS with a verified certificate. Other passwords are hashed before they are sent.'
     type: bool
     default: false
   max_revokes:
@@ -263,7 +263,7 @@ EXAMPLES = r"""
 
 RETURN = r"""
 changed:
-  description: Whether the plan has statements or state changes. Suppressed and skipped changes do not count.
+  description: Whether the plan has statements or changes to the state store. Suppressed and skipped changes do not count.
   returned: always
   type: bool
   sample: true

@@ -90,7 +90,8 @@ ROLE_OPTIONS: Options = {
             "How the role's password from O(passwords) is sent to the server. V(scram-sha-256) sends a SCRAM verifier"
             " that the module computes.",
             "V(server) sends the cleartext password, so that the server can check it against its password policy and"
-            " hash it. This requires an encrypted or local connection, unless O(allow_cleartext=true).",
+            " hash it. This requires a local connection or TLS with a verified certificate, unless"
+            " O(allow_cleartext=true).",
         ],
     },
     "password_valid_until": {

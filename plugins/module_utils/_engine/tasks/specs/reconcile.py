@@ -132,8 +132,8 @@ RUN_OPTIONS: Options = {
         "type": "bool",
         "default": False,
         "description": [
-            "Whether to send the password of a role with C(password_encryption: server) over an unencrypted network"
-            " connection. Other passwords are hashed before they are sent.",
+            "Whether to send the password of a role with C(password_encryption: server) over a network connection"
+            " that does not use TLS with a verified certificate. Other passwords are hashed before they are sent.",
         ],
     },
     "max_revokes": {

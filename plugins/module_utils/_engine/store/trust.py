@@ -174,7 +174,7 @@ def _check_schema(connection: Connection, status: StoreStatus, environment: _Env
     owners = frozenset(name for (name,) in owner_rows)
     if not owners:
         # Each query of a writing transaction has its own snapshot. A schema that was renamed away for the first one
-        # must not be accepted because of the later ones.
+        # must not be accepted because of the subsequent queries.
         return status
     tables = {}
     for row in table_rows:

@@ -15,7 +15,7 @@ from typing import Any
 
 from ...module_utils._engine.common.failure import MAX_RESULT_SIZE, as_failure
 from ...module_utils._engine.common.problems import Problem
-from ...module_utils._engine.common.read_file import read_whole
+from ...module_utils._engine.common.read_file import read_regular_file
 from .files import find_fault, write
 
 #: An export has no passwords, but someone may have added one to the existing file.
@@ -76,7 +76,7 @@ def _read_existing_file(path: str) -> bytes | None:
     if not os.path.lexists(path):
         return None
     try:
-        return read_whole(path)[0]
+        return read_regular_file(path)[0]
     except (OSError, ValueError) as error:
         reason = getattr(error, "strerror", None) or type(error).__name__
         raise as_failure([Problem(path="dest", message=f'could not read file "{path}": {reason}')]) from None

@@ -28,7 +28,9 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.sections import build_policy
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.options import Options, PolicyOptions
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.plan import make_plan
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.projection.state import apply_plan
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.projection.state import (
+    project_snapshot,
+)
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.sql.order import compose_statements
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.sql.privileges import count_inventory
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.reconcile.inspect.all_objects import (
@@ -261,7 +263,7 @@ def check_prediction(manifest: dict[str, Any], connection: psycopg.Connection[An
         return "refused"
     everything = read(outcome.plan.changes)
     before = EffectiveAccess(everything)
-    predicted = EffectiveAccess(apply_plan(everything, outcome), before.roles.names)
+    predicted = EffectiveAccess(project_snapshot(everything, outcome), before.roles.names)
     inventory = count_inventory(state)
     for statement in compose_statements(outcome.plan.changes, inventory, state.server.version):
         note(statement.text)

@@ -36,7 +36,7 @@ class Obstacle(NamedTuple):
     raises: bool = True
 
 
-class Impact(NamedTuple):
+class AffectedRoles(NamedTuple):
     """The roles that a list of obstacles affects, by severity.
 
     Attributes:
@@ -50,7 +50,7 @@ class Impact(NamedTuple):
     blocked: RoleSet
 
 
-def measure_impact(obstacles: Iterable[Obstacle]) -> Impact:
+def measure_impact(obstacles: Iterable[Obstacle]) -> AffectedRoles:
     """Return the roles that the obstacles affect."""
     affected = failing = blocked = 0
     for obstacle in obstacles:
@@ -59,4 +59,4 @@ def measure_impact(obstacles: Iterable[Obstacle]) -> Impact:
             failing |= obstacle.roles
         if obstacle.absolute:
             blocked |= obstacle.roles
-    return Impact(affected, failing, blocked)
+    return AffectedRoles(affected, failing, blocked)

@@ -28,7 +28,7 @@ def is_inside(path: str, directory: str) -> bool:
     return relative_path.split(os.sep)[0] != os.pardir
 
 
-def read_whole(path: str, largest: int = MAX_FILE_SIZE) -> tuple[bytes, os.stat_result]:
+def read_regular_file(path: str, largest: int = MAX_FILE_SIZE) -> tuple[bytes, os.stat_result]:
     """Return the content and the status of a regular file.
 
     Raises:

@@ -243,7 +243,7 @@ def is_private(connection: Connection) -> bool:
         return False
 
 
-def describe_server(connection: Connection) -> str:
+def format_address(connection: Connection) -> str:
     """Return ``<database>@<host or socket>:<port>``, the prefix of a connection's warnings."""
     info = connection.info
     return f"{info.dbname}@{info.host or info.hostaddr or 'local'}:{info.port}"

@@ -14,7 +14,7 @@ from dataclasses import dataclass, field, replace
 from typing import Any
 
 from ..common.driver import Connection, psycopg
-from .connection import connect, describe_server, get_server_address, parse_address
+from .connection import connect, format_address, get_server_address, parse_address
 from .journal import Journal
 from .settings import ConnectionSettings
 from .transaction import begin, rolled_back_on_exit
@@ -48,7 +48,7 @@ class Database:
             Failure: The options are invalid, the connection failed, or the server is too old.
         """
         connection = connect(login, journal.redactor.mask_secrets)
-        return cls(connection, login, settings, journal, describe_server(connection), get_server_address(connection))
+        return cls(connection, login, settings, journal, format_address(connection), get_server_address(connection))
 
     def __enter__(self) -> Database:
         return self

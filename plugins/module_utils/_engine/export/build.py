@@ -28,7 +28,7 @@ from .defaults import DefaultPrivilegeExporter, SchemaDefaults
 from .grants import GrantExporter
 from .memberships import export_memberships
 from .model import ExportedManifest, Omission, Selection
-from .queries import Extras
+from .queries import ExportCatalog
 from .role_filter import RoleFilter
 from .roles import RoleExporter, report_unreadable_fingerprints
 
@@ -41,7 +41,7 @@ class _SchemaOptions(NamedTuple):
 
 
 def build_manifest(
-    state: Snapshot, extras: Extras, selection: Selection, leaks: Callable[[str], bool], records: Records
+    state: Snapshot, extras: ExportCatalog, selection: Selection, leaks: Callable[[str], bool], records: Records
 ) -> ExportedManifest:
     """Return the manifest for a database, and everything that it omits.
 
@@ -72,7 +72,7 @@ def count_entries(manifest: Mapping[str, Any]) -> dict[str, int]:
 
 
 class _ManifestBuilder:
-    def __init__(self, state: Snapshot, extras: Extras, selection: Selection) -> None:
+    def __init__(self, state: Snapshot, extras: ExportCatalog, selection: Selection) -> None:
         self._state = state
         self._extras = extras
         self._selection = selection

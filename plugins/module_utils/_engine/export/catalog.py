@@ -24,12 +24,12 @@ from ..model.options import Options, PolicyOptions
 from ..model.settings import fold_name
 from ..model.snapshot import Snapshot
 from ..planner.plan import make_plan
-from ..planner.sql.order import write_sql
+from ..planner.sql.order import format_sql
 from ..reconcile.inspect.objects import inspect_policy
-from .queries import Extras, read_extras
+from .queries import ExportCatalog, read_extras
 
 
-def read_catalog(connection: Connection) -> tuple[Snapshot, Extras]:
+def read_catalog(connection: Connection) -> tuple[Snapshot, ExportCatalog]:
     """Read all roles and all objects of the connected database, in five or six round trips.
 
     This takes about 0.2 s for 10,000 tables with equal ACLs, because the server groups equivalent objects.
@@ -69,7 +69,7 @@ def verify_export(connection: Connection, manifest: Mapping[str, Any]) -> None:
     plan = outcome.plan
     if not (plan.changes or plan.suppressed or outcome.problems):
         return
-    statements = [write_sql(change, brief=True) for change in (*plan.changes, *plan.suppressed)]
+    statements = [format_sql(change, brief=True) for change in (*plan.changes, *plan.suppressed)]
     problems = list(outcome.problems)
     if not problems:
         problems = [Problem(message=f"applying the manifest would run: {statement}") for statement in statements]

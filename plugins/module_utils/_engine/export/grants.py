@@ -20,7 +20,7 @@ from .defaults import SchemaDefaults
 from .initial_acls import get_non_owner_privileges
 from .model import Omission, Selection
 from .named_grants import GrantContext, GrantWriter
-from .queries import Extras, UncoveredType
+from .queries import ExportCatalog, UncoveredType
 from .role_filter import RoleFilter
 from .schema_grants import SchemaExporter
 
@@ -28,7 +28,7 @@ from .schema_grants import SchemaExporter
 class GrantExporter:
     """Builds the entries of a manifest's ``grants`` section. Schemas are given by OID."""
 
-    def __init__(self, state: Snapshot, extras: Extras, roles: RoleFilter) -> None:
+    def __init__(self, state: Snapshot, extras: ExportCatalog, roles: RoleFilter) -> None:
         self._state = state
         self._extras = extras
         self._roles = roles

@@ -20,7 +20,7 @@ from ..model.snapshot import Object, ObjectGroup, Snapshot
 from ..result.grant_entries import GrantEntries, order_privileges
 from .initial_acls import InitialAcls, Privileges, get_non_owner_privileges
 from .model import Omission
-from .queries import Extras
+from .queries import ExportCatalog
 from .role_filter import RoleFilter
 
 #: The maximum number of objects with the same problem that get an omission each.
@@ -38,7 +38,7 @@ class GrantContext:
         implied_usage: By grantee, the OIDs of the sequences on which an INSERT entry written so far implies USAGE.
     """
 
-    def __init__(self, state: Snapshot, extras: Extras, roles: RoleFilter) -> None:
+    def __init__(self, state: Snapshot, extras: ExportCatalog, roles: RoleFilter) -> None:
         self.state = state
         self.extras = extras
         self.roles = roles

@@ -105,7 +105,7 @@ class ToastAcl(NamedTuple):
 
 
 @dataclass(frozen=True)
-class Extras:
+class ExportCatalog:
     """The catalog data that only an export needs.
 
     Attributes:
@@ -129,7 +129,7 @@ class Extras:
     serials: Mapping[int, tuple[int, ...]] = field(default_factory=dict)
 
 
-def read_extras(connection: Connection, schemas: Sequence[int]) -> Extras:
+def read_extras(connection: Connection, schemas: Sequence[int]) -> ExportCatalog:
     """Read the data in two round trips, or in three if the admin login can see which roles have a password.
 
     Args:
@@ -166,7 +166,7 @@ def read_extras(connection: Connection, schemas: Sequence[int]) -> Extras:
     for table, column, owner, acl in rows["toast"]:
         toast_acls.append(ToastAcl(table, column, owner, decode_acl(acl)))
 
-    return Extras(
+    return ExportCatalog(
         initial_acls=initial_acls,
         extension_schemas=frozenset(row[0] for row in rows["extension_schemas"]),
         database_settings=database_settings,

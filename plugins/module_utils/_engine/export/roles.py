@@ -32,7 +32,7 @@ from ..model.settings import (
 from ..model.snapshot import Role, Snapshot
 from ..planner.diff.roles.settings import can_be_set
 from .model import Omission
-from .queries import Extras
+from .queries import ExportCatalog
 
 #: Words in the name of a custom parameter that suggest that its value is a secret.
 _SECRET_WORD = re.compile(
@@ -67,7 +67,7 @@ class RoleExporter:
         omissions: The omissions from the entries that have been built so far.
     """
 
-    def __init__(self, state: Snapshot, extras: Extras, leaks: Callable[[str], bool]) -> None:
+    def __init__(self, state: Snapshot, extras: ExportCatalog, leaks: Callable[[str], bool]) -> None:
         self._state = state
         self._with_password = extras.with_password
         self._database_settings = group_by(extras.database_settings, lambda settings: settings.role)

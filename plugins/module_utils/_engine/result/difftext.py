@@ -59,7 +59,7 @@ def _never_leaks(_text: str) -> bool:
     return False
 
 
-def write_diff(
+def format_diff(
     plan: Plan, database: str, leaks: Callable[[str], bool] = _never_leaks, state: Snapshot | None = None
 ) -> list[dict[str, str]]:
     """Return the diff of one database, or an empty list if nothing changes and no revoke is suppressed.

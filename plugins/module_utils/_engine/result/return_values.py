@@ -26,7 +26,7 @@ from ..summary.wording import describe
 from .altered_roles import find_expiring_roles, list_altered_roles
 from .backlog import list_backlog
 from .counts import count_plan
-from .difftext import write_diff
+from .difftext import format_diff
 from .outcome import Outcome
 from .server import describe_server
 from .size_limit import measure, truncate
@@ -68,7 +68,7 @@ def build_return_values(
     if diff:
         values["diff"] = []
         for outcome in outcomes:
-            values["diff"] += write_diff(outcome.plan, outcome.server.database, leaks, outcome.snapshot)
+            values["diff"] += format_diff(outcome.plan, outcome.server.database, leaks, outcome.snapshot)
 
     # Ansible adds the warnings to the result, and the AWX artifact repeats the summary.
     warnings_size = sum(len(text) + WARNING_OVERHEAD for text in list_warnings(main))

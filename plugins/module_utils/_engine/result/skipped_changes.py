@@ -21,7 +21,7 @@ from ..model.changes import Change, Grant, GrantDefault, Revoke, RevokeDefault, 
 from ..model.snapshot import Object
 from ..model.statement import SHOWN
 from ..planner.diff.filters import UNMANAGED_PRIVILEGE
-from ..planner.sql.order import write_sql
+from ..planner.sql.order import format_sql
 
 _KIND_RANKS = {kind: rank for rank, kind in enumerate(KINDS)}
 
@@ -141,6 +141,6 @@ def _make_item(part: _Part) -> dict[str, Any]:
         "role": part.role,
         "object": target,
         "privileges": list(sort_privileges(change.privileges, part.kind)),
-        "sql": write_sql(change, brief=part.brief),
+        "sql": format_sql(change, brief=part.brief),
         "reason": part.reason,
     }

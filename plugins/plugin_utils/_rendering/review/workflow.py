@@ -15,7 +15,7 @@ from collections.abc import Mapping, Sequence
 from typing import Any
 
 from ....module_utils._engine.common.problems import add_line_numbers
-from ....module_utils._engine.common.read_file import read_whole
+from ....module_utils._engine.common.read_file import read_regular_file
 from ....module_utils._engine.common.yaml_text import to_yaml
 from ....module_utils._engine.result.report.review_terms import ReviewRow
 from ..files import encode, write
@@ -76,7 +76,7 @@ def _read_if_present(path: str) -> bytes:
     if not os.path.isfile(path):
         return b""
     try:
-        content, _attributes = read_whole(path)
+        content, _attributes = read_regular_file(path)
     except OSError as error:
         raise UnreadableFileError(path, error.strerror) from None
     return content

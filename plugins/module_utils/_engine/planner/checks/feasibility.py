@@ -37,7 +37,7 @@ from .permissions.privileges import authorize_privileges, describe_target
 from .permissions.retirements import check_retirement_permissions
 from .permissions.roles import check_roles
 from .permissions.schemas import authorize_schemas
-from .permissions.settings import check_settings
+from .permissions.settings import check_setting_permissions
 
 
 class CheckedChanges(NamedTuple):
@@ -85,7 +85,7 @@ def check_feasibility(differences: Differences, policy: DesiredState, options: P
     defaults = authorize_defaults(privileges, after, authority)
     problems += defaults.problems
 
-    problems += check_settings(differences.roles, differences.before)
+    problems += check_setting_permissions(differences.roles, differences.before)
     problems += check_admin_settings(differences.roles, after)
 
     privileges = merge_columns(defaults.changes)

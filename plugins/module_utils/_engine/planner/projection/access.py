@@ -13,7 +13,7 @@ from ...access.compare_access import compare_access
 from ...access.effective import EffectiveAccess
 from ...model.snapshot import Snapshot
 from ..decision import Decision
-from .state import apply_plan
+from .state import project_snapshot
 
 
 class PlannedAccess:
@@ -34,5 +34,5 @@ class PlannedAccess:
         self.after = self.before
         self.changes: list[AccessChange] = []
         if decision.plan.changes:
-            self.after = EffectiveAccess(apply_plan(state, decision), self.before.roles.names)
+            self.after = EffectiveAccess(project_snapshot(state, decision), self.before.roles.names)
             self.changes = compare_access(self.before, self.after)

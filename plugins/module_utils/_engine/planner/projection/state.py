@@ -26,7 +26,7 @@ from ..diff.roles.retirements import RetiringRoles
 from .acls import AclChange, AclProjector, affects_connected_database, group_equivalent_objects, order_as_statements
 
 
-def apply_plan(before: Snapshot, decision: Decision) -> Snapshot:
+def project_snapshot(before: Snapshot, decision: Decision) -> Snapshot:
     """Return the snapshot as the plan will leave it.
 
     In the result, ``groups`` also holds the objects outside schemas, and ``named`` is empty. Unaffected groups are
@@ -154,11 +154,11 @@ def assume_privilege_changes(state: Snapshot, changes: Sequence[Change]) -> Snap
     if not on_objects:
         return state
     decision = Decision(Plan(on_objects), (), state, None, DesiredState())
-    after = apply_plan(state, decision)
+    after = project_snapshot(state, decision)
 
     uninspected = state.uninspected
     if uninspected is not None:
-        projected = apply_plan(replace(state, groups=uninspected.groups, named=()), decision)
+        projected = project_snapshot(replace(state, groups=uninspected.groups, named=()), decision)
         uninspected = replace(uninspected, groups=projected.groups)
     return replace(
         state,

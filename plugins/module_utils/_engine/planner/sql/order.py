@@ -162,7 +162,7 @@ def _compose_usage(template: str, role: RoleRef, grantors: Mapping[str, RoleRef 
         yield Section(grantor, [Statement.of(compose(template, schemas, role))])
 
 
-def write_sql(change: Change, *, brief: bool = False) -> str:
+def format_sql(change: Change, *, brief: bool = False) -> str:
     """Return the SQL for a single change, or an empty string if SQL cannot express it.
 
     Args:

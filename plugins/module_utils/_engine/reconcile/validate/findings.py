@@ -32,7 +32,7 @@ from ...planner.checks.permissions.privileges import check_argument_types
 from ...planner.checks.store import find_publication_guards
 from ...planner.diff.warnings import limit_warnings
 from ...planner.sql.locks import Locks, count_locks, find_lock_problems, find_lock_warnings
-from ...result.difftext import write_diff
+from ...result.difftext import format_diff
 from ...result.outcome import Findings, Outcome
 from ...summary.events import WOULD_FAIL, list_findings
 from ...summary.lines import Action
@@ -88,7 +88,7 @@ def _check_for_secrets(outcome: Outcome, redactor: Redactor) -> None:
     The failure does confirm a correct guess: see "Password guesses" in docs/security.md.
     """
     texts = list(outcome.sql)
-    for side in write_diff(outcome.plan, outcome.server.database, redactor.leaks, outcome.snapshot):
+    for side in format_diff(outcome.plan, outcome.server.database, redactor.leaks, outcome.snapshot):
         texts += side.values()
     texts += outcome.warnings
     if redactor.leaks("\0".join(texts)):

@@ -19,7 +19,7 @@ from ...diff.roles.settings import can_be_set
 from . import hints
 
 
-def check_settings(changes: Iterable[Change], state: Snapshot) -> list[Problem]:
+def check_setting_permissions(changes: Iterable[Change], state: Snapshot) -> list[Problem]:
     """Return a problem for each parameter that the admin login cannot set or reset.
 
     Any role can set parameters with the context ``user``. The others require a superuser or, in PostgreSQL 15 and

@@ -25,7 +25,7 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planne
 )
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.sql.order import compose_statements
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.undo.compose import compose_undo
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.result.difftext import write_diff
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.result.difftext import format_diff
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.result.reasons import list_reasons
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.result.skipped_changes import (
     list_skipped_changes,
@@ -193,7 +193,7 @@ def test_kind_defines_all_required_output(example: Example) -> None:
 
     shown = [
         f"{sign} {line.strip(' -')}"
-        for diff in write_diff(Plan((change,)), "app")
+        for diff in format_diff(Plan((change,)), "app")
         for sign, side in (("-", "before"), ("+", "after"))
         for line in diff[side].splitlines()
         if not line.endswith(":")

@@ -42,7 +42,7 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.result
     count_plan,
     count_suppressed,
 )
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.result.difftext import to_yaml, write_diff
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.result.difftext import format_diff, to_yaml
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.result.outcome import Outcome
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.result.return_values import (
     build_return_values,
@@ -67,7 +67,7 @@ def table(*names: str, columns: Sequence[str] = (), first: int = 100) -> Target:
 
 def sides(*changes: Change, suppressed: Sequence[Any] = ()) -> tuple[list[str], list[str]]:
     """Return the diff's before and after lines."""
-    (shown,) = write_diff(Plan(changes, suppressed=tuple(suppressed)), "app")
+    (shown,) = format_diff(Plan(changes, suppressed=tuple(suppressed)), "app")
     assert (shown["before_header"], shown["after_header"]) == ("app (current)", "app (planned)")
     return shown["before"].splitlines(), shown["after"].splitlines()
 
@@ -105,7 +105,7 @@ def test_diff_values_round_trip_through_yaml(value: Any, text: str) -> None:
 
 
 def test_empty_plan_has_an_empty_diff() -> None:
-    assert write_diff(Plan(), "app") == []
+    assert format_diff(Plan(), "app") == []
 
 
 def test_a_password_is_changed_or_removed_and_never_shown() -> None:
@@ -211,7 +211,7 @@ def test_grants_revokes_and_options_appear_on_the_correct_side() -> None:
 
 def test_transient_changes_are_not_shown() -> None:
     assert (
-        write_diff(
+        format_diff(
             Plan(
                 (Grant(table("t"), A, SELECT, compensating=True), Revoke(table("t"), A, SELECT, O, compensating=True))
             ),

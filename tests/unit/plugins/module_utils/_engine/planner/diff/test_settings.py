@@ -20,7 +20,7 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model 
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.changes import Plan, SetConfig
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.snapshot import RoleRef
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.result.counts import count_plan
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.result.difftext import write_diff
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.result.difftext import format_diff
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.result.skipped_changes import (
     list_skipped_changes,
 )
@@ -335,14 +335,14 @@ def test_parameter_that_the_executor_cannot_set(version: int) -> None:
 def test_the_diff_reads_like_the_manifest() -> None:
     made = world({"work_mem": "32MB", "jit": "off"})
     plan = made.plan(role({"work_mem": "64MB", "search_path": '"$user", public', "app.x": "on"}))
-    (shown,) = write_diff(plan, "app")
+    (shown,) = format_diff(plan, "app")
     assert shown["before"] == 'roles:\n  - {name: r, config: {work_mem: 32MB, jit: "off"}}\n'
     after = '{work_mem: 64MB, search_path: "\\"$user\\", public", app.x: "on"}'
     assert shown["after"] == f"roles:\n  - {{name: r, config: {after}}}\n"
 
 
 def test_resetting_all_is_an_empty_dict() -> None:
-    (shown,) = write_diff(world({"jit": "off"}).plan(role({})), "app")
+    (shown,) = format_diff(world({"jit": "off"}).plan(role({})), "app")
     assert shown["after"] == "roles:\n  - {name: r, config: {}}\n"
 
 

@@ -40,7 +40,7 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.
 )
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.sql.order import (
     compose_statements,
-    write_sql,
+    format_sql,
 )
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.sql.privileges import count_inventory
 from ansible_collections.pg_access.reconcile.tests.support.unit.world import World, statements
@@ -454,12 +454,12 @@ def test_no_transient_usage_is_granted_for_unrelated_schemas() -> None:
 
 
 def test_revoke_for_another_grantor_is_shown_with_that_grantor() -> None:
-    assert write_sql(revoke(table("t"), grantor=B)) == (
+    assert format_sql(revoke(table("t"), grantor=B)) == (
         'SET LOCAL ROLE "b"; REVOKE SELECT ON TABLE "s"."t" FROM "a"; SET LOCAL ROLE NONE'
     )
-    assert write_sql(revoke(table("t"))) == 'REVOKE SELECT ON TABLE "s"."t" FROM "a"'
+    assert format_sql(revoke(table("t"))) == 'REVOKE SELECT ON TABLE "s"."t" FROM "a"'
 
 
 def test_change_without_a_statement_renders_as_empty() -> None:
-    assert write_sql(RevokeDefault(O, "s", "letter Z", A, SELECT)) == ""
-    assert write_sql(revoke(table("t"), RoleRef(9, "\udce9"))) == ""
+    assert format_sql(RevokeDefault(O, "s", "letter Z", A, SELECT)) == ""
+    assert format_sql(revoke(table("t"), RoleRef(9, "\udce9"))) == ""

@@ -45,7 +45,7 @@ CONTRADICTIONS: dict[str, tuple[str, list[str]]] = {
         "roles: [{name: z}, {name: y}]\nschemas: [{name: s, owner: z}, {name: s, owner: y}]",
         ["schemas[0]", "schemas[1]"],
     ),
-    "role": ("roles: [{name: r, login: true}, {name: r, login: false}]", ["roles[0]", "roles[1]", "'r'"]),
+    "role": ("roles: [{name: r, login: true}, {name: r, login: false}]", ["roles[0]", "roles[1]", '"r"']),
     "declared and generated": (
         f"{OF_PROFILE}\nschemas: [{{name: s, profiles: [p]}}]\nroles: [{{name: s_p}}]",
         ["roles[0]", "schemas[0].profiles[0]", "s_p"],

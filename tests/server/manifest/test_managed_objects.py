@@ -66,7 +66,7 @@ def test_ignored_roles_are_never_named(db: Database) -> None:
     base = "roles: [{name: r}, {name: o}]\nschemas: [{name: s, owner: o}]\n"
     result = db.converge(base + "ignore_roles: ['mon_*']")
     assert "mon_" not in str([result.sql, result.skipped_changes, result.warnings])
-    assert {row[:2] for row in db.memberships()} == {("r", "mon_a"), ("mon_b", "r")}
+    assert {row[:2] for row in db.edges()} == {("r", "mon_a"), ("mon_b", "r")}
     assert {"mon_a=r/postgres", "mon_b=r/postgres"} <= (db.acl("s.t") or set())
     assert ("o", "s", "r") in db.defaults()
 

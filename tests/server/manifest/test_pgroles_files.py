@@ -206,7 +206,7 @@ def test_omitted_inherit_option_counts_as_true(db: Database, tmp_path: Path) -> 
     assert db.members("team") == {"app", "other"}
     if db.version >= 16:
         # This is the pgroles default.
-        assert {edge[4] for edge in db.memberships("team")} == {True}
+        assert {edge[4] for edge in db.edges("team")} == {True}
     else:
         explicit = write_file(
             tmp_path, "said.yaml", text.replace("{name: app}, {name: other}]", "{name: app, inherit: true}]")

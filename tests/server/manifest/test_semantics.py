@@ -313,9 +313,7 @@ def test_access_expires(db: Database) -> None:
     }
     assert db.members("editor") == {"web", "bi"}
     if db.version >= 16:
-        assert ("editor", "bi", "postgres", False, True, False) in db.memberships("editor"), (
-            "SET ROLE could outlive the end"
-        )
+        assert ("editor", "bi", "postgres", False, True, False) in db.edges("editor"), "SET ROLE could outlive the end"
     session = db.connect("guest")
     pass_expiries(db)
     result = db.converge(lines.replace("@", "2026-01-31T18:00+01:00"), reconciliation_mode="additive")

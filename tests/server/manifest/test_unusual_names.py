@@ -206,7 +206,7 @@ def test_predefined_roles_can_be_referenced(db: Database) -> None:
         memberships: [{role: [pg_monitor, pg_read_all_data], members: m}]
         """
     )
-    assert {edge[0] for edge in db.memberships()} == {"pg_monitor", "pg_read_all_data"}
+    assert {edge[0] for edge in db.edges()} == {"pg_monitor", "pg_read_all_data"}
 
 
 COMMENT = 'it\'s \\ "x" \u00e9 %s $$ \n end'

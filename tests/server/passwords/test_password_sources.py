@@ -67,7 +67,7 @@ def test_password_must_be_a_string(db: Database, value: Any) -> None:
     result = db.rejects(PASSWORDS_R, "passwords", "r", passwords={"r": value}, **K)
     assert "12345678" not in str(result)
     if not isinstance(value, (list, dict)):
-        assert "quote" in result.text
+        assert "Quote it" in result.text
 
 
 @UNCONNECTED

@@ -229,7 +229,7 @@ def objects(db: Database) -> ObjectSet:
 
 
 def test_all_grants_every_privilege_of_the_object_type(objects: ObjectSet) -> None:
-    result = objects.db.converge(objects.format_manifest(objects.format_rules(every=True)))
+    result = objects.db.converge(objects.format_manifest(objects.format_entries(every=True)))
     assert objects.read_acls() == objects.expect_acls("r=all")
     assert result.counts["grants"] == {"granted": sum(map(len, objects.letters.values())), "revoked": 0}
 
@@ -237,21 +237,21 @@ def test_all_grants_every_privilege_of_the_object_type(objects: ObjectSet) -> No
 def test_declared_privilege_is_granted_and_others_are_revoked(objects: ObjectSet) -> None:
     """Outside managed schemas, nothing is revoked."""
     objects.sql("GRANT", "TO x")
-    result = objects.db.converge(objects.format_manifest(objects.format_rules()))
+    result = objects.db.converge(objects.format_manifest(objects.format_entries()))
     assert objects.read_acls() == objects.expect_acls("r=1", elsewhere=("r=1", "x=1"))
     assert result.counts["grants"] == {"granted": len(objects.kinds), "revoked": len(objects.listed)}
 
 
 def test_undeclared_grantees_are_kept_on_request(objects: ObjectSet) -> None:
     objects.sql("GRANT", "TO x WITH GRANT OPTION")
-    objects.db.converge(objects.format_manifest(objects.format_rules(), roles="{name: r}"), ignore_roles="*")
+    objects.db.converge(objects.format_manifest(objects.format_entries(), roles="{name: r}"), ignore_roles="*")
     assert objects.read_acls() == objects.expect_acls("r=1", "x=1*")
 
 
 @pytest.mark.parametrize("mode", ["authoritative", "adopt", "additive"])
 def test_undeclared_grant_option_is_revoked_on_every_object_type(objects: ObjectSet, mode: str) -> None:
     objects.sql("GRANT", "TO r WITH GRANT OPTION")
-    result = objects.db.converge(objects.format_manifest(objects.format_rules()), reconciliation_mode=mode)
+    result = objects.db.converge(objects.format_manifest(objects.format_entries()), reconciliation_mode=mode)
     if mode == "additive":
         assert result.sql == []
         assert objects.read_acls() == objects.expect_acls("r=1*")
@@ -267,7 +267,7 @@ def test_declared_grant_option_is_granted_on_every_object_type(objects: ObjectSe
     # One entry with the grant option is enough.
     result = objects.db.converge(
         objects.format_manifest(
-            objects.format_rules(), objects.format_rules(more=option), objects.format_rules("x", option)
+            objects.format_entries(), objects.format_entries(more=option), objects.format_entries("x", option)
         )
     )
     assert objects.read_acls() == objects.expect_acls("r=1*", "x=1*")
@@ -276,27 +276,27 @@ def test_declared_grant_option_is_granted_on_every_object_type(objects: ObjectSe
 
 def test_undeclared_privilege_and_its_grant_option_need_one_statement(objects: ObjectSet) -> None:
     objects.sql("GRANT", "TO x WITH GRANT OPTION")
-    result = objects.db.converge(objects.format_manifest(objects.format_rules()))
+    result = objects.db.converge(objects.format_manifest(objects.format_entries()))
     assert objects.read_acls() == objects.expect_acls("r=1", elsewhere=("r=1", "x=1*"))
     assert not result.find_statements("GRANT OPTION")
 
 
 def test_absent_entry_revokes_but_manages_nothing(objects: ObjectSet) -> None:
     objects.sql("GRANT", "TO r, x")
-    result = objects.db.converge(objects.format_manifest(objects.format_rules(more=", state: absent"), schemas=False))
+    result = objects.db.converge(objects.format_manifest(objects.format_entries(more=", state: absent"), schemas=False))
     assert objects.read_acls() == objects.expect_acls("x=1")
     assert not result.counts["managed"]
 
 
 def test_absent_entry_does_not_change_an_empty_acl(objects: ObjectSet) -> None:
     objects.db.changes_nothing(
-        objects.format_manifest(objects.format_rules(more=", state: absent", every=True), schemas=False)
+        objects.format_manifest(objects.format_entries(more=", state: absent", every=True), schemas=False)
     )
     assert set(map(str, objects.read_acls().values())) == {"None"}
 
 
 def test_grants_to_public_are_revoked_and_restored_on_every_object_type(objects: ObjectSet) -> None:
-    absent = objects.format_manifest(objects.format_rules("PUBLIC", ", state: absent", every=True), schemas=False)
+    absent = objects.format_manifest(objects.format_entries("PUBLIC", ", state: absent", every=True), schemas=False)
     result = objects.db.converge(absent)
     without = objects.expect_acls(public=False)
     untouched = {name: None for name, kind in objects.kinds.items() if not kind.public}
@@ -317,7 +317,7 @@ def test_grants_to_public_are_revoked_and_restored_on_every_object_type(objects:
 def test_public_keeps_privileges_without_a_managed_schema(objects: ObjectSet) -> None:
     objects.sql("GRANT", "TO PUBLIC")
     before = objects.read_acls()
-    objects.db.converge(objects.format_manifest(objects.format_rules(), schemas=False))
+    objects.db.converge(objects.format_manifest(objects.format_entries(), schemas=False))
     usual = objects.expect_acls("r=1")
     assert objects.read_acls() == {
         name: (before[name] or usual[name]) | {f"r={objects.letter[name]}/postgres"} for name in objects.kinds
@@ -328,7 +328,7 @@ def test_public_keeps_privileges_without_a_managed_schema(objects: ObjectSet) ->
 def test_additive_override_keeps_grants_on_every_object_type(objects: ObjectSet, external: bool) -> None:
     objects.sql("GRANT", "TO x WITH GRANT OPTION")
     role = X_KEEPS.replace("}", f", external: {str(external).lower()}}}")
-    result = objects.db.converge(objects.format_manifest(objects.format_rules(), roles="{name: r}, " + role))
+    result = objects.db.converge(objects.format_manifest(objects.format_entries(), roles="{name: r}, " + role))
     assert objects.read_acls() == objects.expect_acls("r=1", "x=1*")
     kept = list_kept(result)
     assert {(one.role, one.option) for one in kept} == {("x", True)}
@@ -343,7 +343,7 @@ def test_additive_override_keeps_grants_on_every_object_type(objects: ObjectSet,
 def test_additive_override_keeps_grant_options(objects: ObjectSet) -> None:
     objects.sql("GRANT", "TO x WITH GRANT OPTION")
     result = objects.db.changes_nothing(
-        objects.format_manifest(objects.format_rules("x"), roles="{name: r}, " + X_KEEPS)
+        objects.format_manifest(objects.format_entries("x"), roles="{name: r}, " + X_KEEPS)
     )
     assert objects.read_acls() == objects.expect_acls("x=1*")
     assert all(one.option for one in list_kept(result))
@@ -354,7 +354,7 @@ def test_absent_entry_applies_despite_additive_override(objects: ObjectSet) -> N
     objects.sql("GRANT", "TO x WITH GRANT OPTION")
     result = objects.db.converge(
         objects.format_manifest(
-            objects.format_rules(), objects.format_rules("x", ", state: absent"), roles="{name: r}, " + X_KEEPS
+            objects.format_entries(), objects.format_entries("x", ", state: absent"), roles="{name: r}, " + X_KEEPS
         )
     )
     assert objects.read_acls() == objects.expect_acls("r=1")
@@ -369,7 +369,7 @@ def test_owner_regains_a_declared_privilege_on_every_object_type(objects: Object
     roles = "{name: r}, {name: postgres, external: true}"
     objects.db.changes_nothing(objects.format_manifest(roles=roles))
     assert objects.read_acls() == before
-    objects.db.converge(objects.format_manifest(objects.format_rules("postgres"), roles=roles))
+    objects.db.converge(objects.format_manifest(objects.format_entries("postgres"), roles=roles))
     assert objects.read_acls() == objects.expect_acls()
 
 

@@ -442,7 +442,7 @@ def test_diff_shows_settings_before_and_after(db: Database) -> None:
         ({"search_path": ["a", "b"]}, "roles[0].config.search_path"),
         ({"work_mem": {"a": 1}}, "roles[0].config.work_mem"),
         ({"work_mem": "8MB", "WORK_MEM": "9MB"}, "roles[0].config.WORK_MEM"),
-        ({"a b": "1"}, "roles[0].config.'a b'"),
+        ({"a b": "1"}, 'roles[0].config."a b"'),
         ({"": "1"}, "roles[0].config"),
         ({"a..b": "1"}, "roles[0].config"),
         ({"search_path": 'a, "b'}, "roles[0].config.search_path"),

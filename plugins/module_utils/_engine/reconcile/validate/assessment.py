@@ -22,7 +22,7 @@ from ...db.database import Database
 from ...explain.overview import AccessOverview, build_overview
 from ...model.changes import AddMember, Change, DropRole, Plan, RemoveMember
 from ...model.desired_state import DesiredState
-from ...model.options import Mode, Options, Planning, Selection
+from ...model.options import Options, Planning, Selection
 from ...model.snapshot import Snapshot
 from ...planner.checks.guards.access_loss import AccessLossGuard
 from ...planner.checks.guards.omitted_login import find_omitted_logins
@@ -85,7 +85,9 @@ def assess_plan(
     """
     plan = decision.plan
     is_needed = bool(plan.changes or plan.scheduled_revokes or options.report or inspection.desired.assertions)
-    if not is_needed or not _is_feasible(decision, options.mode):
+    # A plan that another login could apply is assessed too, so that check mode and an apply find the same problems.
+    is_feasible = all(problem.code == INSUFFICIENT_PRIVILEGE for problem in decision.problems)
+    if not (is_needed and is_feasible):
         return Assessment()
 
     progress.start("access")
@@ -96,13 +98,6 @@ def assess_plan(
         progress.start("explain")
         assessment.overview = build_overview(decision.desired, access, decision, inspection.lookups)
     return assessment
-
-
-def _is_feasible(decision: Decision, mode: Mode) -> bool:
-    """Return whether the plan could be applied. In check mode, it is enough that another login could apply it."""
-    if mode is Mode.APPLY:
-        return not decision.problems
-    return all(problem.code == INSUFFICIENT_PRIVILEGE for problem in decision.problems)
 
 
 def _read_all_objects(db: Database, inspection: Inspection, plan: Plan, planning: Planning) -> Snapshot:

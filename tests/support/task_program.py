@@ -79,7 +79,8 @@ def run_task(module: str, module_arguments: Mapping[str, Any], blocked_libraries
         executor = LocalExecutor(controller.TASK)
     check_mode = internal.get("_ansible_check_mode", False)
     invocation = Invocation(arguments, check_mode, internal.get("_ansible_diff", False), HOST, dict(os.environ))
-    return controller(invocation).run(executor)
+    result: dict[str, Any] = controller(invocation).run(executor)
+    return result
 
 
 class ModuleExecutor:
@@ -95,7 +96,7 @@ class ModuleExecutor:
     def execute(self, request: Request, undo_directory: str | None = None) -> Response:
         payload = json.dumps({"ANSIBLE_MODULE_ARGS": {**request.to_module_arguments(), **self._internal}})
         if self._blocked_libraries:
-            command = [sys.executable, Path(__file__).with_name("host_program.py"), self._module]
+            command = [sys.executable, str(Path(__file__).with_name("host_program.py")), self._module]
             process = subprocess.run(
                 [*command, *self._blocked_libraries], input=payload, stdout=subprocess.PIPE, text=True, check=False
             )

@@ -630,6 +630,6 @@ def test_truncated_violation_list_says_so(db: Database) -> None:
     manifest = "grants: [{role: team, privileges: SELECT, object: {type: table, schema: billing, name: '*'}}]\n"
     result = db.fails(manifest + NO_READ, "assertion_failed", check_too=False)
     assert result["truncated"]
-    assert "not shown" in result.problems[-1]["message"]
+    assert "problems omitted" in result.problems[-1]["message"]
     db.sql("GRANT SELECT ON ALL TABLES IN SCHEMA billing TO team")
     assert "INCOMPLETE: showing " in db.reconcile(NO_READ, check=True).warnings[-1]

@@ -187,7 +187,7 @@ def test_objects_to_reassign_are_counted_on_every_version(server: Cluster, runne
         result = db.fails(manifest, "too_many_locks")
         assert get_lock_count(result) == 115 * 4 + 2
         assert "(460 for tables, indexes and other relations in REASSIGN OWNED, 2 for roles" in result.text
-        assert "by hand" in result.text
+        assert "manually" in result.text
         each = get_proposed_setting(result)
     with start_small_server(server.version, runner, each) as db:
         create_owner(db, 115)
@@ -222,7 +222,7 @@ def test_locks_are_counted_per_database(server: Cluster, runner: Runner) -> None
             other.execute(MAKE.format(tables=115).replace("(a int)", "(a int PRIMARY KEY, b text)"))
         result = db.fails(manifest, "too_many_locks")
         assert [problem["object"] for problem in result.problems] == ["database other"]
-        assert "about 461 locks in one transaction in database other" in result.msg
+        assert 'about 461 locks in one transaction in database "other"' in result.msg
         each = get_proposed_setting(result)
         assert each == 48
         db.sql("DROP DATABASE other WITH (FORCE)", "CREATE DATABASE other")

@@ -578,7 +578,7 @@ def test_expiry_that_the_login_cannot_enforce_stays_recorded(db: Database) -> No
     databases = {db.name: {"roles": [{"name": "x", "login": True}]}, crm: {"schemas": [{"name": "new"}]}}
     for sql in (['ALTER ROLE "x" LOGIN', 'CREATE SCHEMA "new"'], []):
         result = db.reconcile(databases=databases, login_db=None, **admin)
-        assert "membership of a in g" in result.text
+        assert 'membership of "a" in "g"' in result.text
         assert result.sql == sql
     assert db.reconcile("roles: [{name: x}]").changed
     assert not db.value("SELECT pg_has_role('a', 'g', 'MEMBER')")

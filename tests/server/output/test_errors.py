@@ -6,7 +6,6 @@
 
 from __future__ import annotations
 
-import os
 import re
 import socket
 from pathlib import Path
@@ -14,7 +13,8 @@ from pathlib import Path
 import pytest
 import yaml
 
-from tests.support.harness import COLLECTIONS, UNCONNECTED, Database
+from tests.support.harness import UNCONNECTED, Database
+from tests.support.harness.runners import module_environment
 from tests.support.old_server import OldServer
 from tests.support.output_files import OutputFiles
 from tests.support.servers import PASSWORD
@@ -314,7 +314,7 @@ def test_invalid_value_is_reported_with_its_option(db: Database, option: str, va
 def test_failure_of_a_separate_process_is_one_json_object(db: Database) -> None:
     program = db.runner.start_process(
         db.build_arguments("roles: [{name: none}]"),
-        {**os.environ, "PYTHONPATH": str(COLLECTIONS)},
+        module_environment(),
         "pg_role_reconcile",
         (),
     )

@@ -187,4 +187,4 @@ def test_revoking_from_an_owner_warns_only_if_an_entry_names_the_object(db: Data
     every = absent % "'*'"
     assert not db.converge(f"{roles}[{every}, {present}]").warnings
     warnings = db.converge(f"{roles}[{absent % 't2'}]", ignore_roles="*").warnings
-    assert [warning for warning in warnings if "o owns s.t2" in warning]
+    assert [warning for warning in warnings if 'role "o", which owns s.t2' in warning]

@@ -36,7 +36,7 @@ def test_run_waits_for_the_advisory_lock(db: Database) -> None:
 
 def test_long_wait_is_reported_with_the_blocking_session(db: Database) -> None:
     other = holder(db, ACQUIRE_RUN_LOCK, application_name="nightly run")
-    result = db.fails(APP, "lock_timeout", "another run".capitalize(), "nightly run", check_too=False, lock_timeout=1)
+    result = db.fails(APP, "lock_timeout", "advisory lock", "nightly run", check_too=False, lock_timeout=1)
     assert f"session {other.info.backend_pid} of postgres" in result.msg
     assert result.sqlstate == "55P03"
 
@@ -255,7 +255,7 @@ def test_different_plan_is_refused(db: Database) -> None:
     plan = {db.name: {"digest": planned.plan_digest, "access_changes": planned.access_changes, "sql": planned.sql}}
     changed = {"roles": [*APP["roles"], {"name": "other"}]}
     result = db.fails(changed, "not_approved", "is stale", plan=plan)
-    assert "approved: new: role other will be created (Run" in result.msg, result.msg
+    assert "is stale: added: role other will be created. Hint: Run" in result.msg, result.msg
     assert result.planned_sql == ['CREATE ROLE "app" LOGIN', 'CREATE ROLE "other"']
 
 
@@ -266,7 +266,7 @@ def test_statements_without_effect_are_compared_with_the_approved_ones(db: Datab
     db.sql("GRANT DELETE ON s.u TO a")
     plan = {db.name: {"digest": planned.plan_digest, "sql": planned.sql}}
     result = db.reconcile("schemas: [{name: s}]", plan=plan)
-    assert 'approved: new: REVOKE DELETE ON TABLE "s"."u" FROM "a" (Run' in result.msg, result.msg
+    assert 'is stale: added: REVOKE DELETE ON TABLE "s"."u" FROM "a". Hint: Run' in result.msg, result.msg
 
 
 def test_approval_does_not_cover_a_member_added_later(db: Database) -> None:

@@ -53,7 +53,7 @@ class Company:
         seen.add(group)
         found: set[str] = set()
         for member in self.members[group]:
-            found |= self.list_people(member, seen) if member in self.members else {member}
+            found |= self.list_users(member, seen) if member in self.members else {member}
         return found & set(self.users)
 
     def write(self) -> str:
@@ -129,7 +129,7 @@ def test_company_directory_is_synchronized(db: Database, directory: slapd.Direct
     (tmp_path / "shop.yml").write_text("roles: [{name: shop_editor}, {name: shop_reader}]", encoding="utf-8")
 
     def check() -> None:
-        editors, readers = company.list_people("g20"), company.list_people("g21") | company.list_people("g22")
+        editors, readers = company.list_users("g20"), company.list_users("g21") | company.list_users("g22")
         assert list_members(db, "shop_editor") == editors
         assert list_members(db, "shop_reader") == readers
         assert list_members(db, "staff") == editors | readers
@@ -153,7 +153,7 @@ def test_company_directory_is_synchronized(db: Database, directory: slapd.Direct
         company.users = full
         check()
 
-    gone = sorted(company.list_people("g20"))[0]
+    gone = sorted(company.list_users("g20"))[0]
     company.users = [user for user in full if user != gone]
     session = db.connect(gone)
     directory.load(company.write())

@@ -63,7 +63,7 @@ def report_of(
     name = database or state.server.database
     rows = render(collect_lines([run]), (), applied=False).changes
     address = f"{name}@db.example.com:5432"
-    report = build_report(
+    report: dict[str, Any] = build_report(
         run, policy, mode=chosen.mode, check_mode=True, address=address, leaks=leaks, summary_rows=rows
     )
     report["access"]["database"] = name

@@ -73,7 +73,8 @@ class TaskDatabase(Catalog):
         A dict with the key ``module`` holds the options of that module.
         """
         if isinstance(manifest, dict) and "module" in manifest:
-            return self.build_task_arguments(**{**options, **manifest})
+            mode = {"check": check, "diff": diff, "verbosity": verbosity, "remote_tmp": remote_tmp, "local": local}
+            return self.build_task_arguments(**{**mode, **options, **manifest})
         given = yaml.safe_load(manifest) if isinstance(manifest, str) else manifest
         if isinstance(given, list):
             given = {"manifest": given}
@@ -213,9 +214,8 @@ class TaskDatabase(Catalog):
 
     def start_reconcile(self, manifest: Manifest | None = None, *, check: bool = False, **options: Any) -> Background:
         """Start the module without waiting for it."""
-        program = self.runner.start_process(
-            self.build_arguments(manifest, check=check, **options), module_environment(), MODULE, ()
-        )
+        arguments = self.build_arguments(manifest, check=check, **options)
+        program = self.runner.start_process(arguments, module_environment(), get_module(arguments))
         self._processes.append(program)
         return Background(program)
 

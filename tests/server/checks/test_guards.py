@@ -172,7 +172,7 @@ def test_membership_that_changes_the_authentication_method_is_guarded(db: Databa
 def test_pg_hba_conf_is_read(db: Database) -> None:
     with db.connection.transaction():
         rules = read_hba_rules(db.connection)
-    assert [(rule.where[0], rule.how) for rule in rules][:2] == [("local", ("trust",)), ("host", ("md5",))]
+    assert [(rule.client[0], rule.method) for rule in rules][:2] == [("local", ("trust",)), ("host", ("md5",))]
     assert rules[0].databases == rules[0].users == {"all"}
 
 

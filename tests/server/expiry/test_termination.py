@@ -14,6 +14,7 @@ import pytest
 from tests.support.harness import Database, Result
 from tests.support.state_store import (
     EXPIRED_ONLY,
+    REVOKE_TEMPORARY_ACCESS,
     SOON,
     AdminLogin,
     create_shop,
@@ -197,4 +198,4 @@ def test_transaction_without_table_locks_cannot_keep_a_membership(db: Database, 
     assert db.reconcile(temporary_access(1), **admin).changed
     ann = db.connect("ann", autocommit=False)
     ann.execute("SELECT s.f()")
-    check_terminated(db.reconcile(temporary_access(0), **admin), ann)
+    check_terminated(db.reconcile(REVOKE_TEMPORARY_ACCESS, **admin), ann)

@@ -209,7 +209,7 @@ def test_role_reached_by_set_role_is_a_user(db: Database, inherit: str) -> None:
     manifest = {"schemas": [{"name": "api"}], "grants": [grant("staff", "SELECT", "api", future=False)]}
     db.fails(
         manifest,
-        "guard",
+        "unsafe_plan",
         "guest (undeclared) will lose SELECT on api.news",
         "gateway can SET ROLE to guest",
         check_too=False,

@@ -348,6 +348,6 @@ def test_changing_the_admin_logins_own_password_causes_a_warning(db: Database) -
     """The next run cannot log in with the old one."""
     manifest = declare_password("n3w one", name="adm", createrole=True)
     assert any(
-        "the password of adm changes" in text
+        'changes the password of "adm"' in text
         for text in db.reconcile(manifest, check=True, **db.create_admin(), **K).warnings
     )

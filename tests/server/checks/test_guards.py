@@ -163,7 +163,7 @@ def test_membership_that_changes_the_authentication_method_is_guarded(db: Databa
 
     db.fails(declare("ann", "master"), "self_protection", "master", "rds_iam", login_user="master")
     result = db.reconcile(declare("ann"), check=True, login_user="master")
-    text = "would become subject to the pg_hba.conf rules for members of rds_iam"
+    text = "ann will become subject to the pg_hba.conf rules for members of rds_iam"
     assert f"  - {text}" in result.summary
     # A superuser can read pg_hba.conf, which does not mention the role here.
     assert text not in str(db.reconcile(declare("ann"), check=True))

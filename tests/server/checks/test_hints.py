@@ -49,7 +49,7 @@ def test_hint_for_an_unsupported_privilege_does_not_suggest_all(
 def test_hint_for_set_false_does_not_suggest_an_attribute(db: Database) -> None:
     manifest = "roles: [{name: g}, {name: m}]\nmemberships: [{role: g, members: [{name: m, set: false}]}]"
     failed = db.fails(manifest, "unsupported_version", "set: false requires PostgreSQL 16")
-    assert failed.problems[0]["hint"] == "Remove the option, or the membership."
+    assert failed.problems[0]["hint"].startswith("Remove the option or the membership. ")
 
 
 @pytest.mark.versions(max=15)
@@ -59,7 +59,7 @@ def test_hint_for_a_contradicting_option_names_the_attribute(db: Database, membe
         f"roles: [{{name: g}}, {{name: %s}}]\nmemberships: [{{role: g, members: [{{name: m, inherit: {option}}}]}}]"
     )
     failed = db.fails(manifest % member, "unsupported_version", f"inherit: {option} requires PostgreSQL 16")
-    assert failed.problems[0]["hint"] == f"Remove the option, or declare inherit: {option} for the role m."
+    assert failed.problems[0]["hint"].startswith(f'Remove the option, or set inherit: {option} on role "m" ')
     db.converge(manifest % f"m, inherit: {option}")
 
 

@@ -189,7 +189,7 @@ def test_blocking_prepared_transaction_is_reported(server: Cluster, runner: Runn
         assert result.error_code == "lock_timeout", result
         assert "prepared transaction 'a' of eve" in result.msg
         assert "ROLLBACK PREPARED 'a'" in result.hint
-        assert any("prepared transaction 'a' of eve holds the lock" in text for text in result.warnings)
+        assert any("prepared transaction 'a' of eve holds the reconciliation" in text for text in result.warnings)
         db.sql("ROLLBACK PREPARED 'a'")
 
 

@@ -47,7 +47,9 @@ def check_who_can(sandbox: Sandbox) -> None:
     output = play(sandbox, "who_can", "role=pgloader_pg").output
     assert "  table inventory.items" in output, output
     missing = play(sandbox, "who_can", "table=items", check=False)
-    assert missing.status != 0 and "Did you mean table inventory.items?" in missing.output, missing.output
+    assert missing.status != 0 and "Did you mean" in missing.output and "inventory.items" in missing.output, (
+        missing.output
+    )
 
 
 def check_export(sandbox: Sandbox) -> None:

@@ -98,7 +98,7 @@ def test_only_the_approved_plan_is_applied(controller: Controller, db: Database,
     db.sql("CREATE TABLE inventory.new (id int); GRANT INSERT ON inventory.new TO intern")
     job = controller.run(applying)
     assert (job.status, job.result["error_code"]) == ("failed", "not_approved"), job.output
-    assert "new: intern (undeclared) will lose INSERT on inventory.new" in job.text
+    assert "added: intern (undeclared) will lose INSERT on inventory.new" in job.text
     db.sql("DROP TABLE inventory.new")
     assert controller.run(applying).status == "successful"
     assert read_roles(db)

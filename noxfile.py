@@ -65,7 +65,6 @@ CI_TARGETS = (
 
 #: The tests that depend on the release of ansible-core.
 CORE_TESTS = (
-    "tests/unit/plugins/action",
     "tests/unit/plugins/plugin_utils",
     "tests/server/execution/test_controller_and_host.py",
     "tests/server/passwords/test_secrets.py::test_playbook_shows_and_keeps_no_password",

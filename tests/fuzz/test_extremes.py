@@ -191,8 +191,8 @@ BOMBS = {
 @pytest.mark.parametrize("text", BOMBS.values(), ids=BOMBS)
 def test_bomb(text: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     # Oversized inputs may take longer, but time and memory must stay bounded.
-    monkeypatch.setattr("caller.SECONDS", 20)
-    monkeypatch.setattr("caller.MEGABYTES", 600)
+    monkeypatch.setattr("tests.support.fuzz.caller.SECONDS", 20)
+    monkeypatch.setattr("tests.support.fuzz.caller.MEGABYTES", 600)
     assert call_with_file(_write_file(text.encode())(tmp_path)).outcome == "manifest_invalid"
 
 
@@ -245,8 +245,8 @@ MUCH: dict[str, dict[str, Any]] = {
 @pytest.mark.parametrize(("number", "arguments"), list(enumerate(MUCH.values())), ids=MUCH)
 def test_enormous_values(number: int, arguments: dict[str, Any], monkeypatch: pytest.MonkeyPatch) -> None:
     # This includes Ansible's own validation.
-    monkeypatch.setattr("caller.SECONDS", 20)
-    monkeypatch.setattr("caller.MEGABYTES", 600)
+    monkeypatch.setattr("tests.support.fuzz.caller.SECONDS", 20)
+    monkeypatch.setattr("tests.support.fuzz.caller.MEGABYTES", 600)
     answer = call_with_options(**arguments)
     assert answer.outcome == ("connection_failed" if number < FINE else "manifest_invalid"), answer.output[:2000]
     assert MARKER not in answer.output

@@ -85,7 +85,7 @@ def test_timestamps() -> None:
     assert format_iso_timestamp(parse_catalog_timestamp("253402300800000000")) is None
     assert format_iso_timestamp("-infinity") is None
     for instant in map(from_microseconds, (0, -1, 1234567890123456, -62135596800000000, 253402300799999999)):
-        assert CHECKS["instant"](format_iso_timestamp(instant)) == instant
+        assert CHECKS["timestamp"](format_iso_timestamp(instant)) == instant
 
 
 def test_generic_provider_role_names_are_reserved_only_on_that_provider() -> None:

@@ -230,7 +230,7 @@ def test_locks_are_counted_per_database(server: Cluster, runner: Runner) -> None
             other.execute("CREATE SCHEMA s AUTHORIZATION old; SET ROLE old")
             other.execute(MAKE.format(tables=30).replace("(a int)", "(a int PRIMARY KEY, b text)"))
         (warning,) = get_lock_warnings(db.converge(manifest))
-        assert "about 121 locks in one transaction in database other" in warning
+        assert 'about 121 locks in one transaction in database "other"' in warning
 
 
 # ---- comparison with the server

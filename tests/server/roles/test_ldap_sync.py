@@ -142,7 +142,7 @@ def test_company_directory_is_synchronized(db: Database, directory: slapd.Direct
     full = company.users
     for users, limit, message in (
         ([], "unlimited", "search results contain no active users"),
-        (full[::2], "unlimited", "staff would lose"),
+        (full[::2], "unlimited", 'role "staff" would lose'),
         (full, "1000", "Size limit exceeded"),
     ):
         company.users = users

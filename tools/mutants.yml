@@ -117,7 +117,7 @@ access/compare_access.py:
   - fault: A missing prerequisite hides a gain that the role can use
     in: _find_transition
     replace: return _prefer_changed(direct, fallback)
-    with: return fallback
+    with: return working
     tests: tests/server/access/test_indirect_access.py::test_missing_prerequisite_does_not_hide_a_gain
 
 access/view_access.py:
@@ -306,13 +306,6 @@ planner/diff/roles/attributes.py:
     replace: if name not in declared.config
     with: if name in declared.config and not declared.config[name]
     tests: tests/unit/plugins/module_utils/_engine/planner/diff/test_settings.py::test_changed_settings_are_set_and_undeclared_ones_are_reset
-
-planner/diff/schemas.py:
-  - fault: default_owner reassigns schemas that belong to another role
-    in: find_schema_changes
-    replace: _find_role(declared.owner, snapshot)
-    with: _find_role(declared.create_owner, snapshot)
-    tests: tests/server/manifest/test_pgroles_files.py
 
 planner/diff/databases.py:
   - fault: A file for one database is applied to another one
@@ -851,7 +844,7 @@ reconcile/planning.py:
   - fault: An approved plan that runs DROP OWNED in other databases is rejected as stale
     in: compose_outcome
     replace: options.planning.policy, sql, statements
-    with: 'options.planning.policy, sql[len(progress.sql) :], statements'
+    with: 'options.planning.policy, sql[-1:], statements[-1:]'
     tests: tests/server/retirement/test_retirements_in_all_databases.py::test_approved_plan_covers_other_databases
 
 reconcile/apply/verify.py:
@@ -885,7 +878,7 @@ reconcile/validate/approval.py:
     in: _matches_any
     replace: saved.get("digest") == digest
     with: saved.get("digest")
-    tests: tests/server/resilience/test_unattended.py::test_approved_plan_is_applied
+    tests: tests/server/resilience/test_unattended.py::test_different_plan_is_refused
   - fault: A plan with only state changes needs no approval
     in: check_approval
     replace: ' or content["state"]'

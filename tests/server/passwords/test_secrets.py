@@ -739,8 +739,9 @@ def test_secret_in_the_plan_is_an_error(db: Database, output: OutputFiles, words
         {"roles": [eve, {"name": "r", "login": True}], "passwords": {"r": words}},
     ):
         for check in (True, False):
-            result = db.reconcile(check=check, **options, **secret)
+            result = db.reconcile(secret, check=check, **options)
             assert result.error_code == "manifest_invalid", result
+            assert "the plan contains one of the task's passwords" in result.msg, result
             messages.add(json.dumps([result.msg, result.problems, result.get("planned_sql")]))
     assert len(messages) == 1
     assert words not in messages.pop()

@@ -18,7 +18,7 @@ from ...model.snapshot import RoleRef, Schema, Snapshot
 
 
 def find_schema_changes(policy: Policy, snapshot: Snapshot) -> list[Change]:
-    """Return the changes that create schemas or change their owners. ``default_owner`` applies only to new schemas."""
+    """Return the changes that create schemas or change their owners."""
     changes: list[Change] = []
     for declared in policy.schemas.values():
         schema = snapshot.schema_named(declared.name)

@@ -18,10 +18,11 @@ from ..db.database import Database
 from ..explain.model import DIRECT, PENDING, Explanation
 from ..explain.questions import explain_access
 from ..model.changes import Plan, SkippedChange
-from ..model.options import DEFAULT_STATE_DB, Options, Planning, Selection
+from ..model.options import Options, Planning, Selection
 from ..model.policy import Policy
-from ..model.records import Records, StoreStatus
+from ..model.records import Records
 from ..model.snapshot import Snapshot
+from ..planner.checks.store import warn_about_unreadable_store
 from ..planner.decision import Decision
 from ..planner.plan import find_differences
 from ..result.server import list_names
@@ -89,7 +90,8 @@ def read_current_access(
         snapshot = add_unmanaged_objects(db.connection, inspection.snapshot, inspection.scope, ())
         db.journal.redactor.allow(lambda: list_names(snapshot))
         evidence = look_up_usage(db, store, inspection.records.status, inspection.snapshot)
-    _warn_about_store(db, inspection.records.status)
+    for warning in warn_about_unreadable_store(inspection.records.status, needed=False):
+        db.warn(warning)
 
     decision = _compare_with_manifest(db, inspection, snapshot)
     usage = UsageReport(evidence, inspection.snapshot)
@@ -97,13 +99,6 @@ def read_current_access(
     for explanation in explain_access(roles, tables, snapshot, decision, inspection.lookups):
         privileges += _add_usage(explanation, usage, snapshot)
     return CurrentAccess(snapshot, inspection.records, privileges, usage.since)
-
-
-def _warn_about_store(db: Database, status: StoreStatus) -> None:
-    # Some services have no "postgres" database, which must not affect users who do not need the store.
-    is_expected = status.reachable or status.database != DEFAULT_STATE_DB
-    if status.read_problem is not None and is_expected:
-        db.warn(f"recorded expiries and temporary access were not evaluated: {status.read_problem.text}")
 
 
 def _compare_with_manifest(db: Database, inspection: Inspection, snapshot: Snapshot) -> Decision:

@@ -54,8 +54,8 @@ def check_store_use(
         is_locked = status.read_problem.code == "lock_timeout"
         if needed or (is_locked and select(plan.changes, SetPassword)):
             problems.append(status.read_problem)
-        if _deserves_warning(status, needed=needed, fails_on_problems=fails_on_problems):
-            warnings.append(f"recorded expiries and temporary access were not evaluated: {status.read_problem.text}")
+        if not (needed and fails_on_problems):
+            warnings += warn_about_unreadable_store(status, needed=needed)
     else:
         exists = status.exists or bool(select(assumed, CreateStore))
         if not exists and _needs_creation(decision, mode):
@@ -79,12 +79,13 @@ def _needs_creation(decision: Decision, mode: str) -> bool:
     return decision.desired.allows_temporary_access and mode != "expired_only"
 
 
-def _deserves_warning(status: StoreStatus, *, needed: bool, fails_on_problems: bool) -> bool:
-    """Return whether to warn about a store that cannot be read."""
-    if needed:
-        return not fails_on_problems
+def warn_about_unreadable_store(status: StoreStatus, *, needed: bool) -> list[str]:
+    """Return a warning if the store cannot be read. ``needed`` is whether the task depends on its records."""
     # Some services have no "postgres" database, which must not affect users who do not need the store.
-    return status.reachable or status.database != DEFAULT_STATE_DB
+    is_relevant = needed or status.reachable or status.database != DEFAULT_STATE_DB
+    if status.read_problem is None or not is_relevant:
+        return []
+    return [f"recorded expiries and temporary access were not evaluated: {status.read_problem.text}"]
 
 
 def _warn_about_stale_fingerprints(plan: Plan, status: StoreStatus) -> list[str]:

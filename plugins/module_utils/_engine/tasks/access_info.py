@@ -10,7 +10,6 @@ from __future__ import annotations
 
 import json
 from collections.abc import Sequence
-from contextlib import closing
 from typing import Any
 
 from ..catalog.cluster import read_identity
@@ -25,7 +24,6 @@ from ..reconcile.temporary_access import list_recorded_memberships
 from ..result.return_values import list_temporary_memberships
 from ..result.server import describe_server
 from ..result.summary import list_temporary_access
-from ..store.store import Store
 from .specs.access_info import ACCESS_INFO_OPTIONS
 from .task import Task
 
@@ -71,7 +69,7 @@ class AccessInfoTask(Task):
         params = self.params
         with db.read_only():
             identity = read_identity(db.connection)
-        with closing(Store(db, identity, params["state_db"], params["state_owner"])) as store:
+        with self.open_store(db, identity) as store:
             return read_current_access(db, store, policy, identity.clock, params["roles"], params["tables"])
 
     def _list_temporary_access(self, access: CurrentAccess) -> list[dict[str, Any]]:

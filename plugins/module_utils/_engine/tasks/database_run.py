@@ -9,7 +9,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from contextlib import closing, contextmanager
+from contextlib import contextmanager
 from datetime import datetime
 from typing import Any
 
@@ -67,7 +67,6 @@ class DatabaseRun:
         Raises:
             Failure: The connection or the block failed. The failure includes the manifest's line numbers.
         """
-        params = self._task.params
         with self._task.connect(self._name) as db:
             try:
                 with db.read_only():
@@ -75,7 +74,7 @@ class DatabaseRun:
                 check_cluster(identity.system_identifier, self.options.guards.expected_system_identifier)
                 if self.cutoff is None:
                     self.cutoff = identity.clock
-                with closing(Store(db, identity, params["state_db"], params["state_owner"])) as store:
+                with self._task.open_store(db, identity) as store:
                     yield db, store
             except Failure as failure:
                 raise failure.with_lines(self.policy.line_numbers) from None

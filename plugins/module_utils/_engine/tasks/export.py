@@ -10,7 +10,6 @@ from __future__ import annotations
 
 import json
 from collections.abc import Sequence
-from contextlib import closing
 from typing import Any
 
 from ..catalog.cluster import read_identity
@@ -27,7 +26,6 @@ from ..export.model import ExportedManifest, Selection
 from ..export.omissions import list_warnings, summarize_omissions
 from ..model.snapshot import Snapshot
 from ..result.server import describe_server, list_names
-from ..store.store import Store
 from .specs.export import EXPORT_OPTIONS
 from .task import Task
 
@@ -63,7 +61,7 @@ class ExportTask(Task):
         redactor = self.journal.redactor
         snapshot, extras = read_catalog(db.connection)
         identity = read_identity(db.connection)
-        with closing(Store(db, identity, params["state_db"], params["state_owner"])) as store:
+        with self.open_store(db, identity) as store:
             records = store.read(snapshot)
         snapshot = snapshot.with_fingerprints(records.fingerprints)
         redactor.allow(lambda: list_names(snapshot))

@@ -9,6 +9,7 @@
 from __future__ import annotations
 
 import os
+from contextlib import AbstractContextManager, closing
 from typing import Any, ClassVar
 
 from ..common.failure import Failure
@@ -20,6 +21,8 @@ from ..db.journal import Journal
 from ..db.settings import ConnectionSettings
 from ..model.policy_json import dump_policy
 from ..model.scripts import SavedUndoScripts, UndoLog
+from ..model.snapshot import Identity
+from ..store.store import Store
 from ..validation.options import Options
 from .argument_secrets import find_login_secrets, find_secrets
 from .arguments import read_params
@@ -107,6 +110,10 @@ class Task:
         if self.params.get("standbys") is not None:
             settings["standbys"] = tuple(self.params["standbys"])
         return Database.open(login, ConnectionSettings(self.request.check_mode, **settings), self.journal)
+
+    def open_store(self, db: Database, identity: Identity) -> AbstractContextManager[Store]:
+        """Return a context with the state store that ``state_db`` and ``state_owner`` name, and close it on exit."""
+        return closing(Store(db, identity, self.params["state_db"], self.params["state_owner"]))
 
 
 def _make_redactor(request: Request) -> Redactor:

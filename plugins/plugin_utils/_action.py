@@ -26,7 +26,7 @@ from ansible.utils.display import Display
 
 from ..module_utils._engine.tasks.argument_secrets import find_maskable_secrets
 from ..module_utils._engine.tasks.protocol import Request, Response
-from ._controller.task import ControllerTask, Executor, Invocation
+from ._controller.task import ControllerTask, Executor, Invocation, join_summaries
 from ._loading.file_reader import read_manifest_files
 
 try:
@@ -269,7 +269,6 @@ def _name_inventory_host(result: dict[str, Any], host: str) -> None:
         if result["summary"]:
             result["summary"] = [f"[{host}] {result['summary'][0]}", *result["summary"][1:]]
         return
-    result["summary"] = []
     for database in databases.values():
         _name_inventory_host(database, host)
-        result["summary"] += database["summary"]
+    join_summaries(result)

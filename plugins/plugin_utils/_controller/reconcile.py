@@ -23,7 +23,7 @@ from ...module_utils._engine.tasks.specs.reconcile import RECONCILE_OPTIONS
 from .._loading.compile import compile_policies
 from .._rendering.output_directory import OutputDirectory
 from .._rendering.reports import write_reports
-from .task import ControllerTask, Executor
+from .task import ControllerTask, Executor, join_summaries
 from .undo_handshake import apply_with_undo_scripts
 
 
@@ -107,10 +107,3 @@ class ReconcileController(ControllerTask):
 
     def _warn_in(self, result: dict[str, Any], text: str) -> None:
         result.setdefault("warnings", []).append(escape_invisible(self.redactor.mask_leaks(text)))
-
-
-def join_summaries(result: dict[str, Any]) -> None:
-    """Rebuild the top-level summary of a result with several databases from their summaries."""
-    result["summary"] = []
-    for database in result["databases"].values():
-        result["summary"] += database["summary"]

@@ -155,3 +155,10 @@ class ControllerTask:
             public_names=tuple(sorted(set(find_names(self.arguments)))),
         )
         return self.complete_request(request)
+
+
+def join_summaries(result: dict[str, Any]) -> None:
+    """Rebuild the top-level summary of a result with several databases from their summaries."""
+    result["summary"] = []
+    for database in result["databases"].values():
+        result["summary"] += database["summary"]

@@ -4,21 +4,12 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Split a manifest option into its parts: inline dicts of sections, and files from ``read_manifest_files``."""
+"""Recognize the files among the parts of the ``manifest`` option."""
 
 from __future__ import annotations
 
 from collections.abc import Mapping
 from typing import Any
-
-
-def list_parts(manifest: Any) -> list[Any]:
-    """Return the parts of a manifest, which can be a list, a single part or None."""
-    if manifest is None:
-        return []
-    if isinstance(manifest, list):
-        return manifest
-    return [manifest]
 
 
 def is_file(part: Any) -> bool:

@@ -12,11 +12,12 @@ from collections.abc import Mapping
 from typing import Any
 
 from ...module_utils._engine.common.formatting import describe_value, join_path
+from ...module_utils._engine.common.nested import as_list
 from ...module_utils._engine.common.secrets import Secrets
 from ...module_utils._engine.manifest.declarations import Declarations
 from ...module_utils._engine.manifest.sections import add_sections
 from .file_sources import add_files
-from .parts import is_file, list_parts
+from .parts import is_file
 
 
 def read_declarations(arguments: Mapping[str, Any], secrets: Secrets, database: str | None = None) -> Declarations:
@@ -47,7 +48,7 @@ def read_declarations(arguments: Mapping[str, Any], secrets: Secrets, database: 
 
 def _label_parts(option: str, manifest: Any) -> list[tuple[str, Any]]:
     """Return each part with its path. The path has an index only if there are several inline parts."""
-    parts = list_parts(manifest)
+    parts = as_list(manifest)
     inline_count = sum(not is_file(part) for part in parts)
     if inline_count <= 1:
         return [(option, part) for part in parts]
@@ -72,5 +73,5 @@ def _list_database_files(arguments: Mapping[str, Any]) -> list[str]:
     databases = arguments.get("databases") or {}
     paths = []
     for manifest in databases.values():
-        paths += [part["file"] for part in list_parts(manifest) if is_file(part)]
+        paths += [part["file"] for part in as_list(manifest) if is_file(part)]
     return paths

@@ -17,6 +17,15 @@ from typing import Any
 _COLLECTION_START = re.compile(r"\s*[\[{]")
 
 
+def as_list(value: Any) -> list[Any]:
+    """Return a value that is a list, a single item or None as a list."""
+    if value is None:
+        return []
+    if isinstance(value, list):
+        return value
+    return [value]
+
+
 def iter_scalars(value: Any, keys: bool = False) -> Iterator[Any]:
     """Yield every string, number, boolean and None in a value of any depth, in no particular order.
 

@@ -14,6 +14,7 @@ from typing import Any, Callable, NamedTuple
 
 from ..common.grouping import group_by, select
 from ..common.names import is_valid_label
+from ..common.nested import as_list
 from ..common.yaml_text import Entry
 from ..model.acl import Acl
 from ..model.acl import Entry as AclEntry
@@ -22,7 +23,7 @@ from ..model.changes import Revoke, RevokeDefault
 from ..model.snapshot import Snapshot
 from ..model.statement import SHOWN
 from ..usage.report import UsageReport, format_usage
-from .grant_entries import MANIFEST_TYPES, GrantEntries, as_list, order_privileges, unwrap_single
+from .grant_entries import MANIFEST_TYPES, GrantEntries, order_privileges, unwrap_single
 
 #: The first words of usage descriptions. Unused privileges come first, because they are the easiest to revoke.
 _USAGE_ORDER = ("not_seen", "unknown", "used")

@@ -13,6 +13,7 @@ from collections import defaultdict
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from typing import Any, NamedTuple
 
+from ..common.nested import as_list
 from ..common.patterns import matches
 from ..common.privileges import COVERS, KINDS, PUBLIC
 from ..common.yaml_text import Entry
@@ -197,15 +198,6 @@ def unwrap_single(values: Sequence[Any]) -> Any:
     if len(values) == 1:
         return values[0]
     return list(values)
-
-
-def as_list(value: Any) -> list[Any]:
-    """Return a value that is a list, a single item or None as a list."""
-    if value is None:
-        return []
-    if isinstance(value, list):
-        return value
-    return [value]
 
 
 def _update_index(index: _Index, other: _Index) -> None:

@@ -13,6 +13,7 @@ from typing import Any
 
 from ...common.grouping import group_by
 from ...common.names import describe_object
+from ...common.nested import as_list
 from ...common.problems import join_names, truncate_text
 from ...explain.matrix import EXTENTS, NO_SCHEMA, MatrixCell
 from ...explain.model import EVERYTHING, GAINED, LOST, ROLE, UNCHANGED, ComparedRole, Explanation
@@ -21,7 +22,6 @@ from ...model.policy import Policy
 from ...model.snapshot import Role, Snapshot
 from ...model.statement import SHOWN
 from ..counts import count_suppressed
-from ..grant_entries import as_list
 from ..outcome import Outcome
 from ..reasons import list_reasons
 from ..skipped_changes import list_skipped_changes

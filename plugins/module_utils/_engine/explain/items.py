@@ -14,7 +14,7 @@ from typing import Any
 from ..common.names import describe_object
 from ..common.problems import join_names
 from ..model.statement import SHOWN
-from .model import EVERYTHING, Explanation
+from .model import EVERYTHING, Explanation, HeldPrivilege
 
 
 def build_items(explanations: Iterable[Explanation], *, brief: bool) -> list[dict[str, Any]]:
@@ -48,6 +48,13 @@ def describe_privilege(explanation: Explanation, *, brief: bool) -> dict[str, An
         "objects": listed,
         "count": len(labels),
         "privilege": held.privilege,
+        **describe_source(held),
+    }
+
+
+def describe_source(held: HeldPrivilege) -> dict[str, Any]:
+    """Return how a role holds a privilege, with the keys that ``privileges`` and the HTML report share."""
+    return {
         "grant_option": held.grant_option,
         "grantor": held.grantor,
         "source": held.source,

@@ -15,6 +15,7 @@ from ...common.grouping import group_by
 from ...common.names import describe_object
 from ...common.nested import as_list
 from ...common.problems import join_names, truncate_text
+from ...explain.items import describe_source
 from ...explain.matrix import EXTENTS, NO_SCHEMA, MatrixCell
 from ...explain.model import EVERYTHING, GAINED, LOST, ROLE, UNCHANGED, ComparedRole, Explanation
 from ...explain.overview import MAX_CHAINS, AccessOverview
@@ -181,13 +182,7 @@ def _describe_privileges(group: Sequence[Explanation]) -> Item:
         "objects": names,
         "count": len(first.objects),
         "privileges": [explanation.held.privilege for explanation in group],
-        "grant_option": held.grant_option,
-        "grantor": held.grantor,
-        "source": held.source,
-        "via": list(held.via),
-        "set_role": held.set_role,
-        "status": held.status,
-        "entry": held.entry,
+        **describe_source(held),
         "plan": held.plan,
     }
 

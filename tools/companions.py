@@ -9,6 +9,7 @@ Everything is unpacked under `.build/companions/`, once. Each `fetch_*` function
 
 from __future__ import annotations
 
+import ctypes.util
 import os
 import re
 import shutil
@@ -135,6 +136,35 @@ def fetch_ldap2pg(log: TextIO) -> Path:
             python = directory / "bin" / "python"
             _run(log, python, "-m", "pip", "install", "--quiet", "--no-deps", f"ldap2pg=={_LDAP2PG_VERSION}")
     return program
+
+
+def fetch_psycopg(version: str, python: Path, log: TextIO) -> Path:
+    """Return a directory for PYTHONPATH with a release of psycopg in pure Python, which uses the system's libpq.
+
+    Args:
+        version: The release.
+        python: An interpreter with pip.
+        log: Receives pip's output.
+    """
+    if not ctypes.util.find_library("pq"):
+        raise Unavailable("libpq is not installed")
+    directory = _DIRECTORY / f"psycopg-{version}"
+    with hold_lock("companion-psycopg"):
+        if not directory.is_dir():
+            _DIRECTORY.mkdir(parents=True, exist_ok=True)
+            with tempfile.TemporaryDirectory(dir=_DIRECTORY) as scratch:
+                options = ("--disable-pip-version-check", "--quiet", "--no-deps", "--only-binary", ":all:")
+                unpacked = Path(scratch) / "unpacked"
+                _run(log, python, "-m", "pip", "install", *options, "--target", unpacked, f"psycopg=={version}")
+                unpacked.rename(directory)
+    return directory
+
+
+def fetch_sshd(log: TextIO) -> Path:
+    """Return the path of the SSH server. Its libraries and Debian's psycopg are unpacked with it."""
+    _require_programs("ssh", "ssh-keygen")
+    packages = ("openssh-server", "openssh-sftp-server", "python3-psycopg", "python3-typing-extensions")
+    return _fetch_from_debian("usr/sbin/sshd", packages, log)
 
 
 def fetch_slapd(log: TextIO) -> Path:

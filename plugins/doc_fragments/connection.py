@@ -83,7 +83,7 @@ options:
     type: str
 requirements:
   - Python 3.9 or later on the host where the module runs
-  - psycopg 3.2.1 or later on the host where the module runs
+  - psycopg 3.1.7 or later on the host where the module runs
   - PostgreSQL 15 to 19
 notes:
   - Omitted connection options fall back to libpq's environment variables, including E(PGSERVICE). An empty option or

@@ -62,7 +62,8 @@ class CollectionAction(ActionBase):  # type: ignore[misc]
 
         environment = self._get_environment()
         executor = self._choose_executor(variables, environment, host)
-        invocation = Invocation(arguments, self.check_mode, bool(self._task.diff), host, environment)
+        runs_on = self._describe_machine(host)
+        invocation = Invocation(arguments, self.check_mode, bool(self._task.diff), host, environment, runs_on)
         result: dict[str, Any] = {}
         try:
             result = self.CONTROLLER(invocation).run(executor)
@@ -135,6 +136,14 @@ class CollectionAction(ActionBase):  # type: ignore[misc]
         for name, value in task_environment.items():
             environment[name] = str(value)
         return environment
+
+    def _describe_machine(self, host: str) -> str:
+        """Return the machine on which the task of an inventory host talks to PostgreSQL, as messages name it."""
+        if self._connection.transport == "local":
+            return f'the controller (inventory host "{host}")'
+        if self._task.delegate_to and self._task.delegate_to != host:
+            return f'host "{self._task.delegate_to}" (delegated from "{host}")'
+        return f'host "{host}"'
 
     def _choose_executor(self, variables: dict[str, Any], environment: Mapping[str, str], host: str) -> Executor:
         reason = self._find_reason_for_module(variables)

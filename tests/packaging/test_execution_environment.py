@@ -28,7 +28,7 @@ def test_requirements_match_the_modules() -> None:
     needed = {requirement.name: requirement for requirement in read_requirements()}
     assert set(needed) == {"psycopg", "PyYAML"}
     assert needed["psycopg"].extras == {"binary"}
-    text = (CHECKOUT / "plugins" / "module_utils" / "_engine" / "db" / "connection.py").read_text(encoding="utf-8")
+    text = (CHECKOUT / "plugins" / "module_utils" / "_engine" / "common" / "driver.py").read_text(encoding="utf-8")
     match = re.search(r"^OLDEST_PSYCOPG = (\(.*\))$", text, re.M)
     assert match
     oldest = Version(".".join(map(str, ast.literal_eval(match.group(1)))))

@@ -53,6 +53,7 @@ class Invocation:
         diff: Whether to return a diff.
         host: The inventory host.
         environment: The controller's environment, whose secrets are masked in error messages.
+        runs_on: The machine that talks to PostgreSQL, as messages name it.
     """
 
     arguments: Mapping[str, Any] = field(repr=False)
@@ -60,6 +61,7 @@ class Invocation:
     diff: bool = False
     host: str = "localhost"
     environment: Mapping[str, str] = field(default_factory=dict, repr=False)
+    runs_on: str = "the controller"
 
 
 class ControllerTask:
@@ -153,6 +155,7 @@ class ControllerTask:
             policies=policies,
             secrets=tuple(sorted(manifest_secrets)),
             public_names=tuple(sorted(set(find_names(self.arguments)))),
+            runs_on=self.invocation.runs_on,
         )
         return self.complete_request(request)
 

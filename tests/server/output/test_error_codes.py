@@ -76,7 +76,7 @@ def missing_library(db: Database) -> Result:
 
 
 def library_too_old(db: Database) -> Result:
-    return db.reconcile(WITH_PASSWORD, prelude=partial(preludes.set_psycopg_version, "3.1.19"), **KEY)
+    return db.reconcile(WITH_PASSWORD, prelude=partial(preludes.set_psycopg_version, "3.1.6"), **KEY)
 
 
 def unsupported_version(db: Database) -> Result:

@@ -4,20 +4,50 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Import psycopg if it is installed. Otherwise ``PSYCOPG_PROBLEM`` holds the error, which the task reports."""
+"""Import psycopg if it is installed, and hide the differences between its versions.
+
+If it is missing, ``PSYCOPG_PROBLEM`` holds the error, which the task reports.
+"""
 
 from __future__ import annotations
 
 from typing import Any
 
-__all__ = ["PSYCOPG_PROBLEM", "Connection", "psycopg", "sql"]
+__all__ = ["OLDEST_PSYCOPG", "PSYCOPG_PROBLEM", "Connection", "get_psycopg_version", "psycopg", "sql"]
+
+#: The version in Debian 12.
+OLDEST_PSYCOPG = (3, 1, 7)
 
 try:
     import psycopg
-    from psycopg import sql
-
-    Connection = psycopg.Connection[Any]
-    PSYCOPG_PROBLEM: str | None = None
+    import psycopg.sql
 except ImportError as exc:
-    psycopg = sql = Connection = None  # type: ignore[assignment]
-    PSYCOPG_PROBLEM = str(exc)
+    PSYCOPG_PROBLEM: str | None = str(exc)
+else:
+    PSYCOPG_PROBLEM = None
+
+if PSYCOPG_PROBLEM is None:
+    Connection = psycopg.Connection[Any]
+
+    class sql:  # noqa: N801 - stands in for the module psycopg.sql
+        """The classes of ``psycopg.sql``, all of which work without a connection, because the planner has none."""
+
+        Composable = psycopg.sql.Composable
+        Composed = psycopg.sql.Composed
+        Literal = psycopg.sql.Literal
+        SQL = psycopg.sql.SQL
+
+        class Identifier(psycopg.sql.Identifier):
+            """A quoted, possibly qualified name in UTF-8. Before psycopg 3.2, the base class needs a connection."""
+
+            def as_bytes(self, context: Any = None) -> bytes:
+                quoted = ['"' + part.replace('"', '""') + '"' for part in self._obj]
+                return ".".join(quoted).encode()
+
+else:
+    psycopg = sql = Connection = None  # type: ignore[assignment,misc]
+
+
+def get_psycopg_version() -> tuple[int, ...]:
+    """Return the version of the installed psycopg, such as ``(3, 1, 7)``."""
+    return tuple(int(part) for part in psycopg.__version__.split(".")[:3] if part.isdigit())

@@ -62,9 +62,9 @@ ERROR_CODES: Mapping[str, tuple[str, str]] = {
     ),
     "missing_library": (
         "psycopg is not installed on the host that runs the module.",
-        "Install it for the Python interpreter that runs the module.",
+        "Install the package that the hint names, for the host and the Python interpreter in the message.",
     ),
-    "library_too_old": ("The installed version of psycopg is too old.", "Upgrade psycopg."),
+    "library_too_old": ("The installed version of psycopg is older than 3.1.7.", "Upgrade it as the hint describes."),
     "connection_failed": (
         "The server is unreachable, or the connection was lost. Nothing was applied.",
         "Follow the hint, and run the task again.",

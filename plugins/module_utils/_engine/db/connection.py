@@ -17,7 +17,7 @@ from contextlib import suppress
 from types import MappingProxyType
 from typing import Any
 
-from ..common.driver import PSYCOPG_PROBLEM, Connection, psycopg
+from ..common.driver import PSYCOPG_PROBLEM, Connection, get_psycopg_version, psycopg
 from ..common.failure import Failure, as_failure
 from ..common.formatting import describe_non_string, join_path
 from ..common.problems import Problem
@@ -27,8 +27,8 @@ from ..common.text_checks import InvalidValue, check_name, check_text
 from ..common.versions import OLDEST_SERVER
 from .connection_hints import find_hint, join_lines
 
-#: Earlier versions of psycopg cannot compose SQL without a connection.
-OLDEST_PSYCOPG = (3, 2, 1)
+#: psycopg's default, in seconds. Before 3.1.15, it ignores PGCONNECT_TIMEOUT, and can wait forever.
+_CONNECT_TIMEOUT = 130
 
 _LIBPQ_NAMES = {
     "login_host": "host",
@@ -137,21 +137,6 @@ def clean_environment(environment: MutableMapping[str, str]) -> None:
             del environment["PGSSLROOTCERT"]
 
 
-def require_psycopg() -> None:
-    """Raise Failure if psycopg is missing or too old."""
-    if PSYCOPG_PROBLEM is not None:
-        raise Failure(
-            "missing_library",
-            f"could not import psycopg (version 3): {PSYCOPG_PROBLEM}",
-            hint="Install it on the host where the module runs, for example with: pip install 'psycopg[binary]'",
-        )
-    installed = tuple(int(part) for part in psycopg.__version__.split(".")[:3] if part.isdigit())
-    if installed < OLDEST_PSYCOPG:
-        oldest = ".".join(map(str, OLDEST_PSYCOPG))
-        hint = f"Install psycopg {oldest} or later."
-        raise Failure("library_too_old", f"psycopg {psycopg.__version__} is too old", hint=hint)
-
-
 def connect(
     options: Mapping[str, Any], mask: Callable[[str], str] = str, target: Mapping[str, Any] = MappingProxyType({})
 ) -> Connection:
@@ -165,22 +150,20 @@ def connect(
 
     Raises:
         Failure: With ``connection_failed``, ``authentication_failed`` or ``unsupported_version``, or because the
-            options are invalid or psycopg is missing.
+            options are invalid.
     """
-    require_psycopg()
     clean_environment(os.environ)
     # If a pipeline ends early, psycopg logs to standard error what it also raises.
     logging.getLogger("psycopg").setLevel(logging.CRITICAL)
     parameters = {**build_connection_parameters(options, os.environ), **target}
+    parameters.setdefault("connect_timeout", os.environ.get("PGCONNECT_TIMEOUT", _CONNECT_TIMEOUT))
     try:
         # Transactions are started explicitly, and prepared statements may not survive a pooler.
         connection = psycopg.connect(**parameters, autocommit=True, prepare_threshold=None)
     except (psycopg.Error, ValueError, OverflowError) as exc:
-        # ValueError: psycopg resolves host names itself, and Python rejects some of them. The prefix is psycopg's own.
-        libpq_message = re.sub(r"^connection (failed|is bad): ", "", str(exc))
-        message = mask(join_lines(mask(libpq_message)))
-        login = getattr(getattr(exc, "pgconn", None), "user", None) or b""
-        code, hint = find_hint(message, login.decode("utf-8", "replace"))
+        # ValueError: psycopg resolves host names itself, and Python rejects some of them.
+        message = mask(join_lines(mask(_get_libpq_message(exc))))
+        code, hint = find_hint(message, _get_login(exc))
         if target:
             raise Failure(code, message.rstrip(".")) from None
         message = f"could not connect: {message}"
@@ -193,6 +176,24 @@ def connect(
         raise Failure("unsupported_version", f"PostgreSQL {version} is not supported", hint=hint)
     accept_any_bytes(connection)
     return connection
+
+
+def _get_libpq_message(error: Exception) -> str:
+    """Return libpq's complete message about a failed connection, without psycopg's prefix."""
+    pgconn = getattr(error, "pgconn", None)
+    if pgconn is not None and get_psycopg_version() < (3, 2):
+        # These versions drop everything up to the first colon, which includes the address of the server.
+        return str(pgconn.error_message.decode("utf-8", "replace"))
+    return re.sub(r"^connection (failed|is bad): ", "", str(error))
+
+
+def _get_login(error: Exception) -> str:
+    """Return the login of a failed connection, or an empty string if libpq failed before it had chosen one."""
+    # In that case, the pure Python implementation of old psycopg versions fails an assertion.
+    with suppress(AssertionError):
+        login = getattr(getattr(error, "pgconn", None), "user", None) or b""
+        return login.decode("utf-8", "replace")
+    return ""
 
 
 def parse_address(address: str) -> dict[str, Any]:

@@ -40,6 +40,7 @@ class Request:
         saved_undo: The checksums of the undo scripts that the controller has saved.
         output_error: Why the controller cannot write to ``output_dir``, if it cannot. The task then only revokes
             expired access, and fails with this message.
+        runs_on: The machine that executes the request, as messages name it.
     """
 
     arguments: Mapping[str, Any] = field(repr=False)
@@ -51,6 +52,7 @@ class Request:
     report: bool = False
     saved_undo: tuple[str, ...] = ()
     output_error: str | None = None
+    runs_on: str = "the controller"
 
     def to_module_arguments(self) -> dict[str, str]:
         """Return the arguments for the module.
@@ -69,6 +71,7 @@ class Request:
             "report": self.report,
             "saved_undo": self.saved_undo,
             "output_error": self.output_error,
+            "runs_on": self.runs_on,
         }
         # The arguments include login_password and fingerprint_key.
         secrets = {"arguments": self.arguments, "passwords": passwords, "secrets": self.secrets}
@@ -92,6 +95,7 @@ class Request:
             report=request["report"],
             saved_undo=tuple(request["saved_undo"]),
             output_error=request["output_error"],
+            runs_on=request["runs_on"],
         )
 
 

@@ -15,8 +15,9 @@ from typing import Any
 from ..common.failure import Failure, as_failure
 from ..common.grouping import select
 from ..common.problems import join_names
-from ..db.connection import is_private, require_psycopg
+from ..db.connection import is_private
 from ..db.database import Database
+from ..db.driver_check import require_psycopg
 from ..expiry.due import DueRecord, assume_closed, find_due
 from ..model.options import AssumedChanges, Options, Selection
 from ..model.records import Expiry
@@ -52,7 +53,7 @@ class ReconcileTask(WritingTask):
         missing_key = check_fingerprint_key(first.policy, passwords, readable=passwords.update == "on_drift")
         if missing_key is not None:
             raise as_failure([missing_key])
-        require_psycopg()
+        require_psycopg(self.request.runs_on)
 
         try:
             if self._has_several_databases():

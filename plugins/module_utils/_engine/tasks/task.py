@@ -17,6 +17,7 @@ from ..common.problems import ManifestInvalid
 from ..common.redaction import Redactor
 from ..common.secrets import Secrets
 from ..db.database import Database
+from ..db.driver_check import require_psycopg
 from ..db.journal import Journal
 from ..db.settings import ConnectionSettings
 from ..model.policy_json import dump_policy
@@ -99,6 +100,7 @@ class Task:
         Raises:
             Failure: The connection options are invalid, psycopg is missing, or the connection failed.
         """
+        require_psycopg(self.request.runs_on)
         login = {name: self.params[name] for name in CONNECTION_OPTIONS}
         if database:
             login["login_db"] = database

@@ -18,13 +18,11 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common
     as_failure,
 )
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.problems import Problem
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.db import connection
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.db.connection import (
     build_connection_parameters,
     clean_environment,
     connect,
     is_private,
-    require_psycopg,
 )
 
 NAME = {"fallback_application_name": "pg_access.reconcile"}
@@ -120,28 +118,6 @@ def test_empty_root_certificate_file_is_ignored(tmp_path: Path) -> None:
         environment = {"PGSSLROOTCERT": value}
         clean_environment(environment)
         assert ("PGSSLROOTCERT" in environment) is stays
-
-
-def test_missing_psycopg_error_explains_how_to_install_it(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(connection, "PSYCOPG_PROBLEM", "No module named 'psycopg'")
-    with pytest.raises(Failure) as caught:
-        require_psycopg()
-    assert "pip install" in caught.value.text
-    assert caught.value.code == "missing_library"
-
-
-@pytest.mark.parametrize(
-    ("version", "enough"), [("3.1.20", False), ("3.2.0", False), ("3.2.1", True), ("3.10.0", True)]
-)
-def test_psycopg_version_is_compared_numerically(monkeypatch: pytest.MonkeyPatch, version: str, enough: bool) -> None:
-    psycopg = pytest.importorskip("psycopg")
-    monkeypatch.setattr(psycopg, "__version__", version)
-    if enough:
-        require_psycopg()
-    else:
-        with pytest.raises(Failure) as caught:
-            require_psycopg()
-        assert caught.value.code == "library_too_old"
 
 
 # Failures

@@ -231,11 +231,39 @@ privileges:
       sample: profiles.editor.grants[1] for inventory_editor
     usage:
       description:
-        - Whether the role or any of its members uses the privilege. The string begins with V(used), V(not_seen) or V(unknown),
-          followed by the tracking period or the reason.
+        - Whether the role or any of its members uses the privilege.
         - Null for memberships, and for privileges whose RV(privileges[].source) is not V(direct).
-      type: str
-      sample: not_seen since 2026-10-03 02:00 UTC
+      type: dict
+      contains:
+        status:
+          description: V(used), V(not_seen) or V(unknown). V(not_seen) is evidence that the privilege is unused, not proof.
+          type: str
+          sample: not_seen
+        reason:
+          description: The reason for the status. See C(docs/unused-privileges.md) in the collection for the list of reasons.
+          type: str
+          sample: no_activity
+        detail:
+          description: The reason in words. The wording may change.
+          type: str
+          sample: "evidence, not proof: PostgreSQL does not record every use"
+        last_seen:
+          description: For V(used), when a usage snapshot or this run last noticed a use. Null without snapshots.
+          type: str
+          sample: "2026-12-24 02:00:00+00"
+        since:
+          description: For V(not_seen), the start of the latest fully observed period. Otherwise null.
+          type: str
+          sample: "2026-10-03 02:00:00+00"
+        until:
+          description: The end of that period if statements were evicted afterward. Otherwise null.
+          type: str
+          sample: "2026-12-24 02:00:00+00"
+        earlier_periods:
+          description: For V(not_seen), earlier fully observed periods in which the privilege was not seen either.
+          type: list
+          elements: dict
+          sample: [{since: "2026-08-01 02:00:00+00", until: "2026-10-02 02:00:00+00"}]
     unusable:
       description:
         - The reasons why the role cannot use the privilege although it holds it. Empty if no obstacle is known.

@@ -324,10 +324,38 @@ suppressed_revokes:
       sample: true
     usage:
       description:
-        - Whether the privileges are used. The string begins with V(used), V(not_seen) or V(unknown), followed by the
-          tracking period or the reason.
-      type: str
-      sample: not_seen since 2026-10-03 02:00 UTC
+        - Whether the privileges are used. A manifest accepts this key and ignores it.
+      type: dict
+      contains:
+        status:
+          description: V(used), V(not_seen) or V(unknown). V(not_seen) is evidence that the privilege is unused, not proof.
+          type: str
+          sample: not_seen
+        reason:
+          description: The reason for the status. See C(docs/unused-privileges.md) in the collection for the list of reasons.
+          type: str
+          sample: no_activity
+        detail:
+          description: The reason in words. The wording may change.
+          type: str
+          sample: "evidence, not proof: PostgreSQL does not record every use"
+        last_seen:
+          description: For V(used), when a usage snapshot or this run last noticed a use. Null without snapshots.
+          type: str
+          sample: "2026-12-24 02:00:00+00"
+        since:
+          description: For V(not_seen), the start of the latest fully observed period. Otherwise null.
+          type: str
+          sample: "2026-10-03 02:00:00+00"
+        until:
+          description: The end of that period if statements were evicted afterward. Otherwise null.
+          type: str
+          sample: "2026-12-24 02:00:00+00"
+        earlier_periods:
+          description: For V(not_seen), earlier fully observed periods in which the privilege was not seen either.
+          type: list
+          elements: dict
+          sample: [{since: "2026-08-01 02:00:00+00", until: "2026-10-02 02:00:00+00"}]
     owner:
       description: The role that creates the future objects.
       returned: for C(default_privileges) entries

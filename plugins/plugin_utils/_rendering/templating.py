@@ -20,6 +20,7 @@ from jinja2 import Environment, FileSystemLoader, StrictUndefined, select_autoes
 from markupsafe import Markup
 
 from ...module_utils._engine.common.problems import escape_invisible
+from ...module_utils._engine.usage.status import format_usage
 
 _DIRECTORY = Path(__file__).parent
 
@@ -57,6 +58,7 @@ def _create_environment() -> Environment:
         keep_trailing_newline=True,
     )
     environment.filters.update(counted=format_count, number="{:,}".format, words=_to_words, join_lines=_join_lines)
+    environment.filters["usage"] = format_usage
     return environment
 
 

@@ -49,8 +49,9 @@ BACKLOG: list[dict[str, Any]] = [
      "grant": [{"role": "pgloader_pg", "privileges": ["SELECT", "INSERT"], "on_type": "table"}]},
 ]  # fmt: skip
 COUNT = 9
-FUTURE = "unknown: it applies to future objects"
-UNKNOWN = "unknown: pg_stat_statements is not in shared_preload_libraries"
+NO_TIMES: dict[str, Any] = {"last_seen": None, "since": None, "until": None, "earlier_periods": []}
+FUTURE = {"status": "unknown", "reason": "future_objects", "detail": "it applies to future objects", **NO_TIMES}
+UNKNOWN = {**FUTURE, "reason": "unavailable", "detail": "pg_stat_statements is not in shared_preload_libraries"}
 
 MANIFEST = """
 profiles: {editor: {grants: [{privileges: [SELECT, INSERT], object: {type: table, name: "*"}}]}}

@@ -101,7 +101,7 @@ def count(result: Result) -> dict[str, int]:
     for line in result.suppressed_revokes:
         names = line["object"]["name"]
         width = len(names) if isinstance(names, list) else 1
-        found[line["usage"].split()[0].rstrip(":")] += len(line["privileges"]) * width
+        found[line["usage"]["status"]] += len(line["privileges"]) * width
     return found
 
 
@@ -110,7 +110,7 @@ def revoke_unused(database: Database, result: Result) -> None:
     unused = [
         {**{key: value for key, value in line.items() if key != "with_grant_option"}, "state": "absent"}
         for line in result.suppressed_revokes
-        if line["usage"].startswith("not_seen")
+        if line["usage"]["status"] == "not_seen"
     ]
     assess_usage(database, *unused, check=False)
 
@@ -152,15 +152,12 @@ def test_most_unused_privileges_are_found(observed: Database) -> None:
     result = assess_usage(observed)
     found = count(result)
     assert found["not_seen"] > 0.85 * (sum(found.values()) - 28), found
-    used = {line["usage"] for line in result.suppressed_revokes if line["role"] == "app"} & {
-        "used: SELECT",
-        "used: INSERT",
-    }
-    assert used == {"used: SELECT", "used: INSERT"}
+    used = [line for line in result.suppressed_revokes if line["role"] == "app" and line["usage"]["status"] == "used"]
+    assert {privilege for line in used for privilege in line["privileges"]} >= {"SELECT", "INSERT"}
     revoke_unused(observed, result)
     use(observed, WHOLE["run"])
     # Unused privileges are listed first.
-    words = [line["usage"].split()[0].rstrip(":") for line in result.suppressed_revokes]
+    words = [line["usage"]["status"] for line in result.suppressed_revokes]
     assert words == sorted(words, key=["not_seen", "unknown", "used"].index)
 
 
@@ -185,16 +182,16 @@ def test_no_statement_is_parsed_on_the_server(observed: Database) -> None:
 
 def test_reasons_for_unknown_usage(observed: Database) -> None:
     def get_reasons() -> set[str]:
-        return {line["usage"] for line in assess_usage(observed).suppressed_revokes}
+        return {line["usage"]["detail"] for line in assess_usage(observed).suppressed_revokes}
 
     observed.sql("GRANT CREATE ON SCHEMA shop TO app")
-    assert "unknown: PostgreSQL does not track its use" in get_reasons()
+    assert "PostgreSQL does not track its use" in get_reasons()
     observed.sql("ALTER ROLE app SET pg_stat_statements.track = none")
-    assert get_reasons() == {"unknown: pg_stat_statements does not track all statements"}
+    assert get_reasons() == {"pg_stat_statements does not track all statements"}
     observed.sql("ALTER ROLE app RESET ALL", "SELECT pg_create_physical_replication_slot('standby')")
-    assert "unknown: it may be used on a standby" in get_reasons()
+    assert "it may be used on a standby" in get_reasons()
     observed.sql("SELECT pg_drop_replication_slot('standby')", "DROP EXTENSION pg_stat_statements")
-    assert get_reasons() == {'unknown: extension "pg_stat_statements" is not installed in the database'}
+    assert get_reasons() == {'extension "pg_stat_statements" is not installed in the database'}
 
 
 def test_login_that_cannot_read_statements_detects_only_idle_roles(observed: Database) -> None:
@@ -202,8 +199,8 @@ def test_login_that_cannot_read_statements_detects_only_idle_roles(observed: Dat
     use(observed, "SELECT 1")
     login = observed.create_admin()
     kept = {line["role"]: line["usage"] for line in assess_usage(observed, **login).suppressed_revokes}
-    assert kept["app"] == "unknown: the admin login cannot read all statements"
-    assert kept["mid"].startswith("not_seen since 20")
+    assert kept["app"]["detail"] == "the admin login cannot read all statements"
+    assert kept["mid"]["status"] == "not_seen" and kept["mid"]["since"]
 
 
 def test_standbys_are_queried_if_the_task_lists_them(server: Cluster, runner: Runner) -> None:
@@ -224,7 +221,7 @@ def test_standbys_are_queried_if_the_task_lists_them(server: Cluster, runner: Ru
 
         def get_usage(**options: Any) -> dict[tuple[str, str], str]:
             return {
-                (privilege, name): line["usage"].split()[0].rstrip(":")
+                (privilege, name): line["usage"]["status"]
                 for line in assess_usage(database, **options).suppressed_revokes
                 if line["object"]["type"] == "table"
                 for privilege in line["privileges"]
@@ -266,8 +263,8 @@ def test_snapshots_outlive_the_statistics(observed: Database) -> None:
         (*line["privileges"], line["object"]["name"]): line["usage"]
         for line in assess_usage(observed).suppressed_revokes
     }
-    assert usage["SELECT", "t"].startswith("used: SELECT, last seen 20")
-    assert usage["INSERT", "t"].startswith("not_seen since 20") and usage["SELECT", "u"].startswith("not_seen since 20")
+    assert usage["SELECT", "t"]["status"] == "used" and usage["SELECT", "t"]["last_seen"]
+    assert usage["INSERT", "t"]["status"] == usage["SELECT", "u"]["status"] == "not_seen"
     # Activity between the last snapshot and the reset is lost, so the tracking period restarts.
     assert snapshot(observed).usage_since > began
 
@@ -295,7 +292,7 @@ def test_snapshots_follow_renames(observed: Database) -> None:
         (line["role"], privilege)
         for line in assess_usage(observed).suppressed_revokes
         for privilege in line["privileges"]
-        if line["object"]["name"] == "u" and line["usage"].startswith("not_seen")
+        if line["object"]["name"] == "u" and line["usage"]["status"] == "not_seen"
     }
     assert found == {("app2", "INSERT"), ("mid", "SELECT"), ("mid", "INSERT")}
 
@@ -500,5 +497,5 @@ def test_access_info_splits_objects_by_usage(observed: Database) -> None:
     observed.connect("app").execute("SELECT FROM shop.hot")
     result = observed.access_info(roles="app", standbys=[])
     tables = [item for item in result.privileges if item["object"]["schema"] == "shop" and item["source"] == "direct"]
-    assert {item["object"]["name"]: item["usage"].split()[0] for item in tables} == {"hot": "used:", "cold": "not_seen"}
+    assert {item["object"]["name"]: item["usage"]["status"] for item in tables} == {"hot": "used", "cold": "not_seen"}
     assert result.usage_since

@@ -56,7 +56,7 @@ _WITH_GRANT_OPTION: Option = {
 
 #: Accepted so that items of a result can be pasted into the manifest.
 _USAGE: Option = {
-    "type": "str",
+    "type": "any",
     "in_effect": "none",
     "description": ["The usage information from RV(suppressed_revokes). It is accepted, but has no effect."],
 }

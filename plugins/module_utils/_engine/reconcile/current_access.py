@@ -137,4 +137,4 @@ def _add_usage(explanation: Explanation, usage: UsageReport, snapshot: Snapshot)
     by_usage = group_by(explanation.objects, lambda item: descriptions[item.label])
     whole = explanation.whole and len(by_usage) == 1
     for description, objects in by_usage.items():
-        yield explanation._replace(objects=tuple(objects), whole=whole, usage=description)
+        yield explanation._replace(objects=tuple(objects), whole=whole, usage=description.to_data())

@@ -22,21 +22,19 @@ from ..model.acl_lookup import AclLookup
 from ..model.changes import Revoke, RevokeDefault
 from ..model.snapshot import Snapshot
 from ..model.statement import SHOWN
-from ..usage.report import UsageReport, format_usage
+from ..usage.report import UsageReport
+from ..usage.status import NOT_SEEN, STATUS_ORDER, Usage, format_usage
 from .grant_entries import MANIFEST_TYPES, GrantEntries, order_privileges, unwrap_single
 
-#: The first words of usage descriptions. Unused privileges come first, because they are the easiest to revoke.
-_USAGE_ORDER = ("not_seen", "unknown", "used")
-
-_FUTURE_USAGE = "unknown: it applies to future objects"
-_GRANTOR_USAGE = "used: this role has granted it to other roles"
+_FUTURE_USAGE = Usage("future_objects")
+_GRANTOR_USAGE = Usage("grantor")
 
 
 class _BacklogEntry(NamedTuple):
     """A manifest entry for privileges of one role that have the same usage."""
 
     role: str
-    usage: str
+    usage: Usage
     entry: Entry
 
 
@@ -73,24 +71,24 @@ def list_backlog(
 
 def _list_grant_entries(revokes: Iterable[Revoke], state: Snapshot, usage: UsageReport | None) -> list[_BacklogEntry]:
     # By role and usage.
-    collections: dict[tuple[str, str], GrantEntries] = defaultdict(GrantEntries)
+    collections: dict[tuple[str, Usage], GrantEntries] = defaultdict(GrantEntries)
     acls = AclLookup(state)
     for revoke in revokes:
         _collect_privileges(revoke, acls, _describe_usage(revoke, usage), collections)
 
     entries = []
-    for (role, usage_text), collection in collections.items():
+    for (role, shared_usage), collection in collections.items():
         for entry in collection.join({}, ()):
-            entries.append(_BacklogEntry(role, usage_text, entry))
+            entries.append(_BacklogEntry(role, shared_usage, entry))
     return entries
 
 
-def _describe_usage(revoke: Revoke, usage: UsageReport | None) -> Mapping[str, Mapping[str, str]]:
+def _describe_usage(revoke: Revoke, usage: UsageReport | None) -> Mapping[str, Mapping[str, Usage]]:
     """Return the usage of a revoke's privileges, by privilege and object name."""
     target = revoke.target
     names = [item.label for item in target.objects]
     if usage is None:
-        return dict.fromkeys(revoke.privileges, dict.fromkeys(names, "unknown"))
+        return dict.fromkeys(revoke.privileges, dict.fromkeys(names, Usage("unavailable")))
     descriptions = {}
     for privilege in revoke.privileges:
         descriptions[privilege] = usage.describe(revoke.grantee.oid, target.kind, target.schema, names, privilege)
@@ -100,8 +98,8 @@ def _describe_usage(revoke: Revoke, usage: UsageReport | None) -> Mapping[str, M
 def _collect_privileges(
     revoke: Revoke,
     acls: AclLookup,
-    usage: Mapping[str, Mapping[str, str]],
-    collections: Mapping[tuple[str, str], GrantEntries],
+    usage: Mapping[str, Mapping[str, Usage]],
+    collections: Mapping[tuple[str, Usage], GrantEntries],
 ) -> None:
     """Add each privilege of a revoke to the collection for its role and usage."""
     role = revoke.grantee.name
@@ -110,12 +108,12 @@ def _collect_privileges(
         for column in target.columns or (None,):
             acl = acls.of(target.kind, item.oid, column)
             for grant_option, privileges in _split_by_grant_option(revoke, acl):
-                usage_texts = {privilege: usage[privilege][item.label] for privilege in privileges}
+                by_privilege = {privilege: usage[privilege][item.label] for privilege in privileges}
                 if grant_option:
                     passed_on = privileges & _find_granted_by(revoke.grantee.oid, acl)
-                    usage_texts.update(dict.fromkeys(passed_on, _GRANTOR_USAGE))
-                for text, same_usage in group_by(privileges, usage_texts.__getitem__).items():
-                    collections[role, text].add(
+                    by_privilege.update(dict.fromkeys(passed_on, _GRANTOR_USAGE))
+                for shared_usage, same_usage in group_by(privileges, by_privilege.__getitem__).items():
+                    collections[role, shared_usage].add(
                         role, target.kind, target.schema, item.label, same_usage, option=grant_option, column=column
                     )
 
@@ -176,12 +174,11 @@ def _make_default_entry(grant: _DefaultGrant, schemas: list[str]) -> _BacklogEnt
 
 
 def _rank_entry(entry: _BacklogEntry) -> tuple[int, str]:
-    first_word = entry.usage.partition(" ")[0].rstrip(":")
-    return _USAGE_ORDER.index(first_word), entry.role
+    return STATUS_ORDER.index(entry.usage.status), entry.role
 
 
 def _make_item(backlog_entry: _BacklogEntry, *, brief: bool) -> dict[str, Any]:
-    item = {**backlog_entry.entry, "usage": backlog_entry.usage}
+    item = {**backlog_entry.entry, "usage": backlog_entry.usage.to_data()}
     # Playbooks loop over these values, so they are always lists.
     for key in ("privileges", "columns"):
         if key in item:
@@ -215,7 +212,7 @@ def build_backlog_manifest(
             default_privileges.append(entry)
             continue
 
-        if usage.startswith("not_seen"):
+        if usage["status"] == NOT_SEEN:
             entry.pop("with_grant_option", None)
             entry["state"] = "absent"
         elif "schema" in entry["object"]:

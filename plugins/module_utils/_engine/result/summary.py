@@ -17,7 +17,7 @@ from ..summary.impact import list_plan_lines, sort_lines
 from ..summary.lines import Action, PlanLine
 from ..summary.names import quote_role
 from ..summary.output import Body, Row
-from ..usage.report import format_usage
+from ..usage.status import NOT_SEEN, format_period
 from .outcome import Outcome
 from .state_changes import list_state_lines
 
@@ -116,10 +116,11 @@ def _describe_backlog(result: Mapping[str, Any]) -> str:
         phrases.append(f"{quote_role(role)} keeps {_format_count(counts[role], 'undeclared privilege')}")
     text = join_names(phrases)
 
-    unused = [entry for entry in result["suppressed_revokes"] if entry["usage"].startswith("not_seen")]
+    unused = [entry for entry in result["suppressed_revokes"] if entry["usage"]["status"] == NOT_SEEN]
     # A truncated list would produce a count that is too low.
     if unused and not result.get("truncated"):
-        text += f": {sum(map(_count_privileges, unused))} {format_usage(unused[0]['usage'])}"
+        count = sum(map(_count_privileges, unused))
+        text += f": {count} not seen {format_period(unused[0]['usage'])}, which is evidence, not proof"
     return f"{text} (see suppressed_revokes)"
 
 

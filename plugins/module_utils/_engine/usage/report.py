@@ -23,6 +23,7 @@ from .code_index import SEQUENCE_FUNCTIONS, TABLE_PRIVILEGES, CodeIndex
 from .model import UsageEvidence
 from .snapshots import add_recorded_usage
 from .statement_text import Reference, get_keyword
+from .status import Period, Usage
 from .traces import ANY_PRIVILEGE, ANY_ROLE, Trace, keep_highest, trace_statements
 
 #: The privileges whose use can be inferred from statements, by object kind. PostgreSQL does not record the use of any
@@ -65,7 +66,7 @@ class UsageReport:
 
     def describe(
         self, grantee: int, kind: str, schema: str | None, names: Iterable[str], privilege: str
-    ) -> dict[str, str]:
+    ) -> dict[str, Usage]:
         """Return whether a grantee, or any of its members, uses a privilege on objects.
 
         Args:
@@ -76,12 +77,12 @@ class UsageReport:
             privilege: The privilege.
 
         Returns:
-            For each name, a description that begins with ``used``, ``not_seen`` or ``unknown``.
+            The usage by name.
         """
         if self._usage.problem is not None:
-            return dict.fromkeys(names, f"unknown: {self._usage.problem}")
+            return dict.fromkeys(names, Usage("unavailable", self._usage.problem))
         if privilege not in _TRACEABLE.get(kind, ()):
-            return dict.fromkeys(names, "unknown: PostgreSQL does not track its use")
+            return dict.fromkeys(names, Usage("untracked_privilege"))
 
         trace = self._combine_traces(grantee)
         not_seen = self._describe_not_seen(trace)
@@ -92,8 +93,21 @@ class UsageReport:
                 descriptions[name] = _describe_use(commands)
                 continue
             doubt = self._find_doubt(trace, kind, schema, name, privilege)
-            descriptions[name] = not_seen if doubt is None else f"unknown: {doubt}"
+            descriptions[name] = not_seen if doubt is None else doubt
         return descriptions
+
+    def describe_login(self, name: str) -> Usage:
+        """Return whether a login was seen in this database at all. The role does not have to exist yet."""
+        role = self._state.role_oid(name)
+        if role is None:
+            return Usage("new_role")
+        if self._usage.problem is not None:
+            return Usage("unavailable", self._usage.problem)
+        if role in self._traces:
+            return Usage("activity")
+        if self._usage.has_unqueried_standbys:
+            return Usage("standby")
+        return self._describe_not_seen(Trace())
 
     def _combine_traces(self, grantee: int) -> Trace:
         """Return the combined trace of a grantee and its members. Superusers need no other role's privileges."""
@@ -110,16 +124,12 @@ class UsageReport:
         self._combined_traces[grantee] = combined
         return combined
 
-    def _describe_not_seen(self, trace: Trace) -> str:
+    def _describe_not_seen(self, trace: Trace) -> Usage:
         usage = self._usage
-        description = f"not_seen since {_format_minute(usage.since)}"
-        tracking_minute = usage.since.replace(second=0, microsecond=0)
-        has_earlier_snapshots = EPOCH < usage.first_snapshot_at < tracking_minute
-        if has_earlier_snapshots and not trace.has_old_caveats:
-            first = _format_minute(usage.first_snapshot_at)
-            last = _format_minute(usage.last_snapshot_at)
-            description += f", nor in the snapshots from {first} to {last}"
-        return description
+        earlier: tuple[Period, ...] = ()
+        if EPOCH < usage.first_snapshot_at < usage.since and not trace.has_old_caveats:
+            earlier = (Period(usage.first_snapshot_at, usage.last_snapshot_at),)
+        return Usage("no_activity", since=usage.since, earlier_periods=earlier)
 
     def _find_certain_uses(
         self, trace: Trace, kind: str, schema: str | None, name: str, privilege: str
@@ -147,18 +157,18 @@ class UsageReport:
                 keep_highest(commands, used_by)
         return commands
 
-    def _find_doubt(self, trace: Trace, kind: str, schema: str | None, name: str, privilege: str) -> str | None:
+    def _find_doubt(self, trace: Trace, kind: str, schema: str | None, name: str, privilege: str) -> Usage | None:
         """Return why a privilege may have been used although no statement certainly used it, or None."""
         if trace.problem is not None:
-            return trace.problem
+            return Usage("nested_statements", trace.problem)
         if self._usage.has_unqueried_standbys and privilege in _USABLE_ON_STANDBY:
-            return "it may be used on a standby"
+            return Usage("standby")
         if privilege in _SCAN_PRIVILEGES and self._has_unexplained_scan(kind, schema, name):
-            return "a table was scanned by an untracked statement"
+            return Usage("unexplained_activity")
         if self._is_mentioned(trace, kind, name, privilege):
-            return "a statement mentions it or an object that uses it"
+            return Usage("possible_use")
         if self._may_be_merged(trace, kind, str(schema), name, privilege):
-            return "a statement that uses it may have been merged with another that has the same table alias"
+            return Usage("merged_statements")
         return None
 
     def _has_unexplained_scan(self, kind: str, schema: str | None, name: str) -> bool:
@@ -215,11 +225,6 @@ class UsageReport:
         return activity is not None and activity <= level
 
 
-def format_usage(usage: str) -> str:
-    """Return a description from ``UsageReport.describe`` as prose."""
-    return usage.replace("not_seen", "not seen", 1)
-
-
 def _find_unexplained_scans(usage: UsageEvidence, traces: Iterable[Trace]) -> set[tuple[str, str]]:
     """Return the schema and name of each table that was scanned in the tracking period although no statement names it.
 
@@ -255,17 +260,10 @@ def _add_linked_tables(keywords: set[str], usage: UsageEvidence) -> None:
                 pending.append(child)
 
 
-def _describe_use(commands: Mapping[str, datetime]) -> str:
-    description = f"used: {', '.join(sorted(commands))}"
+def _describe_use(commands: Mapping[str, datetime]) -> Usage:
     last_seen = max(commands.values())
-    if last_seen != EPOCH:
-        description += f", last seen {_format_minute(last_seen)}"
-    return description
+    return Usage("statement", last_seen=None if last_seen == EPOCH else last_seen)
 
 
 def _strip_arguments(name: str) -> str:
     return name.partition("(")[0]
-
-
-def _format_minute(time: datetime) -> str:
-    return f"{time:%Y-%m-%d %H:%M} UTC"

@@ -24,7 +24,7 @@ KEEP = "keep"
 REVOKE = "revoke"
 UNTIL = "until"
 
-_REQUIRED_COLUMNS = frozenset({"number", "usage", "decision", "reviewer", *KEY_COLUMNS})
+_REQUIRED_COLUMNS = frozenset({"number", "decision", "reviewer", *KEY_COLUMNS})
 
 _DELIMITERS = ",;\t"
 
@@ -47,7 +47,6 @@ class Decision:
         reviewer: The name of the person who decided.
         until: For UNTIL, the last day of access in ISO format. Otherwise None.
         key: The key from ``identify_cells``, which identifies the access that the row described.
-        usage: The usage that the reviewer saw.
     """
 
     number: int
@@ -55,7 +54,6 @@ class Decision:
     reviewer: str
     until: str | None
     key: tuple[str, ...]
-    usage: str
 
 
 def read_decisions(content: bytes, today: str) -> tuple[list[Decision], list[str]]:
@@ -130,7 +128,7 @@ def _parse_decision(cells: Mapping[str, str], today: str) -> Decision | str:
         return "reviewer must not contain a Jinja2 expression"
     if until is not None and until < today:
         return f"date {until} is in the past"
-    return Decision(int(number[1]), action, reviewer, until, identify_cells(cells), cells["usage"])
+    return Decision(int(number[1]), action, reviewer, until, identify_cells(cells))
 
 
 def _parse_date(text: str) -> str | None:

@@ -11,6 +11,7 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Container, Iterable, Mapping, Sequence
 from dataclasses import dataclass
+from typing import Any
 
 from ....module_utils._engine.common.grouping import group_by
 from ....module_utils._engine.common.names import is_valid_label
@@ -18,14 +19,12 @@ from ....module_utils._engine.common.problems import join_names
 from ....module_utils._engine.common.yaml_text import Entry
 from ....module_utils._engine.explain.model import ABSENT, DECLARED, OWNER, ROLE, SUPPRESSED
 from ....module_utils._engine.result.report.review_terms import SOURCE_OWNER, ReviewRow
+from ....module_utils._engine.usage.status import NOT_SEEN, UNKNOWN, USED
 from .conflicts import ConflictFinder
 from .decisions import KEEP, REVOKE, Decision
 from .new_entries import NewEntries
 from .rows import REVOKED_BY_PLAN, Privilege, describe_target, describe_usage, is_grantable, split_row
 from .spreadsheet import identify_row
-
-#: The length of a usage description up to the minute at which its tracking period starts.
-_TRACKING_START_LENGTH = len("not seen since 2026-12-24 10:42")
 
 
 @dataclass(frozen=True)
@@ -89,7 +88,7 @@ def propose_changes(
             unresolved.append(f"row {decision.number}: {conflict}")
             continue
         for held in split_row(row):
-            builder.add(decision, held, describe_usage(row))
+            builder.add(decision, held, row)
     return builder.build(unresolved)
 
 
@@ -123,16 +122,17 @@ def _find_edited_entries(
     return entries
 
 
-def _may_have_been_used(reviewed_usage: str, current_usage: str) -> bool:
+def _may_have_been_used(reviewed: Mapping[str, Any] | None, current: Mapping[str, Any] | None) -> bool:
     """Return whether a privilege has been used since the review, or that can no longer be ruled out."""
-    if current_usage.startswith("used"):
-        return not reviewed_usage.startswith("used")
-    if not reviewed_usage.startswith("not seen"):
+    reviewed_status = reviewed["status"] if reviewed else UNKNOWN
+    if current and current["status"] == USED:
+        return reviewed_status != USED
+    if reviewed is None or reviewed_status != NOT_SEEN:
         return False
-    if not current_usage.startswith("not seen"):
+    if current is None or current["status"] != NOT_SEEN:
         return True
-    # A tracking period that now starts later means that the statistics were reset after the review.
-    return current_usage[:_TRACKING_START_LENGTH] > reviewed_usage[:_TRACKING_START_LENGTH]
+    # A period that now starts later, or has ended, means that statements were lost after the review.
+    return bool(current["since"] > reviewed["since"] or current["until"] != reviewed["until"])
 
 
 def _is_in_effect(decision: Decision, status: str) -> bool:
@@ -199,8 +199,8 @@ class _ProposalBuilder:
         self._manual = _Messages()
         self._outdated = _Messages()
 
-    def add(self, decision: Decision, held: Privilege, reviewed_usage: str) -> None:
-        """Add a decision about one privilege. ``reviewed_usage`` becomes part of a new entry's reason."""
+    def add(self, decision: Decision, held: Privilege, reviewed: ReviewRow) -> None:
+        """Add a decision about one privilege. The usage in the reviewed row becomes part of a new entry's reason."""
         row = self._current.get(held)
         if row is None:
             if decision.action != REVOKE:
@@ -214,9 +214,9 @@ class _ProposalBuilder:
         if declared and entry in self._facts.last_days and decision.action != REVOKE:
             self._change_expiry(decision, held, entry)
         elif decision.action == KEEP and loses_implied_usage:
-            self._new_entries.add_privilege(decision, held, reviewed_usage)
+            self._new_entries.add_privilege(decision, held, describe_usage(reviewed))
         elif not _is_in_effect(decision, row["status"]):
-            self._carry_out(decision, held, row, reviewed_usage)
+            self._carry_out(decision, held, row, reviewed)
 
     def build(self, unresolved: list[str]) -> Proposal:
         edits = list(dict.fromkeys(self._edits))
@@ -234,15 +234,16 @@ class _ProposalBuilder:
         elif decision.until != self._facts.last_days[entry]:
             self._edits.append(f"{entry}: set until: {decision.until} for {held.role}")
 
-    def _carry_out(self, decision: Decision, held: Privilege, row: ReviewRow, reviewed_usage: str) -> None:
+    def _carry_out(self, decision: Decision, held: Privilege, row: ReviewRow, reviewed: ReviewRow) -> None:
         """Add the change for a decision that is not in effect yet, or the reason why there is none."""
         subject = _start_message(decision, held)
         status = row["status"]
         revokes = decision.action == REVOKE
+        reviewed_usage = describe_usage(reviewed)
         if status == ABSENT:
             self._removals.add(f"{row['entry'] or ''}: remove", held, f" for {held.role}")
 
-        if revokes and _may_have_been_used(decision.usage, describe_usage(row)):
+        if revokes and _may_have_been_used(reviewed["usage"], row["usage"]):
             self._outdated.add(f"{subject} may have used", held, " since the review")
         elif status == OWNER:
             self._manual.add(f"{subject} has", held, f" (source: {SOURCE_OWNER})")

@@ -20,11 +20,14 @@ from ....module_utils._engine.result.report.review_terms import (
     SOURCE_PUBLIC,
     ReviewRow,
 )
+from ....module_utils._engine.usage.status import NOT_SEEN, format_usage
 
 #: The statuses of privileges that the plan revokes without any decision.
 REVOKED_BY_PLAN = frozenset((ABSENT, MEMBERSHIP, RETIRED, UNDECLARED))
 
-_ROW_TYPES = {"number": int, "role": str, "all": bool, "source": str, "status": str, "usage": str, "effective": bool}
+_ROW_TYPES = {"number": int, "role": str, "all": bool, "source": str, "status": str, "effective": bool}
+_USAGE_TYPES = {"status": str, "detail": str, "earlier_periods": list}
+_PERIOD_TYPES = {"since": str, "until": str}
 
 
 class Privilege(NamedTuple):
@@ -88,8 +91,7 @@ def describe_target(type_: str, schema: str | None, names: str) -> str:
 
 def describe_usage(row: ReviewRow) -> str:
     """Return a description of the usage of a row's privileges."""
-    usage: str = row["usage"]
-    return usage.replace("not_seen", "not seen", 1)
+    return format_usage(row["usage"])
 
 
 def is_valid_row(row: Any) -> bool:
@@ -101,8 +103,22 @@ def is_valid_row(row: Any) -> bool:
         return False
     if "entry" not in row or not _is_optional_string(row["entry"]) or not _is_optional_string(target.get("schema")):
         return False
+    if "usage" not in row or not _is_valid_usage(row["usage"]):
+        return False
     lists = (row.get("logins"), row.get("privileges"), row.get("columns", []), target.get("name"))
     return all(map(_is_string_list, lists))
+
+
+def _is_valid_usage(usage: Any) -> bool:
+    if usage is None:
+        return True
+    if not isinstance(usage, dict) or not _has_types(usage, _USAGE_TYPES):
+        return False
+    if not all(key in usage and _is_optional_string(usage[key]) for key in ("last_seen", "since", "until")):
+        return False
+    if usage["status"] == NOT_SEEN and usage["since"] is None:
+        return False
+    return all(isinstance(period, dict) and _has_types(period, _PERIOD_TYPES) for period in usage["earlier_periods"])
 
 
 def _has_types(values: Mapping[str, Any], types: Mapping[str, type]) -> bool:

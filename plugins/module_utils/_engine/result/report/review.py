@@ -37,6 +37,7 @@ from ...model.changes import Change, RevokeDefault
 from ...model.snapshot import Snapshot
 from ...planner.checks.permissions.authority import Authority
 from ...usage.report import UsageReport
+from ...usage.status import Usage
 from ..grant_entries import MANIFEST_TYPES, order_privileges
 from . import review_terms as terms
 from .review_terms import ReviewRow
@@ -66,7 +67,7 @@ class _RowKey(NamedTuple):
     source: str
     status: str
     entry: str | None
-    usage: str
+    usage: Usage | None
 
 
 def list_review_rows(
@@ -127,7 +128,7 @@ def _make_row(role: str, privileges: Iterable[str], target: dict[str, Any], sour
         "source": source,
         "status": status,
         "entry": None,
-        "usage": "",
+        "usage": None,
         "effective": True,
     }
 
@@ -150,8 +151,8 @@ def _list_privilege_rows(
         names = _list_object_names(explanation)
         if explanation.whole:
             schema_totals[held.kind, held.schema] = len(names)
-        for name, usage_text in _describe_usage(held, names, usage, state).items():
-            privileges_by_key[_make_key(explanation, usage_text)][name].add(held.privilege)
+        for name, object_usage in _describe_usage(held, names, usage, state).items():
+            privileges_by_key[_make_key(explanation, object_usage)][name].add(held.privilege)
 
     can_use_schema = make_schema_check(state)
     rows = []
@@ -184,15 +185,15 @@ def _list_object_names(explanation: Explanation) -> list[str]:
 
 def _describe_usage(
     held: HeldPrivilege, names: Sequence[str], usage: UsageReport | None, state: Snapshot
-) -> Mapping[str, str]:
-    """Return the usage of a privilege by object name. It is empty unless the privilege is granted directly."""
+) -> Mapping[str, Usage | None]:
+    """Return the usage of a privilege by object name. It is None unless the privilege is granted directly."""
     role = state.role_oid(held.role)
     if usage is None or role is None or held.source != DIRECT or held.kind not in KINDS:
-        return dict.fromkeys(names, "")
+        return dict.fromkeys(names)
     return usage.describe(role, held.kind, held.schema, names, held.privilege)
 
 
-def _make_key(explanation: Explanation, usage: str) -> _RowKey:
+def _make_key(explanation: Explanation, usage: Usage | None) -> _RowKey:
     held = explanation.held
     return _RowKey(
         role=held.role,
@@ -219,7 +220,9 @@ def _make_privilege_row(key: _RowKey, names: list[str], privileges: frozenset[st
 
     target = _make_target(type_, key.schema, names)
     row = _make_row(key.role, ordered, target, _SOURCES.get(key.source, key.source), key.status)
-    row.update(entry=key.entry, usage=key.usage)
+    row["entry"] = key.entry
+    if key.usage is not None:
+        row["usage"] = key.usage.to_data()
     if key.columns:
         row["columns"] = list(key.columns)
     if key.grant_option:

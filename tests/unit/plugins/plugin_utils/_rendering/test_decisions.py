@@ -8,10 +8,12 @@ from __future__ import annotations
 
 import csv
 import io
+from datetime import datetime, timezone
 from typing import Any
 
 import pytest
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.explain.model import DECLARED, SUPPRESSED
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.usage.status import Usage
 from ansible_collections.pg_access.reconcile.plugins.plugin_utils._rendering.review.decisions import read_decisions
 from ansible_collections.pg_access.reconcile.plugins.plugin_utils._rendering.review.proposal import (
     ManifestFacts,
@@ -20,6 +22,8 @@ from ansible_collections.pg_access.reconcile.plugins.plugin_utils._rendering.rev
 )
 from ansible_collections.pg_access.reconcile.plugins.plugin_utils._rendering.review.spreadsheet import format_review
 
+DECEMBER = datetime(2026, 12, 24, tzinfo=timezone.utc)
+NOT_SEEN = Usage("no_activity", since=DECEMBER.replace(month=10))
 TABLE = "number,role,privileges,object,usage,decision,reviewer,id\r\n7,app,SELECT,table s.t,not seen,{},Ännchen,abc\r\n"
 
 
@@ -83,7 +87,7 @@ def test_invalid_row_number_is_an_error(number: str) -> None:
     assert read_decisions(content, "2026-12-24") == ([], [f"row {number}: invalid row number"])
 
 
-def make_item(number: int, usage: str = "", **changes: Any) -> dict[str, Any]:
+def make_item(number: int, usage: Usage | None = None, **changes: Any) -> dict[str, Any]:
     return {
         "number": number,
         "role": "app",
@@ -94,7 +98,7 @@ def make_item(number: int, usage: str = "", **changes: Any) -> dict[str, Any]:
         "source": "granted",
         "status": SUPPRESSED,
         "entry": None,
-        "usage": usage,
+        "usage": usage.to_data() if usage else None,
         "effective": True,
         **changes,
     }
@@ -185,16 +189,17 @@ def test_similar_names_are_not_confused() -> None:
 @pytest.mark.parametrize(
     ("reviewed", "now", "fits"),
     [
-        ("not_seen since 2026-10-03 02:00 UTC", "not_seen since 2026-10-03 02:00 UTC", True),
-        ("not_seen since 2026-10-03 02:00 UTC", "used: SELECT", False),
-        ("not_seen since 2026-10-03 02:00 UTC", "unknown: a statement names it", False),
-        # The statistics were reset in between.
-        ("not_seen since 2026-10-03 02:00 UTC", "not_seen since 2026-12-24 02:00 UTC", False),
-        ("unknown: a statement names it", "used: SELECT", False),
-        ("used: SELECT", "used: SELECT, last seen 2026-12-24 02:00 UTC", True),
+        (NOT_SEEN, NOT_SEEN, True),
+        (NOT_SEEN, Usage("statement"), False),
+        (NOT_SEEN, Usage("possible_use"), False),
+        # The statistics were reset, or statements were evicted, in between.
+        (NOT_SEEN, NOT_SEEN._replace(since=DECEMBER), False),
+        (NOT_SEEN, NOT_SEEN._replace(until=DECEMBER), False),
+        (Usage("possible_use"), Usage("statement"), False),
+        (Usage("statement"), Usage("statement", last_seen=DECEMBER), True),
     ],
 )
-def test_privilege_used_since_the_review_is_not_revoked(reviewed: str, now: str, *, fits: bool) -> None:
+def test_privilege_used_since_the_review_is_not_revoked(reviewed: Usage, now: Usage, *, fits: bool) -> None:
     decided = review([make_item(1, reviewed)], [make_item(1, now)], "revoke")
     assert bool(decided.new_entries) == fits and bool(decided.outdated) != fits
 

@@ -1,0 +1,127 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+# These utilities are private to the collection: their names and signatures may change in any release.
+
+"""The usage of a privilege or a login: a status, a reason and timestamps."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from datetime import datetime
+from typing import Any, NamedTuple
+
+from ..common.timestamps import format_timestamp
+
+USED = "used"
+NOT_SEEN = "not_seen"
+UNKNOWN = "unknown"
+
+#: Unused privileges come first, because they are the easiest to revoke.
+STATUS_ORDER = (NOT_SEEN, UNKNOWN, USED)
+
+#: The status and the usual detail for each reason. The guide on unused privileges lists the reasons too.
+REASONS: Mapping[str, tuple[str, str]] = {
+    "statement": (USED, "a recorded statement required it"),
+    "grantor": (USED, "the role has granted it to other roles"),
+    "activity": (USED, "the role has run statements or has a session"),
+    "no_activity": (NOT_SEEN, "evidence, not proof: PostgreSQL does not record every use"),
+    "unavailable": (UNKNOWN, "usage statistics were not read"),
+    "untracked_privilege": (UNKNOWN, "PostgreSQL does not track its use"),
+    "future_objects": (UNKNOWN, "it applies to future objects"),
+    "new_role": (UNKNOWN, "the role did not exist before this run"),
+    "standby": (UNKNOWN, "it may be used on a standby"),
+    "subscription": (UNKNOWN, "a subscription may use it"),
+    "hidden_statements": (UNKNOWN, "the admin login cannot read all statements"),
+    "nested_statements": (UNKNOWN, "a function may use it in a statement that is not tracked"),
+    "evicted": (UNKNOWN, "statements were evicted because pg_stat_statements.max is too low"),
+    "possible_use": (UNKNOWN, "a statement mentions it or an object that uses it"),
+    "merged_statements": (UNKNOWN, "pg_stat_statements may have merged a statement that uses it with another one"),
+    "unexplained_activity": (UNKNOWN, "table statistics show activity that no recorded statement explains"),
+}
+
+_MINUTE_LENGTH = len("2026-12-24 10:42")
+
+
+class Period(NamedTuple):
+    """A period in which all statements were observed."""
+
+    since: datetime
+    until: datetime
+
+
+class Usage(NamedTuple):
+    """Whether a privilege or a login is used.
+
+    Attributes:
+        reason: A key of ``REASONS``, which determines the status.
+        detail: The reason in words, if it differs from the usual one.
+        last_seen: For USED, when a use was last noticed. This is known only if there are snapshots.
+        since: For NOT_SEEN, the start of the latest fully observed period.
+        until: The end of that period, or None if it continues.
+        earlier_periods: For NOT_SEEN, the fully observed periods before that one, oldest first.
+    """
+
+    reason: str
+    detail: str | None = None
+    last_seen: datetime | None = None
+    since: datetime | None = None
+    until: datetime | None = None
+    earlier_periods: tuple[Period, ...] = ()
+
+    @property
+    def status(self) -> str:
+        """USED, NOT_SEEN or UNKNOWN."""
+        return REASONS[self.reason][0]
+
+    def to_data(self) -> dict[str, Any]:
+        """Return the value of ``usage`` in results, review files and report data."""
+        periods = []
+        for period in self.earlier_periods:
+            periods.append({"since": _format_time(period.since), "until": _format_time(period.until)})
+        return {
+            "status": self.status,
+            "reason": self.reason,
+            "detail": self.detail or REASONS[self.reason][1],
+            "last_seen": _format_time(self.last_seen),
+            "since": _format_time(self.since),
+            "until": _format_time(self.until),
+            "earlier_periods": periods,
+        }
+
+
+def format_usage(usage: Mapping[str, Any] | None) -> str:
+    """Return a value from ``Usage.to_data`` as a phrase for people, or an empty string for None."""
+    if usage is None:
+        return ""
+    if usage["status"] == UNKNOWN:
+        return f"unknown: {usage['detail']}"
+    if usage["status"] == NOT_SEEN:
+        return f"not seen {format_period(usage)} (evidence, not proof)"
+    if usage["last_seen"]:
+        return f"used, last seen {_format_minute(usage['last_seen'])}"
+    return f"used: {usage['detail']}"
+
+
+def format_period(usage: Mapping[str, Any]) -> str:
+    """Return the periods that a NOT_SEEN value covers, as in ``since 2026-10-03 02:00 UTC``."""
+    text = f"since {_format_minute(usage['since'])}"
+    if usage["until"]:
+        text = f"from {_format_minute(usage['since'])} to {_format_minute(usage['until'])}"
+    earlier = usage["earlier_periods"]
+    if len(earlier) == 1:
+        text += f", nor from {_format_minute(earlier[0]['since'])} to {_format_minute(earlier[0]['until'])}"
+    elif earlier:
+        text += f", nor in {len(earlier)} earlier periods starting {_format_minute(earlier[0]['since'])}"
+    return text
+
+
+def _format_time(time: datetime | None) -> str | None:
+    if time is None:
+        return None
+    return format_timestamp(time.replace(microsecond=0))
+
+
+def _format_minute(timestamp: str) -> str:
+    return f"{timestamp[:_MINUTE_LENGTH]} UTC"

@@ -232,9 +232,19 @@ planner/diff/privileges/bound_entries.py:
 planner/diff/privileges/future_objects.py:
   - fault: Readers get no privileges on tables created by members of the owner
     in: CreatorFinder
-    replace: return find_inheriting(snapshot, creators)
-    with: return creators
+    replace: members = find_inheriting(snapshot, creators)
+    with: members = creators
     tests: tests/server/manifest/test_semantics.py::test_wildcard_covers_future_objects_of_every_role_that_can_create_them
+  - fault: Another tool cannot drop its short-lived logins, because they have default privileges
+    in: CreatorFinder
+    replace: (members - self._ignored)
+    with: members
+    tests: tests/unit/plugins/module_utils/_engine/planner/diff/test_creators.py::test_only_specific_patterns_exclude_creators
+  - fault: New tables of an ignored migration login get no privileges
+    in: CreatorFinder
+    replace: return owners | (members - self._ignored)
+    with: return members - self._ignored
+    tests: tests/unit/plugins/module_utils/_engine/planner/diff/test_creators.py::test_ignored_role_is_a_creator_only_where_it_owns_an_object
 
 planner/diff/privileges/differences.py:
   - fault: Only one grant is revoked when a privilege has two grantors

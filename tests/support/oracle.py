@@ -741,7 +741,8 @@ def _add_rules_for_future_objects(flat: FlatManifest, after: Catalog) -> None:
     """Add default privileges for entries with `*`, for each role that can create objects in the schema after the run."""
     for rule in [rule for rule in flat.rules if rule.future]:
         assert rule.schema is not None
-        for creator in _find_creators(flat, after, rule.schema):
+        excluded = _find_excluded_creators(flat, after, rule.schema)
+        for creator in _find_creators(flat, after, rule.schema) | excluded:
             # Per-schema defaults can only add to PUBLIC's global default privileges.
             unable = rule.who == PUBLIC and not rule.present and rule.privilege in PUBLIC_DEFAULTS.get(rule.kind, ())
             if rule.who == creator or unable:
@@ -749,10 +750,22 @@ def _add_rules_for_future_objects(flat: FlatManifest, after: Catalog) -> None:
             made = DefaultRule(
                 rule.who, rule.privilege, rule.kind, creator, rule.schema, rule.present, rule.option, permits=False
             )
+            if creator in excluded:
+                made = replace(made, present=False, option=False)
             flat.defaults.append(made)
             if rule.present and (rule.kind, rule.privilege) == ("table", "INSERT"):
                 # For serial columns.
                 flat.defaults.append(replace(made, privilege="USAGE", kind="sequence", option=False, permits=True))
+
+
+def _find_excluded_creators(flat: FlatManifest, after: Catalog, schema: str) -> set[str]:
+    """Return the roles that a pattern other than `*` ignores, and that own neither the schema nor an object in it."""
+    if as_list(flat.manifest.get("ignore_roles")) == ["*"]:
+        return set()
+    owners = {after.objects["schema", None, schema].owner, *after.find_owners(schema)}
+    if "pg_database_owner" in owners:
+        owners.add(after.objects["database", None, after.database].owner)
+    return {role for role in after.roles if flat.is_ignored(role)} - owners
 
 
 def _find_creators(flat: FlatManifest, after: Catalog, schema: str) -> set[str]:
@@ -1144,10 +1157,12 @@ def _expect_defaults(
                     if option or not has_option:
                         continue
                     replaced = {Entry(who, privilege, owner, False)}
-                if not granted or who == owner or mode == "additive" or flat.is_ignored(owner):
+                if not granted or who == owner or mode == "additive":
                     continue
                 if absent:
                     entries -= granted
+                    continue
+                if flat.is_ignored(owner):
                     continue
                 if schema not in flat.schemas or (who == PUBLIC and privilege in PUBLIC_DEFAULTS.get(kind, ())):
                     continue

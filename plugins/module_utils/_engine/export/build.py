@@ -79,7 +79,9 @@ class _ManifestBuilder:
         self._roles = RoleFilter(state, selection)
         self._grant_exporter = GrantExporter(state, extras, self._roles)
         self._default_exporter = DefaultPrivilegeExporter(state, self._roles)
-        self._implicit_creators = CreatorFinder(Policy(), state)
+        declared_roles = {role.name: "roles" for role in self._roles.list_declared()}
+        policy = Policy(ignore_roles=tuple(self._roles.list_ignore_patterns()), named_roles=declared_roles)
+        self._implicit_creators = CreatorFinder(policy, state)
         self._default_acls = group_by(state.default_acls, lambda row: row.schema)
 
         self._grants = GrantEntries()
@@ -136,7 +138,9 @@ class _ManifestBuilder:
     def _export_schema(self, schema: Schema) -> None:
         """Export a schema, or omit all of it if a privilege that cannot be expressed would be treated as drift."""
         declared = schema.oid not in self._extras.extension_schemas
-        defaults = SchemaDefaults(self._state, schema.oid, self._roles, declared=declared)
+        # A wildcard entry would revoke the matching default privileges of a former creator.
+        wildcards = declared and not self._implicit_creators.find_former(schema.name)
+        defaults = SchemaDefaults(self._state, schema.oid, self._roles, declared=declared, allow_wildcards=wildcards)
         grants = self._grant_exporter.export_schema(schema.oid, defaults)
         if not can_be_named(schema.name):
             self._omit_schema(schema, "a manifest cannot contain its name")

@@ -45,8 +45,8 @@ class SchemaDefaults:
         state: The snapshot.
         schema: The schema's OID.
         roles: The export's role filter.
-        declared: Whether the manifest declares the schema. Otherwise it cannot name the creators, so the schema gets no
-            wildcard grants.
+        declared: Whether the manifest declares the schema.
+        allow_wildcards: Whether the schema can have wildcard grants. It must be declared, to name the creators.
 
     Attributes:
         creators: The OIDs of the roles that have default privileges for their objects in the schema.
@@ -54,8 +54,11 @@ class SchemaDefaults:
         has_wildcards: Whether any wildcard grant relies on ``creators``.
     """
 
-    def __init__(self, state: Snapshot, schema: int, roles: RoleFilter, *, declared: bool) -> None:
+    def __init__(
+        self, state: Snapshot, schema: int, roles: RoleFilter, *, declared: bool, allow_wildcards: bool
+    ) -> None:
         self.declared = declared
+        self._allow_wildcards = allow_wildcards
         self.covered: set[DefaultPrivilege] = set()
         self.has_wildcards = False
         # Both are keyed by creator and kind.
@@ -88,7 +91,7 @@ class SchemaDefaults:
 
         Returns:
             None if no wildcard grant can express the privilege, because a creator does not grant it, the creators
-            disagree on the grant option, or the schema is not declared.
+            disagree on the grant option, or the schema cannot have wildcard grants.
         """
         options = set()
         for creator in self.creators - {grantee}:
@@ -96,7 +99,7 @@ class SchemaDefaults:
             if grantors is None:
                 return None
             options.add(any(grantors.values()))
-        if len(options) != 1 or not self.declared:
+        if len(options) != 1 or not self._allow_wildcards:
             return None
         return options.pop()
 

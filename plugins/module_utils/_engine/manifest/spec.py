@@ -54,7 +54,8 @@ _SCHEMA_OPTIONS: Options = {
             "in_effect": "the owners of the schema and its objects, roles with CREATE on it, and their members",
             "description": [
                 'The roles that create objects in the schema. Grants with C(name: "*") also apply to the future'
-                " objects of these roles.",
+                " objects of these roles. By default, a role that matches an O(ignore_roles) pattern other than V(*)"
+                " counts only if it owns the schema or an object in it.",
             ],
         }
     ),

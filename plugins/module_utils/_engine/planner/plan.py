@@ -242,7 +242,9 @@ class _PrivilegePlanner:
         if not list_future_entries(desired):
             return desired
         with_members = apply_membership_changes(self._after, members)
-        projected = self._project_schema_acls(desired, with_members)
+        # Default privileges of a temporary member would outlast its membership, and each request would cause drift.
+        permanent = tuple(row for row in with_members.memberships if row.key not in desired.temporary_memberships)
+        projected = self._project_schema_acls(desired, replace(with_members, memberships=permanent))
         return add_implied_defaults(desired, CreatorFinder(desired, projected, self._retiring))
 
     def compare(self, desired: DesiredState, skipped_schemas: Sequence[SkippedChange]) -> _PrivilegeDifferences:

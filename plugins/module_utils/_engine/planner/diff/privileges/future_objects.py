@@ -8,19 +8,26 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Iterator, Sequence, Set
 from dataclasses import replace
 
+from ....common.patterns import matches_any
 from ....common.privileges import ALL, KINDS, PUBLIC, PUBLIC_OID, is_system_schema
 from ....model.desired_state import DesiredState
 from ....model.memberships import DATABASE_OWNER, find_inheriting
 from ....model.policy import DefaultPrivilegeEntry, GrantEntry, Policy
 from ....model.snapshot import Snapshot
+from ..filters import is_ignored
 from ..roles.retirements import NO_RETIRING_ROLES, RetiringRoles, find_owners
 
 
 def add_implied_defaults(desired: DesiredState, creators: CreatorFinder) -> DesiredState:
-    """Return the desired state with default privileges for each role that can create objects that a wildcard covers."""
+    """Return the desired state with default privileges for each role that can create objects that a wildcard covers.
+
+    The same default privileges are revoked for the roles that ``ignore_roles`` excludes from the creators, because a
+    run may have set them before the pattern was added.
+    """
     defaults = list(desired.default_privileges)
     for entry in list_future_entries(desired):
         schema = str(entry.schema)
@@ -28,6 +35,9 @@ def add_implied_defaults(desired: DesiredState, creators: CreatorFinder) -> Desi
             continue
         for creator in creators.find(schema):
             defaults += _derive_defaults(entry, creator)
+        for former_creator in creators.find_former(schema):
+            for default in _derive_defaults(entry, former_creator):
+                defaults.append(replace(default, present=False, with_grant_option=None))
     warnings = (*desired.warnings, *creators.warn_about_public(desired))
     return replace(desired, default_privileges=tuple(defaults), warnings=warnings)
 
@@ -92,11 +102,24 @@ def _derive_defaults(entry: GrantEntry, creator: str) -> Iterator[DefaultPrivile
             )
 
 
+def _find_specifically_ignored(policy: Policy, snapshot: Snapshot) -> set[int]:
+    """Return the OIDs of the ignored roles that match a pattern other than ``*``."""
+    patterns = [pattern for pattern in policy.ignore_roles if pattern.strip("*")]
+    ignored = set()
+    for role in snapshot.roles.values():
+        if matches_any(role.name, patterns) and is_ignored(role.name, policy):
+            ignored.add(role.oid)
+    return ignored
+
+
 class CreatorFinder:
     """Finds the roles that can be expected to create objects in a schema after a plan.
 
     Unless the manifest lists them, these are the owners of the schema and its objects, the roles with CREATE on it, and
     their inheriting members. Members count because a new object belongs to the role that created it, not to a group.
+
+    A role that matches an ``ignore_roles`` pattern other than ``*`` counts only where it owns the schema or an object.
+    Another tool manages such a role, and its DROP ROLE would fail if the role had default privileges.
 
     Args:
         policy: The manifest.
@@ -109,13 +132,18 @@ class CreatorFinder:
         self._snapshot = snapshot
         self._retiring = retiring
         self._cache: dict[str, Sequence[str]] = {}
-        self._direct_creators = find_owners(snapshot.groups, snapshot, retiring)
+        self._ignored = _find_specifically_ignored(policy, snapshot)
+        self._owners = find_owners(snapshot.groups, snapshot, retiring)
+        self._with_create: dict[str, set[int]] = defaultdict(set)
         for schema in snapshot.schemas.values():
-            creators = self._direct_creators[schema.name]
-            creators.add(schema.owner)
+            self._owners[schema.name].add(schema.owner)
             for entry in schema.acl.entries:
                 if entry.privilege == "CREATE" and entry.grantee in snapshot.roles:
-                    creators.add(entry.grantee)
+                    self._with_create[schema.name].add(entry.grantee)
+        self._with_defaults: dict[str, set[int]] = defaultdict(set)
+        for row in snapshot.default_acls:
+            if row.schema is not None and row.schema in snapshot.schemas:
+                self._with_defaults[snapshot.schemas[row.schema].name].add(row.owner)
 
     def find(self, schema: str) -> Sequence[str]:
         """Return the sorted names of a schema's creators."""
@@ -124,6 +152,12 @@ class CreatorFinder:
             self._cache[schema] = sorted(self._snapshot.ref(oid).name for oid in oids)
         return self._cache[schema]
 
+    def find_former(self, schema: str) -> Sequence[str]:
+        """Return the sorted names of the ignored roles that have default privileges in a schema but own nothing."""
+        owners = self._resolve_database_owner(self._owners[schema])
+        oids = (self._with_defaults[schema] & self._ignored) - owners
+        return sorted(self._snapshot.ref(oid).name for oid in oids)
+
     def _find_oids(self, schema: str) -> Set[int]:
         snapshot = self._snapshot
         declared = self._policy.schemas.get(schema)
@@ -131,12 +165,19 @@ class CreatorFinder:
             oids = map(snapshot.role_oid, declared.creators)
             return {oid for oid in oids if oid is not None}
 
-        creators = set(self._direct_creators[schema])
-        pg_database_owner = snapshot.role_oid(DATABASE_OWNER)
-        if pg_database_owner in creators:
-            creators.remove(pg_database_owner)
-            creators.add(snapshot.database.owner)
-        return find_inheriting(snapshot, creators)
+        owners = self._resolve_database_owner(self._owners[schema])
+        creators = owners | self._resolve_database_owner(self._with_create[schema])
+        members = find_inheriting(snapshot, creators)
+        return owners | (members - self._ignored)
+
+    def _resolve_database_owner(self, roles: Set[int]) -> set[int]:
+        """Return the roles with ``pg_database_owner`` replaced by its only member."""
+        resolved = set(roles)
+        pg_database_owner = self._snapshot.role_oid(DATABASE_OWNER)
+        if pg_database_owner in resolved:
+            resolved.remove(pg_database_owner)
+            resolved.add(self._snapshot.database.owner)
+        return resolved
 
     def warn_about_public(self, policy: Policy) -> Iterator[str]:
         """Yield a warning for each wildcard entry that revokes a privilege that PUBLIC still gets on new objects."""

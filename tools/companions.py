@@ -181,13 +181,42 @@ def fetch_chromium(log: TextIO) -> Path:
     return _fetch_from_debian("usr/lib/chromium/chromium-headless-shell", packages, log)
 
 
-def _fetch_from_debian(program: str, packages: tuple[str, ...], log: TextIO) -> Path:
+def fetch_ledgersmb(log: TextIO) -> Path:
+    """Return the directory with LedgerSMB's SQL. The application's Perl dependencies are not needed."""
+    directory = _DIRECTORY / "ledgersmb"
+    scripts = directory / "usr/share/ledgersmb/sql"
+    with hold_lock("companion-ledgersmb"):
+        if not scripts.is_dir():
+            _require_programs("apt-get", "dpkg")
+            try:
+                # Resolving the package fetches the package lists if they are missing.
+                _list_missing_packages(("ledgersmb",), log)
+                _download_and_unpack(["ledgersmb"], directory, log)
+            except (OSError, subprocess.CalledProcessError) as error:
+                raise Unavailable(f"could not fetch ledgersmb: {error}") from error
+    return scripts
+
+
+def fetch_debian_postgresql(log: TextIO, parent: Path) -> Path:
+    """Unpack Debian's PostgreSQL 15 with pg_partman, pg_cron and PostGIS, and return the root of the unpacked files.
+
+    Args:
+        log: Receives the output of apt-get.
+        parent: A directory that the server's user can read.
+    """
+    extensions = ("partman", "cron", "postgis-3", "postgis-3-scripts")
+    packages = ("postgresql-15", "postgresql-client-15", *(f"postgresql-15-{name}" for name in extensions))
+    _fetch_from_debian("usr/lib/postgresql/15/bin/postgres", packages, log, parent)
+    return parent / packages[0]
+
+
+def _fetch_from_debian(program: str, packages: tuple[str, ...], log: TextIO, parent: Path = _DIRECTORY) -> Path:
     """Unpack Debian packages, which needs no root privileges, and return the path of a program in them.
 
     Their versions are not locked, because Debian's archives keep only the newest ones.
     """
     name = packages[0]
-    directory = _DIRECTORY / name
+    directory = parent / name
     with hold_lock(f"companion-{name}"):
         if not (directory / program).is_file():
             if not shutil.which("apt-get") or not shutil.which("dpkg"):
@@ -219,9 +248,13 @@ def _list_missing_packages(packages: tuple[str, ...], log: TextIO) -> list[str]:
 def _unpack_debian_packages(packages: tuple[str, ...], destination: Path, log: TextIO) -> None:
     """Unpack these packages, whether or not they are installed, and their missing dependencies."""
     needed = sorted({*_list_missing_packages(packages, log), *packages})
-    _DIRECTORY.mkdir(parents=True, exist_ok=True)
-    with tempfile.TemporaryDirectory(dir=_DIRECTORY) as scratch:
-        download = ("apt-get", "--quiet", "download", *needed)
+    _download_and_unpack(needed, destination, log)
+
+
+def _download_and_unpack(packages: list[str], destination: Path, log: TextIO) -> None:
+    destination.parent.mkdir(parents=True, exist_ok=True)
+    with tempfile.TemporaryDirectory(dir=destination.parent) as scratch:
+        download = ("apt-get", "--quiet", "download", *packages)
         subprocess.run(download, check=True, cwd=scratch, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
         unpacked = Path(scratch) / "unpacked"
         for archive in sorted(Path(scratch).glob("*.deb")):

@@ -238,7 +238,7 @@ def prepare(versions: list[int]) -> None:
                 if not find_binaries(version):
                     shutil.rmtree(home, ignore_errors=True)
                     _install(home)
-                    _initdb(home)
+                    create_template(home)
                     print(_run(str(home / "bin" / "postgres"), "--version").strip(), flush=True)
         finally:
             os.umask(mask)
@@ -302,8 +302,8 @@ def _run(*command: str) -> str:
     return done.stdout
 
 
-def _initdb(home: Path) -> None:
-    """Create the data directory that every server starts with."""
+def create_template(home: Path) -> None:
+    """Create the data directory that every server starts with, using the programs in `home/bin`."""
     unfinished, password = home / "making", home / "password"
     unfinished.mkdir()
     hand_over(unfinished)
@@ -457,6 +457,13 @@ def _launch(
     programs = find_binaries(version)
     if programs is None:
         raise ServerError(f"PostgreSQL {version} is not there: run python tests/support/servers.py prepare {version}")
+    return launch_programs(programs, version, settings, hba, signals, scratch)
+
+
+def launch_programs(
+    programs: Path, version: int, settings: str, hba: str = "", signals: tuple[str, ...] = (), scratch: Path | None = None
+) -> Server:
+    """Start a fresh server from a `bin` directory that has the output of `create_template` next to it."""
     _delete_leftovers()
     directory = Path(tempfile.mkdtemp(prefix=f"pgar-{os.getpid()}-", dir=scratch or _choose_scratch()))
     hand_over(directory)

@@ -47,6 +47,7 @@ build_ignore:
   - tests/data
   - tests/fuzz
   - tests/packaging
+  - tests/real_databases
   - tests/runner
   - tests/server
   - tests/site

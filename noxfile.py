@@ -285,6 +285,12 @@ def playbooks(session: nox.Session) -> None:
     run_ansible_test(session, "integration", "-v", *(session.posargs or default_targets))
 
 
+@check("real-databases", default=TEST_ALL)
+def real_databases(session: nox.Session) -> None:
+    """Manage the databases of other projects, which come from Debian's packages and Django."""
+    run_pytest(session, "tests/real_databases")
+
+
 def compare_with_tool(session: nox.Session, fetch: companions.Fetcher, module: str) -> None:
     """Let another tool apply its own files, and check that the collection then has nothing to change."""
     prepare_servers(session, 18)
@@ -400,7 +406,7 @@ def list_linters(collection: Path) -> list[tuple[Path, tuple[str, ...]]]:
     # Tests pass options with `**`, and import names from the module that uses them.
     relaxed_codes = [f"--disable-error-code={code}" for code in ("arg-type", "call-overload", "unused-ignore")]
     relaxed_mypy = (*mypy, *relaxed_codes, "--implicit-reexport")
-    suites = ("support", "server", "fuzz", "awx", "browser", "runner", "packaging", "site")
+    suites = ("support", "server", "fuzz", "awx", "browser", "real_databases", "runner", "packaging", "site")
     suite_directories = [f"tests/{suite}" for suite in suites]
     # mypy finds the collection under its full name only from the top of a tree.
     tree_top = collection.parents[2]

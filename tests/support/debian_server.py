@@ -97,12 +97,13 @@ class DebianDatabase(Database):
         super().__init__(cluster, runner)
         self.programs = programs
 
-    def run_client(self, program: str, *arguments: str | Path) -> str:
+    def run_client(self, program: str, *arguments: str | Path, cwd: Path | None = None) -> str:
         """Run psql or pg_dump as the superuser, check that it succeeds, and return its output."""
         variables = {**os.environ, **self.server.variables, "PGDATABASE": self.name}
         process = subprocess.run(
             [self.programs / program, *arguments],
             check=False,
+            cwd=cwd,
             env=variables,
             stdin=subprocess.DEVNULL,
             capture_output=True,
@@ -111,9 +112,9 @@ class DebianDatabase(Database):
         assert process.returncode == 0, process.stderr[-3000:]
         return process.stdout
 
-    def load(self, script: Path, *, stop_on_error: bool = True) -> None:
-        """Run a psql script as the superuser."""
-        self.run_client("psql", "-X", "-q", "-v", f"ON_ERROR_STOP={int(stop_on_error)}", "-f", script)
+    def load(self, script: Path, *options: str, cwd: Path | None = None) -> None:
+        """Run a psql script as the superuser. It must succeed, unless `options` turn off ON_ERROR_STOP."""
+        self.run_client("psql", "-X", "-q", "-v", "ON_ERROR_STOP=1", *options, "-f", script, cwd=cwd)
 
     def run_as(self, login: str, *statements: str) -> None:
         """Run statements in a new session of this login."""

@@ -461,7 +461,12 @@ def _launch(
 
 
 def launch_programs(
-    programs: Path, version: int, settings: str, hba: str = "", signals: tuple[str, ...] = (), scratch: Path | None = None
+    programs: Path,
+    version: int,
+    settings: str,
+    hba: str = "",
+    signals: tuple[str, ...] = (),
+    scratch: Path | None = None,
 ) -> Server:
     """Start a fresh server from a `bin` directory that has the output of `create_template` next to it."""
     _delete_leftovers()

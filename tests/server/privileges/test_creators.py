@@ -55,7 +55,9 @@ def test_export_keeps_the_default_privileges_of_an_ignored_login(app: Database, 
     app.export(tmp_path, ignore_roles=["v-*"])
 
 
+@pytest.mark.versions(min=16)
 def test_temporary_member_gets_no_default_privileges(app: Database) -> None:
+    """PostgreSQL 15 cannot withhold SET ROLE, so it allows no temporary access to a group with CREATE."""
     app.sql('DROP ROLE "v-1"; CREATE ROLE alice LOGIN')
     manifest = """
         schemas: [{name: app}]

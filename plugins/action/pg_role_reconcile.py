@@ -62,5 +62,8 @@ class ActionModule(CollectionAction):
         # AWX passes the artifact on to the later jobs of a workflow.
         artifact = {"pg_access_plan": plans.make_artifact(host, saved, counter)}
         result["ansible_stats"] = {"data": artifact, "per_host": False, "aggregate": True}
-        if self._plan_path is not None:
+        if self._plan_path is None:
+            return
+        plans.remove_plans_of_missing_databases(self._plan_path, host, result)
+        if saved:
             plans.save_plans(self._plan_path, host, saved, counter)

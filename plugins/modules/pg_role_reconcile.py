@@ -264,6 +264,7 @@ EXAMPLES = r"""
 RETURN = r"""
 changed:
   description: Whether the plan has statements or changes to the state store. Suppressed and skipped changes do not count.
+    In check mode, it is also true if there are RV(missing_databases).
   returned: always
   type: bool
   sample: true
@@ -274,6 +275,15 @@ check_mode:
   returned: success
   type: bool
   sample: false
+missing_databases:
+  description:
+    - In check mode, the task's databases that do not exist. The task reports a change, but has evaluated nothing for them,
+      not even assertions, and saves no plan for them. Their other return values are empty.
+    - Outside check mode, a missing database fails the task, so the list is empty.
+  returned: success
+  type: list
+  elements: str
+  sample: []
 sql:
   description:
     - The statements that were run, or in check mode would be run, in order. Passwords are masked. Transaction control,
@@ -788,15 +798,16 @@ ansible_facts:
   contains:
     pg_role_reconcile:
       description:
-        - The V(changed), V(sql), V(suppressed_revokes) and V(suppressed_revoke_count) return values.
+        - The V(changed), V(sql), V(suppressed_revokes), V(suppressed_revoke_count) and V(missing_databases) return values.
       type: dict
-      sample: {changed: false, sql: [], suppressed_revokes: [], suppressed_revoke_count: 0}
+      sample: {changed: false, sql: [], suppressed_revokes: [], suppressed_revoke_count: 0, missing_databases: []}
 databases:
   description:
     - The return values for each database, by database name. After a failure, this lists only the databases that were
       finished.
     - The top level of the result then has only RV(changed), RV(check_mode), RV(summary), RV(sql), RV(state_changes),
-      RV(suppressed_revokes), RV(suppressed_revoke_count), RV(diff) and the facts, combined across all databases.
+      RV(suppressed_revokes), RV(suppressed_revoke_count), RV(missing_databases), RV(diff) and the facts, combined across
+      all databases.
   returned: if O(databases) is set
   type: dict
   sample: {shop: {changed: true}, billing: {changed: false}}

@@ -113,6 +113,14 @@ state_changes:
   type: list
   elements: dict
   sample: [{table: privilege_usage, roles: []}]
+missing_databases:
+  description:
+    - In check mode, the task's databases that do not exist. The task reports a change, but has evaluated nothing for them.
+    - Outside check mode, a missing database fails the task, so the list is empty.
+  returned: success
+  type: list
+  elements: str
+  sample: []
 summary:
   description: The lines that the task prints. The wording can change between releases.
   returned: success

@@ -11,6 +11,7 @@ from __future__ import annotations
 
 import itertools
 import os
+import re
 import signal
 from typing import Any, NoReturn
 from unittest import mock
@@ -264,3 +265,20 @@ def swap_database_before_confirm(conninfo: str) -> None:
         confirm(self, write)
 
     _replace(store.Store, "confirm", swap_and_confirm)
+
+
+def translate_login_errors() -> None:
+    """Word the server's login errors as it does with a German lc_messages, which needs a locale that may be missing."""
+    connect = psycopg.connect
+
+    def connect_in_german(*arguments: Any, **options: Any) -> Any:
+        try:
+            return connect(*arguments, **options)
+        except psycopg.OperationalError as error:
+            text = re.sub(r'database "(.*?)" does not exist', r"Datenbank »\1« existiert nicht", str(error))
+            text = re.sub(r'permission denied for database "(.*?)"', r"keine Berechtigung für Datenbank »\1«", text)
+            text = re.sub(r'password authentication failed for user "(.*?)"', r"Passwort von »\1« ist falsch", text)
+            error.args = (text,)
+            raise
+
+    mock.patch.object(psycopg, "connect", connect_in_german).start()

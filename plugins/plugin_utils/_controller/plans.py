@@ -49,10 +49,18 @@ class RunCounter:
 
 
 def make_plans(result: Mapping[str, Any], task: str = "") -> list[Plan]:
-    """Return the saved plan of each database in a result. ``task`` is the file name and line of the task."""
+    """Return the saved plan of each existing database in a result. ``task`` is the file name and line of the task."""
+    plans = []
+    for each in _list_database_results(result):
+        if not each.get("missing_databases"):
+            plans.append(_make_plan(each["server"]["database"], each, task))
+    return plans
+
+
+def _list_database_results(result: Mapping[str, Any]) -> list[Mapping[str, Any]]:
     if "databases" in result:
-        return [_make_plan(name, each, task) for name, each in result["databases"].items()]
-    return [_make_plan(result["server"]["database"], result, task)]
+        return list(result["databases"].values())
+    return [result]
 
 
 def _make_plan(database: str, result: Mapping[str, Any], task: str) -> Plan:
@@ -139,6 +147,25 @@ def save_plans(path: str, host: str, plans: Iterable[Plan], run: RunCounter) -> 
             is_duplicate = any(other.get("digest") == plan["digest"] for other in saved)
             if not (plan["changed"] and is_duplicate):
                 saved.append(plan)
+
+
+def remove_plans_of_missing_databases(path: str, host: str, result: Mapping[str, Any]) -> None:
+    """Remove the earlier plans for the databases that a result reports as missing.
+
+    They were made for a database that has since been dropped, and must not approve changes to its successor.
+    """
+    missing = [each["server"] for each in _list_database_results(result) if each.get("missing_databases")]
+    if not missing or not os.path.exists(path):
+        return
+    with _edit_plans(path, host) as saved:
+        for server in missing:
+            saved[:] = [plan for plan in saved if not _may_be_for(plan, server)]
+
+
+def _may_be_for(plan: Plan, server: Mapping[str, Any]) -> bool:
+    """Return whether a plan is for a result's database. An empty system identifier can be that of any cluster."""
+    database, identifier = _get_target(plan)
+    return database == server["database"] and server["system_identifier"] in (identifier, "")
 
 
 def remove_plans(path: str, host: str, applied: Iterable[Plan]) -> None:

@@ -19,6 +19,7 @@ SUCCESS = {
     "sql",
     "suppressed_revokes",
     "suppressed_revoke_count",
+    "missing_databases",
     "skipped_changes",
     "summary",
     "plan_digest",
@@ -106,7 +107,7 @@ def test_every_key_of_a_failure_is_documented(brownfield: Database, documented: 
 def test_facts_repeat_the_result_unless_disabled(db: Database) -> None:
     result = db.reconcile("roles: [{name: r}]")
     facts = result.ansible_facts["pg_role_reconcile"]
-    assert set(facts) == {"changed", "sql", "suppressed_revokes", "suppressed_revoke_count"}
+    assert set(facts) == {"changed", "sql", "suppressed_revokes", "suppressed_revoke_count", "missing_databases"}
     assert "ansible_facts" not in db.reconcile("roles: [{name: r}]", facts=False)
 
 

@@ -127,8 +127,8 @@ def test_user_without_login_fails(db: Database) -> None:
     db.fails(R, ("authentication_failed", "connection_failed"), "nologin", login_user="nologin")
 
 
-def test_unknown_database_fails(db: Database) -> None:
-    db.fails(R, ("connection_failed", "object_missing"), "nowhere", login_db="nowhere")
+def test_unknown_database_fails_an_apply(db: Database) -> None:
+    db.fails(R, "connection_failed", "nowhere", login_db="nowhere", check_too=False)
 
 
 def test_missing_database_name_is_reported(db: Database) -> None:

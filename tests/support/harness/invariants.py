@@ -66,7 +66,7 @@ def check_shape(result: Result, *, check: bool, diff: bool) -> None:
 
     Args:
         result: A success or a failure, for one database or several.
-        check: Whether the task ran in check mode. The invariants are the same in both modes.
+        check: Whether the task ran in check mode.
         diff: Whether the task ran in diff mode.
     """
     _check_warnings(result)
@@ -75,6 +75,8 @@ def check_shape(result: Result, *, check: bool, diff: bool) -> None:
     elif "databases" in result:
         for database_result in result["databases"].values():
             check_shape(Result(database_result), check=check, diff=False)
+    elif result["missing_databases"]:
+        _check_missing_database(result, check=check)
     else:
         _check_plan(result)
         _check_counts(result)
@@ -90,7 +92,8 @@ def check_common_shape(result: Result) -> None:
         return
     assert result.summary, result
     assert result.server["database"], result
-    assert result["changed"] == bool(result.sql or result.get("state_changes")), "changed contradicts the plan"
+    has_changes = bool(result.sql or result.get("state_changes") or result.get("missing_databases"))
+    assert result["changed"] == has_changes, "changed contradicts the plan"
     _check_privileges(result)
     if "sql" in result:
         plan_coverage.check_statements_are_listed(result)
@@ -114,6 +117,12 @@ def _check_failure(result: Result) -> None:
     for problem in result.problems:
         assert problem.get("message"), result
         assert set(problem) <= {"path", "file", "line", "role", "object", "message", "hint"}, result
+
+
+def _check_missing_database(result: Result, *, check: bool) -> None:
+    assert check, "an apply succeeded without its database"
+    assert (result.changed, result.sql, result.plan_digest) == (True, [], ""), result
+    assert result.keys() >= set(_REQUIRED_KEYS), result
 
 
 def _check_plan(result: Result) -> None:

@@ -167,7 +167,7 @@ def connect(
         if target:
             raise Failure(code, message.rstrip(".")) from None
         message = f"could not connect: {message}"
-        problem = Problem(message=message, hint=hint, code=code)
+        problem = Problem(object=_get_requested_database(exc, parameters), message=message, hint=hint, code=code)
         raise Failure(code, message, problems=[problem], hint=hint) from None
     version = connection.info.server_version // 10000
     if version < OLDEST_SERVER:
@@ -194,6 +194,14 @@ def _get_login(error: Exception) -> str:
         login = getattr(getattr(error, "pgconn", None), "user", None) or b""
         return login.decode("utf-8", "replace")
     return ""
+
+
+def _get_requested_database(error: Exception, parameters: Mapping[str, Any]) -> str | None:
+    """Return the database of a failed connection. Only libpq knows one that comes from a service file."""
+    resolved = getattr(getattr(error, "pgconn", None), "db", None)
+    if resolved:
+        return str(resolved.decode("utf-8", "replace"))
+    return parameters.get("dbname") or os.environ.get("PGDATABASE")
 
 
 def parse_address(address: str) -> dict[str, Any]:

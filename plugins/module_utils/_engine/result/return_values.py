@@ -124,6 +124,7 @@ def _describe_database(outcomes: Sequence[Outcome], *, applied: bool) -> dict[st
     return {
         "changed": any(outcome.changed for outcome in outcomes),
         "check_mode": not applied,
+        "missing_databases": [],
         "suppressed_revoke_count": sum(counts["suppressed_revokes"].values()),
         "unneeded_overrides": list(main.plan.unneeded_overrides),
         "usage_since": _find_usage_since(main),

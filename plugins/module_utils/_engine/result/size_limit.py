@@ -16,7 +16,7 @@ from ..summary.lines import PlanLine
 from ..summary.output import rank_importance, shorten_item
 
 #: The return values that are also set as facts.
-FACTS = ("changed", "sql", "suppressed_revokes", "suppressed_revoke_count")
+FACTS = ("changed", "sql", "suppressed_revokes", "suppressed_revoke_count", "missing_databases")
 
 #: Characters reserved for the summary's header and footer, and for the keys around the facts.
 _OVERHEAD = 2_000

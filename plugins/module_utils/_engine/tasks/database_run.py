@@ -28,7 +28,12 @@ from ..reconcile.retries import reconcile_with_retries
 from ..result.outcome import Outcome
 from ..result.return_values import list_warnings
 from ..store.store import Store
+from .missing_database import find_missing_database
 from .task import Task
+
+
+class DatabaseSkipped(Exception):
+    """In check mode, a database does not exist. Its ``DatabaseRun.result`` is already set."""
 
 
 class DatabaseRun:
@@ -59,6 +64,7 @@ class DatabaseRun:
         self.main: Outcome | None = None
         self.problems: list[Problem] = []
         self.result: dict[str, Any] | None = None
+        self._is_missing = False
 
     @contextmanager
     def connect(self) -> Iterator[tuple[Database, Store]]:
@@ -66,8 +72,9 @@ class DatabaseRun:
 
         Raises:
             Failure: The connection or the block failed. The failure includes the manifest's line numbers.
+            DatabaseSkipped: The task is in check mode, and the database does not exist.
         """
-        with self._task.connect(self._name) as db:
+        with self._open() as db:
             try:
                 with db.read_only():
                     identity = read_identity(db.connection)
@@ -78,6 +85,25 @@ class DatabaseRun:
                     yield db, store
             except Failure as failure:
                 raise failure.with_lines(self.policy.line_numbers) from None
+
+    def _open(self) -> Database:
+        task = self._task
+        if self._is_missing:
+            raise DatabaseSkipped
+        try:
+            return task.connect(self._name)
+        except Failure as failure:
+            if not task.request.check_mode:
+                raise
+            missing = find_missing_database(failure, task.get_login(self._name), task.params["state_db"], task.journal)
+            if missing is None:
+                raise
+        check_cluster(missing.server["system_identifier"], self.options.guards.expected_system_identifier)
+        task.journal.redactor.allow(lambda: [missing.name, *map(str, missing.server.values())])
+        task.journal.warn(f'{missing.address}: database "{missing.name}" does not exist, so nothing was evaluated')
+        self.result = missing.describe(task.params["state_db"], diff=task.request.diff)
+        self._is_missing = True
+        raise DatabaseSkipped
 
     def get_cutoff(self) -> datetime:
         """Return ``cutoff``. ``connect`` must have been called at least once."""

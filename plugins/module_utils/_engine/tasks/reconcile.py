@@ -9,6 +9,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
+from contextlib import suppress
 from dataclasses import replace
 from typing import Any
 
@@ -32,7 +33,7 @@ from ..reconcile.validate.approval import describe_for_approval
 from ..result.outcome import Outcome
 from ..result.report.build import build_report
 from ..store.store import Store
-from .database_run import DatabaseRun, assume_committed
+from .database_run import DatabaseRun, DatabaseSkipped, assume_committed
 from .options import find_approved_plans, make_options
 from .protocol import ReportData
 from .results import DatabaseResult, combine_databases, make_facts
@@ -104,11 +105,11 @@ class ReconcileTask(WritingTask):
 
         store_creation = AssumedChanges()
         for run, preview in zip(runs, previews):
-            with run.connect() as (db, store):
+            with suppress(DatabaseSkipped), run.connect() as (db, store):
                 options = self._complete_options(db, run.options).assuming(store_creation)
                 outcome = self._run_after_preview(db, store, run, options, preview)
                 self._render(db, store, run, outcome)
-            store_creation += _find_store_creation(outcome)
+                store_creation += _find_store_creation(outcome)
 
     def _run_after_preview(
         self, db: Database, store: Store, run: DatabaseRun, options: Options, preview: Outcome | None
@@ -155,6 +156,8 @@ class ReconcileTask(WritingTask):
             try:
                 with run.connect() as (db, store):
                     run.revoke(db, store, self._find_due(db, store, run))
+            except DatabaseSkipped:
+                continue
             except Failure as failure:
                 failures.append(failure)
             else:

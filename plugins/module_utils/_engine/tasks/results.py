@@ -108,7 +108,7 @@ def combine_databases(results: Sequence[dict[str, Any]]) -> dict[str, Any]:
         "databases": {},
     }
     for result in results:
-        for name in ("summary", "sql", "state_changes", "suppressed_revokes"):
+        for name in ("summary", "sql", "state_changes", "suppressed_revokes", "missing_databases"):
             combined.setdefault(name, []).extend(result[name])
         own_values = dict(result)
         # Ansible shows only the diff at the top level.

@@ -101,10 +101,7 @@ class Task:
             Failure: The connection options are invalid, psycopg is missing, or the connection failed.
         """
         require_psycopg(self.request.runs_on)
-        login = {name: self.params[name] for name in CONNECTION_OPTIONS}
-        if database:
-            login["login_db"] = database
-
+        login = self.get_login(database)
         settings: dict[str, Any] = {}
         for name in ("session_role", "lock_timeout", "statement_timeout"):
             if self.params.get(name) is not None:
@@ -112,6 +109,13 @@ class Task:
         if self.params.get("standbys") is not None:
             settings["standbys"] = tuple(self.params["standbys"])
         return Database.open(login, ConnectionSettings(self.request.check_mode, **settings), self.journal)
+
+    def get_login(self, database: str = "") -> dict[str, Any]:
+        """Return the connection options for a database, by default the one that they name."""
+        login = {name: self.params[name] for name in CONNECTION_OPTIONS}
+        if database:
+            login["login_db"] = database
+        return login
 
     def open_store(self, db: Database, identity: Identity) -> AbstractContextManager[Store]:
         """Return a context with the state store that ``state_db`` and ``state_owner`` name, and close it on exit."""

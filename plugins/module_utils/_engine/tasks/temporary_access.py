@@ -38,6 +38,7 @@ class TemporaryAccessTask(SingleChangeTask):
         "changed",
         "summary",
         "server",
+        "missing_databases",
         "sql",
         "access_changes",
         "state_changes",

@@ -20,7 +20,7 @@ class UsageSnapshotTask(SingleChangeTask):
     """Records which privileges have been used, so that the evidence survives a reset of the statistics."""
 
     SPEC = USAGE_SNAPSHOT_OPTIONS
-    RETURNED = ("changed", "summary", "server", "state_changes", "usage_since")
+    RETURNED = ("changed", "summary", "server", "missing_databases", "state_changes", "usage_since")
 
     def make_changes(self) -> None:
         run = DatabaseRun(self, "", Options(choose_mode(self.request)))

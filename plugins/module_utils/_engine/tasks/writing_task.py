@@ -9,6 +9,7 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Sequence
+from contextlib import suppress
 from dataclasses import replace
 from typing import Any
 
@@ -16,7 +17,7 @@ from ..common.failure import Failure, as_failure
 from ..common.problems import Problem
 from ..db.database import Database
 from ..result.outcome import Outcome
-from .database_run import DatabaseRun
+from .database_run import DatabaseRun, DatabaseSkipped
 from .failures import describe_failure
 from .results import DatabaseResult, describe_partial_failure
 from .task import Task
@@ -40,13 +41,15 @@ class WritingTask(Task):
 
         Raises:
             Failure: The task cannot continue. Other problems go into ``DatabaseRun.problems``.
+            DatabaseSkipped: In check mode, the task's only database does not exist.
         """
         raise NotImplementedError
 
     def perform(self) -> None:
         for policy in self.request.policies.values():
             self.journal.redactor.allow(policy.named_roles.keys)
-        self.make_changes()
+        with suppress(DatabaseSkipped):
+            self.make_changes()
         self._finished = True
         problems = self._list_problems()
         if problems and not self.request.check_mode:

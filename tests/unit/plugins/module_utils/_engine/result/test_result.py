@@ -387,7 +387,8 @@ def test_suppression_alone_changes_nothing() -> None:
 def test_facts_repeat_the_main_return_values() -> None:
     result = build_return_values([run_of(Plan(), ["SELECT 1"])], diff=True)
     facts = make_facts(result)["pg_role_reconcile"]
-    assert facts == {name: result[name] for name in ("changed", "sql", "suppressed_revokes", "suppressed_revoke_count")}
+    names = ("changed", "sql", "suppressed_revokes", "suppressed_revoke_count", "missing_databases")
+    assert facts == {name: result[name] for name in names}
     assert facts["changed"] is True
     assert result["server"]["executor"] == "postgres"
 

@@ -164,7 +164,7 @@ class PostGis(Application):
     def maintain(self, db: DebianDatabase) -> None:
         # PostGIS ships an update to the version "<current>next", which reruns the script of a real update.
         target = db.value("SELECT extversion || 'next' FROM pg_extension WHERE extname = 'postgis'")
-        db.sql(f"ALTER EXTENSION postgis UPDATE TO '{target}'", "CREATE EXTENSION postgis_raster")
+        db.sql(f"ALTER EXTENSION postgis UPDATE TO '{target}'", "CREATE EXTENSION postgis_raster SCHEMA public")
         assert db.value("SELECT to_regclass('public.raster_columns') IS NOT NULL")
 
 
@@ -176,11 +176,15 @@ class LedgerSmb(Application):
         schemas: [{name: public}]
         ignore_roles: "lsmb_*"
         roles:
-          - {name: clerk, login: true, member_of: [lsmb_app__base_user, lsmb_app__contact_all_rights]}
+          - {name: auditor, login: true}
         grants:
-          # LedgerSMB grants PUBLIC access to its lookup tables, so only the clerk's are kept.
-          - {role: clerk, privileges: SELECT, object: {type: table, schema: public, name: [country, defaults, entity_class]}}
-          - {role: clerk, privileges: USAGE, object: {type: sequence, schema: public, name: "*"}}
+          - {role: auditor, privileges: SELECT, object: {type: table, schema: public, name: [acc_trans, note]}}
+          - role: PUBLIC
+            privileges: SELECT
+            object:
+              type: table
+              schema: public
+              name: [bu_class_to_module, business_unit, business_unit_class, employees, location_class_to_entity_class, periods]
     """
 
     def install(self, db: DebianDatabase) -> None:
@@ -218,6 +222,9 @@ class LedgerSmb(Application):
         scripts = fetch_or_skip(companions.fetch_ledgersmb)
         for name in self._read_load_order(scripts / "modules"):
             db.load(scripts / "modules" / name, cwd=scripts.parent)
+        # The last session drops its temporary table only after psql has exited.
+        while db.query("SELECT FROM pg_stat_activity WHERE application_name = 'psql'"):
+            time.sleep(0.05)
 
     @staticmethod
     def _read_load_order(directory: Path) -> list[str]:

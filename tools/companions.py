@@ -28,10 +28,12 @@ Fetcher = Callable[[TextIO], Path]
 
 _DIRECTORY = BUILD / "companions"
 
-_COLLECTIONS = ("amazon/aws", "awx/awx", "community/general", "community/postgresql")
+_COLLECTIONS = ("amazon/aws", "ansible/posix", "awx/awx", "community/general", "community/postgresql")
 
 #: The parts of a collection that its plugins need.
 _COLLECTION_PARTS = ("plugins/", "meta/", "MANIFEST.json")
+
+_PIP_OPTIONS = ("--disable-pip-version-check", "--quiet", "--no-deps", "--only-binary", ":all:")
 
 #: The release of pgroles whose files the collection reads.
 _PGROLES_VERSION = "0.15.0"
@@ -64,17 +66,18 @@ def fetch_collections(python: Path, log: TextIO) -> Path:
         log: Receives pip's output.
     """
     requirement = read_lock("collections.txt")[0]
-    directory = _DIRECTORY / requirement.replace("==", "-")
+    directory = _DIRECTORY / requirement.replace("==", "-") / "ansible_collections"
     with hold_lock("companions"):
-        if not directory.is_dir():
+        missing = [collection for collection in _COLLECTIONS if not (directory / collection).is_dir()]
+        if missing:
             _DIRECTORY.mkdir(parents=True, exist_ok=True)
             with tempfile.TemporaryDirectory(dir=_DIRECTORY) as scratch:
-                options = ("--disable-pip-version-check", "--quiet", "--no-deps", "--only-binary", ":all:")
-                _run(log, python, "-m", "pip", "download", *options, "--dest", scratch, requirement)
-                unpacked = Path(scratch) / "unpacked"
-                _unpack_collections(next(Path(scratch).glob("*.whl")), unpacked)
-                unpacked.rename(directory)
-    return directory / "ansible_collections"
+                _run(log, python, "-m", "pip", "download", *_PIP_OPTIONS, "--dest", scratch, requirement)
+                _unpack_collections(next(Path(scratch).glob("*.whl")), Path(scratch))
+                for collection in missing:
+                    (directory / collection).parent.mkdir(parents=True, exist_ok=True)
+                    Path(scratch, "ansible_collections", collection).rename(directory / collection)
+    return directory
 
 
 def _unpack_collections(wheel: Path, destination: Path) -> None:
@@ -153,9 +156,8 @@ def fetch_psycopg(version: str, python: Path, log: TextIO) -> Path:
         if not directory.is_dir():
             _DIRECTORY.mkdir(parents=True, exist_ok=True)
             with tempfile.TemporaryDirectory(dir=_DIRECTORY) as scratch:
-                options = ("--disable-pip-version-check", "--quiet", "--no-deps", "--only-binary", ":all:")
                 unpacked = Path(scratch) / "unpacked"
-                _run(log, python, "-m", "pip", "install", *options, "--target", unpacked, f"psycopg=={version}")
+                _run(log, python, "-m", "pip", "install", *_PIP_OPTIONS, "--target", unpacked, f"psycopg=={version}")
                 unpacked.rename(directory)
     return directory
 

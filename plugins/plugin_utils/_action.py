@@ -22,10 +22,10 @@ from typing import Any, ClassVar
 from ansible import constants
 from ansible.errors import AnsibleActionFail
 from ansible.plugins.action import ActionBase
-from ansible.utils.display import Display
 
 from ..module_utils._engine.tasks.argument_secrets import find_maskable_secrets
 from ..module_utils._engine.tasks.protocol import Request, Response
+from ._console import show, show_verbose
 from ._controller.task import ControllerTask, Executor, Invocation, join_summaries
 from ._loading.file_reader import read_manifest_files
 
@@ -148,9 +148,9 @@ class CollectionAction(ActionBase):  # type: ignore[misc]
     def _choose_executor(self, variables: dict[str, Any], environment: Mapping[str, str], host: str) -> Executor:
         reason = self._find_reason_for_module(variables)
         if reason is None:
-            Display().v("The task runs on the controller", host=host)
+            show_verbose("The task runs on the controller", host)
             return _WorkerExecutor(self.CONTROLLER.TASK, self._loader.get_basedir(), environment)
-        Display().v(f"The task runs as a module ({reason})", host=host)
+        show_verbose(f"The task runs as a module ({reason})", host)
         return _ModuleExecutor(self, variables)
 
     def _find_reason_for_module(self, variables: dict[str, Any]) -> str | None:
@@ -175,11 +175,11 @@ class CollectionAction(ActionBase):  # type: ignore[misc]
             _name_inventory_host(result, host)
         if self._task.no_log:
             return
-        Display().display("\n".join(result["summary"]))
+        show("\n".join(result["summary"]))
         # Ansible shows a diff only if the task has changed something.
         for diff in result.get("diff", ()):
             if "suppressed" in diff:
-                Display().display(diff["suppressed"])
+                show(diff["suppressed"])
 
 
 def load_manifest_files(manifest: Any, loader: Any, search_path: Sequence[str]) -> list[Any]:

@@ -1,0 +1,53 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+# These utilities are private to the collection: their names and signatures may change in any release.
+
+"""Print text for people, without corrupting the output of a callback that is meant for programs.
+
+Everything that the controller prints goes through this file, except for warnings, which always use standard error.
+"""
+
+from __future__ import annotations
+
+import os
+
+from ansible import constants, context
+from ansible.utils.display import Display
+
+#: The stdout callbacks that print free-form text. A callback does not declare its format, so any other one could be
+#: feeding a parser.
+_TEXT_CALLBACKS = {
+    "ansible.builtin": ("default", "minimal"),
+    "ansible.legacy": ("default", "minimal"),
+    "ansible.posix": ("debug", "skippy"),
+    "community.general": ("counter_enabled", "default_without_diff", "tasks_only", "timestamp", "unixy", "yaml"),
+}
+
+
+def show(text: str) -> None:
+    """Print text on standard output if the stdout callback prints text too, and otherwise on standard error."""
+    Display().display(text, stderr=not _callback_prints_text())
+
+
+def show_verbose(text: str, host: str) -> None:
+    """Print text about an inventory host as ``show`` does, but only with ``-v``."""
+    display = Display()
+    if _callback_prints_text():
+        display.v(text, host=host)
+    elif display.verbosity:
+        show(f"<{host}> {text}")
+
+
+def _callback_prints_text() -> bool:
+    if context.CLIARGS.get("one_line"):
+        return False
+    callback = str(constants.DEFAULT_STDOUT_CALLBACK)
+    if callback == "awx_display":
+        # The callback of ansible-runner and AWX extends the one that the user has chosen.
+        callback = os.environ.get("ORIGINAL_STDOUT_CALLBACK") or "default"
+    collection, _dot, name = callback.rpartition(".")
+    if collection:
+        return name in _TEXT_CALLBACKS.get(collection, ())
+    return any(name in names for names in _TEXT_CALLBACKS.values())

@@ -310,11 +310,21 @@ planner/diff/roles/passwords.py:
     with: encryption="verifier"
     tests: tests/unit/plugins/module_utils/_engine/planner/diff/test_password_changes.py::test_fingerprint_is_specific_to_the_role_oid_and_the_cluster
 
-planner/diff/roles/attributes.py:
+planner/diff/roles/settings.py:
+  - fault: A database-specific setting that hides a declared one is not reported
+    in: compare_settings
+    replace: if managed or overrides
+    with: if managed
+    tests: tests/server/roles/test_database_settings.py::test_override_is_reported_in_every_mode
+  - fault: A database-specific setting is reset without database_config
+    in: compare_settings
+    replace: managed=managed
+    with: managed=True
+    tests: tests/server/roles/test_database_settings.py::test_override_is_reported_in_every_mode
   - fault: A setting that was removed from the manifest is not reset
-    in: _compare_settings
-    replace: if name not in declared.config
-    with: if name in declared.config and not declared.config[name]
+    in: _compare_values
+    replace: "if name not in declared:"
+    with: "if name in declared and not declared[name]:"
     tests: tests/unit/plugins/module_utils/_engine/planner/diff/test_settings.py::test_changed_settings_are_set_and_undeclared_ones_are_reset
 
 planner/diff/databases.py:

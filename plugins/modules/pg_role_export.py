@@ -194,7 +194,7 @@ not_exported:
         - V(password_records) means that the login cannot see which roles without C(LOGIN) have a password that this
           collection set. A run as a more privileged login would remove them, so export as that login, or set them in
           C(passwords).
-        - V(database_setting) is a per-database setting (C(ALTER ROLE ... IN DATABASE)), which manifests do not support.
+        - V(database_setting) is a role's setting for another database (C(ALTER ROLE ... IN DATABASE)).
         - V(secret) is a comment or setting that contains a secret or appears to. If one of a role's settings is
           omitted, all of them are, because applying the manifest would reset the missing ones.
         - V(unknown_setting) is a setting that the server does not recognize or does not show to the login. None of the

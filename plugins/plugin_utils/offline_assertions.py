@@ -211,7 +211,7 @@ def _make_databases(policy: Policy) -> dict[int, Database]:
 def _make_settings(policy: Policy) -> dict[str, Setting]:
     settings = {}
     for role in policy.roles.values():
-        for name in role.config or ():
+        for name in (*(role.config or ()), *(role.database_config or ())):
             settings[fold_name(name)] = Setting(name, "user")
     return settings
 

@@ -49,11 +49,12 @@ def read_access(db: Database, *, grantors: bool = True) -> dict[tuple[Any, ...],
             access["column", kind, schema, name, column] = entries(acl)
     for (owner, schema, kind), acl in catalog.defaults.items():
         access["default", owner, schema, kind] = entries(acl)
-    for role, settings in db.query(
-        "SELECT coalesce(r.rolname, ''), s.setconfig FROM pg_db_role_setting s LEFT JOIN pg_roles r ON r.oid = s.setrole"
-        " WHERE s.setdatabase = 0"
+    for role, everywhere, settings in db.query(
+        "SELECT coalesce(r.rolname, ''), s.setdatabase = 0, s.setconfig FROM pg_db_role_setting s"
+        " LEFT JOIN pg_roles r ON r.oid = s.setrole LEFT JOIN pg_database d ON d.oid = s.setdatabase"
+        " WHERE s.setdatabase = 0 OR s.setrole <> 0 AND d.datname = current_database()"
     ):
-        access["settings", role] = frozenset(settings)
+        access["settings" if everywhere else "database settings", role] = frozenset(settings)
     return access
 
 

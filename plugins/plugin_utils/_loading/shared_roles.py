@@ -23,7 +23,7 @@ def merge_roles(declarations: Iterable[Declarations]) -> Declarations:
         cluster.report.files.update(declared.report.files)
         cluster.report.lines.update(declared.report.lines)
         for role in declared.roles.values():
-            _merge_role(cluster, role)
+            _merge_role(cluster, replace(role, database_config=None))
         _merge_memberships(cluster, declared)
         for retirement in declared.retirements.values():
             cluster.add_retirement(retirement)
@@ -63,7 +63,10 @@ def _merge_memberships(cluster: Declarations, declared: Declarations) -> None:
 
 
 def share_roles(policy: Policy, cluster: Declarations, *, with_passwords: bool) -> Policy:
-    """Return one database's policy with the entries from ``merge_roles``. Its external roles stay its own."""
+    """Return one database's policy with the entries from ``merge_roles``.
+
+    Its external roles, and the ``database_config`` of its roles, stay its own.
+    """
     external_roles = {name: role for name, role in policy.roles.items() if role.external}
     named_roles = {membership.member: membership.source for membership in cluster.memberships.values()}
     roles = {}
@@ -71,6 +74,8 @@ def share_roles(policy: Policy, cluster: Declarations, *, with_passwords: bool) 
         if name in external_roles:
             continue
         named_roles[name] = role.source
+        if name in policy.roles:
+            role = replace(role, database_config=policy.roles[name].database_config)
         roles[name] = role if with_passwords else replace(role, password=None)
     roles.update(external_roles)
     named_roles.update(policy.named_roles)

@@ -146,3 +146,22 @@ def test_retired_roles_are_removed_from_all_databases(pair: Pair) -> None:
 def test_incompatible_manifests_are_refused(pair: Pair, manifests: Any, message: str) -> None:
     result = pair.run(*manifests, check=True)
     assert result.error_code == "manifest_invalid" and message in result.msg, result
+
+
+def test_database_config_applies_only_to_the_database_that_declares_it(pair: Pair) -> None:
+    first = {"roles": [{"name": "app", "database_config": {"work_mem": "1MB"}}, {"name": "etl"}]}
+    second = {"roles": [{"name": "app", "database_config": {"work_mem": "2MB"}}]}
+    shared = {"roles": [{"name": "ana", "database_config": {"jit": False}}]}
+    pair.converge(shared, first, second)
+    settings = "SELECT setrole::regrole::text, datname, setconfig[1] FROM pg_db_role_setting, pg_database d"
+    assert set(pair.db.query(f"{settings} WHERE d.oid = setdatabase AND setrole <> 0")) == {
+        ("app", pair.names[0], "work_mem=1MB"),
+        ("app", pair.names[1], "work_mem=2MB"),
+        ("ana", pair.names[0], "jit=off"),
+        ("ana", pair.names[1], "jit=off"),
+    }
+
+    # The role exists by the time the second database changes, which check mode has to predict.
+    shared = {"roles": [{"name": "late", "database_config": {"jit": False}}]}
+    result = pair.converge(shared, first, second, reconciliation_mode="additive")
+    assert [item["reason"] for item in result["databases"][pair.names[1]]["skipped_changes"]] == ["mode"]

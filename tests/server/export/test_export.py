@@ -351,7 +351,7 @@ def test_system_roles_are_recognized_by_their_exact_names(db: Database, tmp_path
 def test_everything_that_is_not_exported_is_listed(db: Database, tmp_path: Path) -> None:
     db.sql(
         "CREATE ROLE r LOGIN PASSWORD 'never to be seen'; CREATE ROLE own; CREATE SCHEMA s AUTHORIZATION own",
-        f"ALTER ROLE r IN DATABASE {db.name} SET work_mem = '1MB'",
+        "ALTER ROLE r IN DATABASE template1 SET work_mem = '1MB'",
         "CREATE TABLE s.t (); GRANT SELECT ON s.t TO r; ALTER TABLE s.t OWNER TO own; REVOKE DELETE ON s.t FROM own",
         "CREATE ROLE past VALID UNTIL '-infinity'",
         "COMMENT ON ROLE own IS 'filled in by {{ nobody }}'",

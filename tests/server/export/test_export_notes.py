@@ -46,7 +46,7 @@ def summarize_omissions(db: Database, tmp_path: Path, **filters: list[str]) -> l
 def test_skipped_entries_are_grouped_by_reason(db: Database, tmp_path: Path) -> None:
     db.sql(*(f"CREATE ROLE r{number} LOGIN PASSWORD 'x{number}'" for number in range(7)))
     db.sql(
-        f"ALTER ROLE r1 IN DATABASE {db.name} SET work_mem = '1MB'",
+        "ALTER ROLE r1 IN DATABASE template1 SET work_mem = '1MB'",
         "CREATE SCHEMA s; CREATE SCHEMA t; CREATE TABLE t.a ()",
     )
     db.sql(WEIRD.format(s="s"), 'GRANT EXECUTE ON FUNCTION s."Weird(Name)"() TO r1')

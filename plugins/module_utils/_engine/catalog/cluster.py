@@ -85,9 +85,12 @@ SELECT r.oid::int8, r.rolname, r.rolsuper, r.rolinherit, r.rolcreaterole, r.rolc
             ELSE r.rolvaliduntil::text END,
        d.description,
        CASE WHEN r.rolconfig IS NULL OR pg_column_size(r.rolconfig) < 10000 THEN r.rolconfig
-            ELSE ARRAY(SELECT left(item, 100000) FROM unnest(r.rolconfig) AS item) END
+            ELSE ARRAY(SELECT left(item, 100000) FROM unnest(r.rolconfig) AS item) END,
+       CASE WHEN s.setconfig IS NOT NULL THEN ARRAY(SELECT left(item, 100000) FROM unnest(s.setconfig) AS item) END
 FROM pg_roles AS r
 LEFT JOIN pg_shdescription AS d ON d.objoid = r.oid AND d.classoid = 'pg_authid'::regclass
+LEFT JOIN pg_db_role_setting AS s ON s.setrole = r.oid
+     AND s.setdatabase = (SELECT oid FROM pg_database WHERE datname = current_database())
 """
 
 _MEMBERSHIPS = """
@@ -236,15 +239,18 @@ def _decode_server(row: _ServerRow, version: int, system_identifier: str) -> Ser
 
 
 def _decode_role(row: tuple[Any, ...]) -> Role:
-    *values, valid_until, comment, config_items = row
+    *values, valid_until, comment, config, database_config = row
     valid_until = INFINITY if valid_until is None else parse_catalog_timestamp(valid_until)
+    values += [valid_until, comment, _decode_config(config), _decode_config(database_config)]
+    return Role(*values)
 
+
+def _decode_config(items: Sequence[str] | None) -> dict[str, str]:
     config = {}
-    for item in config_items or ():
+    for item in items or ():
         name, value = item.split("=", 1)  # A parameter name cannot contain an equals sign.
         config[name] = value
-    values += [valid_until, comment, config]
-    return Role(*values)
+    return config
 
 
 def read_identity(connection: Connection) -> Identity:

@@ -35,7 +35,7 @@ _DATABASE_SETTINGS = """
 SELECT s.setrole::int8, d.datname, ARRAY(SELECT left(item, 100000) FROM unnest(s.setconfig) AS item)
 FROM pg_db_role_setting AS s
 JOIN pg_database AS d ON d.oid = s.setdatabase
-WHERE s.setrole <> 0
+WHERE s.setrole <> 0 AND d.datname <> current_database()
 ORDER BY d.datname
 """
 
@@ -111,7 +111,7 @@ class ExportCatalog:
     Attributes:
         initial_acls: The ACLs that initdb or an extension's script created.
         extension_schemas: The OIDs of the schemas that belong to an extension.
-        database_settings: The database-specific settings of roles.
+        database_settings: The settings of roles for other databases.
         with_password: The OIDs of the roles that have a password. It is empty if the admin login cannot see that.
         uncovered_types: The ACLs of row, array and multirange types.
         toast_acls: The ACLs of TOAST tables.

@@ -9,7 +9,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from datetime import datetime
 from typing import Any
 
@@ -91,9 +91,7 @@ class RoleExporter:
                 entry["password_valid_until"] = format_iso_timestamp(value)
             else:
                 entry[name] = value
-        config = self._build_config(role)
-        if config:
-            entry["config"] = config
+        entry.update(self._build_settings(role))
 
         if role.oid in self._with_password:
             self._omit("password", role, "the password", "password")
@@ -132,13 +130,22 @@ class RoleExporter:
             return False
         return True
 
-    def _build_config(self, role: Role) -> dict[str, str]:
-        """Return all of a role's settings or none, because a manifest that lists some of them resets the others."""
+    def _build_settings(self, role: Role) -> dict[str, dict[str, str]]:
+        """Return the keys ``config`` and ``database_config``, unless they would be empty."""
+        here = f'all settings of the role in database "{self._state.server.database}"'
+        settings = {
+            "config": self._build_config(role, role.config, "all settings of the role"),
+            "database_config": self._build_config(role, role.database_config, here),
+        }
+        return {key: config for key, config in settings.items() if config}
+
+    def _build_config(self, role: Role, stored: Mapping[str, str], description: str) -> dict[str, str]:
+        """Return all of the stored settings or none, because a manifest that lists some of them resets the others."""
         config = {}
-        for name, value in sorted(role.config.items()):
+        for name, value in sorted(stored.items()):
             reason = self._find_omission_reason(name, value)
             if reason is not None:
-                self._omit("config", role, f'all settings of the role, because of parameter "{name}"', reason)
+                self._omit("config", role, f'{description}, because of parameter "{name}"', reason)
                 return {}
             # PostgreSQL stores a custom parameter's name as it was first written, and matches it case-insensitively.
             key = fold_name(name) if is_custom(name) else name

@@ -154,6 +154,7 @@ class Builder:
             additive=fields["privilege_reconciliation"] == "additive",
             comment=fields["comment"],
             config=fields["config"],
+            database_config=fields["database_config"],
             attributes=_read_attributes(fields),
             until=fields["until"],
             password_encryption=fields["password_encryption"] or "scram-sha-256",

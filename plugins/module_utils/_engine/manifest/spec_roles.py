@@ -125,6 +125,15 @@ ROLE_OPTIONS: Options = {
         "description": ["The maximum number of concurrent connections for the role. V(-1) means no limit."],
     },
     "config": CONFIG,
+    "database_config": {
+        **CONFIG,
+        "description": [
+            "Session defaults for the role in the connected database, as set by C(ALTER ROLE ... IN DATABASE ... SET)."
+            " They take precedence over O(roles[].config), and are written in the same way.",
+            "Parameters that are not listed are reset, so V({}) resets all of them. Settings for other databases are"
+            " not changed.",
+        ],
+    },
     "member_of": {
         "type": "list",
         "elements": "raw",

@@ -101,6 +101,7 @@ class DesiredRole:
         additive: Whether it has ``privilege_reconciliation: additive``.
         comment: Its comment, or None if the entry omits it.
         config: Its settings, or None if they are unmanaged.
+        database_config: Its settings for the connected database, or None if they are unmanaged.
         attributes: The keys of ``ATTRIBUTE_DEFAULTS`` that the entry specifies. Empty for an external role.
         password: Its password, if one is supplied.
         password_encryption: The value for ``Password.encryption``.
@@ -123,6 +124,7 @@ class DesiredRole:
     additive: bool = False
     comment: str | None = None
     config: Config | None = None
+    database_config: Config | None = None
     attributes: Mapping[str, bool | int | Timestamp] = field(default_factory=dict)
     password: Password | None = None
     password_encryption: str = "scram-sha-256"

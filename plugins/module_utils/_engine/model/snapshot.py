@@ -40,6 +40,7 @@ class Role:
     Attributes:
         valid_until: The password's expiry. NULL is represented by the equivalent ``infinity``.
         config: The role's settings for all databases.
+        database_config: Its settings for the connected database, which take precedence there.
     """
 
     oid: int
@@ -55,6 +56,7 @@ class Role:
     valid_until: Timestamp = INFINITY
     comment: str | None = None
     config: Mapping[str, str] = field(default_factory=dict)
+    database_config: Mapping[str, str] = field(default_factory=dict)
 
     @property
     def ref(self) -> RoleRef:

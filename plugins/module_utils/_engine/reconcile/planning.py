@@ -36,7 +36,7 @@ from ..usage.report import UsageReport
 from .goals import Goal
 from .inspect.objects import Inspection
 from .progress import Progress
-from .proposal import Proposal, select_changes
+from .proposal import Proposal, anticipate_first_database, select_changes
 from .validate.assessment import Assessment
 
 
@@ -54,6 +54,7 @@ def plan_changes(
     decision = make_plan(
         inspection.desired, snapshot, inspection.scope, inspection.lookups, planning.policy, planning.passwords
     )
+    decision = anticipate_first_database(decision, planning)
     decision = replace(decision, plan=goal.plan_state(decision, inspection, planning))
 
     usage = None

@@ -9,11 +9,11 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from ..common.grouping import select
-from ..model.changes import Change, DropOwned, Plan, Revoke, RevokeDefault
-from ..model.options import Selection
+from ..model.changes import Change, DropOwned, Plan, Revoke, RevokeDefault, SetConfig, SkippedChange
+from ..model.options import Planning, Selection
 from ..planner.decision import Decision
 from ..usage.model import UsageEvidence
 from .inspect.objects import Inspection
@@ -41,6 +41,21 @@ class Proposal:
     warnings: tuple[str, ...]
 
 
+def anticipate_first_database(decision: Decision, planning: Planning) -> Decision:
+    """Adapt the preview of a task's later database to the changes that the first one will have committed."""
+    if planning.selection is Selection.ALL or planning.policy.mode != "additive":
+        return decision
+    # The new roles will exist, and this mode does not alter existing roles.
+    changes = []
+    skipped = list(decision.plan.skipped)
+    for change in decision.plan.changes:
+        if isinstance(change, SetConfig) and change.in_database is not None:
+            skipped.append(SkippedChange(change, "mode"))
+        else:
+            changes.append(change)
+    return replace(decision, plan=replace(decision.plan, changes=tuple(changes), skipped=tuple(skipped)))
+
+
 def select_changes(changes: Sequence[Change], selection: Selection) -> tuple[Change, ...]:
     """Return the changes that belong to a selection, in their original order."""
     if selection is Selection.ALL:
@@ -53,4 +68,6 @@ def _is_cluster_wide(change: Change, retired: Collection[int]) -> bool:
     if isinstance(change, (Revoke, RevokeDefault)):
         # The first database's plan runs DROP OWNED for these roles in every database.
         return change.grantee.oid in retired
+    if isinstance(change, SetConfig):
+        return change.in_database is None
     return change.diff_section in _CLUSTER_WIDE_SECTIONS

@@ -54,7 +54,7 @@ def _describe_role(name: str, changes: Iterable[Change]) -> dict[str, Any]:
         elif isinstance(change, CommentRole) and not change.created:
             item["altered"].append("COMMENT")
         elif isinstance(change, SetConfig) and not change.created:
-            item["altered"].append(change.name)
+            item["altered"].append(change.name if change.in_database is None else f"{change.name} IN DATABASE")
     return item
 
 

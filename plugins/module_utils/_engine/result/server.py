@@ -31,6 +31,7 @@ def list_names(snapshot: Snapshot) -> list[str]:
     for role in snapshot.roles.values():
         names.append(role.name)
         names.extend(role.config)
+        names.extend(role.database_config)
     for schema in snapshot.schemas.values():
         names.append(schema.name)
     for group in (*snapshot.groups, *snapshot.named):

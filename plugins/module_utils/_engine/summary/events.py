@@ -149,9 +149,17 @@ def _describe_properties(change: Change, snapshot: Snapshot) -> Iterator[_Proper
         participle = "reset"
         if change.value is not None:
             participle = f"set to {_quote_value(format_value(change.name, change.value))}"
-        yield _PropertyChange(f"setting {quote_name(change.name, 'parameter')}", _passive(participle))
+        yield _PropertyChange(name_setting(change), _passive(participle))
     elif isinstance(change, (AlterRole, CreateRole)):
         yield from _describe_attributes(change, snapshot)
+
+
+def name_setting(change: SetConfig) -> str:
+    """Return a phrase such as ``setting work_mem in database shop``."""
+    name = f"setting {quote_name(change.name, 'parameter')}"
+    if change.in_database is None:
+        return name
+    return f"{name} in database {quote_name(change.in_database)}"
 
 
 def _describe_attributes(change: AlterRole | CreateRole, snapshot: Snapshot) -> Iterator[_PropertyChange]:

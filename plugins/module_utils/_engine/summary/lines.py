@@ -31,6 +31,7 @@ class Action(str, Enum):
     HOLD = "hold"
     ALTER = "alter"
     RECORD = "record"
+    REMAIN = "remain"
     GUARD = "guard"
     FAILURE = "failure"
 

@@ -163,6 +163,8 @@ def rank_importance(lines: Sequence[PlanLine]) -> list[int]:
             # Further findings mostly repeat the losses, and must not displace them.
             rank = 3 if line.action in reported else 0
             reported.add(line.action)
+        elif line.action is Action.REMAIN:
+            rank = 5
         elif PUBLIC in line.roles:
             rank = 0
         elif isinstance(line, PrivilegeLine) and line.form.kind == ATTRIBUTE:

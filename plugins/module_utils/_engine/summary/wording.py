@@ -57,7 +57,9 @@ _MEMBERSHIP_PHRASES = {
 
 
 def get_sign(line: PlanLine) -> str:
-    """Return ``!`` or ``-`` for a loss, ``+`` for a gain, and ``~`` for any other change."""
+    """Return ``!`` or ``-`` for a loss, ``+`` for a gain, ``~`` for any other change, and ``=`` for no change."""
+    if line.action is Action.REMAIN:
+        return "="
     if isinstance(line, PrivilegeLine) and line.form.undeclared:
         return "!"
     if line.lost:

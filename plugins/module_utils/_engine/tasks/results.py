@@ -23,6 +23,7 @@ from ..result.size_limit import FACTS
 from ..result.summary import collect_lines, list_rows, list_temporary_access, write_header
 from ..summary.lines import PlanLine
 from ..summary.output import Body, Row, render
+from ..summary.remaining import list_remaining_lines
 from .database_run import DatabaseRun
 from .failures import describe_failure
 
@@ -49,6 +50,7 @@ class DatabaseResult:
         self._redactor = db.journal.redactor
         self._applied = not db.settings.check_mode
         self._lines = self._collect_lines(outcomes, problems)
+        self._summary_lines = [*self._lines, *list_remaining_lines(main.plan.skipped)]
         self._schemas = {schema.name for schema in (main.after or main.snapshot).schemas.values()}
         self._body = self._render(MAX_SUMMARY_LENGTH)
 
@@ -75,7 +77,7 @@ class DatabaseResult:
 
     def list_all_rows(self) -> list[Row]:
         """Return the summary without its header and without a length limit, for the HTML report."""
-        rows = list_rows(self.values, render(self._lines, self._schemas, applied=self._applied))
+        rows = list_rows(self.values, render(self._summary_lines, self._schemas, applied=self._applied))
         self._redactor.allow(lambda: [row.text for row in rows])
         return [*rows, *list_temporary_access(self.values)]
 
@@ -87,7 +89,7 @@ class DatabaseResult:
         return collect_lines(outcomes, masked)
 
     def _render(self, limit: int) -> Body:
-        return render(self._lines, self._schemas, applied=self._applied, limit=limit)
+        return render(self._summary_lines, self._schemas, applied=self._applied, limit=limit)
 
     def _format_summary(self, temporary_access: Sequence[Row]) -> list[str]:
         rows = list_rows(self.values, self._body, temporary_access)

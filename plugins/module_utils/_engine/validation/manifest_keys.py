@@ -41,6 +41,7 @@ ROLE_KEYS = frozenset(
         "inherit",
         "connection_limit",
         "config",
+        "database_config",
         "member_of",
         "external",
         "privilege_reconciliation",

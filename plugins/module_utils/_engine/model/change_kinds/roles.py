@@ -16,7 +16,7 @@ from ...common.driver import sql
 from ...common.grouping import group_by
 from ...common.secrets import MASK
 from ...common.timestamps import Timestamp, format_timestamp, is_representable
-from ..quoting import compose, make_comment, quote_setting
+from ..quoting import compose, make_comment, quote, quote_setting
 from ..settings import format_value, parse_stored_value
 from ..snapshot import RoleRef
 from .base import Change, ChangeSubject, Composed, Sides
@@ -184,13 +184,16 @@ class CommentRole(RoleChange):
 
 @dataclass(frozen=True)
 class SetConfig(RoleChange):
-    """Set or reset one of a role's settings for all databases.
+    """Set or reset one of a role's settings.
 
     Attributes:
         name: The name of the parameter.
         value: The new value as described in ``settings.py``, or None to reset the setting.
         before: The value in the catalog, or None.
         known: Whether the server still recognizes the parameter. It refuses to reset one that it does not.
+        in_database: The name of the connected database if the setting applies only there, otherwise None.
+        overrides: Whether the setting that it resets hides a different value that the role's ``config`` declares.
+        managed: Whether the manifest manages the setting. If not, the change is only reported.
     """
 
     role: RoleRef
@@ -201,6 +204,9 @@ class SetConfig(RoleChange):
     created: bool = False
     external: bool = False
     known: bool = True
+    in_database: str | None = None
+    overrides: bool = False
+    managed: bool = True
 
     result_name = "alter_role"
     only_adds = False
@@ -208,14 +214,17 @@ class SetConfig(RoleChange):
 
     def to_sql(self) -> Iterator[Any]:
         name = quote_setting(self.name)
+        role = quote(self.role)
+        if self.in_database is not None:
+            role = compose("{} IN DATABASE {}", role, self.in_database)
         if self.value is None:
-            yield compose("ALTER ROLE {} RESET {}", self.role, name)
+            yield compose("ALTER ROLE {} RESET {}", role, name)
         elif not self.value:
             # NULL stands for an empty list.
-            yield compose("ALTER ROLE {} SET {} = {}", self.role, name, sql.Literal(None))
+            yield compose("ALTER ROLE {} SET {} = {}", role, name, sql.Literal(None))
         else:
             elements = [sql.Literal(element) for element in self.value]
-            yield compose("ALTER ROLE {} SET {} = {}", self.role, name, elements)
+            yield compose("ALTER ROLE {} SET {} = {}", role, name, elements)
 
     def undo(self) -> Change | None:
         if self.before is None:
@@ -229,9 +238,15 @@ class SetConfig(RoleChange):
         after = {}
         if self.value is not None:
             after[self.name] = format_value(self.name, self.value)
+        key = "config" if self.in_database is None else "database_config"
         if self.created:
-            return None, {"config": after}
-        return {"config": before}, {"config": after}
+            return None, {key: after}
+        return {key: before}, {key: after}
+
+    def get_subject(self) -> ChangeSubject:
+        if self.overrides:
+            return ChangeSubject(self.role, "parameter", None, self.name)
+        return super().get_subject()
 
 
 @dataclass(frozen=True)

@@ -171,6 +171,8 @@ def _filter_member_removal(change: RemoveMember, context: FilterContext) -> str 
 
 def _filter_role_change(change: RoleChange, context: FilterContext) -> str | None:
     """Filter a change to a role's attributes, settings, comment or password."""
+    if isinstance(change, SetConfig) and not change.managed:
+        return "database_setting"
     if change.external:
         return "external"
     if isinstance(change, SetConfig) and not change.known:

@@ -17,11 +17,10 @@ from typing import Any
 from ....common.privileges import BOOTSTRAP_OID, is_predefined
 from ....common.problems import Problem
 from ....common.timestamps import MINUS_INFINITY, is_past
-from ....model.changes import AlterRole, Change, CommentRole, CreateRole, SetConfig, Value
+from ....model.changes import AlterRole, Change, CommentRole, CreateRole, Value
 from ....model.policy import ATTRIBUTE_DEFAULTS, DesiredRole, Policy
-from ....model.settings import fold_name, matches_stored_value
 from ....model.snapshot import Membership, Role, RoleRef, Snapshot
-from .settings import can_be_reset
+from .settings import compare_settings
 
 #: Searching for a similar name is slow, so only the first missing roles get a suggestion.
 _MAX_SUGGESTIONS = 20
@@ -100,7 +99,7 @@ def find_role_changes(policy: Policy, snapshot: Snapshot) -> list[Change]:
 def _create_role(declared: DesiredRole, ref: RoleRef, snapshot: Snapshot) -> Iterator[Change]:
     attributes = {name: value for name, value in declared.attributes.items() if value != ATTRIBUTE_DEFAULTS[name]}
     yield CreateRole(ref, attributes, declared.source)
-    for change in _compare_settings(declared, ref, {}, snapshot):
+    for change in compare_settings(declared, Role(ref.oid, ref.name), snapshot):
         yield replace(change, created=True)
     if declared.comment:
         yield CommentRole(ref, declared.comment, None, declared.source, created=True)
@@ -109,7 +108,7 @@ def _create_role(declared: DesiredRole, ref: RoleRef, snapshot: Snapshot) -> Ite
 def _compare_role(declared: DesiredRole, role: Role, snapshot: Snapshot) -> Iterator[Change]:
     external = is_external(declared, role.oid)
     yield from _compare_attributes(declared, role)
-    for change in _compare_settings(declared, role.ref, role.config, snapshot):
+    for change in compare_settings(declared, role, snapshot):
         yield replace(change, external=external)
     if declared.comment is not None and declared.comment != (role.comment or ""):
         yield CommentRole(role.ref, declared.comment, role.comment, declared.source, external=external)
@@ -168,30 +167,6 @@ def _is_later(new: object, current: object) -> bool:
     if not isinstance(new, datetime) or current == MINUS_INFINITY:
         return False
     return new != current and is_past(current, new)
-
-
-def _compare_settings(
-    declared: DesiredRole, ref: RoleRef, stored: Mapping[str, str], snapshot: Snapshot
-) -> Iterator[SetConfig]:
-    """Yield the changes that set the declared parameters and reset all others.
-
-    Parameters are reset individually, because RESET ALL silently skips some unless it is run by a superuser.
-    """
-    if declared.config is None:
-        return
-    stored_spellings = {fold_name(name): name for name in stored}
-    for name, value in declared.config.items():
-        spelling = name
-        if name in stored_spellings:
-            spelling = stored_spellings[name]
-        elif name in snapshot.settings:
-            spelling = snapshot.settings[name].name
-        before = stored.get(spelling)
-        if before is None or not matches_stored_value(name, before, value):
-            yield SetConfig(ref, spelling, value, before, declared.source)
-    for name, spelling in sorted(stored_spellings.items()):
-        if name not in declared.config:
-            yield SetConfig(ref, spelling, None, stored[spelling], declared.source, known=can_be_reset(name, snapshot))
 
 
 def apply_role_changes(snapshot: Snapshot, changes: Iterable[Change]) -> Snapshot:

@@ -4,18 +4,19 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Validate the configuration parameters that a manifest sets on roles against the connected server."""
+"""Compare the configuration parameters that a manifest sets on roles with the server's, and validate them."""
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from dataclasses import replace
 
 from ....common.problems import Problem
 from ....common.suggestions import Suggester
-from ....model.policy import Policy
+from ....model.changes import SetConfig
+from ....model.policy import Config, DesiredRole, Policy
 from ....model.settings import Value, fold_name, is_custom, matches_stored_value
-from ....model.snapshot import Snapshot
+from ....model.snapshot import Role, RoleRef, Snapshot
 
 #: The values of pg_settings.context that allow ALTER ROLE ... SET.
 _ROLE_CONTEXTS = frozenset({"user", "superuser", "custom"})
@@ -33,15 +34,60 @@ _TRANSACTION_SETTINGS = frozenset({"transaction_isolation", "transaction_read_on
 
 
 def list_needed_settings(policy: Policy, snapshot: Snapshot) -> set[str]:
-    """Return the case-folded names of the declared and current settings of every role that has ``config``."""
+    """Return the case-folded names of the declared settings, and of the current ones that the manifest manages."""
     names: set[str] = set()
     for role in policy.roles.values():
-        if role.config is None:
-            continue
-        names.update(role.config)
-        for name in _get_stored_settings(role.name, snapshot):
-            names.add(fold_name(name))
+        for _key, declared, stored in _list_managed_settings(role, snapshot):
+            names.update(declared)
+            names.update(map(fold_name, stored))
     return names
+
+
+def compare_settings(declared: DesiredRole, role: Role, snapshot: Snapshot) -> Iterator[SetConfig]:
+    """Yield the changes to a role's settings, both for all databases and for the connected one.
+
+    A database-specific setting that hides a value of ``config`` yields a change even without ``database_config``, so
+    that the run can report it.
+    """
+    if declared.config is not None:
+        yield from _compare_values(declared.config, role.config, role.ref, declared.source, snapshot)
+
+    for change in _compare_values(
+        declared.database_config or {}, role.database_config, role.ref, declared.source, snapshot
+    ):
+        managed = declared.database_config is not None
+        overrides = _resets_override(change, declared.config or {})
+        if managed or overrides:
+            yield replace(change, in_database=snapshot.server.database, overrides=overrides, managed=managed)
+
+
+def _resets_override(change: SetConfig, config: Config) -> bool:
+    name = fold_name(change.name)
+    if change.value is not None or change.before is None or name not in config:
+        return False
+    return not matches_stored_value(name, change.before, config[name])
+
+
+def _compare_values(
+    declared: Config, stored: Mapping[str, str], role: RoleRef, source: str, snapshot: Snapshot
+) -> Iterator[SetConfig]:
+    """Yield the changes that set the declared parameters and reset all others.
+
+    Parameters are reset individually, because RESET ALL silently skips some unless it is run by a superuser.
+    """
+    stored_spellings = {fold_name(name): name for name in stored}
+    for name, value in declared.items():
+        spelling = name
+        if name in stored_spellings:
+            spelling = stored_spellings[name]
+        elif name in snapshot.settings:
+            spelling = snapshot.settings[name].name
+        before = stored.get(spelling)
+        if before is None or not matches_stored_value(name, before, value):
+            yield SetConfig(role, spelling, value, before, source)
+    for name, spelling in sorted(stored_spellings.items()):
+        if name not in declared:
+            yield SetConfig(role, spelling, None, stored[spelling], source, known=can_be_reset(name, snapshot))
 
 
 def can_be_set(name: str, snapshot: Snapshot) -> bool:
@@ -61,26 +107,35 @@ def can_be_reset(name: str, snapshot: Snapshot) -> bool:
 
 def check_settings(policy: Policy, snapshot: Snapshot) -> list[Problem]:
     """Return a problem for each declared setting whose name or value the server would reject."""
-    problems = []
+    problems: list[Problem] = []
     for role in policy.roles.values():
-        if not role.config:
-            continue
-        stored = {fold_name(name): value for name, value in _get_stored_settings(role.name, snapshot).items()}
-        for name, value in role.config.items():
-            problem = _check_name(name, snapshot)
-            if problem is None and not (name in stored and matches_stored_value(name, stored[name], value)):
-                problem = _check_value(name, value, snapshot.server.version)
-            if problem is not None:
-                path = role.source if role.generated else f"{role.source}.config.{name}"
+        for key, declared, stored in _list_managed_settings(role, snapshot):
+            for name, problem in _check_values(declared, stored, snapshot):
+                path = role.source if role.generated else f"{role.source}.{key}.{name}"
                 problems.append(replace(problem, path=path, role=role.name, object=name))
     return problems
 
 
-def _get_stored_settings(role: str, snapshot: Snapshot) -> Mapping[str, str]:
-    oid = snapshot.role_oid(role)
-    if oid is None:
-        return {}
-    return snapshot.roles[oid].config
+def _list_managed_settings(
+    declared: DesiredRole, snapshot: Snapshot
+) -> Iterator[tuple[str, Config, Mapping[str, str]]]:
+    """Yield each key with settings in a role's entry, with the declared and the current values."""
+    oid = snapshot.role_oid(declared.name)
+    role = None if oid is None else snapshot.roles[oid]
+    if declared.config is not None:
+        yield "config", declared.config, role.config if role else {}
+    if declared.database_config is not None:
+        yield "database_config", declared.database_config, role.database_config if role else {}
+
+
+def _check_values(declared: Config, stored: Mapping[str, str], snapshot: Snapshot) -> Iterator[tuple[str, Problem]]:
+    current = {fold_name(name): value for name, value in stored.items()}
+    for name, value in declared.items():
+        problem = _check_name(name, snapshot)
+        if problem is None and not (name in current and matches_stored_value(name, current[name], value)):
+            problem = _check_value(name, value, snapshot.server.version)
+        if problem is not None:
+            yield name, problem
 
 
 def _check_name(name: str, snapshot: Snapshot) -> Problem | None:

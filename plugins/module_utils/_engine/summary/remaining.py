@@ -1,0 +1,36 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+# These utilities are private to the collection: their names and signatures may change in any release.
+
+"""Describe the skipped changes that a mere count would hide. They appear in the summary, but are not plan lines."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterable, Iterator, Sequence
+
+from ..common.grouping import select
+from ..model.changes import SetConfig, SkippedChange
+from .events import name_setting
+from .lines import Action, EventLine, Tenses
+from .names import join_roles
+
+
+def list_remaining_lines(skipped: Sequence[SkippedChange]) -> list[EventLine]:
+    """Return the lines about settings that override the manifest's."""
+    changes = [item.change for item in skipped]
+    return list(_list_overrides(select(changes, SetConfig)))
+
+
+def _list_overrides(changes: Iterable[SetConfig]) -> Iterator[EventLine]:
+    roles_by_setting: dict[str, list[str]] = defaultdict(list)
+    for change in changes:
+        if change.overrides:
+            roles_by_setting[name_setting(change)].append(change.role.name)
+    # The value is omitted, because it may be a secret that this run does not know.
+    text = "overrides the value in config"
+    for setting, names in sorted(roles_by_setting.items()):
+        roles = tuple(sorted(names))
+        yield EventLine(Action.REMAIN, f"{join_roles(roles)}: {setting}", Tenses(text, text), roles)

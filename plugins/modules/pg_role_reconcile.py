@@ -471,7 +471,7 @@ skipped_changes:
       elements: str
       sample: []
     sql:
-      description: The statement that was skipped.
+      description: The statement that was skipped. Empty if the reason is V(object_missing).
       type: str
       sample: ALTER SCHEMA "inventory" OWNER TO "app_owner"
     reason:
@@ -479,7 +479,7 @@ skipped_changes:
         - Why the change was skipped. See C(docs/what-changes.md) in the collection for the meaning of each reason.
         - V(mode), V(external), V(extension), V(unmanaged_membership), V(unmanaged_privilege), V(unmanaged_default),
           V(predefined), V(provider), V(shared_object), V(dangling_grantee), V(automatic_membership), V(unknown_kind),
-          V(audit_role), V(self_protection), V(database_setting) or V(unmanaged_password).
+          V(audit_role), V(object_missing), V(self_protection), V(database_setting) or V(unmanaged_password).
       type: str
       sample: mode
 access_changes:

@@ -18,7 +18,7 @@ ERROR_CODES: Mapping[str, tuple[str, str]] = {
     ),
     "object_missing": (
         "The manifest names a role or object that does not exist or has a different type.",
-        "Correct the name, or create the object first.",
+        "Correct the name, create the object first, or set `if_exists` on the grant entry.",
     ),
     "unsafe_plan": (
         "Logins would lose access that they may need, or a publication would include the state store.",

@@ -272,7 +272,7 @@ class _PrivilegeComparison:
         self._recorded = recorded
         self._plain_logins = _find_logins_without_members(before)
         self._entry_expiries = {entry.source: entry.until for entry in desired.grants}
-        self._schema_entries = _index_schema_entries(desired)
+        self._schema_entries: dict[tuple[str | None, str], list[str]] = {}
         self._object_counts: Counter[tuple[str, int | None]] = Counter()
         for group in after.groups:
             if group.column is None:
@@ -285,6 +285,7 @@ class _PrivilegeComparison:
             return
         snapshot = self._after
         rules, _problems = bind_entries(self._desired, snapshot, lookups)
+        self._schema_entries = _index_schema_entries(self._desired, rules)
         columns = find_columns_without_acl(snapshot, rules, lookups)
         for group in (*list_shared_groups(snapshot), *snapshot.groups, *columns):
             for privilege in self._list_privileges(group, rules, grantees):
@@ -388,11 +389,11 @@ def _find_logins_without_members(snapshot: Snapshot) -> set[int]:
     return logins
 
 
-def _index_schema_entries(desired: DesiredState) -> dict[tuple[str | None, str], list[str]]:
+def _index_schema_entries(desired: DesiredState, rules: BoundEntries) -> dict[tuple[str | None, str], list[str]]:
     """Return the source locations of the entries that imply USAGE on a schema, by schema and role name."""
     sources: dict[tuple[str | None, str], list[str]] = defaultdict(list)
     for entry in desired.grants:
-        if entry.present and not entry.without_implied:
+        if entry.present and not entry.without_implied and entry not in rules.unbound:
             for role in entry.roles:
                 sources[entry.schema, role].append(entry.source)
     for default in desired.default_privileges:

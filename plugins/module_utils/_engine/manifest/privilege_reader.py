@@ -64,6 +64,7 @@ class PrivilegeReader:
             columns=tuple(sorted(set(fields.elements("columns")))),
             with_grant_option=grant_option,
             exclusive=bool(fields["exclusive"]),
+            if_exists=bool(fields["if_exists"]),
             future=fields["future"],
             excepted=target.elements("except"),
             without_implied=self.without_implied,

@@ -127,6 +127,10 @@ _GRANT_MODIFIERS: Options = {
         "Whether to revoke these privileges from all other roles, including C(PUBLIC). The owner keeps them, as do"
         " roles that another entry grants them to."
     ),
+    "if_exists": flag(
+        "Whether to skip and report the objects and columns that do not exist yet, instead of failing. The entry still"
+        " applies to those that exist."
+    ),
     "with_grant_option": _WITH_GRANT_OPTION,
     "state": STATE,
     **EXPIRY_OPTIONS,

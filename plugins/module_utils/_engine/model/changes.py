@@ -20,7 +20,7 @@ from typing import Union
 from ..common.grouping import select
 from .change_kinds.base import BATCH, Change
 from .change_kinds.memberships import AddMember, RemoveMember
-from .change_kinds.privileges import Grant, GrantDefault, Revoke, RevokeDefault, Target, TransientUsage
+from .change_kinds.privileges import Grant, GrantDefault, Revoke, RevokeDefault, SkippedEntry, Target, TransientUsage
 from .change_kinds.retirements import FEW_OBJECTS, DropOwned, DropRole, ReassignedCode, ReassignOwned, describe_objects
 from .change_kinds.roles import AlterRole, CommentRole, CreateRole, RoleChange, SetConfig, SetPassword, Value
 from .change_kinds.schemas import AlterSchemaOwner, CreateSchema
@@ -53,6 +53,7 @@ __all__ = [
     "SetConfig",
     "SetPassword",
     "SkippedChange",
+    "SkippedEntry",
     "Target",
     "TransientUsage",
     "Value",

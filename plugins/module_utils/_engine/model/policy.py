@@ -210,6 +210,7 @@ class GrantEntry:
         columns: Sorted, distinct column names. Empty for the object itself.
         with_grant_option: None if the entry omits it. Only False revokes the grant option outside managed schemas.
         exclusive: Whether no other role may have the privileges.
+        if_exists: Whether objects and columns that do not exist are skipped instead of being errors.
         future: Whether it also covers future objects. None if the entry omits it, in which case ``*`` does.
         excepted: The names and patterns that ``name`` does not match.
         without_implied: Whether it implies no further privileges, as other tools' formats require.
@@ -230,6 +231,7 @@ class GrantEntry:
     columns: tuple[str, ...] = ()
     with_grant_option: bool | None = None
     exclusive: bool = False
+    if_exists: bool = False
     future: bool | None = None
     excepted: tuple[str, ...] = ()
     without_implied: bool = False

@@ -34,7 +34,7 @@ from .checks.feasibility import CheckedChanges
 from .checks.passwords import check_passwords
 from .decision import Decision, Differences
 from .diff.databases import check_databases
-from .diff.filters import FilterContext, apply_filters, suppress_revokes, wait_for_owner
+from .diff.filters import OBJECT_MISSING, FilterContext, apply_filters, suppress_revokes, wait_for_owner
 from .diff.privileges.acl_changes import apply_change
 from .diff.privileges.binding import bind_entries
 from .diff.privileges.bound_entries import Lookups
@@ -268,6 +268,7 @@ class _PrivilegePlanner:
         skipped = _exclude_retired(filtered, self._retiring)
         changes, waiting = wait_for_owner(changes, skipped_schemas)
         skipped += waiting
+        skipped += [SkippedChange(change, OBJECT_MISSING) for change in entries.skipped]
         skipped += find_unmanaged_privileges(desired, after, self._scope, entries, self._retiring)
         changes, suppressed = suppress_revokes(changes, desired)
         return _PrivilegeDifferences(

@@ -17,7 +17,7 @@ from typing import Any, NamedTuple
 from ..common.names import describe_object
 from ..common.privileges import KINDS, sort_privileges
 from ..common.problems import join_names
-from ..model.changes import Change, Grant, GrantDefault, Revoke, RevokeDefault, SkippedChange
+from ..model.changes import Change, Grant, GrantDefault, Revoke, RevokeDefault, SkippedChange, SkippedEntry
 from ..model.snapshot import Object
 from ..model.statement import SHOWN
 from ..planner.diff.filters import UNMANAGED_PRIVILEGE
@@ -110,7 +110,8 @@ def _split_change(skipped: SkippedChange, *, brief: bool) -> Iterator[_Part]:
     change = skipped.change
     if not isinstance(change, (Grant, Revoke)):
         role, kind, schema, name = change.get_subject()
-        yield _Part(change, skipped.reason, brief, role.name if role else None, kind, schema, name)
+        columns = change.columns if isinstance(change, SkippedEntry) else ()
+        yield _Part(change, skipped.reason, brief, role.name if role else None, kind, schema, name, columns)
         return
 
     target = change.target
@@ -136,11 +137,17 @@ def _make_item(part: _Part) -> dict[str, Any]:
     target = describe_object(part.kind, part.schema, part.name, part.columns)
     if isinstance(change, (GrantDefault, RevokeDefault)):
         target["owner"] = change.owner.name
+    if isinstance(change, SkippedEntry):
+        name = Grant.result_name if change.grants else Revoke.result_name
+        sql = ""
+    else:
+        name = change.result_name
+        sql = format_sql(change, brief=part.brief)
     return {
-        "change": change.result_name,
+        "change": name,
         "role": part.role,
         "object": target,
         "privileges": list(sort_privileges(change.privileges, part.kind)),
-        "sql": format_sql(change, brief=part.brief),
+        "sql": sql,
         "reason": part.reason,
     }

@@ -12,6 +12,7 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Any
 
 from ..common.problems import Problem, escape_invisible, join_names
+from ..planner.diff.filters import OBJECT_MISSING
 from ..summary.events import WOULD_FAIL, list_findings
 from ..summary.impact import list_plan_lines, sort_lines
 from ..summary.lines import Action, PlanLine
@@ -103,7 +104,11 @@ def _describe_remaining(result: Mapping[str, Any]) -> Iterator[str]:
     """Describe the differences from the manifest that remain after the plan."""
     if result["counts"]["suppressed_revokes"]:
         yield _describe_backlog(result)
-    if result["skipped_changes"]:
+    missing = [change["object"] for change in result["skipped_changes"] if change["reason"] == OBJECT_MISSING]
+    if missing:
+        names = list(dict.fromkeys(map(_name_missing_object, missing)))
+        yield f"skipped until they exist: {join_names(names)} (see skipped_changes)"
+    if len(result["skipped_changes"]) > len(missing):
         yield _describe_skipped_changes(result)
     if result["expired"]:
         yield f"expired entries that can be removed from the manifest: {join_names(result['expired'])}"
@@ -134,8 +139,15 @@ def _count_privileges(entry: Mapping[str, Any]) -> int:
     return count
 
 
+def _name_missing_object(target: Mapping[str, Any]) -> str:
+    name = ".".join(filter(None, (target["schema"], target["name"])))
+    if target["columns"]:
+        name += f" ({', '.join(target['columns'])})"
+    return f"{target['type'].replace('_', ' ')} {name}"
+
+
 def _describe_skipped_changes(result: Mapping[str, Any]) -> str:
-    skipped = result["skipped_changes"]
+    skipped = [change for change in result["skipped_changes"] if change["reason"] != OBJECT_MISSING]
     reasons = sorted({change["reason"] for change in skipped})
     text = f"{_format_count(len(skipped), 'change')} skipped: {', '.join(reasons)} (see skipped_changes)"
     if result.get("truncated"):

@@ -37,6 +37,7 @@ from ...model.options import EXPIRY_MODE, PolicyOptions
 from ...model.policy import Policy
 from ...model.snapshot import RoleRef, Snapshot
 
+OBJECT_MISSING = "object_missing"
 UNMANAGED_PRIVILEGE = "unmanaged_privilege"
 
 

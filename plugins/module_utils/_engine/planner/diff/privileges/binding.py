@@ -10,14 +10,16 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Mapping
+from dataclasses import replace
 
 from ....common.patterns import is_pattern
 from ....common.privileges import ALL, KINDS, PUBLIC, PUBLIC_OID, is_system_schema
 from ....common.problems import Problem
+from ....model.changes import SkippedEntry
 from ....model.policy import GrantEntry, Policy
 from ....model.snapshot import Snapshot
 from .bound_entries import BoundEntries, BoundEntry, Indexes, Location, Lookups, ObjectKey
-from .name_resolution import NameResolver, ResolvedObjects
+from .name_resolution import Missing, NameResolver, ResolvedObjects
 
 _USAGE = frozenset({"USAGE"})
 
@@ -103,6 +105,8 @@ class _Binder:
         self._matched: _EntryIndex = defaultdict(lambda: defaultdict(list))
         self._columns: dict[tuple[str, str], set[str]] = defaultdict(set)
         self._problems: list[Problem] = []
+        self._skipped: list[SkippedEntry] = []
+        self._unbound: set[GrantEntry] = set()
         # Keyed by source location and name: under a schema pattern, it suffices that one schema has the object.
         self._missing: dict[tuple[str, str | None], Problem] = {}
         self._resolved: set[tuple[str, str | None]] = set()
@@ -120,6 +124,11 @@ class _Binder:
         if entry.roles and not grantees:
             return  # find_missing_roles reports this.
         objects = self._resolver.resolve(entry)
+        if isinstance(objects, Missing) and entry.if_exists:
+            self._skip(entry, grantees, objects.columns)
+            return
+        if isinstance(objects, Missing):
+            objects = objects.problem
         if isinstance(objects, Problem):
             self._record_missing(entry, objects)
             return
@@ -163,6 +172,8 @@ class _Binder:
             named=_freeze(self._named),
             matched=_freeze(self._matched),
             columns=self._columns,
+            skipped=self._skipped,
+            unbound=self._unbound,
         )
         return entries, list(dict.fromkeys(self._problems))
 
@@ -173,6 +184,28 @@ class _Binder:
             if oid is not None:
                 grantees.append(oid)
         return tuple(grantees)
+
+    def _skip(self, entry: GrantEntry, grantees: tuple[int, ...], missing_columns: tuple[str, ...]) -> None:
+        """Report the missing part of an entry with ``if_exists``, and bind the rest."""
+        if not entry.expired:
+            # An exclusive entry without grantees only revokes.
+            change = SkippedEntry(
+                grants=entry.present and bool(grantees),
+                grantee=None,
+                privileges=expand_privileges(entry.privileges, entry.kind, self._snapshot.server.version),
+                kind=entry.kind,
+                schema=entry.schema,
+                name=entry.name,
+                columns=missing_columns or entry.columns,
+            )
+            self._skipped += [replace(change, grantee=self._snapshot.ref(oid)) for oid in grantees] or [change]
+
+        # Skipping the existing columns too would revoke their privileges in a managed schema.
+        existing = tuple(column for column in entry.columns if column not in missing_columns)
+        if missing_columns and existing:
+            self.add(replace(entry, columns=existing))
+        else:
+            self._unbound.add(entry)
 
     def _record_missing(self, entry: GrantEntry, problem: Problem) -> None:
         if entry.expired:

@@ -13,6 +13,8 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence, Set
 from dataclasses import dataclass, field
 from typing import NamedTuple, Optional, Union
 
+from ....model.changes import SkippedEntry
+from ....model.policy import GrantEntry
 from ....model.snapshot import Object, ObjectGroup
 
 #: An object kind, a schema (empty for kinds outside schemas), and a column (None for the objects themselves).
@@ -167,6 +169,8 @@ class BoundEntries:
         named: The entries that name an object.
         matched: The entries whose pattern matches an object. Patterns never match extension members.
         columns: The columns that entries name, by object kind and schema.
+        skipped: The changes that entries with ``if_exists`` cannot make yet.
+        unbound: The entries with ``if_exists`` that apply to nothing, and therefore imply nothing either.
     """
 
     entries: Sequence[BoundEntry] = ()
@@ -174,6 +178,8 @@ class BoundEntries:
     named: Mapping[Location, Mapping[ObjectKey, Indexes]] = field(default_factory=dict)
     matched: Mapping[Location, Mapping[ObjectKey, Indexes]] = field(default_factory=dict)
     columns: Mapping[tuple[str, str], set[str]] = field(default_factory=dict)
+    skipped: Sequence[SkippedEntry] = ()
+    unbound: Set[GrantEntry] = frozenset()
     _combined: dict[tuple[Indexes, Indexes], Grantees] = field(default_factory=dict, compare=False)
 
     def combine(self, indexes: Indexes, table_indexes: Indexes = ()) -> Grantees:

@@ -12,7 +12,8 @@ import difflib
 import re
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Iterator, Mapping, Set
-from typing import Optional
+from dataclasses import replace
+from typing import NamedTuple, Optional, Union
 
 from ....common.patterns import is_pattern, matches, matches_any
 from ....common.privileges import KINDS
@@ -27,6 +28,23 @@ ResolvedObjects = Mapping[str, Optional[Collection[ObjectKey]]]
 
 #: A single identifier, optionally with array brackets or a modifier. Multiword type names are always built in.
 _UNQUALIFIED_TYPE = re.compile(r'"(?:[^"]|"")*"(?:\[\d*\])*|[^". ]+')
+
+_IF_EXISTS_HINT = "If a pending migration creates it, set if_exists: true."
+
+
+class Missing(NamedTuple):
+    """An entry names an object or columns that do not exist, as opposed to naming an existing one incorrectly.
+
+    Attributes:
+        problem: The error for an entry without ``if_exists``.
+        columns: The missing columns, or none if the object itself is missing.
+    """
+
+    problem: Problem
+    columns: tuple[str, ...] = ()
+
+
+Resolution = Union[ResolvedObjects, Missing, Problem]
 
 
 class NameResolver:
@@ -70,7 +88,7 @@ class NameResolver:
                 if item.oid in serials:
                     self._sequences[item.oid] = (schema, item.name)
 
-    def resolve(self, entry: GrantEntry) -> ResolvedObjects | Problem:
+    def resolve(self, entry: GrantEntry) -> Resolution:
         """Return the objects that an entry applies to, or the reason why its names cannot be resolved."""
         schema = str(entry.name) if entry.kind == "schema" else entry.schema
         if schema is None:
@@ -106,10 +124,10 @@ class NameResolver:
     def _exclude_extension_members(self, objects: Iterable[Object]) -> list[Object]:
         return [item for item in objects if item.oid not in self._extension_members]
 
-    def _report_missing_schema(self, entry: GrantEntry, schema: str) -> Problem:
+    def _report_missing_schema(self, entry: GrantEntry, schema: str) -> Missing:
         names = [known.name for known in self._snapshot.schemas.values()]
         key = "object" if entry.object_path is None else "schema"
-        return Problem(
+        problem = Problem(
             path=f"{entry.source}.{key}",
             role=entry.role,
             object=schema,
@@ -117,6 +135,7 @@ class NameResolver:
             hint=_suggest_name(schema, names) or "Create the schema, or declare it in schemas.",
             code="object_missing",
         )
+        return _make_missing(entry, problem)
 
     def _resolve_recorded(self, entry: GrantEntry, schema: str) -> Collection[ObjectKey]:
         """Return the objects of a recorded expiry. The state store identifies routines by their signatures."""
@@ -129,7 +148,7 @@ class NameResolver:
                     oids.append(routine.oid)
         return oids
 
-    def _resolve_outside_schemas(self, entry: GrantEntry) -> ResolvedObjects | Problem:
+    def _resolve_outside_schemas(self, entry: GrantEntry) -> Resolution:
         name = entry.name
         if name is None:
             name = self._snapshot.server.database
@@ -140,18 +159,19 @@ class NameResolver:
         if entry.kind == "language" and name in self._lookups.untrusted:
             return _make_problem(entry, f'language "{name}" is not trusted, so privileges on it cannot be granted')
         if not exists:
-            return _make_problem(entry, f'{KINDS[entry.kind].keyword.lower()} "{name}" does not exist')
+            message = f'{KINDS[entry.kind].keyword.lower()} "{name}" does not exist'
+            return _make_missing(entry, _make_problem(entry, message))
         return {entry.kind: (name,)}
 
-    def _resolve_pattern(self, entry: GrantEntry, schema: str) -> ResolvedObjects | Problem:
+    def _resolve_pattern(self, entry: GrantEntry, schema: str) -> Resolution:
         """Return the objects that a pattern matches. Matching nothing is not an error."""
         if entry.columns:
             relations: set[int] = set()
             for kind in entry.kinds:
                 relations.update(item.oid for item in self._match(entry, kind, schema))
-            missing = self._describe_missing_columns(entry, relations)
+            missing = self._find_missing_columns(entry, relations)
             if relations and missing:
-                return _make_problem(entry, f'no {entry.kind} in schema "{schema}" has column {missing}', key="columns")
+                return _report_missing_columns(entry, f'no {entry.kind} in schema "{schema}" has column', missing)
 
         if entry.name == "*" and not entry.excepted:
             return dict.fromkeys(entry.kinds)
@@ -165,27 +185,27 @@ class NameResolver:
             if matches(name, str(entry.name)) and not matches_any(name, entry.excepted):
                 yield from self._exclude_extension_members(items)
 
-    def _describe_missing_columns(self, entry: GrantEntry, relations: Set[int]) -> str:
-        """Return the quoted names of the entry's columns that none of the relations has, or an empty string."""
+    def _find_missing_columns(self, entry: GrantEntry, relations: Set[int]) -> tuple[str, ...]:
+        """Return the entry's columns that none of the relations has."""
         missing = []
         for column in entry.columns:
             if not relations & self._lookups.columns.get(column, frozenset()):
-                missing.append(f'"{column}"')
-        return ", ".join(missing)
+                missing.append(column)
+        return tuple(missing)
 
-    def _resolve_relation_or_type(self, entry: GrantEntry, schema: str) -> ResolvedObjects | Problem:
+    def _resolve_relation_or_type(self, entry: GrantEntry, schema: str) -> Resolution:
         name = str(entry.name)
         for kind in entry.kinds:
             if name not in self._objects[kind, schema]:
                 continue
             relations = {item.oid for item in self._objects[kind, schema][name]}
-            missing = self._describe_missing_columns(entry, relations)
+            missing = self._find_missing_columns(entry, relations)
             if missing:
-                return _make_problem(entry, f'relation "{schema}.{name}" has no column {missing}', key="columns")
+                return _report_missing_columns(entry, f'relation "{schema}.{name}" has no column', missing)
             return {kind: (name,)}
         return self._report_missing_object(entry, schema, name)
 
-    def _report_missing_object(self, entry: GrantEntry, schema: str, name: str) -> Problem:
+    def _report_missing_object(self, entry: GrantEntry, schema: str, name: str) -> Missing | Problem:
         expected = entry.kind.replace("_", " ")
         for (kind, kind_schema), names in self._objects.items():
             if kind_schema == schema and kind != "function" and name in names:
@@ -196,9 +216,10 @@ class NameResolver:
         known_names: list[str] = []
         for kind in entry.kinds:
             known_names += self._objects[kind, schema]
-        return _make_problem(entry, f'{expected} "{schema}.{name}" does not exist', _suggest_name(name, known_names))
+        message = f'{expected} "{schema}.{name}" does not exist'
+        return _make_missing(entry, _make_problem(entry, message, _suggest_name(name, known_names)))
 
-    def _resolve_routine(self, entry: GrantEntry, schema: str) -> ResolvedObjects | Problem:
+    def _resolve_routine(self, entry: GrantEntry, schema: str) -> Resolution:
         """Find a routine by its name alone, if that is unique, or by its signature."""
         routines = self._objects["function", schema]
         name = str(entry.name)
@@ -218,13 +239,8 @@ class NameResolver:
                 if self._lookups.arguments.get(routine.oid) == types:
                     return {entry.kind: (routine.oid,)}
 
-        message = f"routine {schema}.{name} does not exist"
-        if overloads:
-            return _make_problem(entry, message, f"The existing signatures are: {_join_signatures(overloads)}.")
-        similar = difflib.get_close_matches(name.partition("(")[0], list(routines), n=1)
-        if similar:
-            return _make_problem(entry, message, f"Did you mean {routines[similar[0]][0].label}?")
-        return _make_problem(entry, message)
+        suggestion = _suggest_routine(name, overloads, routines)
+        return _make_missing(entry, _make_problem(entry, f"routine {schema}.{name} does not exist", suggestion))
 
     def _find_type(self, name: str, schema: str) -> int | None:
         oid = self._lookups.types.get(name)
@@ -246,6 +262,28 @@ def _suggest_name(name: str, known_names: list[str]) -> str | None:
     if not similar:
         return None
     return f'Did you mean "{similar[0]}"?'
+
+
+def _suggest_routine(name: str, overloads: list[Object], routines: Mapping[str, list[Object]]) -> str | None:
+    if overloads:
+        return f"The existing signatures are: {_join_signatures(overloads)}."
+    similar = difflib.get_close_matches(name.partition("(")[0], list(routines), n=1)
+    if not similar:
+        return None
+    return f"Did you mean {routines[similar[0]][0].label}?"
+
+
+def _report_missing_columns(entry: GrantEntry, statement: str, columns: tuple[str, ...]) -> Missing:
+    names = ", ".join(f'"{column}"' for column in columns)
+    return _make_missing(entry, _make_problem(entry, f"{statement} {names}", key="columns"), columns)
+
+
+def _make_missing(entry: GrantEntry, problem: Problem, columns: tuple[str, ...] = ()) -> Missing:
+    """Add if_exists to a problem's hint, unless the entry is in another tool's format, which has no such key."""
+    if entry.without_implied:
+        return Missing(problem, columns)
+    hint = f"{problem.hint or ''} {_IF_EXISTS_HINT}".lstrip()
+    return Missing(replace(problem, hint=hint), columns)
 
 
 def _join_signatures(routines: Iterable[Object]) -> str:

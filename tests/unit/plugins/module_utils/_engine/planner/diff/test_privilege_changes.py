@@ -320,7 +320,9 @@ def test_entry_for_a_missing_object_suggests_existing_ones(grant: Any, message: 
     world.objects("function", "public", ["g"], "o", arguments="text")
     problem = only_problem(world, grant)
     assert (problem.code, problem.message) == ("object_missing", message)
-    if hint:
+    if hint and message.endswith("does not exist"):
+        assert problem.hint == f"{hint} If a pending migration creates it, set if_exists: true."
+    elif hint:
         assert problem.hint == hint
 
 

@@ -23,6 +23,13 @@ model/policy.py:
     with: '"inherit": False'
     tests: tests/unit/plugins/module_utils/_engine/planner/diff/test_grantors.py::test_grantor_without_schema_usage_receives_transient_usage
 
+manifest/expand.py:
+  - fault: Revoking one privilege from anon revokes all of them
+    in: _find_api_roles
+    replace: if grant.present
+    with: if True
+    tests: tests/unit/plugins/module_utils/_engine/planner/diff/test_provider_roles.py::test_grant_puts_only_api_roles_under_management
+
 manifest/passwords.py:
   - fault: A password enables a login that the manifest disables
     in: add_passwords
@@ -194,6 +201,16 @@ common/failure.py:
     tests: tests/unit/plugins/module_utils/_engine/tasks/test_task.py::test_secrets_in_server_messages_are_masked
 
 planner/diff/filters.py:
+  - fault: anon keeps DELETE although the manifest grants it only SELECT
+    in: _filter_revoke
+    replace: ' or grantee.name in context.desired.api_roles'
+    with: ''
+    tests: tests/unit/plugins/module_utils/_engine/planner/diff/test_provider_roles.py::test_grant_puts_only_api_roles_under_management
+  - fault: A profile removes BYPASSRLS from service_role
+    in: _filter_role_change
+    replace: if _is_generated_api_role(change.role, context)
+    with: if False
+    tests: tests/server/checks/test_api_roles.py::test_profile_manages_the_privileges_of_an_api_role_but_not_its_attributes
   - fault: Privileges that a managed service needs are revoked from its roles
     in: _classify_reserved_role
     replace: return "provider"

@@ -11,6 +11,8 @@ docs/awx.md:
   "*": {by: tests/awx/test_examples.py}
 roles/awx_job_template/README.md:
   "*": {by: tests/awx/test_examples.py}
+docs/deployment.md:
+  "# access/api.yml": {by: tests/server/checks/test_api_roles.py}
 docs/migration.md:
   "# before.yml": {by: tests/integration/targets/from_community_postgresql/before_and_after.py}
   "# after.yml": {by: tests/integration/targets/from_community_postgresql/before_and_after.py}

@@ -167,8 +167,11 @@ DEFAULT_ACL_KINDS: Mapping[str, str] = {kind.default_acl: kind.name for kind in 
 #: The schema of the state store. A manifest cannot manage it.
 STORE_SCHEMA = "role_reconcile"
 
+#: The roles that PostgREST switches to on Supabase. Their privileges are the application's, not the provider's.
+API_ROLES = frozenset({"anon", "authenticated", "service_role"})
+
 #: Supabase roles whose names are also common elsewhere. They count as Supabase's only if ``supabase_admin`` exists.
-_COMMON_NAMES = frozenset({"anon", "authenticated", "authenticator", "dashboard_user", "pgbouncer", "service_role"})
+_COMMON_NAMES = API_ROLES | {"authenticator", "dashboard_user", "pgbouncer"}
 
 #: The roles that cloud services create and manage: Amazon RDS and Aurora, Google Cloud SQL, Google AlloyDB, Azure
 #: Database for PostgreSQL, Supabase. Only these exact names count.

@@ -13,7 +13,7 @@ from typing import Any
 
 from ..common.formatting import show_value
 from ..common.patterns import is_pattern
-from ..common.privileges import KINDS, is_predefined
+from ..common.privileges import API_ROLES, KINDS, is_predefined
 from ..common.suggestions import Suggester
 from ..common.text_checks import InvalidValue, check_declared_role, fill_pattern
 from ..model.policy import DefaultPrivilegeEntry, DesiredRole, DesiredSchema, GrantEntry, Policy, fill_settings
@@ -81,9 +81,19 @@ def expand(declared: Declarations, passwords: Any = None) -> Policy:
         databases=tuple(declared.databases),
         named_roles=_find_first_references(declared),
         named_as_nonmember=frozenset(name for name, path in declared.named_roles if ".members" not in path),
+        api_roles=_find_api_roles(grants, defaults),
         line_numbers=declared.report.lines,
         warnings=tuple(warnings),
     )
+
+
+def _find_api_roles(grants: list[GrantEntry], defaults: list[DefaultPrivilegeEntry]) -> frozenset[str]:
+    """Return the API roles that are granted privileges. Revoking one privilege must not revoke all the others."""
+    grantees = {entry.role for entry in defaults if entry.present}
+    for grant in grants:
+        if grant.present:
+            grantees.update(grant.roles)
+    return API_ROLES & grantees
 
 
 def _find_first_references(declared: Declarations) -> dict[str, str]:

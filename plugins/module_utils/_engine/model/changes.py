@@ -84,6 +84,7 @@ class Plan:
         suppressed: The revocations that a role's ``privilege_reconciliation: additive`` prevents.
         skipped: The changes that are not made for any other reason.
         warnings: The planner's warnings.
+        notes: Facts about the database that the plan neither causes nor corrects, for the summary.
         managed: The source locations that make each schema or shared object managed.
         unneeded_overrides: The additive roles that would lose nothing without that override.
         state_changes: The writes to the state store.
@@ -94,6 +95,7 @@ class Plan:
     suppressed: tuple[Revoke | RevokeDefault, ...] = ()
     skipped: tuple[SkippedChange, ...] = ()
     warnings: tuple[str, ...] = ()
+    notes: tuple[str, ...] = ()
     managed: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
     unneeded_overrides: tuple[str, ...] = ()
     state_changes: tuple[StateChange, ...] = ()

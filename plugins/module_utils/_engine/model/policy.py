@@ -437,6 +437,7 @@ class Policy:
         databases: The databases that must exist as described.
         named_roles: The first source location of each role that the manifest names anywhere.
         named_as_nonmember: The roles that it also names as something other than a member.
+        api_roles: The ``API_ROLES`` that an entry grants privileges to, even if it has expired or matches no object.
         line_numbers: The line number of each source location that is in a file.
         warnings: Warnings about entries that have no effect.
     """
@@ -457,6 +458,7 @@ class Policy:
     databases: tuple[ExpectedDatabase, ...] = ()
     named_roles: Mapping[str, str] = field(default_factory=dict)
     named_as_nonmember: frozenset[str] = frozenset()
+    api_roles: frozenset[str] = frozenset()
     line_numbers: Mapping[str, int] = field(default_factory=dict)
     warnings: tuple[str, ...] = ()
 

@@ -43,6 +43,7 @@ from .diff.privileges.defaults import compare_default_privileges
 from .diff.privileges.future_objects import CreatorFinder, add_implied_defaults, list_future_entries
 from .diff.privileges.objects import ObjectSet, compare_privileges
 from .diff.privileges.unmanaged import find_unmanaged_privileges
+from .diff.providers import describe_provider_privileges
 from .diff.roles.attributes import apply_role_changes, check_role_names, find_missing_roles, find_role_changes
 from .diff.roles.memberships import apply_membership_changes, check_options, compare_memberships
 from .diff.roles.passwords import find_password_changes
@@ -83,11 +84,15 @@ def make_plan(
     warnings += checked.warnings
     warnings += collect_plan_warnings(checked.changes, differences.skipped_drops, desired, snapshot, after)
     warnings += limit_warnings(differences.desired.warnings, "entries have no effect")
+    skipped = (*differences.skipped, *checked.skipped)
+    notes = describe_provider_privileges(skipped, scope)
+    notes += checked.notes
     plan = Plan(
         changes=checked.changes,
         suppressed=tuple(merge_columns(differences.suppressed)),
-        skipped=differences.skipped,
+        skipped=skipped,
         warnings=tuple(warnings),
+        notes=tuple(notes),
         managed=scope.describe(),
         unneeded_overrides=_find_unneeded_overrides(desired, differences),
     )

@@ -12,16 +12,20 @@ from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 
 from ..common.grouping import select
+from ..common.problems import escape_invisible
 from ..model.changes import SetConfig, SkippedChange
 from .events import name_setting
 from .lines import Action, EventLine, Tenses
 from .names import join_roles
 
 
-def list_remaining_lines(skipped: Sequence[SkippedChange]) -> list[EventLine]:
-    """Return the lines about settings that override the manifest's."""
+def list_remaining_lines(skipped: Sequence[SkippedChange], notes: Iterable[str]) -> list[EventLine]:
+    """Return the lines about settings that override the manifest's, and one for each of the plan's notes."""
     changes = [item.change for item in skipped]
-    return list(_list_overrides(select(changes, SetConfig)))
+    lines = list(_list_overrides(select(changes, SetConfig)))
+    for note in notes:
+        lines.append(EventLine(Action.REMAIN, escape_invisible(note), Tenses("", "")))
+    return lines
 
 
 def _list_overrides(changes: Iterable[SetConfig]) -> Iterator[EventLine]:

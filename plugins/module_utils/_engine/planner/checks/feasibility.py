@@ -16,7 +16,7 @@ from typing import NamedTuple
 
 from ...common.grouping import select
 from ...common.problems import Problem, escape_invisible
-from ...model.changes import AddMember, Change, DropRole, Grant, RemoveMember, Revoke, SetConfig, Target
+from ...model.changes import AddMember, Change, DropRole, Grant, RemoveMember, Revoke, SetConfig, SkippedChange, Target
 from ...model.desired_state import DesiredState
 from ...model.options import PolicyOptions
 from ...model.snapshot import RoleRef, Snapshot
@@ -48,12 +48,16 @@ class CheckedChanges(NamedTuple):
         problems: The reasons why they cannot be made. The first one determines the error code.
         authority: The authority in effect for the plan's grants and revokes, or None if there was nothing to check.
         warnings: Warnings for the result.
+        skipped: The changes that were omitted because only the provider can make them.
+        notes: As in ``Plan``.
     """
 
     changes: tuple[Change, ...]
     problems: tuple[Problem, ...]
     authority: Authority | None = None
     warnings: tuple[str, ...] = ()
+    skipped: tuple[SkippedChange, ...] = ()
+    notes: tuple[str, ...] = ()
 
 
 def check_feasibility(differences: Differences, policy: DesiredState, options: PolicyOptions) -> CheckedChanges:
@@ -96,7 +100,9 @@ def check_feasibility(differences: Differences, policy: DesiredState, options: P
     problems += _find_invalid_names(changes)
 
     warnings = _warn_about_skipped_defaults(defaults.skipped_owners, after)
-    return CheckedChanges(changes, tuple(harmonize_hints(problems)), authority, tuple(warnings))
+    return CheckedChanges(
+        changes, tuple(harmonize_hints(problems)), authority, tuple(warnings), tuple(defaults.skipped)
+    )
 
 
 def _check_role_changes(differences: Differences, mode: str, authority: Authority) -> list[Problem]:
@@ -127,7 +133,7 @@ def _warn_about_skipped_defaults(owners: Iterable[RoleRef], state: Snapshot) -> 
     for owner in owners:
         warnings.append(
             f'role "{admin.name}" cannot change default privileges of role "{owner.name}", '
-            "so privileges on its future objects are granted only by the next run"
+            "so privileges on its future objects are corrected only by the next run"
         )
     return limit_warnings(warnings, "roles whose default privileges cannot be changed")
 

@@ -15,7 +15,7 @@ from collections.abc import Iterable
 from dataclasses import dataclass, replace
 
 from ...common.patterns import matches_any
-from ...common.privileges import BOOTSTRAP_OID, KINDS, PUBLIC_OID, SHARED_KINDS, is_predefined, is_provider
+from ...common.privileges import API_ROLES, BOOTSTRAP_OID, KINDS, PUBLIC_OID, SHARED_KINDS, is_predefined, is_provider
 from ...model.changes import (
     AlterRole,
     AlterSchemaOwner,
@@ -127,7 +127,8 @@ def _filter_revoke(change: Revoke | RevokeDefault, context: FilterContext) -> st
         return None
 
     is_declared = grantee.name in context.desired.roles
-    reserved = None if is_declared else _classify_reserved_role(grantee)
+    is_managed = is_declared or grantee.name in context.desired.api_roles
+    reserved = None if is_managed else _classify_reserved_role(grantee)
     if isinstance(change, Revoke) and change.exclusive:
         return reserved
     if grantee.name == snapshot.server.audit_role:
@@ -176,6 +177,8 @@ def _filter_role_change(change: RoleChange, context: FilterContext) -> str | Non
         return "database_setting"
     if change.external:
         return "external"
+    if _is_generated_api_role(change.role, context):
+        return "provider"
     if isinstance(change, SetConfig) and not change.known:
         return "unknown_kind"  # The server refuses to reset it.
     if change.role.oid in context.snapshot.running_as and _is_risky_for_admin_login(change):
@@ -183,6 +186,14 @@ def _filter_role_change(change: RoleChange, context: FilterContext) -> str | Non
     if isinstance(change, SetPassword) and not change.managed:
         return "unmanaged_password"
     return None
+
+
+def _is_generated_api_role(role: RoleRef, context: FilterContext) -> bool:
+    """Return whether a profile generates a role that Supabase has created, and whose attributes it depends on."""
+    declared = context.desired.roles.get(role.name)
+    if role.name not in API_ROLES or declared is None or not declared.generated:
+        return False
+    return role.oid > 0 and context.snapshot.role_oid("supabase_admin") is not None
 
 
 def _is_risky_for_admin_login(change: RoleChange) -> bool:

@@ -16,8 +16,9 @@ from collections.abc import Sequence
 from dataclasses import replace
 from typing import NamedTuple
 
+from ....common.privileges import is_provider
 from ....common.problems import Problem
-from ....model.changes import Change, GrantDefault, RevokeDefault
+from ....model.changes import Change, GrantDefault, RevokeDefault, SkippedChange
 from ....model.snapshot import RoleRef, Snapshot
 from . import hints
 from .authority import Authority
@@ -30,11 +31,13 @@ class AuthorizedDefaults(NamedTuple):
         changes: The changes, with ``run_as`` set where necessary.
         problems: One problem for each owner whose required changes the admin login cannot make.
         skipped_owners: The owners whose optional changes were omitted for the same reason.
+        skipped: The optional revocations that were omitted because only the provider can make them.
     """
 
     changes: list[Change]
     problems: list[Problem]
     skipped_owners: list[RoleRef]
+    skipped: list[SkippedChange]
 
 
 def authorize_defaults(changes: Sequence[Change], state: Snapshot, authority: Authority) -> AuthorizedDefaults:
@@ -42,18 +45,21 @@ def authorize_defaults(changes: Sequence[Change], state: Snapshot, authority: Au
     authorized: list[Change] = []
     problems: dict[RoleRef, Problem] = {}
     skipped_owners: dict[RoleRef, None] = {}
+    skipped: list[SkippedChange] = []
     for change in changes:
         if not isinstance(change, (GrantDefault, RevokeDefault)) or _can_alter_for(change.owner, state, authority):
             authorized.append(change)
         elif authority.can_become(change.owner.oid):
             authorized.append(replace(change, run_as=change.owner))
+        elif change.optional and isinstance(change, RevokeDefault) and is_provider(change.owner.name):
+            skipped.append(SkippedChange(change, "provider"))
         elif change.optional:
             skipped_owners[change.owner] = None
         else:
             authorized.append(change)
             if change.owner not in problems:
                 problems[change.owner] = _report_denied(change.owner, state, authority)
-    return AuthorizedDefaults(authorized, list(problems.values()), list(skipped_owners))
+    return AuthorizedDefaults(authorized, list(problems.values()), list(skipped_owners), skipped)
 
 
 def _can_alter_for(owner: RoleRef, state: Snapshot, authority: Authority) -> bool:

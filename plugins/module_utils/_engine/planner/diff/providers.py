@@ -1,0 +1,79 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+# These utilities are private to the collection: their names and signatures may change in any release.
+
+"""Name the provider roles that keep undeclared privileges, which "no changes" alone would hide."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Collection, Iterable, Mapping
+
+from ...common.privileges import is_provider
+from ...common.problems import join_names
+from ...model.changes import Revoke, RevokeDefault, SkippedChange
+from ...summary.names import quote_role
+from .scope import Scope
+
+
+def describe_provider_privileges(skipped: Iterable[SkippedChange], scope: Scope) -> list[str]:
+    """Return notes about the revocations in managed schemas that are skipped because of a provider role.
+
+    That role is either the grantee or, for default privileges, their owner.
+    """
+    schemas_by_role: dict[str, set[str]] = defaultdict(set)
+    by_creator: dict[str, dict[str, set[str]]] = defaultdict(lambda: defaultdict(set))
+    for item in skipped:
+        change = item.change
+        if item.reason != "provider" or not isinstance(change, (Revoke, RevokeDefault)):
+            continue
+        for schema in _list_schemas(change):
+            if schema not in scope.schemas:
+                continue
+            if isinstance(change, RevokeDefault) and is_provider(change.owner.name):
+                by_creator[change.owner.name][change.grantee.name].add(schema)
+            else:
+                schemas_by_role[change.grantee.name].add(schema)
+
+    notes = []
+    for schemas, roles in _group_by_schemas(schemas_by_role).items():
+        noun = "provider role" if len(roles) == 1 else "provider roles"
+        notes.append(f"{_describe_roles(roles)} {_describe_schemas(schemas)} ({noun})")
+    for creator, grantees in sorted(by_creator.items()):
+        # The notes above already cover a role's default privileges in the same schemas.
+        others = {role: schemas.difference(schemas_by_role.get(role, ())) for role, schemas in grantees.items()}
+        for schemas, roles in _group_by_schemas(others).items():
+            objects = f"on future objects {_describe_schemas(schemas)} (created by {quote_role(creator)})"
+            notes.append(f"{_describe_roles(roles)} {objects}")
+    return notes
+
+
+def _list_schemas(change: Revoke | RevokeDefault) -> list[str]:
+    """Return the schemas that a change affects, or that contain its objects."""
+    if isinstance(change, RevokeDefault):
+        schema = change.schema
+    elif change.target.kind == "schema":
+        return [item.name for item in change.target.objects]
+    else:
+        schema = change.target.schema
+    return [] if schema is None else [schema]
+
+
+def _group_by_schemas(schemas_by_role: Mapping[str, Collection[str]]) -> dict[tuple[str, ...], list[str]]:
+    groups: dict[tuple[str, ...], list[str]] = defaultdict(list)
+    for role, schemas in sorted(schemas_by_role.items()):
+        if schemas:
+            groups[tuple(sorted(schemas))].append(role)
+    return groups
+
+
+def _describe_roles(roles: Collection[str]) -> str:
+    verb = "keeps" if len(roles) == 1 else "keep"
+    return f"{', '.join(map(quote_role, roles))} {verb} undeclared privileges"
+
+
+def _describe_schemas(schemas: tuple[str, ...]) -> str:
+    noun = "schema" if len(schemas) == 1 else "schemas"
+    return f"in {noun} {join_names(schemas)}"

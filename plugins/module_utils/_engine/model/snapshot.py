@@ -20,6 +20,7 @@ from ..common.timestamps import EPOCH, INFINITY, Timestamp
 from .acl import Acl
 from .code_use import CodeUse
 from .dependencies import OpenSession, RoleDependencies
+from .inheritance import Inheritance
 
 
 class RoleRef(NamedTuple):
@@ -411,6 +412,9 @@ class Snapshot:
         other_databases: Snapshots of the other databases in which these roles have dependencies, by name.
         unreadable_databases: The reason for each such database that could not be read, by name.
         uninspected: Privileges outside the managed schemas. They are read only if the run reports them.
+        inheritance: The partitions and inheritance children in all schemas.
+        extension_schemas: The OIDs of the schemas that belong to an extension. They are read only to expand schema
+            patterns, to evaluate assertions and to export.
     """
 
     server: Server
@@ -431,6 +435,8 @@ class Snapshot:
     other_databases: Mapping[str, Snapshot] = field(default_factory=dict)
     unreadable_databases: Mapping[str, str] = field(default_factory=dict)
     uninspected: Uninspected | None = None
+    inheritance: Inheritance = field(default_factory=Inheritance, compare=False)
+    extension_schemas: frozenset[int] = frozenset()
     _names: dict[str, int] = field(default_factory=dict, compare=False, repr=False)
     _schema_names: dict[str, int] = field(default_factory=dict, compare=False, repr=False)
 

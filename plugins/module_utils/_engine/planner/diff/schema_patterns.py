@@ -28,11 +28,19 @@ def expand_schema_patterns(policy: Policy, snapshot: Snapshot) -> DesiredState:
         Failure: A profile would generate a role that another entry or another schema already defines.
     """
     desired = DesiredState.from_policy(policy)
-    if not any(is_pattern(name) for name in _list_schema_names(desired)):
+    if not has_schema_patterns(desired):
         return desired
-    existing = {schema.name for schema in snapshot.schemas.values() if not is_system_schema(schema.name)}
+    existing = set()
+    for schema in snapshot.schemas.values():
+        if not is_system_schema(schema.name) and schema.oid not in snapshot.extension_schemas:
+            existing.add(schema.name)
     declared = {name for name in desired.schemas if not is_pattern(name)}
     return _PatternExpander(desired, sorted(existing | declared)).expand(snapshot)
+
+
+def has_schema_patterns(policy: Policy) -> bool:
+    """Return whether a policy refers to schemas with a pattern."""
+    return any(is_pattern(name) for name in _list_schema_names(policy))
 
 
 def _list_schema_names(policy: Policy) -> Iterator[str | None]:
@@ -53,7 +61,8 @@ def _get_schema_name(entry: GrantEntry) -> str | None:
 class _PatternExpander:
     """Expands the patterns of one policy.
 
-    A pattern in ``schemas`` matches any existing or declared schema. Other patterns match only managed schemas.
+    A pattern in ``schemas`` matches any declared schema, and any existing one that does not belong to an extension.
+    Other patterns match only managed schemas.
     """
 
     def __init__(self, desired: DesiredState, known_schemas: Sequence[str]) -> None:

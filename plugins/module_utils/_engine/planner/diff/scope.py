@@ -26,7 +26,8 @@ class Scope:
     Attributes:
         schemas: The source locations that make each schema managed, by name.
         shared: The same for objects outside schemas, by kind and name.
-        inspected: The managed schemas, plus those that entries name without making them managed.
+        inspected: The managed schemas, those that entries name without making them managed and, once the catalog
+            has been read, those that hold partitions or inheritance children of their tables.
         spares_public: The managed schemas in which PUBLIC keeps its undeclared privileges.
     """
 

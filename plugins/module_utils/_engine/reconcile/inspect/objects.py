@@ -13,6 +13,8 @@ from dataclasses import dataclass, field, replace
 
 from ...catalog.cluster import read_cluster, read_settings
 from ...catalog.dependencies import read_role_dependencies
+from ...catalog.extensions import add_extension_schemas
+from ...catalog.inheritance import read_inheritance
 from ...catalog.objects import read_objects, read_schemaless_objects
 from ...common.driver import Connection
 from ...common.failure import Failure
@@ -27,7 +29,7 @@ from ...model.snapshot import Setting, Snapshot
 from ...planner.diff.privileges.bound_entries import Lookups
 from ...planner.diff.roles.retirements import find_retired_roles
 from ...planner.diff.roles.settings import list_needed_settings
-from ...planner.diff.schema_patterns import expand_schema_patterns
+from ...planner.diff.schema_patterns import expand_schema_patterns, has_schema_patterns
 from ...planner.diff.scope import Scope, compute_scope
 from .lookups import look_up_names
 
@@ -74,6 +76,8 @@ def read_roles(connection: Connection, policy: Policy, options: Options) -> Snap
         verifier_roles = sorted(policy.roles)
     snapshot = read_cluster(connection, _list_databases(policy), verifier_roles)
     check_cluster(snapshot.server.system_identifier, options.guards.expected_system_identifier)
+    if has_schema_patterns(policy) or policy.assertions:
+        snapshot = add_extension_schemas(connection, snapshot)
     return snapshot
 
 
@@ -91,7 +95,7 @@ def check_cluster(identifier: str, expected: str | None) -> None:
 def inspect_objects(connection: Connection, desired: DesiredState, snapshot: Snapshot, options: Options) -> Inspection:
     """Add the objects that a desired state concerns to a snapshot from ``read_roles``.
 
-    This takes one round trip, plus one each for objects outside schemas, routines, columns, serial sequences, role
+    This takes two round trips, plus one each for objects outside schemas, routines, columns, serial sequences, role
     settings and retirements, if the desired state has any.
 
     Raises:
@@ -103,6 +107,9 @@ def inspect_objects(connection: Connection, desired: DesiredState, snapshot: Sna
         snapshot = replace(snapshot, databases=read_cluster(connection, wanted_databases).databases)
 
     scope = compute_scope(desired, snapshot.server.database)
+    if scope.inspected or desired.assertions:
+        snapshot = replace(snapshot, inheritance=read_inheritance(connection))
+        scope = replace(scope, inspected=snapshot.inheritance.add_child_schemas(scope.inspected))
     schema_oids = [schema.oid for schema in snapshot.schemas.values() if schema.name in scope.inspected]
     groups, default_acls, triggers = read_objects(connection, schema_oids)
     named, untrusted = read_schemaless_objects(connection, _list_schemaless_names(desired, snapshot.server.version))

@@ -864,6 +864,11 @@ db/advisory_lock.py:
     tests: tests/server/resilience/test_unattended.py::test_unprivileged_login_cannot_block_runs
 
 reconcile/retries.py:
+  - fault: A standby cannot save a plan
+    in: _raise_if_rejected
+    replace: guard.code != READ_ONLY_SERVER
+    with: 'True'
+    tests: tests/server/resilience/test_standby.py::test_standby_is_reported_before_a_missing_approval
   - fault: A run is not retried after a concurrent update
     in: _RETRYABLE
     replace: '("concurrent_update", "not_converged")'
@@ -930,6 +935,11 @@ reconcile/inspect/objects.py:
     tests: tests/server/resilience/test_unattended.py::test_run_on_an_unexpected_cluster_is_refused
 
 plugin_utils/_controller/plans.py:
+  - fault: The plan of a dropped database stays approved
+    in: remove_plans_of_missing_databases
+    replace: not _may_be_for(plan, server)
+    with: 'True'
+    tests: tests/server/execution/test_environment_recipes.py::test_missing_database_leaves_no_plan
   - fault: AWX finds no approval for a host whose name is a number
     in: find_plan
     replace: str(name) == host
@@ -942,6 +952,41 @@ model/scripts.py:
     replace: if script.undo_checksum not in self._checksums
     with: if False
     tests: tests/server/output/test_undo_before_commit.py::test_plan_that_changes_between_the_calls_is_retried
+
+tasks/database_run.py:
+  - fault: An apply succeeds without its database
+    in: DatabaseRun._open
+    replace: if not task.request.check_mode
+    with: if False
+    tests: tests/server/execution/test_missing_databases.py::test_check_mode_reports_a_change_and_an_apply_fails
+
+tasks/missing_database.py:
+  - fault: A database that rejects the login counts as missing
+    in: _look_up
+    replace: database.name == name
+    with: 'False'
+    tests: tests/server/execution/test_missing_databases.py::test_database_without_connect_privilege_is_not_missing
+
+planner/diff/privileges/binding.py:
+  - fault: A pending column revokes the existing ones
+    in: _Binder._skip
+    replace: if missing_columns and existing
+    with: if False
+    tests: tests/server/privileges/test_if_exists.py::test_pending_column_does_not_cost_the_existing_ones
+
+expiry/planning.py:
+  - fault: A skipped entry makes expiring USAGE permanent
+    in: _index_schema_entries
+    replace: entry not in rules.unbound
+    with: 'True'
+    tests: tests/server/privileges/test_if_exists.py::test_skipped_entry_does_not_make_expiring_usage_permanent
+
+plugin_utils/_controller/task.py:
+  - fault: Two servers overwrite each other's files
+    in: Invocation.number_server
+    replace: if self.playbook_run is None
+    with: if True
+    tests: tests/server/execution/test_environment_recipes.py::test_loop_over_servers_keeps_the_files_of_each
 
 plugin_utils/_controller/undo_handshake.py:
   - fault: A plan that keeps changing is tried more than three times

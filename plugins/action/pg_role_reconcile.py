@@ -10,7 +10,6 @@ import os
 from collections.abc import Mapping
 from typing import Any
 
-from ansible import constants
 from ansible.errors import AnsibleActionFail
 from ansible_collections.pg_access.reconcile.plugins.plugin_utils._action import CollectionAction
 from ansible_collections.pg_access.reconcile.plugins.plugin_utils._controller import plans
@@ -57,8 +56,7 @@ class ActionModule(CollectionAction):
 
     def _save_plans(self, result: dict[str, Any], host: str) -> None:
         saved = plans.make_plans(result, self.location)
-        # Ansible creates this directory for each playbook run, and removes it afterward.
-        counter = plans.RunCounter(os.path.join(constants.DEFAULT_LOCAL_TMP, f"pg_access_plans-{os.getppid()}.json"))
+        counter = self.playbook_run
         # AWX passes the artifact on to the later jobs of a workflow.
         artifact = {"pg_access_plan": plans.make_artifact(host, saved, counter)}
         result["ansible_stats"] = {"data": artifact, "per_host": False, "aggregate": True}

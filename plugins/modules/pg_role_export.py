@@ -64,6 +64,7 @@ options:
       - A file on the controller to write RV(yaml) to. By default, the manifest is only returned.
       - C({database}) in the path is replaced with the name of the database, in which C(/) is written as C(%2F) and C(%)
         as C(%25).
+      - The task fails if another host, server or database has exported to the same file in this playbook run.
       - The file is replaced atomically, and only if its content differs. It is readable only by its owner.
       - A relative path is relative to the playbook. This option cannot be combined with C(async).
     type: path

@@ -26,6 +26,7 @@ from ansible.plugins.action import ActionBase
 from ..module_utils._engine.tasks.argument_secrets import find_maskable_secrets
 from ..module_utils._engine.tasks.protocol import Request, Response
 from ._console import show, show_verbose
+from ._controller.plans import RunCounter
 from ._controller.task import ControllerTask, Executor, Invocation, join_summaries
 from ._loading.file_reader import read_manifest_files
 
@@ -62,8 +63,17 @@ class CollectionAction(ActionBase):  # type: ignore[misc]
 
         environment = self._get_environment()
         executor = self._choose_executor(variables, environment, host)
-        runs_on = self._describe_machine(host)
-        invocation = Invocation(arguments, self.check_mode, bool(self._task.diff), host, environment, runs_on)
+        invocation = Invocation(
+            arguments,
+            check_mode=self.check_mode,
+            diff=bool(self._task.diff),
+            host=host,
+            environment=environment,
+            runs_on=self._describe_machine(host),
+            label=self._make_label(host),
+            delegate=str(self._task.delegate_to or ""),
+            playbook_run=self.playbook_run,
+        )
         result: dict[str, Any] = {}
         try:
             result = self.CONTROLLER(invocation).run(executor)
@@ -75,7 +85,7 @@ class CollectionAction(ActionBase):  # type: ignore[misc]
                 self._remove_tmp_path(self._connection._shell.tmpdir)
 
         if "summary" in result:
-            self._print_summary(result, host)
+            self._print_summary(result, invocation.label)
             self.finish(result, host)
         return result
 
@@ -104,6 +114,12 @@ class CollectionAction(ActionBase):  # type: ignore[misc]
     def location(self) -> str:
         """The file name and line number of the task."""
         return os.path.basename(str(self._task.get_path()))
+
+    @property
+    def playbook_run(self) -> RunCounter:
+        """The counter that all tasks and hosts of this playbook run share."""
+        # Ansible creates this directory for each playbook run, and removes it afterward.
+        return RunCounter(os.path.join(constants.DEFAULT_LOCAL_TMP, f"pg_access_run-{os.getppid()}.json"))
 
     def resolve_path(self, path: str) -> str:
         """Return the absolute form of a path on the controller. A relative one starts at the playbook's directory."""
@@ -136,6 +152,15 @@ class CollectionAction(ActionBase):  # type: ignore[misc]
         for name, value in task_environment.items():
             environment[name] = str(value)
         return environment
+
+    def _make_label(self, host: str) -> str:
+        """Return the prefix of summaries and warnings, which names the hosts as Ansible's own output does."""
+        delegate = self._task.delegate_to
+        if delegate and delegate != host and delegate not in constants.LOCALHOST:
+            return f"[{host} -> {delegate}] "
+        if host in constants.LOCALHOST:
+            return ""
+        return f"[{host}] "
 
     def _describe_machine(self, host: str) -> str:
         """Return the machine on which the task of an inventory host talks to PostgreSQL, as messages name it."""
@@ -170,9 +195,8 @@ class CollectionAction(ActionBase):  # type: ignore[misc]
             return "this Python has no psycopg"
         return None
 
-    def _print_summary(self, result: dict[str, Any], host: str) -> None:
-        if host not in constants.LOCALHOST:
-            _name_inventory_host(result, host)
+    def _print_summary(self, result: dict[str, Any], label: str) -> None:
+        _label_summaries(result, label)
         if self._task.no_log:
             return
         show("\n".join(result["summary"]))
@@ -271,13 +295,13 @@ def _to_text(value: Any) -> str:
     return str(value)
 
 
-def _name_inventory_host(result: dict[str, Any], host: str) -> None:
-    """Begin the summary of each database with the inventory host, which the module does not know."""
+def _label_summaries(result: dict[str, Any], label: str) -> None:
+    """Begin the summary of each database with the label of the inventory host."""
     databases = result.get("databases")
     if databases is None:
         if result["summary"]:
-            result["summary"] = [f"[{host}] {result['summary'][0]}", *result["summary"][1:]]
+            result["summary"] = [label + result["summary"][0], *result["summary"][1:]]
         return
     for database in databases.values():
-        _name_inventory_host(database, host)
+        _label_summaries(database, label)
     join_summaries(result)

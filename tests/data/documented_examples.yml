@@ -12,6 +12,16 @@ docs/awx.md:
 roles/awx_job_template/README.md:
   "*": {by: tests/awx/test_examples.py}
 docs/deployment.md:
+  "# access/new-shop.yml": {by: tests/server/execution/test_environment_recipes.py}
+  "# new-environment.yml": {by: tests/server/execution/test_environment_recipes.py}
+  "# cluster-inventory.yml": {by: tests/server/execution/test_environment_recipes.py}
+  "# cluster.yml": {by: tests/server/execution/test_environment_recipes.py}
+  "# cluster-libpq.yml": {by: tests/server/execution/test_environment_recipes.py}
+  "# environments.yml": {by: tests/server/execution/test_environment_recipes.py}
+  "# access/common.yml": {by: tests/server/execution/test_environment_recipes.py}
+  "# group_vars/staging.yml": {by: tests/server/execution/test_environment_recipes.py}
+  "# group_vars/production.yml": {by: tests/server/execution/test_environment_recipes.py}
+  "# all-environments.yml": {by: tests/server/execution/test_environment_recipes.py}
   "# access/api.yml": {by: tests/server/checks/test_api_roles.py}
 docs/migration.md:
   "# before.yml": {by: tests/integration/targets/from_community_postgresql/before_and_after.py}

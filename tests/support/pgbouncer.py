@@ -23,6 +23,8 @@ from tests.support import servers
 _CONFIGURATION = """
 [databases]
 * = host={server.socket_directory} port={server.port}
+alias = host={server.socket_directory} port={server.port} dbname=postgres
+broken_alias = host={server.socket_directory} port={server.port} dbname=dropped
 
 [pgbouncer]
 listen_addr = 127.0.0.1

@@ -24,7 +24,11 @@ def open_session(server: servers.Server, dbname: str = "postgres") -> psycopg.Co
 
 def wait_for_replay(db: Database, standby: servers.Server) -> None:
     """Wait until the standby has replayed the changes of the primary."""
-    lsn = db.value("SELECT pg_current_wal_lsn()::text")
+    wait_for_lsn(standby, db.value("SELECT pg_current_wal_lsn()::text"))
+
+
+def wait_for_lsn(standby: servers.Server, lsn: str) -> None:
+    """Wait until the standby has replayed the WAL up to a location."""
     with open_session(standby) as connection:
         for _attempt in range(1000):
             (done,) = connection.execute("SELECT pg_last_wal_replay_lsn() >= %s::pg_lsn", [lsn]).fetchone() or (False,)

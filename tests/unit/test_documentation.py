@@ -47,6 +47,8 @@ def _compose_files() -> dict[str, Any]:
     composed: dict[str, Any] = {}
     directories: dict[Path, dict[str, Any]] = {}
     for page, number, text in _read_blocks():
+        if page.name == "deployment.md":
+            continue  # Its recipes are independent, so each manifest must be valid alone.
         name, value = re.match(r"# ([\w./-]+\.yml)\n", text), yaml.safe_load(text)
         if name and not name[1].startswith("exported-") and isinstance(value, dict) and set(value) <= set(SECTIONS):
             directory = directories.setdefault(page, {})

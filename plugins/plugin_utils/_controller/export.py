@@ -8,9 +8,10 @@
 
 from __future__ import annotations
 
+import os
 from typing import Any
 
-from ...module_utils._engine.common.failure import Failure
+from ...module_utils._engine.common.failure import Failure, as_failure
 from ...module_utils._engine.common.problems import Problem
 from ...module_utils._engine.common.text_checks import is_evaluated
 from ...module_utils._engine.tasks.failures import errors_as_failures
@@ -45,9 +46,17 @@ class ExportController(ControllerTask):
         try:
             with errors_as_failures():
                 path = expand_database(self.params["dest"], self._get_database(result))
+                self._claim(path, result["server"]["database"])
                 return write_export(result, path, check_mode=invocation.check_mode, diff=invocation.diff)
         except Failure as failure:
             return self.fail(failure)
+
+    def _claim(self, path: str, database: str) -> None:
+        """Raise Failure if another host, server or database has exported to this file in the same playbook run."""
+        if self.invocation.number_server(os.path.realpath(path), database) > 1:
+            message = f'file "{path}" is already the destination of another export in this run'
+            hint = "Include the inventory host or the loop item in dest."
+            raise as_failure([Problem(path="dest", message=message, hint=hint)])
 
     def _get_database(self, result: dict[str, Any]) -> str:
         """Return the name that the task gives its database, if any, so that a host cannot choose the file."""

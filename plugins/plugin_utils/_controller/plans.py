@@ -47,6 +47,14 @@ class RunCounter:
             counts[key] = number
         return number
 
+    def number(self, group: str, member: list[str]) -> int:
+        """Return the position of a member among the distinct ones of a group, in order of appearance and from 1."""
+        with _edit(self._path) as content:
+            members: list[list[str]] = content.setdefault(f"members of {group}", [])
+            if member not in members:
+                members.append(member)
+        return members.index(member) + 1
+
 
 def make_plans(result: Mapping[str, Any], task: str = "") -> list[Plan]:
     """Return the saved plan of each existing database in a result. ``task`` is the file name and line of the task."""
@@ -85,7 +93,7 @@ def make_artifact(host: str, plans: Iterable[Plan], run: RunCounter) -> dict[str
     keyed = {}
     for plan in plans:
         number = run.count("artifact", host, plan["database"])
-        keyed[_make_key(plan["database"], number)] = dict(plan)
+        keyed[number_name(plan["database"], number)] = dict(plan)
     for name in _DETAILS:
         if len(json.dumps(keyed)) <= MAX_ARTIFACT_LENGTH:
             break
@@ -191,7 +199,8 @@ def _get_target(plan: Plan) -> tuple[str, str]:
     return plan["database"], plan.get("system_identifier", "")
 
 
-def _make_key(database: str, number: int) -> str:
+def number_name(database: str, number: int) -> str:
+    """Return the name for the plan or the files of one of several databases with the same name."""
     if number == 1:
         return database
     return f"{database} ({number})"
@@ -211,7 +220,7 @@ def _edit_plans(path: str, host: str) -> Iterator[list[Plan]]:
         for plan in plans:
             database = plan["database"]
             numbers[database] += 1
-            content[host][_make_key(database, numbers[database])] = plan
+            content[host][number_name(database, numbers[database])] = plan
         if not plans:
             del content[host]
 

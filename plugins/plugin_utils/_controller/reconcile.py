@@ -8,6 +8,7 @@
 
 from __future__ import annotations
 
+import os
 from collections.abc import Mapping
 from dataclasses import replace
 from typing import Any
@@ -23,6 +24,7 @@ from ...module_utils._engine.tasks.specs.reconcile import RECONCILE_OPTIONS
 from .._loading.compile import compile_policies
 from .._rendering.output_directory import OutputDirectory
 from .._rendering.reports import write_reports
+from .plans import number_name
 from .task import ControllerTask, Executor, join_summaries
 from .undo_handshake import apply_with_undo_scripts
 
@@ -88,14 +90,26 @@ class ReconcileController(ControllerTask):
 
     def _write_output(self, result: dict[str, Any], output: Output, directory: OutputDirectory) -> None:
         for script in output.scripts:
-            directory.write_script(script)
+            # The name of an undo script is unique already, because it includes the plan digest.
+            if script.undo_checksum is None:
+                directory.write_script(replace(script, database=self._name_files(script.database, directory)))
+            else:
+                directory.write_script(script)
         # The undo script of every plan that may have been committed is now on disk, so any other one is obsolete.
         directory.discard_provisional(output.scripts)
         for report in output.reports:
             self._write_report(result, report, directory)
 
+    def _name_files(self, database: str, directory: OutputDirectory) -> str:
+        """Return the name of a database's files, with a number if another server's database has the same name."""
+        number = self.invocation.number_server(os.path.join(directory.path, database), database)
+        return number_name(database, number)
+
     def _write_report(self, result: dict[str, Any], report: ReportData, directory: OutputDirectory) -> None:
-        written = write_reports(directory.path, report.database, report.content)
+        content = dict(report.content)
+        if self.invocation.label:
+            content["access"] = {**content["access"], "address": self.invocation.label + content["access"]["address"]}
+        written = write_reports(directory.path, self._name_files(report.database, directory), content)
         for warning in written.warnings:
             self._warn_in(result, f"{report.address}: {warning}")
         lines = [self.redactor.mask_leaks(line) for line in written.summary]
@@ -106,4 +120,6 @@ class ReconcileController(ControllerTask):
         join_summaries(result)
 
     def _warn_in(self, result: dict[str, Any], text: str) -> None:
-        result.setdefault("warnings", []).append(escape_invisible(self.redactor.mask_leaks(text)))
+        result.setdefault("warnings", []).append(
+            self.invocation.label + escape_invisible(self.redactor.mask_leaks(text))
+        )

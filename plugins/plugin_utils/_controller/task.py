@@ -25,9 +25,15 @@ from ...module_utils._engine.tasks.arguments import read_params, remove_unset
 from ...module_utils._engine.tasks.failures import describe_failure, errors_as_failures
 from ...module_utils._engine.tasks.protocol import Request, Response
 from ...module_utils._engine.validation.options import Options
+from .plans import RunCounter
 
 #: The options that the controller consumes, and that a host never sees.
 _CONTROLLER_OPTIONS = ("manifest", "databases", "passwords", "output_dir")
+
+#: The options, libpq parameters and environment variables that select a server.
+_ADDRESS_OPTIONS = ("login_host", "login_port", "login_unix_socket")
+_ADDRESS_PARAMETERS = ("host", "hostaddr", "port", "service")
+_ADDRESS_VARIABLES = ("PGHOST", "PGHOSTADDR", "PGPORT", "PGSERVICE")
 
 
 class Executor(Protocol):
@@ -54,6 +60,9 @@ class Invocation:
         host: The inventory host.
         environment: The controller's environment, whose secrets are masked in error messages.
         runs_on: The machine that talks to PostgreSQL, as messages name it.
+        label: The prefix of summaries and warnings, such as ``[db1] ``. Empty for localhost.
+        delegate: The host to which the task is delegated, if any.
+        playbook_run: Shared by all tasks of the playbook run, so that they do not overwrite each other's files.
     """
 
     arguments: Mapping[str, Any] = field(repr=False)
@@ -62,6 +71,29 @@ class Invocation:
     host: str = "localhost"
     environment: Mapping[str, str] = field(default_factory=dict, repr=False)
     runs_on: str = "the controller"
+    label: str = ""
+    delegate: str = ""
+    playbook_run: RunCounter | None = None
+
+    def number_server(self, path: str, database: str) -> int:
+        """Return 1 if this task's server is the first in the playbook run to use a path, 2 for the second, and so on.
+
+        Servers are told apart by how the task reaches them, because a restored backup keeps its system identifier.
+
+        Args:
+            path: A file, or the common prefix of several.
+            database: The name of the database on the server.
+        """
+        if self.playbook_run is None:
+            return 1
+        parameters = self.arguments.get("connect_params") or {}
+        address = [self.arguments.get(name) for name in _ADDRESS_OPTIONS]
+        address += [parameters.get(name) for name in _ADDRESS_PARAMETERS]
+        address += [self.environment.get(name) for name in _ADDRESS_VARIABLES]
+        # A pooler can have aliases for databases of the same name on different servers.
+        alias = parameters.get("dbname") or self.arguments.get("login_db") or database
+        server = [self.host, self.delegate, str(alias), *(str(part or "") for part in address)]
+        return self.playbook_run.number(path, server)
 
 
 class ControllerTask:
@@ -156,6 +188,7 @@ class ControllerTask:
             secrets=tuple(sorted(manifest_secrets)),
             public_names=tuple(sorted(set(find_names(self.arguments)))),
             runs_on=self.invocation.runs_on,
+            label=self.invocation.label,
         )
         return self.complete_request(request)
 

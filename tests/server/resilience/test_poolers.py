@@ -245,3 +245,17 @@ def test_pooler_of_a_promoted_standby_is_reported_as_read_only(server: Cluster, 
     assert shop.reconcile(roles, **options).sql == []
     for one in (standby, primary):
         one.stop()
+
+
+def test_missing_database_is_recognized_through_a_pooler(db: Database, pooled: Callable[..., pgbouncer.Pooler]) -> None:
+    options = pooled(2).options
+    assert db.reconcile({}, check=True, login_db="fresh", **options).missing_databases == ["fresh"]
+    # An alias is never in pg_database, so its absence there proves nothing.
+    assert db.reconcile({}, check=True, login_db="broken_alias", **options).error_code == "connection_failed"
+
+
+def test_plan_for_an_alias_can_be_approved(db: Database, pooled: Callable[..., pgbouncer.Pooler]) -> None:
+    options = {"login_db": "alias", **pooled(2).options}
+    checked = db.reconcile("roles: [{name: app}]", check=True, **options)
+    saved = {checked.server["database"]: {"digest": checked.plan_digest}}
+    assert db.reconcile("roles: [{name: app}]", plan=saved, **options).changed

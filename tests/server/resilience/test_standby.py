@@ -141,6 +141,34 @@ def test_run_with_changes_fails_on_a_standby(db: Database, standby: servers.Serv
     assert "sqlstate" not in result, "the standby was detected only through a server error"
 
 
+def test_standby_is_reported_before_a_missing_approval(db: Database, standby: servers.Server) -> None:
+    wait_for_replay(db, standby)
+    options = {"plan": {}, **KEY, **connect_to(standby)}
+    assert not db.reconcile(MANIFEST, check=True, **options).failed
+    assert db.reconcile(MANIFEST, check=True, max_revokes=0, trial_apply=True, **options).changed
+    assert db.reconcile(MANIFEST, **options).error_code == "read_only_server"
+    several = {"databases": {db.name: {"roles": [{"name": "app"}]}}, "login_db": None}
+    assert db.reconcile(**several, **options).error_code == "read_only_server"
+
+
+def test_every_module_reads_the_state_store_on_a_standby(db: Database, standby: servers.Server) -> None:
+    team = {"name": "team", "temporary_access": {"eligible": ["alice"], "max_duration": "2h"}}
+    manifest = {"roles": [team, {"name": "alice", "login": True}]}
+    membership = {"group": "team", "member": "alice"}
+    db.reconcile(manifest)
+    assert db.temporary_access(manifest, duration="1h", reason="INC-1", **membership).changed
+    wait_for_replay(db, standby)
+    address = connect_to(standby)
+
+    assert db.access_info(**address).temporary_access[0]["member"] == "alice"
+    manifest["roles"].append({"name": "bob", "until": "2999-01-01"})
+    predicted = db.reconcile(manifest, check=True, plan={}, **address)
+    assert predicted.temporary_access[0]["member"] == "alice"
+    assert db.temporary_access(state="absent", check=True, **membership, **address).changed
+    assert db.temporary_access(state="absent", **membership, **address).error_code == "read_only_server"
+    assert db.reconcile(manifest, approve=predicted.plan_digest).changed
+
+
 def test_trial_apply_on_a_standby_reports_what_would_stop_it(db: Database, standby: servers.Server) -> None:
     wait_for_replay(db, standby)
     result = db.reconcile(MANIFEST, check=True, trial_apply=True, **KEY, **connect_to(standby))

@@ -75,6 +75,10 @@ _HINTS: Sequence[tuple[str, str]] = (
         "Set login_port to a number from 1 to 65535",
     ),
     (
+        r"server is in hot standby mode|session is read-only",
+        "No listed server is a primary. Check login_host, or try again when the failover has finished",
+    ),
+    (
         r"timeout|timed out|No route to host|unreachable",
         "Check login_host, login_port and any firewalls in between",
     ),

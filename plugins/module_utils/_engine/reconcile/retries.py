@@ -22,6 +22,7 @@ from .goals import Goal
 from .pipeline import reconcile
 from .progress import Progress
 from .validate.approval import check_approval
+from .validate.findings import READ_ONLY_SERVER, check_primary
 
 MAX_ATTEMPTS = 3
 
@@ -62,7 +63,7 @@ def preview_apply(db: Database, store: Store, goal: Goal, options: Options) -> O
     """
     options = replace(options, mode=Mode.CHECK, report=False)
     outcome = _retry(db, store, goal, options, Progress())
-    problems = outcome.findings.problems or tuple(check_approval(outcome, options))
+    problems = outcome.findings.problems or tuple(check_primary(outcome) or check_approval(outcome, options))
     findings = replace(outcome.findings, errors=problems)
     _raise_if_rejected(replace(outcome, findings=findings), replace(options, mode=Mode.APPLY))
     return outcome
@@ -94,5 +95,7 @@ def _raise_if_rejected(outcome: Outcome, options: Options) -> None:
     if findings.errors:
         raise as_failure(findings.errors, plan=list(outcome.sql) or None, database=outcome.server.database)
     # Check mode only warns about guards, unless it would save a plan that can never be applied.
-    if findings.guards and (options.mode is Mode.APPLY or options.guards.requires_approval):
-        raise as_failure(findings.guards, plan=list(outcome.sql))
+    # A plan from a standby can be applied on the primary.
+    guards = [guard for guard in findings.guards if options.mode is Mode.APPLY or guard.code != READ_ONLY_SERVER]
+    if guards and (options.mode is Mode.APPLY or options.guards.requires_approval):
+        raise as_failure(guards, plan=list(outcome.sql))

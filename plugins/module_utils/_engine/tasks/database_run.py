@@ -47,6 +47,7 @@ class DatabaseRun:
     Attributes:
         policy: The database's policy.
         options: As above.
+        database: The database's name on the server, which can differ from a pooler's alias. ``connect`` sets it.
         cutoff: The server time against which every expiry is compared. The first connection sets it.
         preliminary: The transactions before the main one: expiries, and disabling removed directory users.
         main: The main transaction, once it is committed or, in check mode, planned.
@@ -59,6 +60,7 @@ class DatabaseRun:
         self._name = name
         self.policy: Policy = task.request.policies[name]
         self.options = options
+        self.database = name
         self.cutoff: datetime | None = None
         self.preliminary: list[Outcome] = []
         self.main: Outcome | None = None
@@ -79,6 +81,7 @@ class DatabaseRun:
                 with db.read_only():
                     identity = read_identity(db.connection)
                 check_cluster(identity.system_identifier, self.options.guards.expected_system_identifier)
+                self.database = identity.database
                 if self.cutoff is None:
                     self.cutoff = identity.clock
                 with self._task.open_store(db, identity) as store:

@@ -41,6 +41,7 @@ class Request:
         output_error: Why the controller cannot write to ``output_dir``, if it cannot. The task then only revokes
             expired access, and fails with this message.
         runs_on: The machine that executes the request, as messages name it.
+        label: The inventory host as a prefix for warnings, such as ``[db1] ``. Empty for localhost.
     """
 
     arguments: Mapping[str, Any] = field(repr=False)
@@ -53,6 +54,7 @@ class Request:
     saved_undo: tuple[str, ...] = ()
     output_error: str | None = None
     runs_on: str = "the controller"
+    label: str = ""
 
     def to_module_arguments(self) -> dict[str, str]:
         """Return the arguments for the module.
@@ -72,6 +74,7 @@ class Request:
             "saved_undo": self.saved_undo,
             "output_error": self.output_error,
             "runs_on": self.runs_on,
+            "label": self.label,
         }
         # The arguments include login_password and fingerprint_key.
         secrets = {"arguments": self.arguments, "passwords": passwords, "secrets": self.secrets}
@@ -96,6 +99,7 @@ class Request:
             saved_undo=tuple(request["saved_undo"]),
             output_error=request["output_error"],
             runs_on=request["runs_on"],
+            label=request["label"],
         )
 
 

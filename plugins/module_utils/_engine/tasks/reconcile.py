@@ -85,7 +85,7 @@ class ReconcileTask(WritingTask):
     def _reconcile_one(self, run: DatabaseRun) -> None:
         with run.connect() as (db, store):
             run.revoke(db, store, self._find_due(db, store, run))
-            options = self._complete_options(db, run.options)
+            options = self._complete_options(db, run)
             outcome = run.run_main(db, store, ApplyManifest(run.policy, run.get_cutoff()), options)
             self._render(db, store, run, outcome)
 
@@ -98,7 +98,7 @@ class ReconcileTask(WritingTask):
             store_creation = AssumedChanges()
             for number, run in enumerate(runs):
                 with run.connect() as (db, store):
-                    options = self._complete_options(db, run.options).assuming(store_creation)
+                    options = self._complete_options(db, run).assuming(store_creation)
                     planned = preview_apply(db, store, ApplyManifest(run.policy, run.get_cutoff()), options)
                 previews[number] = planned
                 store_creation += _find_store_creation(planned)
@@ -106,7 +106,7 @@ class ReconcileTask(WritingTask):
         store_creation = AssumedChanges()
         for run, preview in zip(runs, previews):
             with suppress(DatabaseSkipped), run.connect() as (db, store):
-                options = self._complete_options(db, run.options).assuming(store_creation)
+                options = self._complete_options(db, run).assuming(store_creation)
                 outcome = self._run_after_preview(db, store, run, options, preview)
                 self._render(db, store, run, outcome)
                 store_creation += _find_store_creation(outcome)
@@ -205,9 +205,9 @@ class ReconcileTask(WritingTask):
         except Failure as failure:
             run.problems += failure.as_problems()
 
-    def _complete_options(self, db: Database, options: Options) -> Options:
-        """Add the options that depend on the connection."""
-        options = options.with_guards(approved_plans=find_approved_plans(self.params, db.connection.info.dbname))
+    def _complete_options(self, db: Database, run: DatabaseRun) -> Options:
+        """Return a run's options, with those that depend on the connection."""
+        options = run.options.with_guards(approved_plans=find_approved_plans(self.params, run.database))
         if is_private(db.connection):
             options = options.with_planning(passwords=replace(options.planning.passwords, cleartext=True))
         return options

@@ -89,7 +89,8 @@ class Task:
 
         result = self.journal.redactor.mask_result(result)
         if self.journal.warnings:
-            result["warnings"] = self.journal.warnings
+            # Ansible shows a repeated warning only once, and hosts that use a Unix socket all have the same address.
+            result["warnings"] = [self.request.label + warning for warning in self.journal.warnings]
         if not self.request.report:
             return Response(result)
         return Response(result, Output(self.journal.scripts, self.reports, self._saved_undo.missing))

@@ -44,6 +44,8 @@ from .assessment import Assessment
 from .server_checks import check_encoding, check_setting_values
 from .warnings import warn_about_plan, warn_about_removed_users
 
+READ_ONLY_SERVER = "read_only_server"
+
 
 def validate_plan(
     db: Database, proposal: Proposal, assessment: Assessment, outcome: Outcome, options: Options, progress: Progress
@@ -62,7 +64,7 @@ def validate_plan(
     locks = count_locks(outcome.statements, proposal.plan.changes, outcome.snapshot)
     problems = _find_problems(db.connection, proposal, assessment, outcome, locks, options)
     if options.mode is Mode.APPLY:
-        problems = problems or check_approval(outcome, options)
+        problems = problems or check_primary(outcome) or check_approval(outcome, options)
         errors = problems
     else:
         errors = [problem for problem in problems if problem.code != INSUFFICIENT_PRIVILEGE]
@@ -79,6 +81,14 @@ def validate_plan(
     if options.mode is Mode.APPLY:
         return outcome
     return _announce_findings(outcome, overridden, options)
+
+
+def check_primary(outcome: Outcome) -> list[Problem]:
+    """Return a problem if the plan has changes and the server is a standby. No approval could make it run there."""
+    if not (outcome.changed and outcome.server.in_recovery):
+        return []
+    message = "the plan has changes, but the server is a standby"
+    return [Problem(message=message, hint="Connect to the primary.", code=READ_ONLY_SERVER)]
 
 
 def _check_for_secrets(outcome: Outcome, redactor: Redactor) -> None:
@@ -133,9 +143,7 @@ def _evaluate_guards(
         overridable += find_publication_guards(outcome.plan)
 
     absolute = list(check_max_revokes(outcome.plan, options.guards.max_revokes))
-    if outcome.changed and outcome.server.in_recovery:
-        message = "the plan has changes, but the server is a standby"
-        absolute.append(Problem(message=message, hint="Connect to the primary.", code="read_only_server"))
+    absolute += check_primary(outcome)
 
     if approved or options.planning.enforces_expiry:
         return absolute, overridable

@@ -70,6 +70,26 @@ CORE_TESTS = (
     "tests/server/passwords/test_secrets.py::test_playbook_shows_and_keeps_no_password",
 )
 
+#: The oldest supported release of psycopg, and the tests that `make test` runs with it.
+OLDEST_PSYCOPG = "3.1.7"
+PSYCOPG_TESTS = (
+    "tests/server/execution/test_driver.py",
+    "tests/server/manifest/test_unusual_names.py::test_odd_names_work_in_every_section",
+    "tests/server/manifest/test_unusual_names.py::test_names_that_are_not_utf_8_do_not_stop_a_run",
+    "tests/server/manifest/test_unusual_names.py::test_comments_and_settings_survive_nonstandard_strings",
+    "tests/server/passwords/test_passwords.py::test_passwords_with_special_characters_work",
+    "tests/server/passwords/test_passwords.py::test_passwords_work_in_a_database_with_another_encoding",
+    "tests/server/passwords/test_password_hashing.py::test_server_hashes_with_its_own_setting",
+    "tests/server/output/test_errors.py::test_hint_matches_the_cause",
+    "tests/server/output/test_undo_script.py::test_undo_restores_attributes_settings_and_comments",
+    "tests/server/export/test_export.py::test_names_survive_yaml",
+    "tests/server/access/test_explain.py::test_roles_and_tables_filter_the_result",
+    "tests/server/expiry/test_temporary_access.py::test_access_can_be_revoked_early",
+    "tests/server/usage/test_usage.py::test_admin_without_superuser_takes_a_snapshot",
+    "tests/server/store/test_store.py::test_store_with_another_encoding_finds_its_roles",
+    "tests/server/resilience/test_faults.py::test_waiting_run_can_be_interrupted",
+)
+
 #: Sanity tests that only `make test-all` runs, because a faster tool covers them or they repeat for each Python.
 SLOW_SANITY_TESTS = ("changelog", "compile", "import", "pep8", "pylint")
 
@@ -257,6 +277,21 @@ def define_server_check(version: int) -> None:
 
 for version in reversed(servers.VERSIONS):
     define_server_check(version)
+
+
+@check("oldest-psycopg")
+def oldest_psycopg(session: nox.Session) -> None:
+    """Run server tests as on Debian 12, with the oldest psycopg in pure Python and the system's libpq."""
+    prepare_servers(session, OLDEST_SERVER, NEWEST_SERVER)
+    try:
+        directory = companions.fetch_psycopg(OLDEST_PSYCOPG, DEV / "python", sys.stderr)
+    except companions.Unavailable as error:
+        session.skip(f"psycopg {OLDEST_PSYCOPG}: {error}")
+    # Without PSYCOPG_IMPL, it would load the C extension of the newest release.
+    session.env.update(PYTHONPATH=str(directory), PSYCOPG_IMPL="python")
+    session.run(DEV / "python", "-c", f"import psycopg; assert psycopg.__version__ == {OLDEST_PSYCOPG!r}")
+    tests = ("tests/server",) if TEST_ALL else PSYCOPG_TESTS
+    run_pytest(session, *tests, "--pg", str(OLDEST_SERVER))
 
 
 @check("awx")

@@ -2,8 +2,10 @@
 # Export the roles and privileges of a database as a manifest.
 #
 #   ansible-playbook pg_access.reconcile.export -e login_db=shop
+#
+# To run it on inventory hosts, add: -e pg_access_hosts=PATTERN --become --become-user postgres
 - name: Export a PostgreSQL database as a manifest
-  hosts: localhost
+  hosts: "{{ pg_access_hosts | default('localhost') }}"
   gather_facts: false
   tasks:
     - name: Export roles and privileges

@@ -3,9 +3,10 @@
 #
 #   ansible-playbook pg_access.reconcile.grant_temporary_access -e manifest=access/shop.yml \
 #     -e group=shop_editor -e member=alice -e duration=2h -e reason=INC-4711
+#
+# To run it on inventory hosts, add: -e pg_access_hosts=PATTERN --become --become-user postgres
 - name: Grant temporary access
-  hosts: localhost
-  connection: local
+  hosts: "{{ pg_access_hosts | default('localhost') }}"
   gather_facts: false
   vars:
     # Resolve relative paths against the current directory, because the playbook is inside the collection.
@@ -19,6 +20,7 @@
          else _manifests | first | regex_replace('/$', '') | basename | splitext | first }}
   tasks:
     - name: Grant the temporary membership
+      connection: "{{ omit if pg_access_hosts is defined else 'local' }}"
       pg_access.reconcile.pg_temporary_access:
         login_host: "{{ login_host | default(omit) }}"
         login_port: "{{ login_port | default(omit) }}"

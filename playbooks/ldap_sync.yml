@@ -3,9 +3,10 @@
 # The bind password is read from the LDAP_PASSWORD environment variable.
 #
 #   ansible-playbook pg_access.reconcile.ldap_sync -e @ldap.yml -e manifest=access/shop.yml
+#
+# To run it on inventory hosts, add: -e pg_access_hosts=PATTERN --become --become-user postgres
 - name: Synchronize PostgreSQL roles with an LDAP directory
-  hosts: localhost
-  connection: local
+  hosts: "{{ pg_access_hosts | default('localhost') }}"
   gather_facts: false
   vars:
     # Resolve relative paths against the current directory, because the playbook is inside the collection.
@@ -29,12 +30,18 @@
         page_size: 500
         # Active Directory returns referrals to parts of the forest that require another bind.
         referrals_chasing: disabled
+      # The directory and its password are known to the controller, even if the play runs on database hosts.
+      delegate_to: localhost
+      connection: local
+      become: false
       vars:
+        ansible_become: false
         # python-ldap is often installed only for the system interpreter.
         ansible_python_interpreter: "{{ ldap_python | default(ansible_playbook_python) }}"
       register: _search
 
     - name: Reconcile roles and privileges
+      connection: "{{ omit if pg_access_hosts is defined else 'local' }}"
       pg_access.reconcile.pg_role_reconcile:
         login_host: "{{ login_host | default(omit) }}"
         login_port: "{{ login_port | default(omit) }}"

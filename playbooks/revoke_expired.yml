@@ -3,12 +3,14 @@
 # Roles and memberships are cluster-wide, but expired privileges are revoked only in login_db.
 #
 #   ansible-playbook pg_access.reconcile.revoke_expired
+#
+# To run it on inventory hosts, add: -e pg_access_hosts=PATTERN --become --become-user postgres
 - name: Revoke expired access
-  hosts: localhost
-  connection: local
+  hosts: "{{ pg_access_hosts | default('localhost') }}"
   gather_facts: false
   tasks:
     - name: Enforce recorded expiries
+      connection: "{{ omit if pg_access_hosts is defined else 'local' }}"
       pg_access.reconcile.pg_role_reconcile:
         login_host: "{{ login_host | default(omit) }}"
         login_port: "{{ login_port | default(omit) }}"

@@ -2,12 +2,14 @@
 # Revoke a temporary membership before it expires. In AWX, member defaults to the user who launches the job.
 #
 #   ansible-playbook pg_access.reconcile.revoke_temporary_access -e group=shop_editor -e member=alice
+#
+# To run it on inventory hosts, add: -e pg_access_hosts=PATTERN --become --become-user postgres
 - name: Revoke temporary access
-  hosts: localhost
-  connection: local
+  hosts: "{{ pg_access_hosts | default('localhost') }}"
   gather_facts: false
   tasks:
     - name: Revoke the temporary membership
+      connection: "{{ omit if pg_access_hosts is defined else 'local' }}"
       pg_access.reconcile.pg_temporary_access:
         login_host: "{{ login_host | default(omit) }}"
         login_port: "{{ login_port | default(omit) }}"

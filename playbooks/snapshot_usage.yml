@@ -2,8 +2,10 @@
 # Record which privileges were used since the previous snapshot. Requires pg_stat_statements.
 #
 #   ansible-playbook pg_access.reconcile.snapshot_usage -e login_db=shop
+#
+# To run it on inventory hosts, add: -e pg_access_hosts=PATTERN --become --become-user postgres
 - name: Take a usage snapshot
-  hosts: localhost
+  hosts: "{{ pg_access_hosts | default('localhost') }}"
   gather_facts: false
   tasks:
     - name: Record privilege usage in the state store

@@ -3,8 +3,10 @@
 #
 #   ansible-playbook pg_access.reconcile.who_can -e login_db=shop -e table=orders.items
 #   ansible-playbook pg_access.reconcile.who_can -e login_db=shop -e role=app
+#
+# To run it on inventory hosts, add: -e pg_access_hosts=PATTERN --become --become-user postgres
 - name: Show effective access
-  hosts: localhost
+  hosts: "{{ pg_access_hosts | default('localhost') }}"
   gather_facts: false
   tasks:
     - name: List privileges and their sources

@@ -163,9 +163,9 @@ def fetch_psycopg(version: str, python: Path, log: TextIO) -> Path:
 
 
 def fetch_sshd(log: TextIO) -> Path:
-    """Return the path of the SSH server. Its libraries and Debian's psycopg are unpacked with it."""
+    """Return the path of the SSH server. Its libraries, sudo and Debian's psycopg are unpacked with it."""
     _require_programs("ssh", "ssh-keygen")
-    packages = ("openssh-server", "openssh-sftp-server", "python3-psycopg", "python3-typing-extensions")
+    packages = ("openssh-server", "openssh-sftp-server", "sudo", "python3-psycopg", "python3-typing-extensions")
     return _fetch_from_debian("usr/sbin/sshd", packages, log)
 
 
@@ -261,5 +261,7 @@ def _download_and_unpack(packages: list[str], destination: Path, log: TextIO) ->
         unpacked = Path(scratch) / "unpacked"
         for archive in sorted(Path(scratch).glob("*.deb")):
             _run(log, "dpkg", "-x", archive, unpacked)
+        # Leave no program behind that runs as the user who unpacked it.
+        _run(log, "chmod", "-R", "ug-s", unpacked)
         shutil.rmtree(destination, ignore_errors=True)
         unpacked.rename(destination)

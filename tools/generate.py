@@ -128,7 +128,7 @@ def _name_role_variable(option: str) -> str:
 
 
 def render_role_tasks() -> str:
-    """Return the role's task file. Unset variables are omitted, so that `module_defaults` can supply the options."""
+    """Return the role's task file. Unset variables are omitted, which in Ansible also overrides `module_defaults`."""
     lines = ["- name: Manage access to PostgreSQL", "  pg_access.reconcile.pg_role_reconcile:"]
     for option in ROLE_OPTIONS:
         lines.append(f'    {option}: "{{{{ {_name_role_variable(option)} | default(omit) }}}}"')

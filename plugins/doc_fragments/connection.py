@@ -25,7 +25,8 @@ options:
   login_user:
     description:
       - The role to connect as.
-      - Defaults to E(PGUSER) if that is set, and otherwise to the name of the operating system user.
+      - Defaults to E(PGUSER) if that is set, and otherwise to V(postgres), as in C(community.postgresql). With a
+        connection service, libpq chooses the default.
     type: str
   login_password:
     description:

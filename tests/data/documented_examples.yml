@@ -23,6 +23,8 @@ docs/deployment.md:
   "# group_vars/production.yml": {by: tests/server/execution/test_environment_recipes.py}
   "# all-environments.yml": {by: tests/server/execution/test_environment_recipes.py}
   "# access/api.yml": {by: tests/server/checks/test_api_roles.py}
+  "# hosts.yml": {by: tests/server/execution/test_ssh.py}
+  "# postgres.yml": {by: tests/server/execution/test_ssh.py}
 docs/migration.md:
   "# before.yml": {by: tests/integration/targets/from_community_postgresql/before_and_after.py}
   "# after.yml": {by: tests/integration/targets/from_community_postgresql/before_and_after.py}

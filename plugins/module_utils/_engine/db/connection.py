@@ -67,6 +67,9 @@ def build_connection_parameters(options: Mapping[str, Any], environment: Mapping
         problems.append(Problem(path="login_db", message="is missing", hint="Set login_db."))
     if problems:
         raise as_failure(problems)
+    # libpq would use the name of the operating system user, unlike community.postgresql.
+    if not ("service" in parameters or environment.get("PGSERVICE") or environment.get("PGUSER")):
+        parameters.setdefault("user", "postgres")
     return {"fallback_application_name": "pg_access.reconcile", **parameters}
 
 

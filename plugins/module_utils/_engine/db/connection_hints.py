@@ -36,6 +36,10 @@ _HINTS: Sequence[tuple[str, str]] = (
         "Check login_user and login_password, and make sure that the password has not expired (VALID UNTIL)",
     ),
     (
+        r"Peer authentication failed",
+        "Set become: true and become_user to the account of the same name as {user}, or set login_host to use TCP",
+    ),
+    (
         r"pg_hba\.conf.*no encryption|pg_hba\.conf.*SSL off",
         "Set ssl_mode: require or stricter. Otherwise, check login_user and login_db, or add a line to pg_hba.conf",
     ),

@@ -10,6 +10,7 @@ from __future__ import annotations
 
 import gc
 import json
+import os
 import sys
 from dataclasses import replace
 from typing import Any, NoReturn
@@ -60,6 +61,9 @@ def run_module(task_class: type[Task]) -> None:
     """Execute the request from the action plugin, print the result, and exit."""
     # Imported objects live until the process exits, so the garbage collector need not scan them.
     gc.freeze()
+    if not os.access(".", os.R_OK):
+        # After become, this is often the SSH user's home. AnsibleModule would create a directory instead, and warn.
+        os.chdir("/")
     module = _Module(argument_spec=to_argument_spec(task_class.SPEC), supports_check_mode=True)
     if REQUEST_ARGUMENT not in module.arguments:
         _fail("this module must be called through its action plugin")

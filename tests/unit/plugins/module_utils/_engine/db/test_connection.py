@@ -68,10 +68,27 @@ def test_socket_replaces_only_localhost(host: Any, socket: Any, expected: Any) -
     assert build_connection_parameters(options, {}).get("host") == expected
 
 
+@pytest.mark.parametrize(
+    ("options", "environment", "expected"),
+    [
+        ({}, {}, "postgres"),
+        ({"login_user": ""}, {"PGUSER": ""}, "postgres"),
+        ({"connect_params": {"user": "admin"}}, {}, "admin"),
+        ({"connect_params": {"service": "x"}}, {}, None),
+        ({}, {"PGSERVICE": "x"}, None),
+        ({}, {"PGUSER": "admin"}, None),
+    ],
+)
+def test_login_is_postgres_unless_another_source_can_name_one(
+    options: dict[str, Any], environment: dict[str, str], expected: str | None
+) -> None:
+    assert build_connection_parameters({"login_db": "app", **options}, environment).get("user") == expected
+
+
 def test_connect_params_take_precedence_and_can_set_application_name() -> None:
     extra = {"dbname": "other", "connect_timeout": 3, "fallback_application_name": "mine", "options": ""}
     found = build_connection_parameters({"login_db": "app", "connect_params": extra}, {})
-    assert found == {"dbname": "other", "connect_timeout": 3, "fallback_application_name": "mine"}
+    assert found == {"dbname": "other", "user": "postgres", "connect_timeout": 3, "fallback_application_name": "mine"}
 
 
 @pytest.mark.parametrize("name", ["password", "passfile", "sslpassword"])

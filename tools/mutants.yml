@@ -685,7 +685,19 @@ db/send.py:
     with: ''
     tests: tests/server/resilience/test_unattended.py::test_concurrent_grant_on_the_same_table_is_retried
 
+plugin_utils/_console.py:
+  - fault: The summary corrupts the output of a JSON callback
+    in: show
+    replace: not _callback_prints_text()
+    with: "False"
+    tests: tests/unit/plugins/plugin_utils/test_console.py::test_only_callbacks_that_print_text_share_stdout
+
 db/connection.py:
+  - fault: The login postgres overrides PGUSER
+    in: build_connection_parameters
+    replace: ' or environment.get("PGUSER")'
+    with: ''
+    tests: tests/unit/plugins/module_utils/_engine/db/test_connection.py::test_login_is_postgres_unless_another_source_can_name_one
   - fault: A password is sent over a private network in cleartext
     in: is_private
     replace: .is_loopback

@@ -166,7 +166,7 @@ def connect(
     except (psycopg.Error, ValueError, OverflowError) as exc:
         # ValueError: psycopg resolves host names itself, and Python rejects some of them.
         message = mask(join_lines(mask(_get_libpq_message(exc))))
-        code, hint = find_hint(message, _get_login(exc))
+        code, hint = find_hint(message, _get_resolved(exc, "user"))
         if target:
             raise Failure(code, message.rstrip(".")) from None
         message = f"could not connect: {message}"
@@ -190,21 +190,18 @@ def _get_libpq_message(error: Exception) -> str:
     return re.sub(r"^connection (failed|is bad): ", "", str(error))
 
 
-def _get_login(error: Exception) -> str:
-    """Return the login of a failed connection, or an empty string if libpq failed before it had chosen one."""
+def _get_resolved(error: Exception, attribute: str) -> str:
+    """Return ``user`` or ``db`` of a failed connection, or an empty string if libpq failed before it had chosen one."""
     # In that case, the pure Python implementation of old psycopg versions fails an assertion.
     with suppress(AssertionError):
-        login = getattr(getattr(error, "pgconn", None), "user", None) or b""
-        return login.decode("utf-8", "replace")
+        value = getattr(getattr(error, "pgconn", None), attribute, None) or b""
+        return value.decode("utf-8", "replace")
     return ""
 
 
 def _get_requested_database(error: Exception, parameters: Mapping[str, Any]) -> str | None:
     """Return the database of a failed connection. Only libpq knows one that comes from a service file."""
-    resolved = getattr(getattr(error, "pgconn", None), "db", None)
-    if resolved:
-        return str(resolved.decode("utf-8", "replace"))
-    return parameters.get("dbname") or os.environ.get("PGDATABASE")
+    return _get_resolved(error, "db") or parameters.get("dbname") or os.environ.get("PGDATABASE")
 
 
 def parse_address(address: str) -> dict[str, Any]:

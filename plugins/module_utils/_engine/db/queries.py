@@ -16,6 +16,7 @@ from typing import Any
 from ..common.driver import Connection, psycopg
 from ..model.acl import Acl, Entry
 from ..model.session_settings import PIN_SEARCH_PATH
+from .signals import preserve_interruption
 
 #: A query and its parameters.
 Query = tuple[str, Sequence[Any]]
@@ -42,7 +43,7 @@ def pipelined(connection: Connection) -> Iterator[None]:
     if not psycopg.Pipeline.is_supported():
         yield
         return
-    with connection.pipeline():
+    with preserve_interruption(), connection.pipeline():
         yield
 
 

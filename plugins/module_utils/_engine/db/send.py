@@ -15,6 +15,7 @@ from typing import Any, NamedTuple
 from ..common.driver import Connection, psycopg
 from ..common.failure import Failure
 from ..common.problems import Problem, truncate_text
+from .signals import preserve_interruption
 
 #: serialization_failure, which includes recovery conflicts on a standby, and deadlock_detected.
 _CONFLICTS = frozenset({"40001", "40P01"})
@@ -165,7 +166,8 @@ def send(
     try:
         if psycopg.Pipeline.is_supported():
             # If a signal ends the run, this cancels the running statement.
-            connection.wait(_run_pipeline(connection, texts, record_result))
+            with preserve_interruption():
+                connection.wait(_run_pipeline(connection, texts, record_result))
         else:
             for text in texts:
                 connection.cursor().execute(text)

@@ -30,6 +30,21 @@ class Interrupted(KeyboardInterrupt):
         )
 
 
+@contextmanager
+def preserve_interruption() -> Iterator[None]:
+    """Let an interrupted pipeline in the block raise the interruption.
+
+    After canceling the statement, old psycopg versions resume the pipeline's generator with None, which raises a
+    TypeError instead.
+    """
+    try:
+        yield
+    except TypeError as error:
+        if isinstance(error.__context__, KeyboardInterrupt):
+            raise error.__context__ from None
+        raise
+
+
 class Signals:
     """Decides when a signal raises ``Interrupted``. A second signal always terminates the process immediately."""
 

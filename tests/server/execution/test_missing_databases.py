@@ -6,14 +6,19 @@
 
 from __future__ import annotations
 
+import sys
 from collections.abc import Iterator
 from contextlib import closing
+from functools import partial
+from pathlib import Path
 from typing import Any
 
+import companions
 import pytest
 
 from tests.support import patches
-from tests.support.harness import Cluster, Database, Runner
+from tests.support.downloads import fetch_or_skip
+from tests.support.harness import Cluster, Database, Runner, module_environment
 from tests.support.harness.cluster import start_another_server
 from tests.support.servers import PASSWORD
 
@@ -71,6 +76,17 @@ def test_result_has_every_return_value(db: Database) -> None:
 
 def test_database_can_be_named_by_the_environment(db: Database) -> None:
     result = db.reconcile(MANIFEST, check=True, login_db=None, environment={"PGDATABASE": "fresh"})
+    assert result.missing_databases == ["fresh"]
+
+
+@pytest.mark.parametrize("in_service_file", [False, True])
+def test_oldest_psycopg_recognizes_it_too(db: Database, tmp_path: Path, in_service_file: bool) -> None:
+    library = fetch_or_skip(partial(companions.fetch_psycopg, "3.1.7", Path(sys.executable)))
+    environment = {"PYTHONPATH": f"{library}:{module_environment()['PYTHONPATH']}", "PGDATABASE": "fresh"}
+    if in_service_file:
+        (tmp_path / "services").write_text("[shop]\ndbname=fresh\n", encoding="utf-8")
+        environment.update(PGSERVICEFILE=str(tmp_path / "services"), PGSERVICE="shop", PGDATABASE="overridden")
+    result = db.reconcile(MANIFEST, check=True, login_db=None, environment=environment, process=True)
     assert result.missing_databases == ["fresh"]
 
 

@@ -6,6 +6,7 @@
 
 from __future__ import annotations
 
+from pathlib import Path
 from typing import Any
 
 import pytest
@@ -134,6 +135,14 @@ def test_saved_plan_is_stale_once_the_object_appears(db: Database) -> None:
     digest = db.reconcile(declare("new"), check=True).plan_digest
     db.sql("CREATE TABLE s.new ()")
     assert db.reconcile(declare("new"), approve=digest).error_code == "not_approved"
+
+
+def test_reports_accept_a_skipped_entry(db: Database, tmp_path: Path) -> None:
+    manifest = declare("pending_table", role=["app", "PUBLIC"])
+    assert db.reconcile(manifest, output_dir=str(tmp_path), diff=True).warnings == []
+    (report,) = tmp_path.glob("*/*.html")
+    assert "pending_table" in report.read_text(encoding="utf-8")
+    assert db.access_info(manifest).warnings == []
 
 
 def test_other_mistakes_are_still_errors(db: Database) -> None:

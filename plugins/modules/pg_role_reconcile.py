@@ -86,6 +86,14 @@ options:
         or removing an expiry needs approval, as does creating the state store.
       - If the C(pg_access_plan) variable is defined, it overrides this option. A plan file cannot be combined with C(async).
     type: raw
+  plan_for:
+    description:
+      - The admin login that will apply the plan. In check mode, a login with only C(CONNECT) and read access to the state
+        store then gets the same plan and digest as that role. By default, the plan is for O(login_user).
+      - O(session_role) then refers to the admin login, and the reviewer does not switch to it. A reviewer that cannot act
+        with C(SUPERUSER) or C(CREATEROLE) also trusts the admin login to own the state store.
+      - An apply or a trial apply fails if it connects as any other role.
+    type: str
   output_dir:
     description:
       - A directory on the controller for scripts and reports. The files are written to C(<output_dir>/<inventory host>/),
@@ -668,6 +676,10 @@ state_store:
       description: The value of O(state_db).
       type: str
       sample: postgres
+    exists:
+      description: Whether the run found the state tables, before it made any changes.
+      type: bool
+      sample: true
     problem:
       description: Why the store could not be read. It is null if the store was read or does not exist yet.
       type: str
@@ -847,6 +859,11 @@ server:
       description: The role that the module ran as, which is O(session_role) if that is set.
       type: str
       sample: access_admin
+    reviewer:
+      description: The connected login, if C(executor) is the role that the C(plan_for) option planned for.
+      returned: when a reviewer plans for another role
+      type: str
+      sample: access_reader
 error_code:
   description: The category of the failure. See C(docs/messages.md) in the collection for the list of codes.
   returned: failure

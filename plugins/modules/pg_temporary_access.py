@@ -280,6 +280,11 @@ server:
       description: The role that the module ran as, which is O(session_role) if that is set.
       type: str
       sample: access_admin
+    reviewer:
+      description: The connected login, if C(executor) is the role that the C(plan_for) option planned for.
+      returned: when a reviewer plans for another role
+      type: str
+      sample: access_reader
 error_code:
   description: The category of the failure. See C(docs/messages.md) in the collection for the list of codes.
   returned: failure

@@ -80,6 +80,8 @@ def _make_plan(database: str, result: Mapping[str, Any], task: str) -> Plan:
         "changed": result["changed"],
         "access": [line.strip() for line in result["summary"]],
     }
+    if "reviewer" in result["server"]:
+        plan["reviewer"] = result["server"]["reviewer"]
     if result.get("truncated"):
         plan["omitted"] = list(_DETAILS)
         return plan
@@ -192,6 +194,11 @@ def _find_approval(saved: Iterable[Plan], applied: Plan) -> Plan | None:
         for plan in candidates:
             if plan.get(key) == applied[key]:
                 return plan
+    # A reviewer's plan can come from another playbook, and lacks the passwords and the store for their fingerprints.
+    executed = set(applied.get("sql", ()))
+    for plan in candidates:
+        if "reviewer" in plan and applied["changed"] and executed.issuperset(plan.get("sql", ())):
+            return plan
     return None
 
 

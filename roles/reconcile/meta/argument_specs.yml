@@ -30,6 +30,10 @@ argument_specs:
         type: raw
         description:
           - The C(plan) option of the module.
+      reconcile_plan_for:
+        type: raw
+        description:
+          - The C(plan_for) option of the module.
       reconcile_output_dir:
         type: raw
         description:

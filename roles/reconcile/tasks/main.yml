@@ -7,6 +7,7 @@
     reconciliation_mode: "{{ reconcile_mode | default(omit) }}"
     adopt_schema_owners: "{{ reconcile_adopt_schema_owners | default(omit) }}"
     plan: "{{ reconcile_plan | default(omit) }}"
+    plan_for: "{{ reconcile_plan_for | default(omit) }}"
     output_dir: "{{ reconcile_output_dir | default(omit) }}"
     standbys: "{{ reconcile_standbys | default(omit) }}"
     state_db: "{{ reconcile_state_db | default(omit) }}"

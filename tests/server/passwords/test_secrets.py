@@ -566,14 +566,20 @@ def test_pg_stat_statements_contains_no_password(
         watch = Watch(db)
         options = db.create_admin() if user == "createrole" else {}
         if (track, user) == ("all", "createrole"):
-            # Only superusers can disable the tracking of nested statements.
+            # Disabling the tracking of nested statements requires the SET privilege.
             clear = declare_password(SECRET, password_encryption="server")
             db.fails(clear, "manifest_invalid", "pg_stat_statements.track", fingerprint_key=KEY, **options)
             result = db.reconcile(declare_password(SECRET), fingerprint_key=KEY, **options)
-            assert any(
-                "pg_stat_statements.track may record the password verifiers" in text for text in result.warnings
-            ), result
-            return
+            (warning,) = [text for text in result.warnings if "track may record the password verifiers" in text]
+            recorded = "SELECT count(*) FROM pg_stat_statements WHERE strpos(query, %s) > 0"
+            assert db.value(recorded, db.verifier("r")) == 1
+
+            db.sql(f"ALTER DATABASE {db.name} SET pg_stat_statements.track_utility = off")
+            result = db.reconcile(declare_password(SECRET + "x"), fingerprint_key=KEY, **options)
+            assert (result.warnings, db.value(recorded, db.verifier("r"))) == ([], 0)
+            db.sql(f"ALTER DATABASE {db.name} RESET pg_stat_statements.track_utility")
+
+            db.sql(warning.partition("unless you run: ")[2], "SELECT pg_stat_statements_reset()")
         for number, encryption in enumerate(("scram-sha-256", "server")):
             check_success(
                 watch.run_both(declare_password(f"{SECRET}{number}", password_encryption=encryption), **options)

@@ -50,9 +50,7 @@ SELECT current_setting('server_version'),
        current_setting('createrole_self_grant', true),
        current_setting('password_encryption'),
        coalesce((SELECT has_language_privilege(oid, 'USAGE') FROM pg_language WHERE lanname = 'plpgsql'), false),
-       ARRAY(SELECT name FROM (VALUES {NESTED_LOGS}) AS v(name, value)
-             WHERE current_setting(name, true) NOT IN (value, 'none')
-               AND NOT (SELECT rolsuper FROM pg_roles WHERE rolname = current_user)),
+       ARRAY(SELECT name FROM ({NESTED_LOGS}) AS logs WHERE NOT has_parameter_privilege(name, 'SET')),
        has_column_privilege('pg_authid', 'rolpassword', 'SELECT'),
        ARRAY(SELECT json_build_array(pid, datname, application_name) FROM pg_stat_activity
              WHERE usesysid <> 0 AND pg_get_userbyid(usesysid) = 'unknown (OID=' || usesysid || ')'
@@ -114,7 +112,7 @@ WHERE datname = current_database() OR datname = ANY(%s)
 # About 400 rows. pg_settings omits superuser-only parameters and those that SHOW ALL hides.
 _SETTINGS = "SELECT name, context FROM pg_settings"
 _SETTING_GRANTS = """
-SELECT n.name FROM unnest(%s::text[]) AS n(name) WHERE has_parameter_privilege(n.name, 'SET')
+SELECT n.name FROM unnest(%s::text[]) AS n(name) WHERE has_parameter_privilege(%s::oid, n.name, 'SET')
 """
 
 
@@ -219,7 +217,6 @@ def _read_restricted(
 
 
 def _decode_server(row: _ServerRow, version: int, system_identifier: str) -> Server:
-    self_grant = (row.createrole_self_grant or "").lower()
     return Server(
         version=version,
         full_version=row.full_version,
@@ -231,11 +228,16 @@ def _decode_server(row: _ServerRow, version: int, system_identifier: str) -> Ser
         current_user=row.current_user,
         process=row.process,
         clock=from_microseconds(row.clock),
-        self_grant=frozenset(re.findall("inherit|set", self_grant)),
+        self_grant=parse_self_grant(row.createrole_self_grant),
         audit_role=row.audit_role or None,
         synchronous=row.synchronous,
         lock_table=LockTable(row.max_locks_per_transaction, row.max_transactions, row.background_processes),
     )
+
+
+def parse_self_grant(value: str | None) -> frozenset[str]:
+    """Return the membership options in a value of ``createrole_self_grant``."""
+    return frozenset(re.findall("inherit|set", (value or "").lower()))
 
 
 def _decode_role(row: tuple[Any, ...]) -> Role:
@@ -264,16 +266,17 @@ def read_identity(connection: Connection) -> Identity:
     return Identity(system_identifier, database, database_oid, process, from_microseconds(clock))
 
 
-def read_settings(connection: Connection, names: Iterable[str]) -> Mapping[str, Setting]:
+def read_settings(connection: Connection, names: Iterable[str], role: int) -> Mapping[str, Setting]:
     """Return the server's configuration parameters by case-folded name, in one round trip.
 
     Args:
         connection: A connection with an open transaction.
-        names: The parameters for which to check whether the admin login has the SET privilege.
+        names: The parameters for which to check whether ``role`` has the SET privilege.
+        role: The OID of the role that the plan's statements run as.
     """
     version = connection.info.server_version // 10000
     if version >= 15:
-        rows, granted = fetch(connection, [(_SETTINGS, ()), (_SETTING_GRANTS, (sorted(names),))])
+        rows, granted = fetch(connection, [(_SETTINGS, ()), (_SETTING_GRANTS, (sorted(names), role))])
     else:
         (rows,) = fetch(connection, [(_SETTINGS, ())])
         granted = []

@@ -201,18 +201,19 @@ GROUP BY a.adrelid
 
 UNTRUSTED_LANGUAGES = "SELECT lanname FROM pg_language WHERE NOT lanpltrusted"
 
-# PostgreSQL refuses to look up a type in a schema on which the login lacks USAGE. Such a type is found only by its
-# canonical name.
+# PostgreSQL refuses to look up a type in a schema on which the login lacks USAGE. Such a type is looked up by name in
+# pg_type instead, so that a reviewer finds the same types as the admin login.
 _TYPE_OIDS = """
 SELECT t.position,
        CASE WHEN h.oid IS NOT NULL
-            THEN (SELECT y.oid::int8 FROM pg_type AS y
-                  WHERE y.typnamespace = h.oid AND format_type(y.oid, NULL) = t.name)
+            THEN (SELECT CASE WHEN t.name ~ '[]]$' THEN y.typarray ELSE y.oid END::int8 FROM pg_type AS y
+                  WHERE y.typnamespace = h.oid AND y.typname = p.parts[2]::name)
             WHEN t.schema IS NULL
                  OR (SELECT has_schema_privilege(n.oid, 'USAGE') FROM pg_namespace AS n WHERE n.nspname = t.schema)
             THEN to_regtype(t.name)::oid::int8 END
 FROM unnest(%s::text[], %s::text[]) WITH ORDINALITY AS t(name, schema, position)
-LEFT JOIN pg_namespace AS h ON starts_with(t.name, quote_ident(h.nspname) || '.')
+CROSS JOIN LATERAL (SELECT CASE WHEN strpos(t.name, '.') > 0 THEN parse_ident(t.name, false) END AS parts) AS p
+LEFT JOIN pg_namespace AS h ON cardinality(p.parts) = 2 AND h.nspname = p.parts[1]::name
      AND NOT has_schema_privilege(h.oid, 'USAGE')
 """
 

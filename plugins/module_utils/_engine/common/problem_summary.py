@@ -12,11 +12,12 @@ The SQL statements that grant missing privileges come first. Every other problem
 from __future__ import annotations
 
 import re
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
+from itertools import chain, repeat
 
 from .grouping import group_by
-from .problems import INSUFFICIENT_PRIVILEGE, Problem, escape_invisible
+from .problems import INSUFFICIENT_PRIVILEGE, SUPERUSER, Problem, escape_invisible
 
 _MAX_LINES = 15
 _MAX_STATEMENTS = 8
@@ -39,17 +40,18 @@ def summarize_problems(problems: Sequence[Problem], database: str = "") -> list[
     if len(problems) == 1:
         return [escape_invisible(problems[0].text)]
 
-    statements = []
+    statements: dict[str, list[str]] = {}
     others = []
     for problem in problems:
         remedy = extract_statements(problem)
-        statements += remedy
+        for statement, runner in zip(remedy, chain(problem.runners, repeat(SUPERUSER))):
+            statements.setdefault(runner, []).append(statement)
         if not remedy:
             others.append(problem)
     if not statements:
         return [f"{len(problems)} problems:", *_list_problems(problems, _MAX_LINES - 2)]
 
-    lines = _describe_remedy(merge_statements(statements), len(problems) - len(others), database)
+    lines = _describe_remedy(statements, len(problems) - len(others), database)
     declarations = format_declarations(problems)
     if declarations:
         lines.append("Also add these entries to the manifest, or the next run will undo the statements:")
@@ -67,15 +69,19 @@ def _count(number: int, noun: str) -> str:
     return f"{number} {noun}s"
 
 
-def _describe_remedy(statements: Sequence[str], problem_count: int, database: str) -> list[str]:
-    fact = f'missing privileges cause {_count(problem_count, "problem")} (listed in "problems")'
-    hint = "Run as a superuser"
-    if database:
-        hint += f' in database "{escape_invisible(database)}"'
-    lines = [f"{fact}. Hint: {hint}:"]
-    for statement in statements[:_MAX_STATEMENTS]:
-        lines.append(f"{statement};")
-    omitted = len(statements) - _MAX_STATEMENTS
+def _describe_remedy(statements: Mapping[str, Sequence[str]], problem_count: int, database: str) -> list[str]:
+    """Return the lines that list statements, given by who can run them, under one heading for each of those."""
+    location = f' in database "{database}"' if database else ""
+    merged = []
+    for runner, own_statements in statements.items():
+        merged += [(runner, statement) for statement in merge_statements(own_statements)]
+
+    lines = []
+    for runner, shown in group_by(merged[:_MAX_STATEMENTS], lambda pair: pair[0]).items():
+        lines.append(escape_invisible(f"Run as {runner}{location}:"))
+        lines += [f"{statement};" for _runner, statement in shown]
+    lines[0] = f'missing privileges cause {_count(problem_count, "problem")} (listed in "problems"). Hint: {lines[0]}'
+    omitted = len(merged) - _MAX_STATEMENTS
     if omitted > 0:
         lines.append(f'and {_count(omitted, "more statement")} (see the hints in "problems")')
     return lines

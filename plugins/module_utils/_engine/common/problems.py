@@ -16,6 +16,9 @@ from typing import Any
 MANIFEST_INVALID = "manifest_invalid"
 INSUFFICIENT_PRIVILEGE = "insufficient_privilege"
 
+#: Who must run a statement that no other role can run. See ``Problem.runners``.
+SUPERUSER = "a superuser"
+
 #: The maximum length of a path, role name or object name in a result, in characters.
 MAX_NAME_LENGTH = 500
 
@@ -53,6 +56,7 @@ class Problem:
         brief: Replaces the message in a plan summary, which already lists the details. Problems with the same
             ``brief`` share a line.
         roles: The roles concerned, if there can be several.
+        runners: Who can run each of the statements that the hint starts with, as phrases that follow "Run as".
     """
 
     path: str | None = None
@@ -66,6 +70,7 @@ class Problem:
     line: int | None = None
     brief: str | None = None
     roles: tuple[str, ...] = ()
+    runners: tuple[str, ...] = ()
 
     @property
     def text(self) -> str:
@@ -80,7 +85,10 @@ class Problem:
             return text
         if not text.endswith((".", "?")):
             text += "."
-        return f"{text} Hint: {self.hint}"
+        if not self.runners:
+            return f"{text} Hint: {self.hint}"
+        runners = self.runners if len(set(self.runners)) > 1 else self.runners[:1]
+        return f"{text} Hint: Run as {', then as '.join(runners)}: {self.hint}"
 
     def as_dict(self) -> dict[str, Any]:
         """Return the problem as an item of the ``problems`` return value."""

@@ -16,11 +16,11 @@ from collections.abc import Sequence
 _HINTS: Sequence[tuple[str, str]] = (
     (
         r'permission denied for database "(?P<name>.+?)"(?!\w)',
-        "Run as the owner of the database or a superuser: GRANT CONNECT ON DATABASE {name} TO {user}",
+        "Run as the owner of the database: GRANT CONNECT ON DATABASE {name} TO {user}",
     ),
     (
         r'database "(?P<name>.+?)" is not currently accepting connections',
-        "Check login_db, or run as a superuser: ALTER DATABASE {name} ALLOW_CONNECTIONS true",
+        "Check login_db, or run as the owner of the database: ALTER DATABASE {name} ALLOW_CONNECTIONS true",
     ),
     (
         r'cannot connect to invalid database "(?P<name>.+?)"(?!\w)',
@@ -49,7 +49,7 @@ _HINTS: Sequence[tuple[str, str]] = (
     ),
     (
         r'role "(?P<name>.+?)" is not permitted to log in',
-        "Check login_user, or run as a superuser: ALTER ROLE {name} LOGIN",
+        "Check login_user, or run as a role that can alter it: ALTER ROLE {name} LOGIN",
     ),
     (
         r"authentication failed|authentication method",

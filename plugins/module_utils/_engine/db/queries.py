@@ -28,10 +28,18 @@ EXPLODED = """(
     FROM (SELECT {acl} AS acl) AS a, aclexplode(CASE WHEN cardinality(a.acl) > 50 THEN a.acl[:] ELSE a.acl END) AS e
 )"""
 
-#: The settings that record nested statements, each with the value that turns this off. They require a superuser.
-NESTED_LOGS = """
+#: The settings that record nested statements, each with the value that turns this off.
+_NESTED_LOGS = """
     ('pg_stat_statements.track', 'top'), ('auto_explain.log_min_duration', '-1'), ('log_statement_stats', 'off'),
     ('log_parser_stats', 'off'), ('log_planner_stats', 'off'), ('log_executor_stats', 'off')
+"""
+
+#: Selects the ``name`` and the ``value`` of those settings that are on. The statements with secrets are utility
+#: statements, which pg_stat_statements can ignore.
+NESTED_LOGS = f"""
+SELECT name, value FROM (VALUES {_NESTED_LOGS}) AS v(name, value)
+WHERE current_setting(name, true) NOT IN (value, 'none')
+  AND (name <> 'pg_stat_statements.track' OR current_setting('pg_stat_statements.track_utility', true) <> 'off')
 """
 
 SYSTEM_IDENTIFIER = "SELECT system_identifier::text FROM pg_catalog.pg_control_system()"

@@ -21,13 +21,13 @@ from .queries import NESTED_LOGS
 #: The setting that holds the key until the transaction ends.
 KEY_SETTING = "role_reconcile.key"
 
-#: Generates the key. For a superuser, it also turns off the logging and tracking of nested statements until the
-#: transaction ends. In PostgreSQL 18 and later, the warning about MD5 verifiers would quote the statement too.
+#: Generates the key. Until the transaction ends, it also turns off the logging and tracking of nested statements, where
+#: the role has the SET privilege. In PostgreSQL 18 and later, the warning about MD5 verifiers would quote them too.
 PRELUDE = f"""
 WITH quiet AS (
-    SELECT name, value FROM (VALUES {NESTED_LOGS}, ('md5_password_warnings', 'off')) AS v(name, value)
-    WHERE current_setting(name, true) NOT IN (value, 'none')
-      AND (name = 'md5_password_warnings' OR (SELECT rolsuper FROM pg_roles WHERE rolname = current_user))
+    SELECT name, value FROM ({NESTED_LOGS}) AS logs WHERE has_parameter_privilege(name, 'SET')
+    UNION ALL
+    SELECT 'md5_password_warnings', 'off' WHERE current_setting('md5_password_warnings', true) = 'on'
 )
 SELECT set_config('role_reconcile.key',
                   encode(sha256(uuid_send(gen_random_uuid()) || uuid_send(gen_random_uuid())), 'hex'), true),

@@ -12,6 +12,24 @@ from dataclasses import dataclass
 
 
 @dataclass(frozen=True)
+class AdminLogin:
+    """The roles with which a later task will apply the plan that this one makes.
+
+    Attributes:
+        name: The role that it connects as.
+        session_role: The role that it switches to, if any.
+    """
+
+    name: str
+    session_role: str | None = None
+
+    @property
+    def current_user(self) -> str:
+        """The role that its statements run as."""
+        return self.session_role or self.name
+
+
+@dataclass(frozen=True)
 class ConnectionSettings:
     """How a task behaves on the server.
 
@@ -24,6 +42,7 @@ class ConnectionSettings:
             queue behind a waiting statement.
         blocker_poll: Seconds between two checks for blocking sessions.
         standbys: The addresses of the standbys that applications read from, or None if they are unknown.
+        plan_for: The admin login to plan for, if the task is connected as a reviewer. Such a task never writes.
     """
 
     check_mode: bool = False
@@ -33,3 +52,11 @@ class ConnectionSettings:
     lock_wait: int = 3000
     blocker_poll: float = 0.5
     standbys: tuple[str, ...] | None = None
+    plan_for: AdminLogin | None = None
+
+    @property
+    def plan_session_role(self) -> str | None:
+        """The ``session_role`` of the task that runs the plan's statements."""
+        if self.plan_for is None:
+            return self.session_role
+        return self.plan_for.session_role

@@ -100,7 +100,7 @@ def _describe_set_role_error(connection: Connection, role: str, failure: Failure
     grant = to_text(compose("GRANT {} TO {}", role, connection.info.user))
     if connection.info.server_version >= 160000:
         grant += " WITH SET TRUE"
-    hint = f"Run as a superuser: {grant}"
+    hint = f'Run as a role that can grant membership in "{role}": {grant}'
     return Problem(path="session_role", role=role, message=message, hint=hint, code="insufficient_privilege")
 
 

@@ -41,7 +41,7 @@ def read_catalog(connection: Connection) -> tuple[Snapshot, ExportCatalog]:
     parameters: set[str] = set()
     for role in state.roles.values():
         parameters.update(map(fold_name, (*role.config, *role.database_config)))
-    settings = read_settings(connection, parameters) if parameters else {}
+    settings = read_settings(connection, parameters, state.server.current_user) if parameters else {}
     state = replace(state, groups=groups, named=named, default_acls=default_acls, settings=settings)
     return state, extras
 

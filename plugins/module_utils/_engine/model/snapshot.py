@@ -311,6 +311,7 @@ class Server:
         audit_role: The value of ``pgaudit.role``. Its privileges select what pgaudit logs and grant no access.
         synchronous: Whether COMMIT waits for standbys, and the login can see which ones are connected.
         lock_table: The size of the shared lock table.
+        reviewer: The connected login, if ``session_user`` and ``current_user`` are those of the ``plan_for`` option.
     """
 
     version: int
@@ -327,6 +328,7 @@ class Server:
     audit_role: str | None = None
     synchronous: bool = False
     lock_table: LockTable = field(default_factory=LockTable)
+    reviewer: str | None = None
 
     @property
     def checks_ownership(self) -> bool:

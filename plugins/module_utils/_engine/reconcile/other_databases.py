@@ -16,9 +16,9 @@ from collections.abc import Iterable, Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import replace
 
+from ..catalog.admin_login import assume_admin_login
 from ..catalog.cluster import read_cluster
 from ..catalog.dependencies import read_role_dependencies
-from ..common.driver import Connection
 from ..common.failure import Failure
 from ..common.grouping import select
 from ..common.problems import Problem
@@ -52,7 +52,7 @@ def read_other_databases(db: Database, policy: Policy, snapshot: Snapshot) -> Sn
     for database, roles in find_databases_to_clean(policy, snapshot, find_retired_roles(policy, snapshot)).items():
         try:
             with _transaction_in(db, database, read_only=True) as other:
-                readable[database] = _read_dependencies(other.connection, database, roles, policy)
+                readable[database] = _read_dependencies(other, database, roles, policy)
         except Failure as failure:
             unreadable[database] = failure.message
     return replace(snapshot, other_databases=readable, unreadable_databases=unreadable)
@@ -111,7 +111,7 @@ def _run_and_verify(
     roles = find_databases_to_clean(policy, inspected, find_retired_roles(policy, inspected))[database]
 
     # The inspection used an earlier transaction, so the plan may be out of date.
-    current = _read_dependencies(other.connection, database, roles, policy)
+    current = _read_dependencies(other, database, roles, policy)
     planned = [change for change in changes if isinstance(change, (ReassignOwned, DropOwned))]
     same_statements = plan_database_cleanup(database, current, all_changes) == planned
     same_privileges = current.role_dependencies.acls == inspected.other_databases[database].role_dependencies.acls
@@ -121,7 +121,7 @@ def _run_and_verify(
     with watch_plan(other, current.server, all_changes):
         run_plan(other.connection, sql, {})
     verify_reassigned_code(other.connection, changes, current)
-    _check_nothing_remains(_read_dependencies(other.connection, database, roles, policy), proposal.plan)
+    _check_nothing_remains(_read_dependencies(other, database, roles, policy), proposal.plan)
 
 
 @contextmanager
@@ -140,10 +140,10 @@ def _transaction_in(db: Database, database: str, *, read_only: bool) -> Iterator
         yield other
 
 
-def _read_dependencies(connection: Connection, database: str, roles: Sequence[RoleRef], policy: Policy) -> Snapshot:
+def _read_dependencies(db: Database, database: str, roles: Sequence[RoleRef], policy: Policy) -> Snapshot:
     losing_objects = [role.oid for role in roles if policy.retirements[role.name].destroys]
-    snapshot = read_cluster(connection, [])
-    dependencies = read_role_dependencies(connection, [role.oid for role in roles], losing_objects)
+    snapshot = assume_admin_login(db.connection, read_cluster(db.connection, []), db.settings.plan_for)
+    dependencies = read_role_dependencies(db.connection, [role.oid for role in roles], losing_objects)
     return replace(snapshot, role_dependencies=exclude_shared_objects(dependencies, database))
 
 

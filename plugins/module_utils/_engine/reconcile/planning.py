@@ -121,7 +121,7 @@ def compose_outcome(
     """Compose the plan's statements and digest, and return an outcome that has not been validated yet."""
     inspection = proposal.inspection
     snapshot = inspection.snapshot
-    statements = _compose_statements(proposal, db.settings.session_role)
+    statements = _compose_statements(proposal, db.settings.plan_session_role)
 
     # The commits of earlier attempts in other databases belong to the plan too.
     plan = replace(proposal.plan, changes=(*progress.changes, *proposal.plan.changes))

@@ -58,7 +58,7 @@ def saving_undo_script(db: Database, proposal: Proposal, outcome: Outcome, optio
 
 def _compose_undo_script(db: Database, proposal: Proposal, outcome: Outcome, options: Options) -> Script:
     decision = proposal.decision
-    session_role = db.settings.session_role
+    session_role = db.settings.plan_session_role
     undo = compose_undo(proposal.plan, outcome.snapshot, decision.after, decision.authority, session_role=session_role)
     limitations = list(undo.limitations)
     for description in describe_state_changes(outcome.plan.state_changes):

@@ -190,7 +190,7 @@ def _describe_store(status: StoreStatus) -> dict[str, Any]:
     problem = None
     if status.read_problem is not None:
         problem = status.read_problem.text
-    return {"database": status.database, "problem": problem}
+    return {"database": status.database, "exists": status.exists, "problem": problem}
 
 
 def _estimate_minimum_size(outcomes: Sequence[Outcome]) -> int:

@@ -233,8 +233,8 @@ def _join_lines(lines: Iterable[str]) -> str:
 def _compose_header(context: ScriptContext, title: str) -> list[str]:
     server = context.snapshot.server
     login = f"login: {context.snapshot.ref(server.session_user).name}"
-    if context.settings.session_role:
-        login += f", session_role: {context.settings.session_role}"
+    if context.settings.plan_session_role:
+        login += f", session_role: {context.settings.plan_session_role}"
     options = f"reconciliation_mode: {context.planning.policy.mode}"
     if context.planning.policy.adopt_schema_owners:
         options += ", adopt_schema_owners: true"
@@ -305,7 +305,7 @@ def _compose_begin(context: ScriptContext, database: str | None = None) -> list[
     lines.append(r"\endif")
 
     lines += [
-        f"{compose_set_role(settings.session_role)};",
+        f"{compose_set_role(settings.plan_session_role)};",
         rf"{TRY_ADVISORY_LOCK} AS got_lock \gset",
         r"\if :got_lock",
         r"\else",

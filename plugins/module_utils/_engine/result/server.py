@@ -16,13 +16,16 @@ from ..model.snapshot import Snapshot
 def describe_server(snapshot: Snapshot) -> dict[str, Any]:
     """Return the ``server`` return value: where the task was connected, and as which role."""
     server = snapshot.server
-    return {
+    description = {
         "version": server.full_version,
         "database": server.database,
         "system_identifier": server.system_identifier,
         "in_recovery": server.in_recovery,
         "executor": snapshot.ref(server.current_user).name,
     }
+    if server.reviewer is not None:
+        description["reviewer"] = server.reviewer
+    return description
 
 
 def list_names(snapshot: Snapshot) -> list[str]:

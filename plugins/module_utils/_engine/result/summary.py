@@ -78,6 +78,8 @@ def list_rows(result: Mapping[str, Any], body: Body, temporary_access: Iterable[
         rows.append(Row("=", escape_invisible(text)))
     rows += temporary_access
     rows += body.findings
+    if "reviewer" in result["server"]:
+        rows.append(Row("", escape_invisible(_describe_review(result))))
     if body.notice is not None:
         # The notice is repeated at the end, where the reader of a long plan looks for the digest.
         notice = Row("", body.notice)
@@ -98,6 +100,15 @@ def list_temporary_access(result: Mapping[str, Any]) -> list[Row]:
             text += f" ({access['reason']})"
         rows.append(Row("=", escape_invisible(text)))
     return rows
+
+
+def _describe_review(result: Mapping[str, Any]) -> str:
+    """Say what an apply can add to a reviewer's plan. ``check_approval`` relies on this notice."""
+    text = f"Planned by {quote_role(result['server']['reviewer'])}. The apply may also set passwords"
+    store = result["state_store"]
+    if not store["exists"]:
+        text += f", and create the state store in database {store['database']} for their fingerprints"
+    return text + "."
 
 
 def _describe_remaining(result: Mapping[str, Any]) -> Iterator[str]:

@@ -191,7 +191,7 @@ class Store:
         watching = watch_blockers(db, self._process, self._find_termination_reason)
         try:
             with watching, rolled_back_on_exit(db.connection):
-                status = check_store(db.connection, self._database, self._owner)
+                status = check_store(db.connection, self._database, self._owner, db.settings.plan_for)
                 self._last_status = status
                 if writing:
                     _raise_problem(status.read_problem or status.write_problem)

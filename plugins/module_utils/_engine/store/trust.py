@@ -21,6 +21,7 @@ from ..common.driver import Connection
 from ..common.privileges import STORE_SCHEMA
 from ..common.problems import INSUFFICIENT_PRIVILEGE, Problem, join_names
 from ..db.queries import fetch
+from ..db.settings import AdminLogin
 from ..model.quoting import compose, to_text
 from ..model.records import StoreStatus
 from .schema import FINGERPRINT_TABLE, TABLES, TRIGGER_SOURCE, VERSION, VERSION_TABLE
@@ -30,20 +31,28 @@ UNUSABLE = "state_store_unusable"
 
 _SCHEMA_OID = f"(SELECT oid FROM pg_namespace WHERE nspname = '{STORE_SCHEMA}')"
 
+# The writer is the role that applies the plan. A reviewer trusts the same owners as that role, unless their code could
+# gain administrative privileges from the reviewer.
 _ENVIRONMENT = f"""
-SELECT current_user::text,
-       (SELECT rolcreaterole FROM pg_roles WHERE rolname = current_user),
-       ARRAY(SELECT rolname::text FROM pg_roles WHERE rolsuper OR rolname IN (session_user, current_user, %s)),
+SELECT current_user::text, writer.rolname::text, reader.rolcreaterole,
+       ARRAY(SELECT rolname::text FROM pg_roles
+             WHERE rolsuper OR rolname IN (session_user, current_user, %s)
+                OR rolname IN (%s, writer.rolname) AND NOT EXISTS (
+                    SELECT FROM pg_roles AS r
+                    WHERE (r.rolsuper OR r.rolcreaterole) AND pg_has_role(session_user, r.oid, 'MEMBER'))),
        n.oid IS NOT NULL,
-       coalesce(has_schema_privilege(n.oid, 'CREATE') AND has_schema_privilege(n.oid, 'USAGE'),
-                has_database_privilege(current_database(), 'CREATE')),
-       EXISTS (SELECT FROM pg_language WHERE lanname = 'plpgsql' AND has_language_privilege(oid, 'USAGE')),
+       coalesce(has_schema_privilege(writer.oid, n.oid, 'CREATE') AND has_schema_privilege(writer.oid, n.oid, 'USAGE'),
+                has_database_privilege(writer.oid, current_database(), 'CREATE')),
+       EXISTS (SELECT FROM pg_language AS l
+               WHERE lanname = 'plpgsql' AND has_language_privilege(writer.oid, l.oid, 'USAGE')),
        EXISTS (SELECT FROM pg_class AS c
                WHERE c.oid >= 16384 AND c.relkind IN ('r', 'p') AND c.relpersistence <> 't'
                  AND c.relnamespace IS DISTINCT FROM n.oid
                  AND NOT EXISTS (SELECT FROM pg_depend
                                  WHERE classid = 'pg_class'::regclass AND objid = c.oid AND deptype = 'e'))
 FROM (SELECT {_SCHEMA_OID} AS oid) AS n
+JOIN pg_roles AS reader ON reader.rolname = current_user
+JOIN pg_roles AS writer ON writer.oid = coalesce((SELECT oid FROM pg_roles WHERE rolname = %s), reader.oid)
 """
 
 #: The catalogs of all objects that have both a schema and an owner, with the prefix of those two columns.
@@ -103,10 +112,10 @@ SELECT c.relname,
             THEN 'has missing or unexpected triggers'
        END,
        has_schema_privilege(c.relnamespace, 'USAGE') AND has_table_privilege(c.oid, 'SELECT'),
-       has_table_privilege(c.oid, 'SELECT') AND ARRAY['INSERT', 'UPDATE', 'DELETE'] <@ ARRAY(
+       has_table_privilege(writer, c.oid, 'SELECT') AND ARRAY['INSERT', 'UPDATE', 'DELETE'] <@ ARRAY(
            SELECT a.privilege_type FROM aclexplode(coalesce(c.relacl, acldefault('r', c.relowner))) AS a
-           WHERE pg_has_role(a.grantee, 'USAGE'))
-FROM pg_class AS c
+           WHERE pg_has_role(writer, a.grantee, 'USAGE'))
+FROM pg_class AS c, CAST(%s AS name) AS writer
 WHERE c.relname = ANY(%s) AND c.relnamespace = {_SCHEMA_OID}
 """
 
@@ -118,6 +127,7 @@ class _Environment(NamedTuple):
     """The row of ``_ENVIRONMENT``."""
 
     login: str
+    writer: str
     createrole: bool
     trusted: list[str]
     has_schema: bool
@@ -136,13 +146,16 @@ class _Table(NamedTuple):
     writable: bool
 
 
-def check_store(connection: Connection, database: str, state_owner: str | None) -> StoreStatus:
+def check_store(
+    connection: Connection, database: str, state_owner: str | None, plan_for: AdminLogin | None = None
+) -> StoreStatus:
     """Return the condition of the store. Its tables may be used only if the result has no ``read_problem``.
 
     Args:
         connection: A connection to the store's database, in the transaction that will use the tables.
         database: The name of that database, for messages.
         state_owner: A role to trust in addition to superusers and the admin login.
+        plan_for: The admin login, if a reviewer is connected. The ``write_problem`` then concerns the admin login.
 
     Raises:
         psycopg.Error: A query failed.
@@ -150,7 +163,8 @@ def check_store(connection: Connection, database: str, state_owner: str | None) 
     publication_query = _PUBLICATIONS
     if connection.info.server_version >= 150000:
         publication_query += _SCHEMA_PUBLICATIONS
-    queries = [(_ENVIRONMENT, (state_owner or "",)), (publication_query, ())]
+    admin = plan_for or AdminLogin("")
+    queries = [(_ENVIRONMENT, (state_owner or "", admin.name, admin.current_user)), (publication_query, ())]
     (row,), publications = fetch(connection, queries)
     environment = _Environment(*row)
     status = StoreStatus(
@@ -169,7 +183,7 @@ def check_store(connection: Connection, database: str, state_owner: str | None) 
 def _check_schema(connection: Connection, status: StoreStatus, environment: _Environment) -> StoreStatus:
     """Return the status with the findings about an existing schema and the tables in it, if any."""
     names = list(TABLES)
-    queries = [(_OWNERS, ()), (_UNSAFE_GRANTS, (names,)), (_TABLES, (TRIGGER_SOURCE, names))]
+    queries = [(_OWNERS, ()), (_UNSAFE_GRANTS, (names,)), (_TABLES, (TRIGGER_SOURCE, environment.writer, names))]
     owner_rows, grants, table_rows = fetch(connection, queries)
     owners = frozenset(name for (name,) in owner_rows)
     if not owners:
@@ -209,7 +223,7 @@ def _check_owners(status: StoreStatus) -> Problem | None:
     owner = untrusted[0]
     hint = (
         f'If "{owner}" is your admin login, set state_owner: {owner}. '
-        "Otherwise, have a superuser inspect the schema. Dropping it discards any recorded expiries."
+        "Otherwise, inspect the schema without querying its tables. Dropping it discards any recorded expiries."
     )
     return _report_untrusted(status.database, f'role "{owner}" owns the schema or an object in it', hint)
 
@@ -280,7 +294,7 @@ def _check_creation(database: str, environment: _Environment, state_owner: str |
         statement = f"ALTER SCHEMA {STORE_SCHEMA} OWNER TO {{}}"
     else:
         statement = f"CREATE SCHEMA {STORE_SCHEMA} AUTHORIZATION {{}}"
-    return _report_denied(database, environment.login, "create", statement)
+    return _report_denied(database, environment.writer, "create", statement)
 
 
 def _check_privileges(status: StoreStatus, environment: _Environment, tables: dict[str, _Table]) -> StoreStatus:
@@ -288,19 +302,20 @@ def _check_privileges(status: StoreStatus, environment: _Environment, tables: di
     database = status.database
     login = environment.login
     grant_write = f"GRANT SELECT, INSERT, UPDATE, DELETE ON ALL TABLES IN SCHEMA {STORE_SCHEMA} TO {{0}}"
+    grant = grant_write
+    if login != environment.writer:
+        grant = f"GRANT SELECT ON ALL TABLES IN SCHEMA {STORE_SCHEMA} TO {{0}}"
     if not all(table.writable for table in tables.values()):
-        status = replace(status, write_problem=_report_denied(database, login, "write to", grant_write))
+        status = replace(status, write_problem=_report_denied(database, environment.writer, "write to", grant_write))
     if not tables[FINGERPRINT_TABLE].readable:
-        problem = _report_denied(database, login, "read the password fingerprints in", grant_write)
+        problem = _report_denied(database, login, "read the password fingerprints in", grant)
         status = replace(status, fingerprint_problem=problem)
 
     reviewable = [name for name in TABLES if name != FINGERPRINT_TABLE]
     if all(tables[name].readable for name in reviewable):
         return status
-    # A login without CREATEROLE is assumed to be a reviewer, who needs only read access.
-    if environment.createrole:
-        grant = grant_write
-    else:
+    # A login without CREATEROLE is assumed to be a reviewer, who needs the fingerprints only with plan_for.
+    if login == environment.writer and not environment.createrole:
         qualified = ", ".join(f"{STORE_SCHEMA}.{name}" for name in reviewable)
         grant = f"GRANT SELECT ON {qualified} TO {{0}}"
     statements = f"GRANT USAGE ON SCHEMA {STORE_SCHEMA} TO {{0}}; {grant}"

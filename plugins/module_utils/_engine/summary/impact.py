@@ -97,7 +97,7 @@ def assess_impact(
     short_lived = {name: pattern for name, pattern in marks.short_lived.items() if name not in named}
     # The members of a new role follow from the statements, except for its creator, which depends on who applies them.
     covered = [change for change in shown if not _is_about_new_group(change, before)]
-    return Impact(lines, _compute_digest(covered, after, replace(marks, short_lived=short_lived), authentication))
+    return Impact(lines, _compute_digest(covered, after, replace(marks, short_lived=short_lived)))
 
 
 def _find_grantees(
@@ -196,9 +196,11 @@ def _compute_digest(
     changes: Sequence[AccessChange],
     access: EffectiveAccess,
     marks: RoleMarks,
-    authentication: Mapping[str, AuthenticationChange],
 ) -> str:
-    """Hash the changes in effective access, regardless of sessions and of which short-lived logins exist right now."""
+    """Hash the changes in effective access, regardless of sessions and of which short-lived logins exist right now.
+
+    It covers memberships but not their effect on authentication, because a reviewer cannot read ``pg_hba.conf``.
+    """
     patterns = marks.short_lived
     short_lived = _make_role_set(access, patterns)
     # A short-lived login that shares a change with another role, such as its group, adds nothing to that change.
@@ -214,7 +216,6 @@ def _compute_digest(
     keys: list[object] = []
     for line in merge_facts(facts):
         keys.append((line.form, line.roles, line.privileges, line.objects, line.columns, line.creators))
-    keys += sorted({(patterns.get(name, name), change) for name, change in authentication.items()})
     if not keys:
         return ""
     return hashlib.sha256(json.dumps([marks.patterns, keys]).encode()).hexdigest()

@@ -40,7 +40,7 @@ _NAME_KEYS = frozenset(
     {
         "name", "role", "owner", "schema", "columns", "profiles", "default_owner", "reassign_owned_to", "role_pattern",
         "assume_roles", "schemas", "ignore_roles", "roles", "members", "member_of", "memberships", "session_role",
-        "login_user", "login_db", "login_host", "login_unix_socket",
+        "login_user", "login_db", "login_host", "login_unix_socket", "plan_for",
     }
 )  # fmt: skip
 

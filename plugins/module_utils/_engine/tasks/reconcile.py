@@ -208,6 +208,9 @@ class ReconcileTask(WritingTask):
     def _complete_options(self, db: Database, run: DatabaseRun) -> Options:
         """Return a run's options, with those that depend on the connection."""
         options = run.options.with_guards(approved_plans=find_approved_plans(self.params, run.database))
+        if db.settings.plan_for is not None:
+            # A reviewer cannot compare passwords, and changing one needs no approval.
+            options = options.with_planning(passwords=replace(options.planning.passwords, update="on_create"))
         if is_private(db.connection):
             options = options.with_planning(passwords=replace(options.planning.passwords, cleartext=True))
         return options

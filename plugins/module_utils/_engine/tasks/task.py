@@ -12,14 +12,14 @@ import os
 from contextlib import AbstractContextManager, closing
 from typing import Any, ClassVar
 
-from ..common.failure import Failure
-from ..common.problems import ManifestInvalid
+from ..common.failure import Failure, as_failure
+from ..common.problems import ManifestInvalid, Problem
 from ..common.redaction import Redactor
 from ..common.secrets import Secrets
 from ..db.database import Database
 from ..db.driver_check import require_psycopg
 from ..db.journal import Journal
-from ..db.settings import ConnectionSettings
+from ..db.settings import AdminLogin, ConnectionSettings
 from ..model.policy_json import dump_policy
 from ..model.scripts import SavedUndoScripts, UndoLog
 from ..model.snapshot import Identity
@@ -109,7 +109,20 @@ class Task:
                 settings[name] = self.params[name]
         if self.params.get("standbys") is not None:
             settings["standbys"] = tuple(self.params["standbys"])
-        return Database.open(login, ConnectionSettings(self.request.check_mode, **settings), self.journal)
+        db = Database.open(login, ConnectionSettings(self.request.check_mode, **settings), self.journal)
+        if self.params.get("plan_for") in (None, db.connection.info.user):
+            return db
+        return self._connect_as_reviewer(db)
+
+    def _connect_as_reviewer(self, db: Database) -> Database:
+        """Return the connection with the settings for planning on behalf of the role in ``plan_for``."""
+        admin = AdminLogin(self.params["plan_for"], db.settings.session_role)
+        if self.request.check_mode and not self.params["trial_apply"]:
+            return db.with_settings(session_role=None, plan_for=admin)
+        with db:
+            message = f'role "{db.connection.info.user}" cannot run a plan for role "{admin.name}"'
+        hint = f'Connect as "{admin.name}", or run in check mode without trial_apply.'
+        raise as_failure([Problem(path="plan_for", message=message, hint=hint)])
 
     def get_login(self, database: str = "") -> dict[str, Any]:
         """Return the connection options for a database, by default the one that they name."""

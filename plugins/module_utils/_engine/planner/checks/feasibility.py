@@ -15,7 +15,7 @@ from collections.abc import Iterable, Sequence
 from typing import NamedTuple
 
 from ...common.grouping import select
-from ...common.problems import Problem, escape_invisible
+from ...common.problems import INSUFFICIENT_PRIVILEGE, Problem, escape_invisible
 from ...model.changes import AddMember, Change, DropRole, Grant, RemoveMember, Revoke, SetConfig, SkippedChange, Target
 from ...model.desired_state import DesiredState
 from ...model.options import PolicyOptions
@@ -86,7 +86,10 @@ def check_feasibility(differences: Differences, policy: DesiredState, options: P
         problems += _check_ignored_roles(privileges, FilterContext(policy, after, options))
     privileges, denied = authorize_privileges(preserve_column_privileges(privileges, after), after, authority)
     problems += denied
-    defaults = authorize_defaults(privileges, after, authority)
+    # A reviewer cannot apply the plan in any case, so it gets to see the default privileges too.
+    is_denied = any(problem.code == INSUFFICIENT_PRIVILEGE for problem in problems)
+    is_review = is_denied and not authority.has_attribute(after.server.current_user, "createrole")
+    defaults = authorize_defaults(privileges, after, authority, keep_optional=is_review)
     problems += defaults.problems
 
     problems += check_setting_permissions(differences.roles, differences.before)

@@ -84,5 +84,5 @@ def _check_cleartext(change: SetPassword, options: PasswordOptions, logs: Sequen
         yield Problem(path=change.source, role=role, message=message, hint=hint)
     if logs:
         message = f"{fact}, and {' and '.join(logs)} would record it on the server"
-        hint = "Set password_encryption: scram-sha-256, or have a superuser disable that logging."
+        hint = "Set password_encryption: scram-sha-256, or disable that logging for the admin login."
         yield Problem(path=change.source, role=role, message=message, hint=hint)

@@ -62,6 +62,8 @@ def check_store_use(
             creation = CreateStore(status.database, status.publications)
             plan = replace(plan, state_changes=(creation, *plan.state_changes))
             warnings += _warn_about_dumps(status)
+        if status.fingerprint_problem is not None and decision.after.server.reviewer is not None:
+            warnings.append(f"the plan may omit the removal of passwords: {status.fingerprint_problem.text}")
         if status.fingerprint_problem is not None and keyed and get_declared_passwords(decision.desired):
             problems.append(status.fingerprint_problem)
         # Expired access is revoked even if that cannot be recorded. The task then fails afterward.

@@ -14,7 +14,7 @@ from dataclasses import replace
 from ...common.driver import Connection
 from ...common.failure import Failure
 from ...common.grouping import select
-from ...common.problems import INSUFFICIENT_PRIVILEGE, Problem
+from ...common.problems import INSUFFICIENT_PRIVILEGE, SUPERUSER, Problem
 from ...db.commit import commit
 from ...db.database import Database
 from ...db.queries import Query, fetch
@@ -70,7 +70,9 @@ def commit_plan(
     problems = []
     for session in terminate_after_commit(db, terminations, signaled):
         message = f"{session.description} could not be terminated, and may still have the revoked access"
-        hint = f"Run as a superuser: SELECT pg_terminate_backend({session.process})"
+        role = outcome.snapshot.roles.get(session.role_oid)
+        runner = SUPERUSER if role is not None and role.superuser else "a member of pg_signal_backend"
+        hint = f"Run as {runner}: SELECT pg_terminate_backend({session.process})"
         problems.append(Problem(message=message, hint=hint, code=INSUFFICIENT_PRIVILEGE))
     if write is not None:
         try:

@@ -11,6 +11,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import replace
 
+from ...catalog.admin_login import assume_admin_login
 from ...catalog.uninspected import read_uninspected
 from ...common.failure import as_failure
 from ...common.problems import INSUFFICIENT_PRIVILEGE
@@ -51,7 +52,8 @@ def inspect_database(
     """
     progress.start("inspect")
     connection = db.connection
-    snapshot = assume_role_changes(read_roles(connection, goal.policy, options), assumed)
+    snapshot = assume_admin_login(connection, read_roles(connection, goal.policy, options), db.settings.plan_for)
+    snapshot = assume_role_changes(snapshot, assumed)
     # A record is committed before its grant. Reading the store second means that no grant is seen without its record.
     records = _read_records(db, store, goal, snapshot, options.planning)
     snapshot = snapshot.with_fingerprints(records.fingerprints)
@@ -88,7 +90,7 @@ def _read_records(db: Database, store: Store, goal: Goal, snapshot: Snapshot, pl
     problem = records.status.read_problem
     if problem is None or not needed:
         return records
-    # Missing privileges are reported with the plan, which a reviewer may still want to see.
-    if problem.code == INSUFFICIENT_PRIVILEGE:
+    # Missing privileges are reported with the plan, unless it is meant to equal another login's plan.
+    if problem.code == INSUFFICIENT_PRIVILEGE and db.settings.plan_for is None:
         return records
     raise as_failure([problem])

@@ -116,7 +116,7 @@ def inspect_objects(connection: Connection, desired: DesiredState, snapshot: Sna
     settings: Mapping[str, Setting] = {}
     setting_names = list_needed_settings(desired, snapshot)
     if setting_names:
-        settings = read_settings(connection, setting_names)
+        settings = read_settings(connection, setting_names, snapshot.server.current_user)
     snapshot = replace(
         snapshot, groups=groups, named=named, default_acls=default_acls, triggers=triggers, settings=settings
     )

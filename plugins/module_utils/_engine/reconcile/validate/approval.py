@@ -12,9 +12,10 @@ import json
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 
+from ...common.grouping import select
 from ...common.problems import Problem, escape_invisible, join_names
 from ...model.options import Options, PolicyOptions
-from ...model.state_changes import CreateStore, StateChange
+from ...model.state_changes import CreateStore, SetFingerprint, StateChange
 from ...planner.sql.digest import compute_digest, list_state_to_approve, list_to_approve
 from ...result.outcome import Outcome
 from ...result.summary import collect_lines
@@ -69,7 +70,21 @@ def _matches_any(outcome: Outcome, approved: Sequence[Mapping[str, Any]], policy
         for saved in approved:
             if saved.get("digest") == digest or _has_same_content(saved, content):
                 return True
-    return False
+    return _matches_review(outcome, approved, policy)
+
+
+def _matches_review(outcome: Outcome, approved: Sequence[Mapping[str, Any]], policy: PolicyOptions) -> bool:
+    """Return whether a reviewer's plan differs only in that it does not create the store.
+
+    A reviewer has no passwords, so its summary announces that the apply may create the store for their fingerprints.
+    Any other reason to create it is in the reviewer's plan, and a publication of the store is not announced.
+    """
+    planned = outcome.plan.state_changes
+    if outcome.records.status.publications or not select(planned, SetFingerprint):
+        return False
+    others = [change for change in planned if not isinstance(change, CreateStore)]
+    digest = compute_digest(outcome.server, policy, outcome.sql, outcome.statements, outcome.impact.digest, others)
+    return any(saved.get("reviewer") and saved.get("digest") == digest for saved in approved)
 
 
 def _has_same_content(saved: Mapping[str, Any], content: Mapping[str, list[str]]) -> bool:

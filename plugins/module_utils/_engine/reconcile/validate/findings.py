@@ -29,6 +29,7 @@ from ...planner.checks.guards.limits import (
 )
 from ...planner.checks.permissions.hints import add_declarations
 from ...planner.checks.permissions.privileges import check_argument_types
+from ...planner.checks.permissions.runners import add_runners
 from ...planner.checks.store import find_publication_guards
 from ...planner.diff.warnings import limit_warnings
 from ...planner.sql.locks import Locks, count_locks, find_lock_problems, find_lock_warnings
@@ -127,7 +128,8 @@ def _find_problems(
     problems += encoding_problems or check_setting_values(connection, proposal.plan.changes, snapshot)
     if not problems:
         return []
-    return add_declarations(problems, outcome.plan.managed, outcome.desired, options.planning.policy, snapshot)
+    problems = add_declarations(problems, outcome.plan.managed, outcome.desired, options.planning.policy, snapshot)
+    return add_runners(problems, snapshot, outcome.desired.retirements)
 
 
 def _evaluate_guards(
@@ -180,7 +182,7 @@ def _summarize_missing_privileges(problems: Sequence[Problem], snapshot: Snapsho
     if not problems:
         return []
     login = snapshot.roles[snapshot.server.current_user]
-    if login.superuser or login.createrole:
+    if login.superuser or login.createrole or snapshot.server.reviewer is not None:
         return [Problem(message=" ".join(summarize_problems(problems, snapshot.server.database)))]
-    message = f"{login.name} lacks the privileges for {len(problems)} changes. Apply the plan with an admin login"
+    message = f"{login.name} lacks the privileges for {len(problems)} changes. Set plan_for to the admin login"
     return [Problem(message=message)]

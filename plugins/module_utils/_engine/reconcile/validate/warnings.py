@@ -8,11 +8,13 @@
 
 from __future__ import annotations
 
+from ...catalog.hba_rules import read_hba_rules
 from ...catalog.objects import has_user_objects
 from ...common.driver import Connection
 from ...db.commit_status import has_synchronous_standby
-from ...model.changes import Plan, select_sent_passwords
+from ...model.changes import AddMember, Plan, RemoveMember, select_sent_passwords
 from ...model.snapshot import Snapshot
+from ...planner.checks.permissions.hints import compose
 from ...planner.diff.warnings import find_suspicious_new_schema
 from ...result.outcome import Outcome
 
@@ -20,6 +22,7 @@ from ...result.outcome import Outcome
 def warn_about_plan(connection: Connection, outcome: Outcome) -> list[str]:
     """Return warnings about password logging, a suspicious choice of database, and a commit that would block."""
     warnings = warn_about_passwords(outcome.plan, outcome.snapshot)
+    warnings += _warn_about_hidden_rules(connection, outcome)
 
     database = outcome.server.database
     schema = find_suspicious_new_schema(outcome.desired, outcome.plan.changes, outcome.snapshot)
@@ -32,6 +35,19 @@ def warn_about_plan(connection: Connection, outcome: Outcome) -> list[str]:
     if outcome.changed and outcome.server.synchronous and not has_synchronous_standby(connection):
         warnings.append("synchronous_standby_names is set but no synchronous standby is connected, so COMMIT will wait")
     return warnings
+
+
+def _warn_about_hidden_rules(connection: Connection, outcome: Outcome) -> list[str]:
+    """Warn if a reviewer's summary may lack lines about pg_hba.conf that the admin login's summary has."""
+    server = outcome.server
+    if server.reviewer is None or not outcome.snapshot.roles[server.current_user].superuser:
+        return []
+    changes_members = any(isinstance(change, (AddMember, RemoveMember)) for change in outcome.plan.changes)
+    if not changes_members or read_hba_rules(connection) is not None:
+        return []
+    return [
+        f'role "{server.reviewer}" cannot read pg_hba.conf, so the plan omits how memberships affect authentication'
+    ]
 
 
 def warn_about_passwords(plan: Plan, snapshot: Snapshot) -> list[str]:
@@ -50,7 +66,9 @@ def warn_about_passwords(plan: Plan, snapshot: Snapshot) -> list[str]:
         )
     if snapshot.passwords.logs:
         settings = " and ".join(snapshot.passwords.logs)
-        warnings.append(f"{settings} may record the password verifiers, which only a superuser can prevent")
+        admin = snapshot.ref(snapshot.server.current_user)
+        grant = compose(f"GRANT SET ON PARAMETER {', '.join(snapshot.passwords.logs)} TO {{}}", admin)
+        warnings.append(f"{settings} may record the password verifiers, unless you run: {grant}")
     return warnings
 
 

@@ -88,6 +88,12 @@ class Authority(Memberships):
             return server.version < 15 and role == server.session_user == server.current_user
         return any(self.find_admin_rows(member, group) for member in self.find_groups(role))
 
+    def has_ordinary_admin(self, group: int) -> bool:
+        """Return whether any role other than a superuser has ADMIN OPTION on a group."""
+        return any(
+            row.admin and row.group == group and not self.is_superuser(row.member) for row in self._state.memberships
+        )
+
     def can_add_members(self, role: int, group: int) -> bool:
         """Return whether a role can grant membership in a group, provided that the group is not a superuser."""
         if self.has_admin_option(role, group):

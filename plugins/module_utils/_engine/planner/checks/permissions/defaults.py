@@ -40,8 +40,13 @@ class AuthorizedDefaults(NamedTuple):
     skipped: list[SkippedChange]
 
 
-def authorize_defaults(changes: Sequence[Change], state: Snapshot, authority: Authority) -> AuthorizedDefaults:
-    """Choose the role that runs each change of default privileges. Other changes pass through unmodified."""
+def authorize_defaults(
+    changes: Sequence[Change], state: Snapshot, authority: Authority, *, keep_optional: bool = False
+) -> AuthorizedDefaults:
+    """Choose the role that runs each change of default privileges. Other changes pass through unmodified.
+
+    An optional change that no available role can make is omitted, unless ``keep_optional`` is set.
+    """
     authorized: list[Change] = []
     problems: dict[RoleRef, Problem] = {}
     skipped_owners: dict[RoleRef, None] = {}
@@ -53,6 +58,8 @@ def authorize_defaults(changes: Sequence[Change], state: Snapshot, authority: Au
             authorized.append(replace(change, run_as=change.owner))
         elif change.optional and isinstance(change, RevokeDefault) and is_provider(change.owner.name):
             skipped.append(SkippedChange(change, "provider"))
+        elif change.optional and keep_optional:
+            authorized.append(change)
         elif change.optional:
             skipped_owners[change.owner] = None
         else:

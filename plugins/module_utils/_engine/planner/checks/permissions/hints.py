@@ -6,8 +6,8 @@
 
 """Compose the hints for missing privileges.
 
-Where possible, a hint begins with statements that a superuser can run verbatim, separated by semicolons. The failure
-summary extracts and merges these statements (see ``extract_statements``).
+Where possible, a hint begins with statements that can be run verbatim, separated by semicolons. ``runners.py`` finds
+the roles that can run them, and the failure summary merges them (see ``extract_statements``).
 """
 
 from __future__ import annotations
@@ -85,7 +85,10 @@ def suggest_admin_option(admin: RoleRef, group: RoleRef, version: int, authority
     that later runs do not revoke it. An existing membership keeps its other options.
     """
     if admin.oid in authority.find_groups(group.oid):
-        return RUN_AS_SUPERUSER  # The grant would create a membership cycle.
+        # The grant would create a membership cycle.
+        if authority.has_ordinary_admin(group.oid):
+            return f'Run as a role that has ADMIN OPTION on "{group.name}".'
+        return RUN_AS_SUPERUSER
     grant = compose("GRANT {} TO {}", group, admin)
     if version < 16:
         return grant + " WITH ADMIN OPTION"
@@ -102,8 +105,10 @@ def suggest_membership(admin: RoleRef, group: RoleRef, option: str, state: Snaps
     if group.name == DATABASE_OWNER:
         # This role cannot have explicit members.
         group = state.ref(state.database.owner)
-    if authority.is_superuser(group.oid) or admin.oid in authority.find_groups(group.oid):
+    if authority.is_superuser(group.oid):
         return RUN_AS_SUPERUSER
+    if admin.oid in authority.find_groups(group.oid):
+        return f'Run as "{group.name}" or a superuser.'  # The grant would create a membership cycle.
     if group.oid <= 0:
         return _suggest_membership_in_new_role(admin, group, option, state)
 
@@ -187,7 +192,7 @@ def _describe_attribute_conflict(statement: str, policy: Policy) -> str | None:
     name = _unquote(match[1])
     attribute = match[2].lower()
     if name in policy.roles and policy.roles[name].attributes.get(attribute) is False:
-        return f'Run as a superuser, because the manifest sets {attribute}: false for "{name}".'
+        return f'Run as a role with {match[2]}, because the manifest sets {attribute}: false for "{name}".'
     return None
 
 

@@ -221,7 +221,7 @@ class _RoleSelector:
     def _suggest_acting_as_owner(self, target: Target) -> str:
         owner = target.owner
         hint = hints.suggest_membership(self._admin, owner, "set", self._state, self._authority)
-        if hint == hints.RUN_AS_SUPERUSER:
+        if hint.startswith("Run as "):
             return f'Run as "{owner.name}" or a superuser.'
         if target.schema is None or self._authority.can_use_schema(owner.oid, target.schema):
             return hint

@@ -99,7 +99,9 @@ def _report_denied(change: CreateSchema | AlterSchemaOwner, state: Snapshot, aut
     reasons = " and ".join(denial.reason for denial in denials)
     remedies = dict.fromkeys(denial.hint for denial in denials)
     hint = "; ".join(remedies)
-    if hints.RUN_AS_SUPERUSER in remedies:
-        hint = hints.RUN_AS_SUPERUSER
+    # If no statement removes one of the reasons, the other statements are useless.
+    other_logins = [remedy for remedy in remedies if remedy.startswith("Run as ")]
+    if other_logins:
+        hint = hints.RUN_AS_SUPERUSER if hints.RUN_AS_SUPERUSER in remedies else other_logins[0]
     message = f'role "{admin.name}" cannot {action}: {reasons}'
     return hints.report_denied(change.owner, f"schema {change.name}", message, hint, change.source)

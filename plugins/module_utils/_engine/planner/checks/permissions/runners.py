@@ -1,0 +1,146 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+# These utilities are private to the collection: their names and signatures may change in any release.
+
+"""Find the role that can run each statement of a hint, because managed services offer no superuser."""
+
+from __future__ import annotations
+
+import re
+from collections import defaultdict
+from collections.abc import Collection, Iterable, Iterator
+from dataclasses import replace
+
+from ....common.problem_summary import extract_statements
+from ....common.problems import SUPERUSER, Problem
+from ....model.snapshot import Database, Schema, Snapshot
+from .authority import Authority
+
+_NAME = '"((?:[^"]|"")+)"'
+_GRANT_ROLE = re.compile(f"GRANT {_NAME} TO ")
+_GRANT_ON = re.compile(rf"GRANT (\w+) ON ([A-Z ]+) {_NAME}")
+_ALTER_ROLE = re.compile(f"ALTER ROLE {_NAME} ([A-Z]+)")
+
+
+class RunnerFinder:
+    """Finds roles that are not superusers and can run a statement. Roles are identified by OID.
+
+    Only logins and the roles that they can SET ROLE to count, and the admin login is preferred.
+
+    Args:
+        state: The snapshot before the plan.
+        excluded: The names of roles that must not become grantors, because the plan drops them.
+    """
+
+    def __init__(self, state: Snapshot, excluded: Collection[str] = ()) -> None:
+        self._state = state
+        self._authority = Authority(state)
+        self._admin = state.server.current_user
+
+        usable = {self._admin}
+        for role in state.roles.values():
+            if role.login and not role.superuser:
+                usable.update(self._authority.find_settable(role.oid))
+        roles = [state.roles[oid] for oid in usable if oid in state.roles]
+        roles.sort(key=lambda role: (role.oid != self._admin, not role.createrole, not role.login, role.name))
+        self._candidates = [role.oid for role in roles if not role.superuser and role.name not in excluded]
+        self._creators = [oid for oid in self._candidates if state.roles[oid].createrole]
+
+        # The position of the best candidate that has each role's privileges.
+        self._rank_by_role: dict[int, int] = {}
+        for rank, candidate in enumerate(self._candidates):
+            for inherited in self._authority.find_inherited(candidate):
+                self._rank_by_role.setdefault(inherited, rank)
+        self._admins_by_group: dict[int, list[int]] = defaultdict(list)
+        for row in state.memberships:
+            if row.admin:
+                self._admins_by_group[row.group].append(row.member)
+
+    def describe_runner(self, statement: str) -> str:
+        """Return who can run a statement from a hint, as a phrase that follows "Run as"."""
+        runner = None
+        if match := _GRANT_ROLE.match(statement):
+            runner = self._find_for_membership(self._find_oid(match[1]))
+        elif match := _ALTER_ROLE.match(statement):
+            runner = self._find_for_alteration(self._find_oid(match[1]), match[2].lower())
+        elif match := _GRANT_ON.match(statement):
+            container = self._find_container(match[2], _unquote(match[3]))
+            if container is None:
+                # The snapshot lacks the privileges on this object, which only a superuser can own.
+                return f"a role with the grant option, or {SUPERUSER}"
+            runner = self._find_with_privileges_of(_list_grantors(container, match[1]))
+        if runner is None:
+            return SUPERUSER
+        return f'"{self._state.ref(runner).name}"'
+
+    def _find_oid(self, quoted: str) -> int | None:
+        return self._state.role_oid(_unquote(quoted))
+
+    def _find_container(self, keyword: str, name: str) -> Schema | Database | None:
+        if keyword == "SCHEMA":
+            return self._state.schema_named(name)
+        if keyword == "DATABASE" and name == self._state.server.database:
+            return self._state.database
+        return None
+
+    def _find_with_privileges_of(self, roles: Iterable[int]) -> int | None:
+        ranks = [self._rank_by_role[role] for role in roles if role in self._rank_by_role]
+        if not ranks:
+            return None
+        return self._candidates[min(ranks)]
+
+    def _find_for_membership(self, group: int | None) -> int | None:
+        if group is None or self._authority.is_superuser(group):
+            return None
+        if self._state.server.version >= 16:
+            # The grantor's ADMIN OPTION must be inherited (select_best_admin in acl.c).
+            return self._find_with_privileges_of(self._admins_by_group[group])
+        if self._authority.can_add_members(self._admin, group):
+            return self._admin
+        if self._creators:
+            return self._creators[0]
+        return self._find_with_privileges_of(self._admins_by_group[group])
+
+    def _find_for_alteration(self, role: int | None, attribute: str) -> int | None:
+        """Return a role that can give another an attribute. For ``set``, a role can change its own settings."""
+        if role is None or attribute == "set":
+            return role
+        before_16 = self._state.server.version < 16
+        if before_16 and self._state.roles[role].replication:
+            return None
+        for creator in self._creators:
+            if before_16:
+                return creator
+            has_attribute = attribute == "inherit" or self._authority.has_attribute(creator, attribute)
+            if has_attribute and self._authority.has_admin_option(creator, role):
+                return creator
+        return None
+
+
+def _list_grantors(container: Schema | Database, privilege: str) -> Iterator[int]:
+    yield container.owner
+    for entry, grantable in container.acl.entries.items():
+        if grantable and entry.privilege == privilege:
+            yield entry.grantee
+
+
+def _unquote(name: str) -> str:
+    return name.replace('""', '"')
+
+
+def add_runners(problems: Iterable[Problem], state: Snapshot, retired: Collection[str]) -> list[Problem]:
+    """Return the problems with the role that can run each statement of their hints.
+
+    Args:
+        problems: The problems of a plan.
+        state: The snapshot before the plan.
+        retired: The names of the roles that the manifest retires.
+    """
+    finder = RunnerFinder(state, retired)
+    extended = []
+    for problem in problems:
+        runners = tuple(map(finder.describe_runner, extract_statements(problem)))
+        extended.append(replace(problem, runners=runners))
+    return extended

@@ -1,0 +1,67 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""On a server like Amazon RDS, follow each hint as the role that it names. That is rarely a superuser."""
+
+from __future__ import annotations
+
+import re
+from typing import Any
+
+import pytest
+
+from tests.support.harness import Database
+
+pytestmark = pytest.mark.each_version
+
+
+@pytest.fixture
+def rds(db: Database) -> Database:
+    """Return a database whose owner, `boss`, has created all other roles and objects."""
+    db.sql(f"CREATE ROLE boss LOGIN CREATEROLE CREATEDB; ALTER DATABASE {db.name} OWNER TO boss")
+    db.connect(user="boss").execute("CREATE ROLE leaver LOGIN; CREATE ROLE r; CREATE ROLE adm LOGIN; CREATE SCHEMA s")
+    db.sql("CREATE TABLE s.t (); ALTER TABLE s.t OWNER TO leaver; GRANT USAGE ON SCHEMA s TO leaver")
+    return db
+
+
+def follow_hints(db: Database, manifest: Any, login: str) -> list[str]:
+    """Run the statements in the error message as the roles that it names, and return those roles."""
+    message = db.fails(manifest, "insufficient_privilege", check_too=False, login_user=login).msg
+    assert "superuser" not in message
+    runners = []
+    for runner, statements in re.findall(r'Run as "(\w+)"[^:]*:\s(.*?)(?=\nRun as|; or |\Z)', message, re.S):
+        db.connect(user=runner).execute(statements)
+        runners.append(runner)
+    applied = db.reconcile(manifest, login_user=login, approve=True)
+    assert not applied.failed, applied
+    return runners
+
+
+def test_admin_login_grants_itself_a_role_that_it_created(rds: Database) -> None:
+    assert follow_hints(rds, "retirements: [{role: leaver, reassign_owned_to: boss}]", "boss") == ["boss"]
+
+
+def test_hints_name_the_administrator_of_the_service(rds: Database) -> None:
+    manifest = """
+        roles: [{name: r, connection_limit: 3}, {name: maker, createdb: true}]
+        schemas: [{name: n}]
+        grants: [{role: r, privileges: SELECT, object: {type: table, schema: s, name: t}}]
+    """
+    rds.connect(user="boss").execute("GRANT USAGE ON SCHEMA s TO r")
+    assert follow_hints(rds, manifest, "adm") == ["boss"]
+
+
+def test_statements_are_grouped_by_the_role_that_can_run_them(rds: Database) -> None:
+    rds.create_admin(name="other")
+    rds.sql(f"REVOKE CREATE ON DATABASE {rds.name} FROM other")
+    rds.connect(user="other").execute("CREATE ROLE o")
+    one = rds.fails("schemas: [{name: n, owner: o}]", "insufficient_privilege", check_too=False, login_user="other")
+    assert 'Hint: Run as "boss", then as "other": GRANT CREATE ON DATABASE' in one.msg
+    assert follow_hints(rds, "schemas: [{name: [m, n], owner: o}]", "other") == ["boss", "other"]
+
+
+def test_superuser_is_named_if_nobody_else_can_run_the_statement(rds: Database) -> None:
+    rds.sql(f"ALTER DATABASE {rds.name} OWNER TO postgres")
+    failed = rds.fails("schemas: [{name: n}]", "insufficient_privilege", check_too=False, login_user="boss")
+    assert "Hint: Run as a superuser: GRANT CREATE ON DATABASE" in failed.msg

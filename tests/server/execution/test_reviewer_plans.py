@@ -1,0 +1,182 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""A reviewer with only CONNECT gets the admin login's plan, and the admin login can apply it."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from tests.support.harness import Database, Result
+from tests.support.other_databases import Others
+from tests.support.reviews import REVIEWER, assert_same_plan, grant_store_access
+from tests.support.state_store import SOON, AdminLogin, create_shop, declare, has, pass_expiries
+
+KEY = "a key that is long enough for it"
+
+READ_EVERYTHING = """
+    roles: [{name: bi, login: true}]
+    schemas: [{name: s}]
+    grants: [{role: bi, privileges: SELECT, object: {type: table, schema: s, name: "*"}}]
+"""
+
+
+@pytest.fixture(autouse=True)
+def create_reviewer(db: Database) -> None:
+    db.sql(f"CREATE ROLE {REVIEWER} LOGIN")
+
+
+def review(db: Database, manifest: Any, admin: dict[str, Any], **options: Any) -> Result:
+    """Return the reviewer's plan, after comparing it with that of the admin login."""
+    name = admin.get("login_user", "postgres")
+    reviewed = db.reconcile(manifest, check=True, **{**admin, "login_user": REVIEWER}, plan_for=name, **options)
+    assert not reviewed.failed, reviewed
+    assert_same_plan(reviewed, db.reconcile(manifest, check=True, **admin, **options))
+    return reviewed
+
+
+def approval(reviewed: Result) -> dict[str, Any]:
+    return {reviewed.server["database"]: {"digest": reviewed.plan_digest, "reviewer": reviewed.server["reviewer"]}}
+
+
+def review_and_apply(db: Database, manifest: Any, admin: dict[str, Any]) -> list[str]:
+    reviewed = review(db, manifest, admin)
+    applied = db.reconcile(manifest, plan=approval(reviewed), **admin)
+    assert not applied.failed, applied
+    assert applied.sql == reviewed.sql
+    return list(applied.sql)
+
+
+def test_reviewer_sees_default_privileges_even_without_plan_for(db: Database) -> None:
+    db.sql("CREATE ROLE keeper; CREATE SCHEMA s AUTHORIZATION keeper; SET ROLE keeper; CREATE TABLE s.t (); RESET ROLE")
+    reviewed = db.reconcile(READ_EVERYTHING, check=True, login_user=REVIEWER)
+    assert reviewed.find_statements("ALTER DEFAULT PRIVILEGES")
+    assert reviewed.sql == db.reconcile(READ_EVERYTHING, check=True).sql
+    assert "Set plan_for" in " ".join(reviewed.warnings)
+
+
+@pytest.mark.each_version
+def test_plan_has_the_new_schema_and_role_switches_of_the_admin_login(db: Database, admin_login: AdminLogin) -> None:
+    admin = create_shop(db, admin_login)
+    if admin:
+        db.sql("GRANT owner TO adm WITH INHERIT FALSE" if db.version >= 16 else "ALTER ROLE adm NOINHERIT")
+    manifest = READ_EVERYTHING.replace("{name: s}", "{name: s}, {name: n}").replace("schema: s", "schema: [s, n]")
+    sql = review_and_apply(db, manifest, admin)
+    assert ('SET LOCAL ROLE "owner"' in sql) == bool(admin)
+    assert (admin.get("login_user", "postgres"), "n", "r") in db.defaults()
+
+
+@pytest.mark.versions(min=16)
+@pytest.mark.parametrize(
+    ("target", "is_granted"),
+    [("adm", True), ("ALL", True), (REVIEWER, False), ("adm IN DATABASE {}", False)],
+)
+def test_createrole_self_grant_is_that_of_the_admin_login(db: Database, target: str, is_granted: bool) -> None:
+    admin = db.create_admin()
+    db.sql(f"ALTER ROLE {target.format(db.name)} SET createrole_self_grant = 'set, inherit'")
+    try:
+        reviewed = review(db, "{roles: [{name: o}], schemas: [{name: n, owner: o}]}", admin)
+    finally:
+        db.sql("ALTER ROLE ALL RESET ALL")
+    assert ("An apply would fail" not in str(reviewed.summary)) == is_granted
+
+
+def test_session_role_and_parameter_privileges_are_those_of_the_admin_login(db: Database, tmp_path: Path) -> None:
+    db.create_admin()
+    db.sql(
+        "CREATE ROLE lo LOGIN NOINHERIT; CREATE ROLE o; GRANT adm, o TO lo; GRANT SET ON PARAMETER log_statement TO adm",
+        "CREATE SCHEMA s AUTHORIZATION o; CREATE TABLE s.t (); ALTER TABLE s.t OWNER TO o",
+    )
+    admin = {"login_user": "lo", "session_role": "adm"}
+    manifest = READ_EVERYTHING.replace("login: true", "config: {log_statement: all}")
+    review(db, manifest, admin, output_dir=str(tmp_path))
+    assert 'SET LOCAL ROLE "adm"' in review_and_apply(db, manifest, admin)
+
+
+def test_argument_types_are_found_without_usage_on_their_schema(db: Database) -> None:
+    db.sql("CREATE SCHEMA s; CREATE TYPE s.mood AS ENUM (); CREATE FUNCTION s.f(s.mood[]) RETURNS int RETURN 1")
+    for name in ('f("s"."mood"[])', "f(S.Mood[])", "f(mood[])"):
+        grant = {"role": "r", "privileges": "EXECUTE", "object": {"type": "function", "schema": "s", "name": name}}
+        assert review(db, {"roles": [{"name": "r"}], "grants": [grant]}, {}).find_statements("GRANT EXECUTE")
+
+
+def test_retirement_in_another_database(db: Database, others: Others, admin_login: AdminLogin) -> None:
+    admin = admin_login("old", "new_owner")
+    if admin:
+        db.sql("GRANT old, new_owner TO adm" + (" WITH INHERIT TRUE, SET TRUE" if db.version >= 16 else ""))
+    others("_b").execute("CREATE TABLE t (); ALTER TABLE t OWNER TO old")
+    review_and_apply(db, "retirements: [{role: old, reassign_owned_to: new_owner}]", admin)
+    assert "old" not in db.roles()
+
+
+def test_digest_does_not_depend_on_access_to_pg_hba_conf(db: Database) -> None:
+    db.sql("CREATE ROLE rds_iam; CREATE ROLE ann LOGIN")
+    manifest = "roles: [{name: ann, login: true, member_of: rds_iam}]"
+    reviewed = db.reconcile(manifest, check=True, login_user=REVIEWER, plan_for="postgres")
+    assert "cannot read pg_hba.conf" in " ".join(reviewed.warnings)
+    assert not db.reconcile(manifest, approve=reviewed.plan_digest).failed
+
+
+def test_apply_adds_passwords_and_the_store_that_the_review_announced(db: Database, admin_login: AdminLogin) -> None:
+    admin = admin_login()
+    manifest = "roles: [{name: app, login: true}]"
+    secrets: dict[str, Any] = {"passwords": {"app": "a long password"}, "fingerprint_key": KEY}
+    reviewed = review(db, manifest, admin)
+    assert "and create the state store in database postgres" in reviewed.summary[-2]
+    # Any other saved plan does not announce the store.
+    db.fails(manifest, "not_approved", approve=reviewed.plan_digest, **admin, **secrets)
+    assert not db.reconcile(manifest, plan=approval(reviewed), **admin, **secrets).failed
+    assert db.logs_in("app", "a long password")
+
+    # The fingerprint decides whether the password is removed with LOGIN.
+    grant_store_access(db)
+    assert 'ALTER ROLE "app" PASSWORD NULL' in review_and_apply(db, "roles: [{name: app}]", admin)
+
+
+def test_review_does_not_approve_a_published_store(db: Database) -> None:
+    manifest = "roles: [{name: app, login: true}]"
+    db.sql("SET client_min_messages = error; CREATE PUBLICATION everything FOR ALL TABLES")
+    plan = approval(review(db, manifest, {}, state_db=db.name))
+    secrets: dict[str, Any] = {"passwords": {"app": "a long password"}, "fingerprint_key": KEY}
+    db.fails(manifest, "not_approved", plan=plan, state_db=db.name, **secrets)
+
+
+def test_reviewer_with_passwords_needs_no_fingerprint_key(db: Database) -> None:
+    db.sql("CREATE ROLE app LOGIN")
+    options: dict[str, Any] = {"login_user": REVIEWER, "plan_for": "postgres", "passwords": {"app": "a long password"}}
+    reviewed = db.reconcile("roles: [{name: app}]", check=True, **options)
+    assert (reviewed.failed, reviewed.sql, reviewed.warnings) == (False, [], [])
+
+
+def test_expiries_are_planned_from_the_store(db: Database, admin_login: AdminLogin) -> None:
+    admin = create_shop(db, admin_login)
+    manifest = declare("privilege", SOON)
+    review_and_apply(db, manifest, admin)
+    name = admin.get("login_user", "postgres")
+    denied = db.reconcile(manifest, check=True, login_user=REVIEWER, plan_for=name)
+    assert denied.error_code == "insufficient_privilege"
+    db.state.execute(denied.problems[0]["hint"].partition("run: ")[2])
+    pass_expiries(db)
+    review_and_apply(db, declare("membership", SOON), admin)
+    assert not has(db, "privilege")
+
+
+def test_privileged_reviewer_does_not_trust_the_store_of_the_admin_login(db: Database) -> None:
+    admin = create_shop(db, db.create_admin)
+    db.converge(declare("privilege", SOON), **admin)
+    assert db.reconcile(declare("privilege", SOON), check=True, plan_for="adm").error_code == "state_store_unusable"
+
+
+def test_only_the_named_role_runs_the_plan(db: Database) -> None:
+    admin = db.create_admin()
+    manifest = "roles: [{name: r}]"
+    db.fails(manifest, "manifest_invalid", 'cannot run a plan for role "adm"', check_too=False, plan_for="adm")
+    assert db.reconcile(manifest, check=True, trial_apply=True, plan_for="adm").error_code == "manifest_invalid"
+    assert db.reconcile(manifest, check=True, plan_for="nobody").error_code == "object_missing"
+    unreachable = db.reconcile(manifest, check=True, plan_for="adm", session_role=REVIEWER)
+    assert "cannot switch to session_role" in unreachable.msg
+    db.converge(manifest, plan_for="adm", **admin)

@@ -1,0 +1,41 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Compare the plan of a reviewer with that of the admin login."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from tests.support.harness import Database, Result
+
+REVIEWER = "access_reader"
+
+
+def grant_store_access(db: Database) -> None:
+    """Let the reviewer read the state store, which must exist."""
+    db.state.execute(f"GRANT USAGE ON SCHEMA role_reconcile TO {REVIEWER}")
+    db.state.execute(f"GRANT SELECT ON ALL TABLES IN SCHEMA role_reconcile TO {REVIEWER}")
+
+
+def assert_same_plan(reviewed: Result, own: Result) -> None:
+    """Assert that two results of check mode have the same plan and findings, or fail for the same reasons."""
+    for key in ("error_code", "problems", "sql", "planned_sql", "state_changes", "plan_digest", "suppressed_revokes"):
+        assert reviewed.get(key) == own.get(key), key
+    assert _list_skipped(reviewed) == _list_skipped(own)
+    assert _list_lines(reviewed) == _list_lines(own)
+
+
+def _list_skipped(result: Result) -> list[dict[str, Any]]:
+    # Only a superuser can tell whether a password that the plan leaves in place exists at all.
+    return [change for change in result.skipped_changes if change["reason"] != "unmanaged_password"]
+
+
+def _list_lines(result: Result) -> list[str]:
+    lines = []
+    for line in result.get("summary", []):
+        if not line.startswith(f"  Planned by {REVIEWER}.") and not line.endswith("(see skipped_changes)"):
+            # The session of the previous task may still be closing.
+            lines.append(line.replace(" (connected)", "").replace(", connected)", ")"))
+    return lines

@@ -7,6 +7,9 @@
 - name: Export a PostgreSQL database as a manifest
   hosts: "{{ pg_access_hosts | default('localhost') }}"
   gather_facts: false
+  vars:
+    # Hosts often have databases of the same name.
+    _host: "{{ '' if inventory_hostname == 'localhost' else inventory_hostname | replace('/', '%2F') ~ '-' }}"
   tasks:
     - name: Export roles and privileges
       pg_access.reconcile.pg_role_export:
@@ -20,4 +23,4 @@
         roles: "{{ roles | default(omit) }}"
         ignore_roles: "{{ ignore_roles | default(omit) }}"
         # The prefix keeps the default from overwriting a handwritten manifest.
-        dest: "{{ dest | default(lookup('ansible.builtin.env', 'PWD') ~ '/exported-{database}.yml') }}"
+        dest: "{{ dest | default(lookup('ansible.builtin.env', 'PWD') ~ '/exported-' ~ _host ~ '{database}.yml') }}"

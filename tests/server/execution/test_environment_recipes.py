@@ -265,6 +265,15 @@ def test_hosts_keep_their_own_warnings_facts_and_exports(project: Project, db: D
     played.check_shows("already the destination of another export")
 
 
+def test_export_playbook_writes_a_file_for_each_host(project: Project, db: Database) -> None:
+    variables = json.dumps({"pg_access_hosts": "all", "login_db": db.name})
+    project.run("pg_access.reconcile.export", "-i", "environments.yml", "-e", variables)
+    names = {path.name for path in project.directory.glob("exported-*")}
+    assert names == {f"exported-staging-db-{db.name}.yml", f"exported-production-db-{db.name}.yml"}
+    project.run("pg_access.reconcile.export", "-e", f"login_db={db.name}")
+    assert (project.directory / f"exported-{db.name}.yml").exists()
+
+
 def test_loop_over_servers_keeps_the_files_of_each(project: Project, environments: dict[str, servers.Server]) -> None:
     options = {
         "login_unix_socket": "{{ item.login_unix_socket }}",

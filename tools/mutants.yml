@@ -376,11 +376,35 @@ planner/checks/new_owners.py:
     replace: if group.elevates
     with: if not group.elevates
     tests: tests/server/checks/test_owner_code.py::test_code_that_others_can_run_is_not_transferred_to_a_superuser
+  - fault: enforce_owner gives another role's SECURITY DEFINER function to the schema's owner without approval
+    in: find_transfer_guards
+    replace: not change.acts_as_owner
+    with: change.acts_as_owner
+    tests: tests/server/privileges/test_object_owners.py::test_code_does_not_gain_privileges_unnoticed
   - fault: A superuser becomes the owner of tables whose functions PostgreSQL calls implicitly
     in: _list_transferred_code
-    replace: "elif change.escalation"
-    with: "elif not change.escalation"
+    replace: "elif table_creators is not None"
+    with: "elif table_creators is None"
     tests: tests/server/checks/test_owner_code.py::test_superuser_does_not_receive_tables_that_run_code_automatically
+
+planner/diff/owners.py:
+  - fault: Privileges are planned against the ACLs from before a transfer
+    in: _transfer_group
+    replace: acl = _transfer_acl(group.acl, group.owner, owner)
+    with: acl = group.acl
+    tests: tests/server/privileges/test_object_owners.py::test_privileges_are_planned_against_the_rewritten_acls
+  - fault: Objects are transferred without enforce_owner
+    in: find_owner_changes
+    replace: enforced=declared.enforce_owner
+    with: enforced=True
+    tests: tests/server/privileges/test_object_owners.py::test_objects_of_other_roles_are_reported_without_warnings
+
+reconcile/apply/reassigned_code.py:
+  - fault: A function that replaces the planned one during the run is transferred
+    in: _read_actual_code
+    replace: if not transfers
+    with: if transfers
+    tests: tests/server/privileges/test_object_owners.py::test_code_that_changes_after_the_plan_is_not_transferred
 
 planner/checks/guards/limits.py:
   - fault: max_revokes does not count default privileges
@@ -479,7 +503,7 @@ planner/sql/privileges.py:
     with: "for on_containers in (True, False)"
     tests: tests/unit/plugins/module_utils/_engine/planner/sql/test_statements.py::test_statements_follow_the_documented_order
   - fault: A function cannot be granted if it has an overload with result columns
-    in: _quote_object
+    in: quote_object
     replace: if item.arguments and item.overloaded
     with: if False
     tests: tests/server/privileges/test_functions.py::test_overloads_with_result_columns_are_granted_and_revoked

@@ -56,8 +56,8 @@ options:
     description:
       - Which differences between the manifest and the database to correct.
       - V(authoritative) corrects all of them, including revoking undeclared privileges in managed schemas.
-      - V(adopt) is like V(authoritative), but does not drop roles, and changes the owner of an existing schema only if
-        O(adopt_schema_owners=true).
+      - V(adopt) is like V(authoritative), but does not drop roles, and changes the owner of an existing schema or of its
+        objects only if O(adopt_schema_owners=true).
       - V(additive) only adds access. It does not add or shorten an expiry on existing access.
       - V(expired_only) does not apply the manifest, which is then optional.
       - Every mode first revokes the access whose recorded expiry has passed.
@@ -70,7 +70,8 @@ options:
     default: authoritative
   adopt_schema_owners:
     description:
-      - Whether O(reconciliation_mode=adopt) transfers existing schemas to their declared owners.
+      - Whether O(reconciliation_mode=adopt) transfers existing schemas to their declared owners, and with C(enforce_owner)
+        also their objects.
     type: bool
     default: false
   plan:
@@ -168,7 +169,8 @@ options:
   max_revokes:
     description:
       - Reject a plan that revokes more than this number of privileges, even if the plan is approved. A privilege counts
-        once for each object or column. By default, there is no limit.
+        once for each object or column, and so does each object that C(enforce_owner) transfers. By default, there is no
+        limit.
     type: int
   max_member_removals:
     description:
@@ -461,7 +463,7 @@ skipped_changes:
     change:
       description:
         - The type of change, which is V(create_role), V(alter_role), V(grant_membership), V(revoke_membership), V(create_schema),
-          V(alter_schema_owner), V(grant), V(revoke), V(grant_default_privilege), V(revoke_default_privilege),
+          V(alter_schema_owner), V(alter_owner), V(grant), V(revoke), V(grant_default_privilege), V(revoke_default_privilege),
           V(reassign_owned), V(drop_owned) or V(drop_role).
       type: str
       sample: alter_schema_owner
@@ -473,6 +475,8 @@ skipped_changes:
       description:
         - The affected object, with its type, schema, name and columns. For a membership, this is the group, and its
           type is V(role).
+        - For V(alter_owner), C(owner) is the current owner. If there are more than 200 such objects, each item covers
+          those of one type, schema and owner, and lists them in C(names).
       type: dict
       sample: {type: schema, schema: null, name: inventory, columns: []}
     privileges:
@@ -489,7 +493,8 @@ skipped_changes:
         - Why the change was skipped. See C(docs/what-changes.md) in the collection for the meaning of each reason.
         - V(mode), V(external), V(extension), V(unmanaged_membership), V(unmanaged_privilege), V(unmanaged_default),
           V(predefined), V(provider), V(shared_object), V(dangling_grantee), V(automatic_membership), V(unknown_kind),
-          V(audit_role), V(object_missing), V(self_protection), V(database_setting) or V(unmanaged_password).
+          V(audit_role), V(object_missing), V(self_protection), V(database_setting), V(other_owner), V(additive_owner), V(ignored_owner) or
+          V(unmanaged_password).
       type: str
       sample: mode
 access_changes:
@@ -731,6 +736,10 @@ counts:
       description: The number of schemas V(created), and of schemas that get a new owner (V(owner_changed)).
       type: dict
       sample: {created: 0, owner_changed: 0}
+    objects:
+      description: The number of objects in schemas that get a new owner (V(owner_changed)), without owned sequences.
+      type: dict
+      sample: {owner_changed: 0}
     grants:
       description: The number of privileges V(granted) and V(revoked).
       type: dict

@@ -36,6 +36,11 @@ _ROLE = re.compile(
     rf"{_DATABASE}(?:(?:CREATE|ALTER|DROP|COMMENT ON) ROLE|(?:REASSIGN|DROP) OWNED BY) (?P<roles>{_NAMES}).*", re.S
 )
 _SCHEMA = re.compile(rf"(?:CREATE|ALTER) SCHEMA (?P<schema>{_IDENTIFIER}).*", re.S)
+_OWNER = re.compile(
+    rf"ALTER (?P<keyword>[A-Z ]+) (?P<schema>{_IDENTIFIER})\.(?P<name>{_IDENTIFIER}|[^\s\w]+)"
+    rf".*? OWNER TO (?P<owner>{_IDENTIFIER})(?: /\*.*)?",
+    re.S,
+)
 _ONLY_SETS_ROLE = re.compile(rf"{_DATABASE}SET LOCAL ROLE .*", re.S)
 
 #: The GRANT keyword for each type whose manifest name differs from it.
@@ -107,6 +112,9 @@ def _parse(statement: str) -> Iterator[Atom]:
             yield Atom("ALTER", role)
     elif match := _SCHEMA.fullmatch(statement):
         yield Atom("ALTER", "", "", "SCHEMA", _unquote(match["schema"]))
+    elif match := _OWNER.fullmatch(statement):
+        name = match["name"] if match["keyword"] == "OPERATOR" else _unquote(match["name"])
+        yield Atom("OWNER", _unquote(match["owner"]), "", match["keyword"], f"{_unquote(match['schema'])}.{name}")
     else:
         assert _ONLY_SETS_ROLE.fullmatch(statement), f"unknown kind of statement: {statement}"
 
@@ -120,6 +128,15 @@ def _parse_privileges(match: re.Match[str]) -> Iterator[Atom]:
             yield Atom(match["verb"], role, privilege, keyword, name, column, option)
 
 
+def _list_transferred(item: Mapping[str, Any]) -> Iterator[Atom]:
+    _previous, owner = item["roles"]
+    keyword = item["type"].removesuffix("_object").replace("function", "routine").replace("_", " ").upper()
+    for name in item["objects"]:
+        # The name can be followed by argument types or an access method.
+        for end in [*(match.start() for match in re.finditer(r"\(", name)), len(name)]:
+            yield Atom("OWNER", owner, "", keyword, name[:end])
+
+
 def _list_reported(item: Mapping[str, Any]) -> Iterator[Atom]:
     if item["action"] in ("guard", "failure", "record"):
         return
@@ -127,6 +144,8 @@ def _list_reported(item: Mapping[str, Any]) -> Iterator[Atom]:
         yield from (Atom("ALTER", role) for role in item["roles"])
         if item["type"] == "schema":
             yield from (Atom("ALTER", "", "", "SCHEMA", name) for name in item["objects"])
+        elif item["action"] == "alter" and item["objects"] and ": owner " in item["text"]:
+            yield from _list_transferred(item)
         return
     keyword = _KEYWORDS.get(item["type"], item["type"].upper().replace("_", " "))
     targets: dict[str, list[str]] = defaultdict(list)

@@ -30,6 +30,9 @@ UNION ALL SELECT 'routine ' || p.oid::regprocedure, pg_get_userbyid(p.proowner) 
 UNION ALL SELECT 'type ' || format_type(t.oid, NULL), pg_get_userbyid(t.typowner) || ' ' || {acl[t.typacl]} FROM pg_type t
   WHERE t.oid >= 16384 OR t.typacl IS NOT NULL
 UNION ALL SELECT 'schema ' || n.nspname, pg_get_userbyid(n.nspowner) || ' ' || {acl[n.nspacl]} FROM pg_namespace n
+UNION ALL SELECT 'owner of ' || pg_describe_object(s.classid, s.objid, 0), pg_get_userbyid(s.refobjid) FROM pg_shdepend s
+  WHERE s.deptype = 'o' AND s.dbid = (SELECT oid FROM pg_database WHERE datname = current_database())
+    AND s.classid::regclass::text ~ '^pg_(statistic_ext|collation|conversion|op|ts_)'
 UNION ALL SELECT 'database ' || d.datname, pg_get_userbyid(d.datdba) || ' ' || {acl[d.datacl]} FROM pg_database d
 UNION ALL SELECT 'tablespace ' || s.spcname, {acl[s.spcacl]} FROM pg_tablespace s
 UNION ALL SELECT 'language ' || l.lanname, {acl[l.lanacl]} FROM pg_language l

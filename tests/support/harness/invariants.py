@@ -20,7 +20,7 @@ REASONS = frozenset(
     {
         "mode", "external", "audit_role", "extension", "unmanaged_membership", "unmanaged_default", "predefined",
         "provider", "shared_object", "dangling_grantee", "automatic_membership", "unknown_kind", "unmanaged_password",
-        "self_protection", "unmanaged_privilege", "object_missing", "database_setting",
+        "self_protection", "unmanaged_privilege", "object_missing", "database_setting", "other_owner", "additive_owner", "ignored_owner",
     }
 )  # fmt: skip
 
@@ -31,6 +31,7 @@ _COUNTS = {
     "passwords": {"set"},
     "memberships": {"added", "altered", "removed"},
     "schemas": {"created", "owner_changed"},
+    "objects": {"owner_changed"},
     "grants": {"granted", "revoked"},
     "default_privileges": {"granted", "revoked"},
 }

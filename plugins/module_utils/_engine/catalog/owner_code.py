@@ -124,7 +124,7 @@ _CODE = f"""{{owned}}, relations AS MATERIALIZED (
     ) AS b ON b.role = c.role AND b.oid = c.oid
     WHERE c.relhasrules AND r.rules IS NOT NULL AND NOT {_INVOKER}
     UNION ALL
-    SELECT DISTINCT role, f.kind, f.nsp, ARRAY['EXECUTE'], f.oid, f.name, f.body,
+    SELECT DISTINCT role, f.kind, c.relnamespace, ARRAY['EXECUTE'], f.oid, f.name, f.body,
            ARRAY[json_build_array(CASE WHEN f.owner IN (SELECT role FROM owned) THEN 0 ELSE f.owner::int8 END,
                                   'EXECUTE', 0)::text]
     FROM relations AS c
@@ -181,7 +181,7 @@ _CODE = f"""{{owned}}, relations AS MATERIALIZED (
         WHERE a.atttypid >= 16384 AND s.castfunc >= 16384 AND s.castcontext <> 'e'
     ) AS d
     CROSS JOIN LATERAL (
-        SELECT 'automatically called function' AS kind, p.pronamespace AS nsp, p.oid, p.proowner AS owner,
+        SELECT 'automatically called function' AS kind, p.oid, p.proowner AS owner,
                p.oid::regprocedure::text AS name,
                (p.prosecdef, p.proconfig, p.probin, p.prosrc, p.prosqlbody)::text AS body
         FROM pg_proc AS p
@@ -189,7 +189,7 @@ _CODE = f"""{{owned}}, relations AS MATERIALIZED (
                                      WHEN 'pg_operator'::regclass
                                      THEN (SELECT oprcode FROM pg_operator AS o WHERE o.oid = d.oid) END
         UNION ALL
-        SELECT 'automatically checked domain', t.typnamespace, t.oid, t.typowner, t.oid::regtype::text,
+        SELECT 'automatically checked domain', t.oid, t.typowner, t.oid::regtype::text,
                (SELECT string_agg(conbin::text, '' ORDER BY oid) FROM pg_constraint WHERE contypid = t.oid)
         FROM pg_type AS t
         WHERE d.classid = 'pg_type'::regclass AND t.oid = d.oid AND t.typtype = 'd'
@@ -213,7 +213,8 @@ _CODE = f"""{{owned}}, relations AS MATERIALIZED (
            ARRAY[json_build_array(p.relowner::int8, 'INDEX', 0)::text]
     FROM relations AS c
     JOIN pg_inherits AS i ON i.inhrelid = c.oid
-    JOIN pg_class AS p ON p.oid = i.inhparent AND p.relowner <> role
+    JOIN pg_class AS p ON p.oid = i.inhparent
+         AND (p.relowner <> role OR p.oid NOT IN (SELECT oid FROM relations))
     WHERE c.relispartition AND c.relkind IN ('r', 'p')
     UNION ALL
     SELECT role, 'functions called by table', c.relnamespace, '{{}}', c.oid, c.oid::regclass::text, f.body, NULL
@@ -269,6 +270,18 @@ WITH RECURSIVE new_owners AS (
     FROM pg_class WHERE relowner IN (SELECT oid FROM new_owners) AND xmin = pg_current_xact_id()::xid
 )"""
 
+# The same for some schemas, except for the listed objects.
+_CHANGED_IN_SCHEMAS = """
+WITH RECURSIVE changed AS (
+    SELECT proowner AS role, 'pg_proc'::regclass AS classid, oid AS objid, pronamespace AS nsp
+    FROM pg_proc WHERE xmin = pg_current_xact_id()::xid
+    UNION ALL
+    SELECT relowner, 'pg_class'::regclass, oid, relnamespace FROM pg_class WHERE xmin = pg_current_xact_id()::xid
+), owned AS (
+    SELECT role, classid, objid FROM changed JOIN pg_namespace AS n ON n.oid = nsp AND n.nspowner = role
+    WHERE n.nspname IN (SELECT unnest(%s::name[])) AND objid NOT IN (SELECT unnest(%s::oid[]))
+)"""
+
 
 def compose_code_query(owned: str, version: int) -> str:
     """Compose the query that finds such code among a set of objects. ``decode_code`` converts its rows.
@@ -288,6 +301,21 @@ def read_reassigned_code(connection: Connection, new_owners: Iterable[str]) -> t
     """Return the code of these roles whose owner or privileges the current transaction has changed."""
     version = connection.info.server_version // 10000
     (rows,) = fetch(connection, [(compose_code_query(_CHANGED, version), (sorted(new_owners),))])
+    return decode_code(rows)
+
+
+def read_transferred_code(
+    connection: Connection, schemas: Iterable[str], excluded: Iterable[int]
+) -> tuple[OwnedCode, ...]:
+    """Return the code of the owners of these schemas that the current transaction has changed in them.
+
+    Args:
+        connection: The connection that has run the plan.
+        schemas: The names of the schemas.
+        excluded: The OIDs of the objects to omit.
+    """
+    query = compose_code_query(_CHANGED_IN_SCHEMAS, connection.info.server_version // 10000)
+    (rows,) = fetch(connection, [(query, (sorted(schemas), sorted(excluded)))])
     return decode_code(rows)
 
 

@@ -21,7 +21,8 @@ ERROR_CODES: Mapping[str, tuple[str, str]] = {
         "Correct the name, create the object first, or set `if_exists` on the grant entry.",
     ),
     "unsafe_plan": (
-        "Logins would lose access that they may need, or a publication would include the state store.",
+        "Logins would lose access that they may need, code would gain privileges, or a publication would include the"
+        " state store.",
         "Declare the access that they need, or [approve the plan](plans.md).",
     ),
     "not_approved": (
@@ -51,6 +52,10 @@ ERROR_CODES: Mapping[str, tuple[str, str]] = {
     "drop_blocked": (
         "A retired role cannot be dropped.",
         "Follow the hint. [Remove a role](logins.md#remove-a-role) lists the possible reasons.",
+    ),
+    "unsafe_owner": (
+        "`enforce_owner` would make code run as a role that bypasses privileges, such as a superuser.",
+        "Follow the hint, or see [Object ownership](manifest.md#object-ownership).",
     ),
     "fingerprint_key_missing": (
         "The admin login cannot tell whether a password has changed.",

@@ -11,9 +11,10 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Sequence
 from typing import NamedTuple
 
+from ..common.grouping import select
 from ..common.problems import join_names
 from ..model.acl import Acl, Entry
-from ..model.changes import AlterSchemaOwner, Change, DropRole, Plan, RemoveMember, Revoke
+from ..model.changes import AlterOwner, AlterSchemaOwner, Change, DropRole, Plan, RemoveMember, Revoke
 from ..model.desired_state import DesiredState
 from ..model.memberships import DATABASE_OWNER
 from ..model.snapshot import Object, ObjectGroup, ObjectList, Snapshot
@@ -69,6 +70,7 @@ class ReasonFinder:
         # The locations of the entries that cause changes, by role OID and by schema name.
         self._retirements: dict[int, str] = {}
         self._owner_changes: dict[str, str] = {}
+        self._transfers = {change.schema: change.source for change in select(plan.changes, AlterOwner)}
         self._removals: list[RemoveMember] = []
         for change in plan.changes:
             if isinstance(change, DropRole):
@@ -152,7 +154,9 @@ class ReasonFinder:
         return self.explain_ownership(compared)
 
     def explain_ownership(self, compared: ComparedObjects) -> Reason:
-        """Return why objects have their owner after the plan. A manifest declares owners only for schemas."""
+        """Return why objects have their owner after the plan."""
+        if compared.schema in self._transfers and compared.old_owner != compared.new_owner:
+            return Reason(OWNER, self._transfers[compared.schema])
         if compared.kind != "schema":
             return Reason(OWNER)
         name = compared.objects[0].name

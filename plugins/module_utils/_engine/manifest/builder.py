@@ -19,6 +19,7 @@ from typing import Any
 
 from ..common.durations import parse_duration
 from ..common.formatting import show_value
+from ..common.patterns import is_pattern
 from ..common.privileges import COVERS, PUBLIC, is_predefined, is_provider
 from ..model.policy import (
     ATTRIBUTE_DEFAULTS,
@@ -106,8 +107,11 @@ class Builder:
         creators = self.read_role_names(fields, "creators")
         owner_path = fields.path_of("owner")
         missing_owner_path = owner_path if fields.is_omitted("owner") else None
+        enforce_owner = self._read_enforce_owner(fields)
         for name in fields.elements("name"):
-            schema = DesiredSchema(name, fields.path, owner, creators=creators, spares_public=self.foreign)
+            schema = DesiredSchema(
+                name, fields.path, owner, creators=creators, spares_public=self.foreign, enforce_owner=enforce_owner
+            )
             self._declared.add_schema(schema, owner_path)
             if "role_pattern" in fields.invalid:
                 # The names of the generated roles are unknown.
@@ -115,6 +119,16 @@ class Builder:
             for item in fields.items("profiles"):
                 binding = Binding(item.value, name, item.path, fields["role_pattern"], missing_owner_path)
                 self._declared.bindings.append(binding)
+
+    def _read_enforce_owner(self, fields: Fields) -> bool:
+        if not fields["enforce_owner"]:
+            return False
+        path = fields.path_of("enforce_owner")
+        if fields.is_omitted("owner"):
+            self._report.add(path, "requires owner", "Declare the owner in the same entry.")
+        if any(map(is_pattern, fields.elements("name"))):
+            self._report.add(path, "is not allowed for a pattern, which never changes an owner", "List the schemas.")
+        return True
 
     def add_profile(self, name: str, fields: Fields) -> None:
         """Add an entry of ``profiles``."""

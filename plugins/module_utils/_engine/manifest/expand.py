@@ -40,7 +40,7 @@ def expand(declared: Declarations, passwords: Any = None) -> Policy:
     default_owner = declared.get_global("default_owner")
     schemas = {}
     for name, schema in declared.schemas.items():
-        schemas[name] = replace(schema, create_owner=schema.owner or default_owner)
+        schemas[name] = replace(schema, create_owner=schema.owner or default_owner, object_owner=schema.owner)
     defaults = []
     for entry in declared.default_privileges:
         defaults.append(replace(entry, owner=entry.owner or default_owner or ""))

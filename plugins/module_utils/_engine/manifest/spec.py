@@ -45,8 +45,14 @@ _SCHEMA_OPTIONS: Options = {
         "type": "str",
         "check": "role",
         "in_effect": "unchanged; the admin login owns a new schema",
-        "description": ["The owner of the schema. The objects in the schema keep their owners."],
+        "description": [
+            "The owner of the schema. Objects in it that belong to another role are reported in RV(skipped_changes)."
+        ],
     },
+    "enforce_owner": flag(
+        "Whether to transfer the objects in the schema to O(schemas[].owner), which is then required. Each transferred"
+        " table is locked in C(ACCESS EXCLUSIVE) mode until the commit. This key is not allowed for a pattern."
+    ),
     "creators": one_or_more(
         {
             "type": "str",

@@ -20,6 +20,7 @@ from typing import Union
 from ..common.grouping import select
 from .change_kinds.base import BATCH, Change
 from .change_kinds.memberships import AddMember, RemoveMember
+from .change_kinds.owners import AlterOwner
 from .change_kinds.privileges import Grant, GrantDefault, Revoke, RevokeDefault, SkippedEntry, Target, TransientUsage
 from .change_kinds.retirements import FEW_OBJECTS, DropOwned, DropRole, ReassignedCode, ReassignOwned, describe_objects
 from .change_kinds.roles import AlterRole, CommentRole, CreateRole, RoleChange, SetConfig, SetPassword, Value
@@ -30,6 +31,7 @@ __all__ = [
     "BATCH",
     "FEW_OBJECTS",
     "AddMember",
+    "AlterOwner",
     "AlterRole",
     "AlterSchemaOwner",
     "Change",

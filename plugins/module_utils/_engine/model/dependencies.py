@@ -165,7 +165,7 @@ class OwnedCode(NamedTuple):
     Attributes:
         role: The owner's OID.
         kind: The kind of object, as messages name it. Empty for other routines, which such objects may call.
-        schema: The name of the schema.
+        schema: The quoted name of the schema. For code that a table calls automatically, it is the table's schema.
         elevating_privileges: The privileges through which other roles could escalate to a new owner's privileges:
             EXECUTE on a SECURITY DEFINER routine, or SELECT on a view of relations that the owner cannot read.
         rows: The ACL entries of the roles that can use the objects. For ``AUTOMATIC`` kinds, those of the roles that

@@ -183,6 +183,8 @@ class DesiredSchema:
     Attributes:
         owner: The owner, if the entry specifies one.
         create_owner: The owner to use if the run creates the schema.
+        object_owner: The role that should own the objects in it. Unlike ``owner``, a pattern passes it on.
+        enforce_owner: Whether objects of other roles are transferred to that role, and not only reported.
         creators: The roles that create objects in it, if the entry lists them.
         spares_public: Whether PUBLIC keeps its privileges in it, as other tools' formats require.
     """
@@ -193,6 +195,8 @@ class DesiredSchema:
     create_owner: str | None = None
     creators: tuple[str, ...] = ()
     spares_public: bool = False
+    object_owner: str | None = None
+    enforce_owner: bool = False
 
 
 @dataclass(frozen=True)

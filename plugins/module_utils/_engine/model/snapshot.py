@@ -19,7 +19,7 @@ from ..common.privileges import BOOTSTRAP_OID, PUBLIC_OID
 from ..common.timestamps import EPOCH, INFINITY, Timestamp
 from .acl import Acl
 from .code_use import CodeUse
-from .dependencies import OpenSession, RoleDependencies
+from .dependencies import OpenSession, OwnedCode, RoleDependencies
 from .inheritance import Inheritance
 
 
@@ -186,6 +186,30 @@ class ObjectGroup:
     column: str | None = None
 
 
+class StrayObjects(NamedTuple):
+    """The objects of one role in a schema for which the manifest declares another owner.
+
+    The attributes after ``objects`` are read only if the schema has ``enforce_owner``.
+
+    Attributes:
+        schema: The schema's OID.
+        owner: The role's OID.
+        objects: The objects by key of ``OWNED_KINDS``, without extension members and objects that follow another.
+        sequences: The sequences that belong to columns of these objects, and change owners with them.
+        row_security: The tables whose row security does not apply to their owner.
+        locks: The number of locks that a transfer takes.
+        code: The objects that run code as their owner.
+    """
+
+    schema: int
+    owner: int
+    objects: Mapping[str, tuple[Object, ...]]
+    sequences: tuple[Object, ...] = ()
+    row_security: tuple[Object, ...] = ()
+    locks: int = 0
+    code: tuple[OwnedCode, ...] = ()
+
+
 @dataclass(frozen=True)
 class Schema:
     """A row of ``pg_namespace``. Schemas that the plan creates have negative OIDs."""
@@ -227,6 +251,7 @@ class Trigger(NamedTuple):
         owner: The OID of the table's owner.
         rows: The grantee, privilege and grantor of each entry in the table's ACL.
         drop: The statement that drops the trigger.
+        function_oid: The function's OID.
     """
 
     author: int
@@ -236,6 +261,7 @@ class Trigger(NamedTuple):
     owner: int
     rows: frozenset[tuple[int, str, int]]
     drop: str
+    function_oid: int = 0
 
 
 @dataclass(frozen=True)
@@ -402,6 +428,7 @@ class Snapshot:
         databases: The connected database and those that the manifest names, by OID.
         groups: The objects in the inspected schemas.
         named: The objects outside schemas that entries name, other than schemas and databases, in one group each.
+        stray_objects: The objects that do not belong to the declared owner of their schema.
         default_acls: The default privileges.
         triggers: The triggers whose function has a different owner than their table.
         code_use: Indirect access. It is read only for a nonempty plan or to explain access.
@@ -437,6 +464,7 @@ class Snapshot:
     other_databases: Mapping[str, Snapshot] = field(default_factory=dict)
     unreadable_databases: Mapping[str, str] = field(default_factory=dict)
     uninspected: Uninspected | None = None
+    stray_objects: tuple[StrayObjects, ...] = ()
     inheritance: Inheritance = field(default_factory=Inheritance, compare=False)
     extension_schemas: frozenset[int] = frozenset()
     _names: dict[str, int] = field(default_factory=dict, compare=False, repr=False)

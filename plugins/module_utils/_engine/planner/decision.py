@@ -27,11 +27,11 @@ class Differences:
         desired: The desired state, including the default privileges that wildcard entries imply.
         before: The initial snapshot. In check mode, it includes the roles that runs in other databases would create.
         with_roles: The snapshot after the plan's role changes.
-        after: ``with_roles`` after the plan's schema changes, without the objects that DROP OWNED removes.
+        after: ``with_roles`` after the changes in ``schemas``, without the objects that DROP OWNED removes.
         retiring: The roles that the plan drops.
         roles: The changes to roles and their attributes, settings, comments and passwords.
         members: The changes to memberships.
-        schemas: The schemas to create or to transfer to a new owner.
+        schemas: The schemas to create, and the schemas and objects to transfer to a new owner.
         privileges: The changes to privileges and default privileges.
         retired: The changes that retire roles.
         with_other_grantors: The objects on which a role other than the owner has granted a privilege.

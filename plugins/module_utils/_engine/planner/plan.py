@@ -16,6 +16,7 @@ from ..common.grouping import select
 from ..common.problems import INSUFFICIENT_PRIVILEGE, Problem
 from ..model.acl import Acl
 from ..model.changes import (
+    AlterOwner,
     Change,
     CreateRole,
     DropRole,
@@ -34,7 +35,8 @@ from .checks.feasibility import CheckedChanges
 from .checks.passwords import check_passwords
 from .decision import Decision, Differences
 from .diff.databases import check_databases
-from .diff.filters import OBJECT_MISSING, FilterContext, apply_filters, suppress_revokes, wait_for_owner
+from .diff.filters import ADDITIVE_OWNER, OBJECT_MISSING, FilterContext, apply_filters, suppress_revokes, wait_for_owner
+from .diff.owners import apply_owner_changes, find_owner_changes
 from .diff.privileges.acl_changes import apply_change
 from .diff.privileges.binding import bind_entries
 from .diff.privileges.bound_entries import Lookups
@@ -154,13 +156,18 @@ def find_differences(
     with_roles = apply_role_changes(snapshot, roles)
     context = FilterContext(desired, with_roles, options)
 
+    # The owners of objects, which determine their ACLs and what is left for the retirements.
+    transfers, skipped_transfers = apply_filters(find_owner_changes(desired, with_roles), context)
+    with_owners = apply_owner_changes(with_roles, transfers)
+
     # Retirements run last, but are planned now, because whatever disappears with a role needs no change of its own.
-    retirements = find_retirement_changes(desired, with_roles)
+    retirements = find_retirement_changes(desired, with_owners)
     drops, skipped_drops = apply_filters(select(retirements, DropRole), context)
     skipped += skipped_drops
     dropped = {change.role for change in select(drops, DropRole)}
     retired = [change for change in retirements if change.role in dropped]
     retiring = RetiringRoles.from_changes(retired)
+    skipped += _exclude_retired(skipped_transfers, retiring)
 
     # Memberships.
     membership_problems = check_options(desired, with_roles)
@@ -170,7 +177,7 @@ def find_differences(
     # Schemas.
     schemas, skipped_schemas = apply_filters(find_schema_changes(desired, with_roles), context)
     skipped += skipped_schemas
-    with_schemas = apply_schema_changes(with_roles, schemas)
+    with_schemas = apply_schema_changes(with_owners, schemas)
     after, schema_problems = exclude_dropped_objects(desired, with_schemas, retiring)
 
     # Privileges and default privileges.
@@ -187,7 +194,7 @@ def find_differences(
         retiring=retiring,
         roles=tuple(roles),
         members=tuple(members),
-        schemas=tuple(schemas),
+        schemas=(*schemas, *transfers),
         privileges=tuple(privileges.changes),
         retired=tuple(retired),
         with_other_grantors=tuple(privileges.with_other_grantors),
@@ -319,7 +326,10 @@ def _exclude_retired(skipped: Iterable[SkippedChange], retiring: RetiringRoles) 
 
 
 def _is_made_by_retirement(change: Change, retiring: RetiringRoles) -> bool:
-    """Return whether DROP ROLE or DROP OWNED has the effect of this change."""
+    """Return whether a retirement has the effect of this change, or makes it unnecessary."""
+    if isinstance(change, AlterOwner):
+        previous = change.before.oid
+        return previous in retiring.destroyed or retiring.get_final_owner(previous) == change.owner.oid
     if isinstance(change, RemoveMember):
         return change.group.oid in retiring.roles or change.member.oid in retiring.roles
     return isinstance(change, (Revoke, RevokeDefault)) and change.grantee.oid in retiring.with_drop_owned
@@ -331,4 +341,6 @@ def _find_unneeded_overrides(desired: DesiredState, differences: Differences) ->
     for item in differences.skipped:
         if item.reason in ("mode", "unknown_kind") and isinstance(item.change, (Revoke, RevokeDefault)):
             with_backlog.add(item.change.grantee.name)
+        elif item.reason == ADDITIVE_OWNER and isinstance(item.change, AlterOwner):
+            with_backlog.add(item.change.before.name)
     return tuple(name for name, role in desired.roles.items() if role.additive and name not in with_backlog)

@@ -8,11 +8,22 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Sequence
+from collections.abc import Collection, Iterator, Sequence
 from dataclasses import dataclass, replace
 
 from ..common.grouping import select
-from ..model.changes import Change, DropOwned, Plan, Revoke, RevokeDefault, SetConfig, SkippedChange
+from ..common.problems import Problem
+from ..model.changes import (
+    AlterOwner,
+    Change,
+    DropOwned,
+    DropRole,
+    Plan,
+    Revoke,
+    RevokeDefault,
+    SetConfig,
+    SkippedChange,
+)
 from ..model.options import Planning, Selection
 from ..planner.decision import Decision
 from ..usage.model import UsageEvidence
@@ -43,8 +54,10 @@ class Proposal:
 
 def anticipate_first_database(decision: Decision, planning: Planning) -> Decision:
     """Adapt the preview of a task's later database to the changes that the first one will have committed."""
-    if planning.selection is Selection.ALL or planning.policy.mode != "additive":
+    if planning.selection is Selection.ALL:
         return decision
+    if planning.policy.mode != "additive":
+        return replace(decision, problems=(*decision.problems, *_check_late_transfers(decision.plan.changes)))
     # The new roles will exist, and this mode does not alter existing roles.
     changes = []
     skipped = list(decision.plan.skipped)
@@ -54,6 +67,20 @@ def anticipate_first_database(decision: Decision, planning: Planning) -> Decisio
         else:
             changes.append(change)
     return replace(decision, plan=replace(decision.plan, changes=tuple(changes), skipped=tuple(skipped)))
+
+
+def _check_late_transfers(changes: Sequence[Change]) -> Iterator[Problem]:
+    """Yield a problem for each transfer of objects that a retirement would already have reassigned or dropped."""
+    retired = {change.role.oid for change in select(changes, DropRole)}
+    for change in select(changes, AlterOwner):
+        if change.before.oid in retired:
+            name = change.before.name
+            message = (
+                f'cannot transfer the objects of role "{name}" in schema "{change.schema}", because the plan of the '
+                "first database retires that role"
+            )
+            hint = "Retire the role in a later run."
+            yield Problem(path=change.source, role=name, message=message, hint=hint, code="drop_blocked")
 
 
 def select_changes(changes: Sequence[Change], selection: Selection) -> tuple[Change, ...]:

@@ -14,6 +14,7 @@ from typing import Any
 from ..common.grouping import select
 from ..model.changes import (
     AddMember,
+    AlterOwner,
     AlterRole,
     AlterSchemaOwner,
     Change,
@@ -68,6 +69,7 @@ def _count_changes(changes: Sequence[Change]) -> dict[str, dict[str, int]]:
             "created": len(select(changes, CreateSchema)),
             "owner_changed": len(select(changes, AlterSchemaOwner)),
         },
+        "objects": {"owner_changed": sum(change.object_count for change in select(changes, AlterOwner))},
         "grants": {
             "granted": _sum_privileges(select(changes, Grant)),
             "revoked": _sum_privileges(select(changes, Revoke)),

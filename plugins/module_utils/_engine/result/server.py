@@ -40,6 +40,9 @@ def list_names(snapshot: Snapshot) -> list[str]:
     for group in (*snapshot.groups, *snapshot.named):
         names.append(group.column or "")
         names.extend(item.label for item in group.members.objects())
+    for stray in snapshot.stray_objects:
+        for objects in stray.objects.values():
+            names.extend(item.label for item in objects)
     for database, other in snapshot.other_databases.items():
         names.append(database)
         for dependency in other.role_dependencies.dependencies:

@@ -17,7 +17,7 @@ from typing import Any, NamedTuple
 from ..common.names import describe_object
 from ..common.privileges import KINDS, sort_privileges
 from ..common.problems import join_names
-from ..model.changes import Change, Grant, GrantDefault, Revoke, RevokeDefault, SkippedChange, SkippedEntry
+from ..model.changes import AlterOwner, Change, Grant, GrantDefault, Revoke, RevokeDefault, SkippedChange, SkippedEntry
 from ..model.snapshot import Object
 from ..model.statement import SHOWN
 from ..planner.diff.filters import UNMANAGED_PRIVILEGE
@@ -25,7 +25,7 @@ from ..planner.sql.order import format_sql
 
 _KIND_RANKS = {kind: rank for rank, kind in enumerate(KINDS)}
 
-#: The largest number of objects with unmanaged privileges that are still listed individually.
+#: The largest number of objects with unmanaged privileges, or with another owner, that are still listed individually.
 _MAX_UNMANAGED_OBJECTS = 200
 
 
@@ -86,8 +86,13 @@ def list_skipped_changes(skipped: Sequence[SkippedChange], *, brief: bool) -> Sk
     """
     grouped_reasons = find_grouped_reasons(skipped)
     parts: list[_Part] = []
+    stray_objects = sum(item.change.object_count for item in skipped if isinstance(item.change, AlterOwner))
     for item in skipped:
-        parts += _split_change(item, brief=brief or item.reason in grouped_reasons)
+        if isinstance(item.change, AlterOwner):
+            grouped = brief or stray_objects > _MAX_UNMANAGED_OBJECTS
+            parts += _split_transfer(item.change, item.reason, brief=brief, grouped=grouped)
+        else:
+            parts += _split_change(item, brief=brief or item.reason in grouped_reasons)
     return SkippedItems(parts)
 
 
@@ -124,6 +129,18 @@ def _split_change(skipped: SkippedChange, *, brief: bool) -> Iterator[_Part]:
         yield whole._replace(name=item.label, only=item)
 
 
+def _split_transfer(change: AlterOwner, reason: str, *, brief: bool, grouped: bool) -> Iterator[_Part]:
+    """Yield a part for each object or, if ``grouped``, for each kind. Its change is limited to those objects."""
+    for target in change.targets:
+        batches: Iterable[tuple[Object, ...]] = [target.objects]
+        if not grouped or len(target.objects) <= SHOWN:
+            batches = zip(target.objects)
+        for objects in batches:
+            name = join_names([item.label for item in objects[:SHOWN]], len(objects))
+            limited = replace(change, targets=(target._replace(objects=objects),))
+            yield _Part(limited, reason, brief, change.owner.name, target.kind, target.schema, name)
+
+
 def _rank_part(part: _Part) -> tuple[Any, ...]:
     """Return a sort key that is independent of the catalog's row order, which every GRANT changes."""
     kind_rank = _KIND_RANKS.get(part.kind, len(_KIND_RANKS))
@@ -140,6 +157,12 @@ def _make_item(part: _Part) -> dict[str, Any]:
     if isinstance(change, SkippedEntry):
         name = Grant.result_name if change.grants else Revoke.result_name
         sql = ""
+    elif isinstance(change, AlterOwner):
+        name = change.result_name
+        sql = _format_transfer(change)
+        target["owner"] = change.before.name
+        if change.object_count > SHOWN and not part.brief:
+            target["names"] = [item.label for item in change.targets[0].objects]
     else:
         name = change.result_name
         sql = format_sql(change, brief=part.brief)
@@ -151,3 +174,12 @@ def _make_item(part: _Part) -> dict[str, Any]:
         "sql": sql,
         "reason": part.reason,
     }
+
+
+def _format_transfer(change: AlterOwner) -> str:
+    """Return the statements for the first objects of a change from ``_split_transfer``."""
+    (target,) = change.targets
+    sql = format_sql(replace(change, targets=(target._replace(objects=target.objects[:SHOWN]),)))
+    if len(target.objects) > SHOWN:
+        sql += f" /* and {len(target.objects) - SHOWN} more */"
+    return sql

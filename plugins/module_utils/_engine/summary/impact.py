@@ -25,6 +25,7 @@ from .effective import list_effective_facts, list_role_names, omit_implied_by_pu
 from .events import list_authentication_changes, list_events
 from .grouping import Fact, Inventory, merge_facts
 from .lines import MEMBERSHIP, Action, PlanLine, PrivilegeLine
+from .owners import list_transfers
 from .statements import find_unreported, list_statement_facts
 
 _ACTIONS = list(Action)
@@ -119,7 +120,7 @@ def list_plan_lines(changes: Sequence[Change], before: Snapshot, impact: Impact)
     """Return all lines about a plan's changes, unsorted. ``before`` is the snapshot before the plan."""
     # Effective access is compared only in the connected database.
     elsewhere = list_statement_facts(change for change in changes if change.database is not None)
-    return [*impact.lines, *merge_facts(elsewhere), *list_events(changes, before)]
+    return [*impact.lines, *merge_facts(elsewhere), *list_events(changes, before), *list_transfers(changes, before)]
 
 
 def sort_lines(lines: Iterable[PlanLine]) -> list[PlanLine]:

@@ -54,6 +54,8 @@ def _quote(name: str) -> str:
 
 def pluralize(noun: str, count: int) -> str:
     """Return a regular noun in the plural if ``count`` is greater than one."""
-    if count > 1:
-        return f"{noun}s"
-    return noun
+    if count <= 1:
+        return noun
+    if noun.endswith("s"):
+        return f"{noun}es"
+    return re.sub("(?<=[^aeiou])y$", "ie", noun) + "s"

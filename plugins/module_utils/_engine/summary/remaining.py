@@ -13,16 +13,19 @@ from collections.abc import Iterable, Iterator, Sequence
 
 from ..common.grouping import select
 from ..common.problems import escape_invisible
-from ..model.changes import SetConfig, SkippedChange
+from ..model.changes import AlterOwner, SetConfig, SkippedChange
+from ..model.snapshot import Snapshot
 from .events import name_setting
 from .lines import Action, EventLine, Tenses
 from .names import join_roles
+from .owners import list_stray_objects
 
 
-def list_remaining_lines(skipped: Sequence[SkippedChange], notes: Iterable[str]) -> list[EventLine]:
-    """Return the lines about settings that override the manifest's, and one for each of the plan's notes."""
+def list_remaining_lines(skipped: Sequence[SkippedChange], notes: Iterable[str], before: Snapshot) -> list[EventLine]:
+    """Return the lines about objects with the wrong owner and overridden settings, and one for each plan note."""
     changes = [item.change for item in skipped]
-    lines = list(_list_overrides(select(changes, SetConfig)))
+    lines = list_stray_objects(select(changes, AlterOwner), before)
+    lines += _list_overrides(select(changes, SetConfig))
     for note in notes:
         lines.append(EventLine(Action.REMAIN, escape_invisible(note), Tenses("", "")))
     return lines

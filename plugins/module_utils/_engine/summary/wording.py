@@ -175,7 +175,7 @@ def _name_objects(line: PrivilegeLine) -> str:
         return ""
     if line.form.future:
         return _name_future_objects(line)
-    objects = _name_existing_objects(line.form.kind, line.objects)
+    objects = name_existing_objects(line.form.kind, line.objects)
     if line.columns:
         noun = pluralize("column", len(line.columns))
         return f"{noun} {', '.join(quote_name(column) for column in line.columns)} of {objects}"
@@ -196,7 +196,8 @@ def _name_future_objects(line: PrivilegeLine) -> str:
     return f"future {_get_noun(kind)}s{where} (created by {creators})"
 
 
-def _name_existing_objects(kind: str, objects: Sequence[SchemaObjects]) -> str:
+def name_existing_objects(kind: str, objects: Sequence[SchemaObjects]) -> str:
+    """Return a phrase for objects of one kind, which is abbreviated where they make up most of a schema."""
     noun = _get_noun(kind)
     if kind == "schema":
         names = objects[0].names

@@ -50,7 +50,7 @@ class DatabaseResult:
         self._redactor = db.journal.redactor
         self._applied = not db.settings.check_mode
         self._lines = self._collect_lines(outcomes, problems)
-        self._summary_lines = [*self._lines, *list_remaining_lines(main.plan.skipped, main.plan.notes)]
+        self._summary_lines = [*self._lines, *list_remaining_lines(main.plan.skipped, main.plan.notes, main.snapshot)]
         self._schemas = {schema.name for schema in (main.after or main.snapshot).schemas.values()}
         self._body = self._render(MAX_SUMMARY_LENGTH)
 

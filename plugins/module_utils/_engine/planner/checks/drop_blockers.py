@@ -21,7 +21,7 @@ from ...common.grouping import select
 from ...common.privileges import BOOTSTRAP_OID, PUBLIC_OID
 from ...common.problems import MAX_LISTED_NAMES, Problem, join_names
 from ...model.acl import Acl
-from ...model.changes import AlterSchemaOwner, Change, DropRole, RemoveMember
+from ...model.changes import AlterOwner, AlterSchemaOwner, Change, DropOwned, DropRole, RemoveMember
 from ...model.dependencies import (
     ACL,
     INITIAL_ACL,
@@ -108,6 +108,8 @@ class _BlockerFinder:
         self._retiring = RetiringRoles.from_changes(changes)
         self._dependencies = group_by_role(state.role_dependencies.dependencies)
         self._transferred_schemas = {("pg_namespace", change.oid, 0) for change in select(changes, AlterSchemaOwner)}
+        self._previous_owners = {change.before.oid for change in select(changes, AlterOwner)}
+        self._destroyed = {change.role.oid: change for change in select(changes, DropOwned) if change.database is None}
 
         # Before PostgreSQL 16, a membership does not depend on its grantor.
         self._granted_memberships: dict[int, list[Membership]] = defaultdict(list)
@@ -143,6 +145,8 @@ class _BlockerFinder:
         if new_owner is not None:
             yield from self._check_superuser_objects(drop, new_owner)
             yield from self._check_subscriptions(drop, new_owner)
+        elif role.oid in self._retiring.with_drop_owned and role.oid in self._previous_owners:
+            yield from self._check_partial_transfer(drop)
         elif role.oid in self._retiring.with_drop_owned:
             yield from self._check_dependent_objects(drop)
         yield from self._check_sessions(drop)
@@ -315,6 +319,16 @@ class _BlockerFinder:
             )
             statement = compose("CREATE USER MAPPING FOR {} SERVER {} OPTIONS (...)", new_owner, subscription.server)
             yield _report(drop, message, f"Run {statement} with the user and password for the publisher.", label)
+
+    def _check_partial_transfer(self, drop: DropRole) -> Iterator[Problem]:
+        """Refuse to drop some objects of a role while others are transferred, because those may depend on them."""
+        change = self._destroyed[drop.role.oid]
+        if change.destroyed_count:
+            message = (
+                f'cannot both transfer objects of role "{drop.role.name}" and drop its other objects in one plan: '
+                f"{join_names(change.destroyed, change.destroyed_count)}"
+            )
+            yield _report(drop, message, "Set reassign_owned_to, or retire the role in a later run.")
 
     def _check_dependent_objects(self, drop: DropRole) -> Iterator[Problem]:
         count, dependents = self._state.role_dependencies.dependents.get(drop.role.oid, (0, ()))

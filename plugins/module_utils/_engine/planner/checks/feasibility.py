@@ -16,7 +16,18 @@ from typing import NamedTuple
 
 from ...common.grouping import select
 from ...common.problems import INSUFFICIENT_PRIVILEGE, Problem, escape_invisible
-from ...model.changes import AddMember, Change, DropRole, Grant, RemoveMember, Revoke, SetConfig, SkippedChange, Target
+from ...model.changes import (
+    AddMember,
+    AlterOwner,
+    Change,
+    DropRole,
+    Grant,
+    RemoveMember,
+    Revoke,
+    SetConfig,
+    SkippedChange,
+    Target,
+)
 from ...model.desired_state import DesiredState
 from ...model.options import PolicyOptions
 from ...model.snapshot import RoleRef, Snapshot
@@ -26,13 +37,14 @@ from ..diff.privileges.columns import merge_columns, preserve_column_privileges
 from ..diff.warnings import limit_warnings
 from .drop_blockers import find_drop_blockers
 from .guards.self_protection import check_admin_settings, check_protected_roles
-from .new_owners import annotate_reassignments, check_new_owners
+from .new_owners import annotate_reassignments, annotate_transfers, check_new_owners, check_transfers
 from .other_databases import add_other_databases, check_other_databases
 from .permissions.authority import Authority
 from .permissions.defaults import authorize_defaults
 from .permissions.grantors import resolve_grant_chains
 from .permissions.hints import harmonize_hints
 from .permissions.memberships import authorize_members
+from .permissions.owners import authorize_transfers
 from .permissions.privileges import authorize_privileges, describe_target
 from .permissions.retirements import check_retirement_permissions
 from .permissions.roles import check_roles
@@ -74,6 +86,9 @@ def check_feasibility(differences: Differences, policy: DesiredState, options: P
 
     schemas, denied = authorize_schemas(differences.schemas, with_roles, memberships.authority)
     problems += denied
+    if select(schemas, AlterOwner):
+        schemas, denied = authorize_transfers(schemas, after, memberships.authority.with_changes([], after))
+        problems += denied
     problems += differences.object_problems
 
     authority = memberships.authority.with_changes(differences.privileges, after)
@@ -98,6 +113,8 @@ def check_feasibility(differences: Differences, policy: DesiredState, options: P
     privileges = merge_columns(defaults.changes)
     changes = (*differences.roles, *memberships.changes, *schemas, *privileges, *differences.retired)
     changes = annotate_reassignments(changes, after, authority)
+    changes = annotate_transfers(changes, after, authority)
+    problems += check_transfers(changes)
     changes = add_other_databases(changes, after)
     problems += _check_retirements(changes, differences.before, after, authority)
     problems += _find_invalid_names(changes)
@@ -161,6 +178,8 @@ def _collect_names(changes: Iterable[Change]) -> set[str]:
     for change in changes:
         if isinstance(change, SetConfig):
             names.add(change.name)
+        elif isinstance(change, AlterOwner):
+            targets.update((id(target.objects), target) for target in change.targets)
         for value in vars(change).values():
             value_type = type(value)  # Cheaper than isinstance(), and this runs for every field of every change.
             if value_type is RoleRef:

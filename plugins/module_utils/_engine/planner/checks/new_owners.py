@@ -4,7 +4,7 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Find code that would run as the new owner after REASSIGN OWNED.
+"""Find code that would run as the new owner after REASSIGN OWNED or ALTER ... OWNER TO.
 
 A SECURITY DEFINER routine, a view or a rule exposes its owner's privileges to every role that can use it. PostgreSQL
 also calls some functions implicitly as the owner of a table (``AUTOMATIC``). Nothing runs as the owner of a schema, so
@@ -15,17 +15,17 @@ from __future__ import annotations
 
 import hashlib
 from collections import defaultdict
-from collections.abc import Iterable, Sequence, Set
+from collections.abc import Iterable, Mapping, Sequence, Set
 from dataclasses import replace
 
 from ...common.grouping import select
 from ...common.privileges import PUBLIC_OID
 from ...common.problems import Problem, join_names
-from ...model.changes import Change, DropRole, ReassignedCode, ReassignOwned
+from ...model.changes import AlterOwner, Change, DropRole, ReassignedCode, ReassignOwned
 from ...model.dependencies import AUTOMATIC, OwnedCode, Row
 from ...model.memberships import Memberships
 from ...model.quoting import quote, to_text
-from ...model.snapshot import Snapshot
+from ...model.snapshot import RoleRef, Snapshot
 from .permissions.authority import Authority
 from .remaining_acls import RevokedEntries, find_granted_rows
 
@@ -71,7 +71,7 @@ def annotate_reassignments(changes: Sequence[Change], state: Snapshot, authority
     annotated = []
     for change in changes:
         if isinstance(change, ReassignOwned):
-            change = replace(change, escalation=_describe_escalation(change, state, authority))
+            change = replace(change, escalation=_describe_escalation(change.role, change.new_owner, state, authority))
             change = attach_code(change, state, changes)
         annotated.append(change)
     return tuple(annotated)
@@ -85,32 +85,92 @@ def attach_code(change: ReassignOwned, state: Snapshot, changes: Sequence[Change
         state: The snapshot of the database in which it runs.
         changes: All changes of the plan, which determine who can use the code afterward.
     """
-    trusted = {change.role.oid, change.new_owner.oid}
-    trusted.update(drop.role.oid for drop in select(changes, DropRole))
-    trusted.update(role.oid for role in state.roles.values() if role.superuser)
-
-    transferred = _list_transferred_code(change, state, trusted)
+    trusted = {change.role.oid, change.new_owner.oid} | _find_trusted_roles(changes, state)
+    table_creators = _find_table_creators(state, trusted) if change.escalation else None
+    owned = [code for code in state.role_dependencies.code if code.role == change.role.oid]
+    transferred = _list_transferred_code(owned, trusted, table_creators)
     if not any(code.kind for code in transferred):
         return replace(change, code=(), code_hash="")
     if change.database is not None:
         changes = ()  # The plan's grants and revokes apply to the connected database.
-    groups = _group_by_users(transferred, trusted, changes, state)
+    groups = _group_by_users(transferred, trusted, RevokedEntries(changes), find_granted_rows(changes), state)
     return replace(change, code=groups, code_hash=_hash_code(transferred))
 
 
-def _list_transferred_code(change: ReassignOwned, state: Snapshot, trusted: Set[int]) -> list[OwnedCode]:
-    """Return the role's code. Implicitly called code counts only if the new owner is more privileged than the role."""
-    table_creators: Set[int] = frozenset()
-    if change.escalation:
-        table_creators = _find_table_creators(state, trusted)
+def annotate_transfers(changes: Sequence[Change], state: Snapshot, authority: Authority) -> tuple[Change, ...]:
+    """Return the changes, with the code that each transfer of objects involves and the privileges that it gains."""
+    if not select(changes, AlterOwner):
+        return tuple(changes)
+    annotator = _TransferAnnotator(changes, state, authority)
+    return tuple(annotator.annotate(change) if isinstance(change, AlterOwner) else change for change in changes)
 
+
+class _TransferAnnotator:
+    """Assesses the transfers of one plan. Unlike a retired role, the previous owner remains and is not trusted."""
+
+    def __init__(self, changes: Sequence[Change], state: Snapshot, authority: Authority) -> None:
+        self._state = state
+        self._authority = authority
+        self._trusted = _find_trusted_roles(changes, state)
+        self._table_creators = _find_table_creators(state, self._trusted)
+        self._revoked = RevokedEntries(changes)
+        self._granted = find_granted_rows(changes)
+        self._code = {(state.schemas[item.schema].name, item.owner): item.code for item in state.stray_objects}
+
+    def annotate(self, change: AlterOwner) -> AlterOwner:
+        """Return the change with ``escalation``, ``acts_as_owner``, ``code`` and ``code_hash`` set."""
+        old = change.before.oid
+        new = change.owner.oid
+        acts_as_owner = self._authority.has_privileges_of(old, new) or self._authority.can_set_role(old, new)
+        escalation = _describe_escalation(change.before, change.owner, self._state, self._authority)
+        change = replace(change, escalation=escalation, acts_as_owner=acts_as_owner)
+
+        trusted = self._trusted | {new}
+        table_creators = self._table_creators if escalation or not acts_as_owner else None
+        owned = [_substitute_owner(code, new) for code in self._code[change.schema, old]]
+        transferred = _list_transferred_code(owned, trusted, table_creators)
+        if not any(code.kind for code in transferred):
+            return change
+        groups = _group_by_users(transferred, trusted, self._revoked, self._granted, self._state)
+        # The new owner's OID is left out of the hash, because the role may not exist yet.
+        return replace(change, code=groups, code_hash=_hash_code(self._code[change.schema, old]))
+
+
+def _substitute_owner(code: OwnedCode, new_owner: int) -> OwnedCode:
+    """Return code with the ACL entries that a transfer leaves. The authors of implicitly called code stay the same."""
+    if code.rows is None:
+        return code
+    rows = set()
+    for grantee, privilege, grantor in code.rows:
+        if grantee == code.role and code.kind not in AUTOMATIC:
+            grantee = new_owner
+        rows.add((grantee, privilege, new_owner if grantor == code.role else grantor))
+    return code._replace(rows=frozenset(rows))
+
+
+def _find_trusted_roles(changes: Sequence[Change], state: Snapshot) -> set[int]:
+    """Return the roles that cannot gain privileges through code: superusers, and the roles that the plan drops."""
+    trusted = {drop.role.oid for drop in select(changes, DropRole)}
+    trusted.update(role.oid for role in state.roles.values() if role.superuser)
+    return trusted
+
+
+def _list_transferred_code(
+    owned: Iterable[OwnedCode], trusted: Set[int], table_creators: Set[int] | None
+) -> list[OwnedCode]:
+    """Return the code to assess.
+
+    Args:
+        owned: The code of the previous owner.
+        trusted: The roles that gain nothing by using it.
+        table_creators: The result of ``_find_table_creators``, or None if the new owner is not more privileged than
+            the previous one. Implicitly called code does not count then.
+    """
     transferred = []
-    for code in state.role_dependencies.code:
-        if code.role != change.role.oid:
-            continue
+    for code in owned:
         if code.kind not in AUTOMATIC:
             transferred.append(code)
-        elif change.escalation:
+        elif table_creators is not None:
             authors = _find_untrusted_authors(code, trusted, table_creators)
             if authors:
                 transferred.append(code._replace(rows=authors))
@@ -153,11 +213,13 @@ def _hash_code(transferred: Iterable[OwnedCode]) -> str:
 
 
 def _group_by_users(
-    transferred: Sequence[OwnedCode], trusted: Set[int], changes: Sequence[Change], state: Snapshot
+    transferred: Sequence[OwnedCode],
+    trusted: Set[int],
+    revoked: RevokedEntries,
+    granted: Mapping[tuple[str, int], set[Row]],
+    state: Snapshot,
 ) -> tuple[ReassignedCode, ...]:
     """Group objects by kind, schema and the roles that can use them after the changes. Dangerous groups come first."""
-    revoked = RevokedEntries(changes)
-    granted = find_granted_rows(changes)
     names: dict[ReassignedCode, list[str]] = defaultdict(list)
     for code in transferred:
         if not code.kind:
@@ -205,7 +267,7 @@ def check_new_owners(changes: Sequence[Change]) -> list[Problem]:
 def _report_escalation(change: ReassignOwned, dangerous: Sequence[ReassignedCode]) -> Problem:
     kind = dangerous[0].kind
     name = dangerous[0].names[0]
-    remedy = _REMEDIES.get(kind, _DEFAULT_REMEDY).format(name=name, owner=to_text(quote(change.new_owner)))
+    remedy = _suggest_remedy(dangerous[0], change.new_owner)
     location = "" if change.database is None else f' in database "{change.database}"'
     objects = join_names([str(group) for group in dangerous], comma="; ")
     message = (
@@ -222,12 +284,57 @@ def _report_escalation(change: ReassignOwned, dangerous: Sequence[ReassignedCode
     )
 
 
-def _describe_escalation(change: ReassignOwned, state: Snapshot, authority: Authority) -> str | None:
-    """Return a phrase for a capability that the new owner has and the retired role lacks, or None."""
-    if authority.is_superuser(change.role.oid):
+def _suggest_remedy(code: ReassignedCode, new_owner: RoleRef) -> str:
+    return _REMEDIES.get(code.kind, _DEFAULT_REMEDY).format(name=code.names[0], owner=to_text(quote(new_owner)))
+
+
+def check_transfers(changes: Sequence[Change]) -> list[Problem]:
+    """Return a problem for each transfer whose code would let other roles bypass object privileges."""
+    problems = []
+    for change in select(changes, AlterOwner):
+        dangerous = [group for group in change.code if group.elevates]
+        if change.escalation is not None and dangerous:
+            owner = f'"{change.owner.name}", which {change.escalation},'
+            hint = f"Choose a different owner, or {_suggest_remedy(dangerous[0], change.owner)} first."
+            problems.append(_report_transfer(change, dangerous, owner, hint, "unsafe_owner"))
+    return problems
+
+
+def find_transfer_guards(changes: Sequence[Change]) -> list[Problem]:
+    """Return a problem for each transfer whose code would expose the privileges of an ordinary new owner.
+
+    A retirement is a single decision, but ``enforce_owner`` applies to every run. Without this guard, any role with
+    CREATE on the schema could have a scheduled run give its SECURITY DEFINER function to the schema's owner.
+    """
+    problems = []
+    for change in select(changes, AlterOwner):
+        dangerous = [group for group in change.code if group.elevates]
+        if dangerous and not change.acts_as_owner:
+            hint = "Review the code, and approve the plan with the plan option."
+            problems.append(_report_transfer(change, dangerous, f'"{change.owner.name}"', hint, "unsafe_plan"))
+    return problems
+
+
+def _report_transfer(
+    change: AlterOwner, dangerous: Sequence[ReassignedCode], owner: str, hint: str, code: str
+) -> Problem:
+    objects = join_names([str(group) for group in dangerous], comma="; ")
+    return Problem(
+        path=change.source,
+        role=change.owner.name,
+        object=f"{dangerous[0].kind} {dangerous[0].names[0]}",
+        message=f'other roles could use the privileges of {owner} through code of "{change.before.name}": {objects}',
+        hint=hint,
+        code=code,
+    )
+
+
+def _describe_escalation(previous: RoleRef, new_owner: RoleRef, state: Snapshot, authority: Authority) -> str | None:
+    """Return a phrase for a capability that the new owner has and the previous one lacks, or None."""
+    if authority.is_superuser(previous.oid):
         return None
-    existing = _list_capabilities(change.role.oid, state, authority)
-    for capability in _list_capabilities(change.new_owner.oid, state, authority):
+    existing = _list_capabilities(previous.oid, state, authority)
+    for capability in _list_capabilities(new_owner.oid, state, authority):
         if capability not in existing:
             return capability
     return None

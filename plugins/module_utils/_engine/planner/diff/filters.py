@@ -17,6 +17,7 @@ from dataclasses import dataclass, replace
 from ...common.patterns import matches_any
 from ...common.privileges import API_ROLES, BOOTSTRAP_OID, KINDS, PUBLIC_OID, SHARED_KINDS, is_predefined, is_provider
 from ...model.changes import (
+    AlterOwner,
     AlterRole,
     AlterSchemaOwner,
     Change,
@@ -39,6 +40,7 @@ from ...model.snapshot import RoleRef, Snapshot
 
 OBJECT_MISSING = "object_missing"
 UNMANAGED_PRIVILEGE = "unmanaged_privilege"
+ADDITIVE_OWNER = "additive_owner"
 
 
 @dataclass(frozen=True)
@@ -87,6 +89,8 @@ def find_reason(change: Change, context: FilterContext) -> str | None:
         reason = _filter_member_removal(change, context)
     elif isinstance(change, RoleChange):
         reason = _filter_role_change(change, context)
+    elif isinstance(change, AlterOwner):
+        reason = _filter_transfer(change, context)
     elif isinstance(change, Grant) and change.target.extension:
         reason = "extension"  # Wildcards do not match extension members.
     return reason or _filter_by_mode(change, context.options)
@@ -113,7 +117,7 @@ def _filter_by_mode(change: Change, options: PolicyOptions) -> str | None:
     if options.mode == "adopt":
         if isinstance(change, DropRole):
             return "mode"
-        if isinstance(change, AlterSchemaOwner) and not options.adopt_schema_owners:
+        if isinstance(change, (AlterSchemaOwner, AlterOwner)) and not options.adopt_schema_owners:
             return "mode"
     return None
 
@@ -168,6 +172,24 @@ def _filter_member_removal(change: RemoveMember, context: FilterContext) -> str 
         return "unmanaged_membership"
     if change.member.oid in context.snapshot.running_as:
         return "self_protection"
+    return None
+
+
+def _filter_transfer(change: AlterOwner, context: FilterContext) -> str | None:
+    """Filter a transfer, which takes away all privileges of the previous owner on the objects."""
+    if not change.enforced:
+        return "other_owner"
+    name = change.before.name
+    declared = context.desired.roles.get(name)
+    if declared is None and is_provider(name):
+        return "provider"
+    previous = context.snapshot.roles.get(change.before.oid)
+    if previous is None or previous.superuser:
+        return None  # It loses nothing.
+    if declared is not None and declared.additive:
+        return ADDITIVE_OWNER
+    if is_ignored(name, context.desired):
+        return "ignored_owner"
     return None
 
 

@@ -17,7 +17,7 @@ from ...common.privileges import SHARED_KINDS
 from ...model import acl
 from ...model.acl import Acl, MutableEntries
 from ...model.acl_lookup import list_shared_groups
-from ...model.changes import AlterSchemaOwner, Change, Grant, Revoke
+from ...model.changes import AlterOwner, AlterSchemaOwner, Change, Grant, Revoke
 from ...model.snapshot import Object, ObjectGroup, Snapshot
 from ..checks.permissions.authority import Authority
 from ..diff.privileges.acl_changes import list_entries
@@ -27,10 +27,10 @@ from ..diff.roles.retirements import RetiringRoles
 ObjectEntries = dict[Optional[str], MutableEntries]
 
 #: A change that modifies the ACL of an object.
-AclChange = Union[AlterSchemaOwner, Grant, Revoke]
+AclChange = Union[AlterSchemaOwner, AlterOwner, Grant, Revoke]
 
-#: An object with its type.
-_ObjectKey = tuple[str, Object]
+#: The type and OID of an object.
+_ObjectKey = tuple[str, int]
 
 
 class EquivalentObjects(NamedTuple):
@@ -60,6 +60,7 @@ def order_as_statements(changes: Sequence[Change]) -> list[AclChange]:
 
     ordered: list[AclChange] = []
     ordered += select(changes, AlterSchemaOwner)
+    ordered += select(changes, AlterOwner)
     ordered += [grant for grant in grants if not grant.late]
     ordered += revokes
     ordered += [grant for grant in grants if grant.late]
@@ -68,7 +69,7 @@ def order_as_statements(changes: Sequence[Change]) -> list[AclChange]:
 
 def affects_connected_database(change: AclChange) -> bool:
     """Return whether a change applies to an object in the connected database, or to a shared object."""
-    if isinstance(change, AlterSchemaOwner):
+    if isinstance(change, (AlterSchemaOwner, AlterOwner)):
         return True
     return change.database is None or change.target.kind in SHARED_KINDS
 
@@ -86,7 +87,7 @@ def group_equivalent_objects(
     positions = _index_changes(changes)
     groups = [*list_shared_groups(state), *state.groups]
     if not unchanged:
-        changed_kinds = {kind for kind, _item in positions}
+        changed_kinds = {kind for kind, _oid in positions}
         groups = [group for group in groups if group.kind in changed_kinds]
     acls = _intern_acls(groups)
     column_acls = _index_column_acls(groups, acls)
@@ -98,10 +99,10 @@ def group_equivalent_objects(
         schema = None if group.schema is None else state.schemas[group.schema].name
         group_key = (group.kind, schema, group.owner, group.extension, group.acl.explicit, id(group_acl))
         for item in group.members.objects():
-            item_positions = tuple(positions.get((group.kind, item), ()))
+            item_positions = tuple(positions.get((group.kind, item.oid), ()))
             if not item_positions and not unchanged:
                 continue
-            on_columns = column_acls.get((group.kind, item), {})
+            on_columns = column_acls.get((group.kind, item.oid), {})
             columns_key = frozenset((column, id(column_acl)) for column, column_acl in on_columns.items())
             key = (group_key, item_positions, columns_key)
             if key not in equivalents:
@@ -116,10 +117,13 @@ def _index_changes(changes: Sequence[AclChange]) -> dict[_ObjectKey, list[int]]:
     positions: dict[_ObjectKey, list[int]] = defaultdict(list)
     for position, change in enumerate(changes):
         if isinstance(change, AlterSchemaOwner):
-            positions["schema", Object(change.oid, change.name)].append(position)
+            positions["schema", change.oid].append(position)
+        elif isinstance(change, AlterOwner):
+            for kind, item in change.list_objects():
+                positions[kind, item.oid].append(position)
         else:
             for item in change.target.objects:
-                positions[change.target.kind, item].append(position)
+                positions[change.target.kind, item.oid].append(position)
     return positions
 
 
@@ -138,7 +142,7 @@ def _index_column_acls(groups: Iterable[ObjectGroup], acls: Iterable[Acl]) -> di
     for group, group_acl in zip(groups, acls):
         if group.column is not None:
             for item in group.members.objects():
-                column_acls[group.kind, item][group.column] = group_acl
+                column_acls[group.kind, item.oid][group.column] = group_acl
     return column_acls
 
 
@@ -173,8 +177,9 @@ class AclProjector:
         owner = objects.group.owner
         by_column: ObjectEntries = {column: dict(current.entries) for column, current in objects.acls.items()}
         for change in changes:
-            if isinstance(change, AlterSchemaOwner):
-                by_column = {None: acl.change_owner(by_column[None], owner, change.owner.oid)}
+            if isinstance(change, (AlterSchemaOwner, AlterOwner)):
+                for column, entries in by_column.items():
+                    by_column[column] = acl.change_owner(entries, owner, change.owner.oid)
                 owner = change.owner.oid
             elif isinstance(change, Grant):
                 self._grant(by_column, owner, change)

@@ -14,7 +14,7 @@ from dataclasses import replace
 from ...common.grouping import select
 from ...common.privileges import SHARED_KINDS
 from ...model.acl import Acl, drop_roles
-from ...model.changes import AlterSchemaOwner, Change, CreateSchema, Grant, Plan, Revoke
+from ...model.changes import AlterOwner, AlterSchemaOwner, Change, CreateSchema, Grant, Plan, Revoke
 from ...model.desired_state import DesiredState
 from ...model.snapshot import Database, DefaultAcl, ObjectGroup, ObjectList, Schema, Snapshot
 from ..checks.permissions.authority import Authority
@@ -82,9 +82,11 @@ def _partition_groups(
 
     The unit is an object type within a schema, so that a table and its columns are projected together.
     """
-    targeted = set()
+    targeted: set[tuple[str, str | None]] = set()
     for change in changes:
-        if not isinstance(change, AlterSchemaOwner):
+        if isinstance(change, AlterOwner):
+            targeted.update((kind, change.schema) for kind, _item in change.list_objects())
+        elif not isinstance(change, AlterSchemaOwner):
             targeted.add((change.target.kind, change.target.schema))
 
     groups = (*state.groups, *state.named)

@@ -28,7 +28,7 @@ from ...common.failure import Failure
 from ...common.grouping import group_by
 from ...common.privileges import PUBLIC_OID
 from ...common.problems import Problem
-from ...model.changes import Change, DropOwned, Grant, ReassignOwned, Revoke, Target, TransientUsage
+from ...model.changes import AlterOwner, Change, DropOwned, Grant, ReassignOwned, Revoke, Target, TransientUsage
 from ...model.dependencies import OWNER, POLICY, RoleDependencies
 from ...model.snapshot import LockTable, Snapshot
 from ...model.statement import Statement
@@ -51,12 +51,14 @@ class Locks(NamedTuple):
         reassigned: Locks on relations whose owner REASSIGN OWNED changes.
         dropped: Locks on objects that DROP OWNED drops.
         others: Locks on roles, default privileges and policies.
+        transferred: Locks on objects whose owner ALTER ... OWNER TO changes, and on their indexes.
     """
 
     named: int = 0
     reassigned: int = 0
     dropped: int = 0
     others: int = 0
+    transferred: int = 0
 
     @property
     def total(self) -> int:
@@ -66,6 +68,7 @@ class Locks(NamedTuple):
         parts = (
             (self.named, "objects named in GRANT and REVOKE"),
             (self.reassigned, "tables, indexes and other relations in REASSIGN OWNED"),
+            (self.transferred, "objects and their indexes in ALTER ... OWNER TO"),
             (self.dropped, "objects and their dependents in DROP OWNED"),
             (self.others, "roles, default privileges and policies"),
         )
@@ -129,11 +132,17 @@ def _count_in_database(
 ) -> Locks:
     reassigned = 0
     dropped = 0
+    transferred = 0
     others = _count_locked_roles(changes, version)
     for change in changes:
         if isinstance(change, TransientUsage):
             if version >= LOCKS_NAMED_OBJECTS:
                 others += 1  # Its GRANT names the schema.
+        elif isinstance(change, AlterOwner):
+            transferred += change.lock_count
+            named.difference_update(
+                (_SHARED_CATALOGS.get(kind, kind), item.oid) for kind, item in change.list_objects()
+            )
         elif isinstance(change, ReassignOwned):
             reassigned += role_dependencies.reassign_locks.get(change.role.oid, 0)
             # A relation that is both named and reassigned occupies only one entry.
@@ -142,7 +151,7 @@ def _count_in_database(
             if change.destroyed_count:
                 dropped += role_dependencies.drop_locks.get(change.role.oid, 0)
             others += _count_dependent_locks(change.role.oid, role_dependencies, database)
-    return Locks(len(named), reassigned, dropped, others)
+    return Locks(len(named), reassigned, dropped, others, transferred)
 
 
 def _count_locked_roles(changes: Iterable[Change], version: int) -> int:
@@ -240,7 +249,7 @@ def _suggest_setting(counts: Mapping[str | None, Locks], table: LockTable) -> in
 
 def _write_hint(counts: Mapping[str | None, Locks], table: LockTable) -> str:
     largest = _find_largest(counts)
-    if largest.reassigned + largest.dropped > largest.named:
+    if largest.reassigned + largest.dropped > largest.named + largest.transferred:
         alternative = "first reassign or drop some of the role's objects manually"
     else:
         alternative = "apply the manifest a few schemas at a time"

@@ -23,6 +23,7 @@ from ...model.snapshot import RoleRef
 from ...model.statement import ByKind, Section, Statement, sort_by_role
 from .defaults import compose_defaults
 from .memberships import compose_membership_grants, compose_membership_revokes, sort_into_phases
+from .owners import compose_transfers
 from .privileges import LOCKS_NAMED_OBJECTS, Inventory, compose_grants, compose_revokes
 
 
@@ -59,6 +60,7 @@ ORDER: Sequence[type[Change] | Callable[[ByKind, Inventory], Iterable[Section]]]
     _grant_memberships,
     model.CreateSchema,
     model.AlterSchemaOwner,
+    compose_transfers,
     compose_grants,
     _grant_defaults,
     _revoke_defaults,

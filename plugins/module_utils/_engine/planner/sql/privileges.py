@@ -284,7 +284,7 @@ def _compose_batch(form: _Form, assignments: _Assignments, objects: Sequence[_Na
     names = []
     distinct_changes = {}  # The objects of one target share their changes.
     for named in objects:
-        names.append(_quote_object(form.keyword, named.schema, named.item))
+        names.append(quote_object(form.keyword, named.schema, named.item))
         distinct_changes[id(named.changes)] = named.changes
 
     for privileges, grantees in assignments:
@@ -321,7 +321,8 @@ def _write_statement(form: _Form, privileges: _Privileges, objects: str, grantee
 
 
 @cache  # Several statements name the same objects, and quoting dominates the cost.
-def _quote_object(keyword: str, schema: str | None, item: Object) -> str:
+def quote_object(keyword: str, schema: str | None, item: Object) -> str:
+    """Return an object's name as it follows ``keyword`` in a statement."""
     if keyword == KINDS["parameter"].keyword:
         return to_text(quote_setting(item.name))
     if keyword == KINDS["large_object"].keyword:

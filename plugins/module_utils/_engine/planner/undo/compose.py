@@ -18,12 +18,13 @@ from dataclasses import dataclass, replace
 
 from ...common.grouping import group_by, select
 from ...common.problems import Problem
-from ...model.changes import BATCH, AlterSchemaOwner, Change, CreateRole, CreateSchema, Plan, RemoveMember
+from ...model.changes import BATCH, AlterOwner, AlterSchemaOwner, Change, CreateRole, CreateSchema, Plan, RemoveMember
 from ...model.quoting import compose
 from ...model.snapshot import RoleRef, Snapshot
 from ...model.statement import Section, Statement
 from ..checks.permissions.authority import Authority
 from ..checks.permissions.defaults import authorize_defaults
+from ..checks.permissions.owners import authorize_transfers
 from ..checks.permissions.schemas import authorize_schemas
 from ..diff.roles.retirements import RetiringRoles
 from ..sql.order import compose_statements, switch_roles
@@ -67,13 +68,14 @@ def compose_undo(
 
     limitations = list(_describe_irreversible_changes(plan.changes))
     plan = replace(plan, changes=tuple(filter(_is_reversible, plan.changes)))
-    limitations += _describe_dropped_schema_owners(plan)
+    limitations += _describe_dropped_owners(plan)
 
     authority = authority or Authority(after)
     memberships = restore_memberships(plan, before, after)
     owner_changes, problems = _restore_schema_owners(plan, after, authority)
     # From here on, schemas that existed before the plan have their original owners and privileges again.
     authority = authority.with_changes([], after.with_schemas(before.schemas.values()))
+    transfers, denied_transfers = _restore_object_owners(plan, after, authority)
     privileges = restore_privileges(plan, before, after, authority)
     defaults = authorize_defaults(restore_defaults(plan, before), after, authority)
     created_roles = [change.role.name for change in select(plan.changes, CreateRole)]
@@ -82,6 +84,10 @@ def compose_undo(
         ("restore memberships", to_statements(memberships.first)),
         ("restore the owners of schemas", to_statements(owner_changes)),
     ]
+    # The previous owner of an object needs CREATE on its schema again.
+    for stage in privileges.schema_grants:
+        blocks.append(("restore privileges", to_statements(stage)))
+    blocks.append(("restore the owners of objects", to_statements(transfers)))
     for stage in privileges.stages:
         blocks.append(("restore privileges", to_statements(stage)))
     blocks += [
@@ -94,7 +100,7 @@ def compose_undo(
 
     limitations += memberships.limitations
     limitations += privileges.limitations
-    for problem in problems + privileges.problems + defaults.problems:
+    for problem in problems + denied_transfers + privileges.problems + defaults.problems:
         limitations.append(f"the admin login cannot restore this: {problem.text}")
     nonempty_blocks = tuple((heading, tuple(statements)) for heading, statements in blocks if statements)
     return Undo(nonempty_blocks, tuple(dict.fromkeys(limitations)))
@@ -117,11 +123,14 @@ def _describe_irreversible_changes(changes: Sequence[Change]) -> Iterator[str]:
             yield f"the temporary membership of {removal.member.name} in {removal.group.name} is not restored"
 
 
-def _describe_dropped_schema_owners(plan: Plan) -> Iterator[str]:
+def _describe_dropped_owners(plan: Plan) -> Iterator[str]:
     dropped = RetiringRoles.from_changes(plan.changes).roles
     for change in select(plan.changes, AlterSchemaOwner):
         if change.before.oid in dropped:
             yield f"schema {change.name} belonged to {change.before.name}, which is dropped"
+    for transfer in select(plan.changes, AlterOwner):
+        if transfer.before.oid in dropped:
+            yield f"objects in schema {transfer.schema} belonged to {transfer.before.name}, which is dropped"
 
 
 def _invert_changes(changes: Iterable[Change]) -> Iterator[Change]:
@@ -142,6 +151,15 @@ def _restore_schema_owners(plan: Plan, after: Snapshot, authority: Authority) ->
             current_owner = after.ref(retiring.get_final_owner(change.owner.oid))
             changes.append(replace(change, owner=change.before, before=current_owner, run_as=None))
     return authorize_schemas(changes, after, authority)
+
+
+def _restore_object_owners(plan: Plan, after: Snapshot, authority: Authority) -> tuple[list[Change], list[Problem]]:
+    dropped = RetiringRoles.from_changes(plan.changes).roles
+    changes: list[Change] = []
+    for change in select(plan.changes, AlterOwner):
+        if change.before.oid not in dropped:
+            changes.append(replace(change, owner=change.before, before=change.owner, code=(), run_as=None))
+    return authorize_transfers(changes, after, authority)
 
 
 def _drop_schemas(plan: Plan, before: Snapshot, authority: Authority) -> Iterator[Section]:

@@ -42,16 +42,21 @@ from ..projection.acls import (
 #: The number of privileges that are listed for each combination of objects, grantee and changed grantor.
 _MAX_SIMILAR_LIMITATIONS = 3
 
+#: The first phase of the statements.
+_SCHEMA_GRANTS = 0
+
 
 class PrivilegeUndo(NamedTuple):
     """The changes that restore privileges on objects.
 
     Attributes:
-        stages: The changes, in batches that must run in this order.
+        schema_grants: The batches that restore missing privileges on schemas. They run first.
+        stages: The other changes, in batches that must run in this order.
         limitations: Sentences about privileges that are restored with a different grantor.
         problems: One problem for each change that the admin login cannot make.
     """
 
+    schema_grants: list[list[Change]]
     stages: list[list[Change]]
     limitations: list[str]
     problems: list[Problem]
@@ -100,11 +105,12 @@ def restore_privileges(plan: Plan, before: Snapshot, after: Snapshot, authority:
         for key, text in restorer.limitations:
             limitations[key].append(text)
 
-    undo = PrivilegeUndo([], [], [])
+    undo = PrivilegeUndo([], [], [], [])
     for position in sorted(by_position):
         merged = merge_columns(by_position[position])
         changes, problems = authorize_privileges(merged, after, authority, earlier_changes=plan.changes)
-        undo.stages.append(changes)
+        stages = undo.schema_grants if position[0] == _SCHEMA_GRANTS else undo.stages
+        stages.append(changes)
         undo.problems.extend(problems)
     for similar in limitations.values():
         undo.limitations.extend(similar[:_MAX_SIMILAR_LIMITATIONS])
@@ -130,7 +136,7 @@ def _get_position(kind: str, step: _Step) -> tuple[int, ...]:
     if kind != "schema":
         phase = 1
     elif step.stage == _Stage.GRANT:
-        phase = 0
+        phase = _SCHEMA_GRANTS
     else:
         phase = 2
     return phase, step.stage, step.level

@@ -8,17 +8,18 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Iterable, Sequence, Set
 from typing import NamedTuple
 
-from ...catalog.owner_code import read_reassigned_code
+from ...catalog.owner_code import read_reassigned_code, read_transferred_code
 from ...common.driver import Connection
 from ...common.grouping import select
 from ...common.problems import join_names
 from ...db.send import concurrent_update
-from ...model.changes import Change, DropOwned, Grant, ReassignOwned, Revoke
+from ...model.changes import AlterOwner, Change, DropOwned, Grant, ReassignOwned, Revoke
 from ...model.dependencies import AUTOMATIC, OWNER, OwnedCode
 from ...model.snapshot import Snapshot
+from ...planner.diff.owners import index_new_owners
 
 
 class _Use(NamedTuple):
@@ -33,24 +34,27 @@ class _Use(NamedTuple):
 def verify_reassigned_code(connection: Connection, changes: Sequence[Change], before: Snapshot) -> None:
     """Check that the new owners received the planned code, and that no additional role can run it.
 
-    Until REASSIGN OWNED runs, the old owner can still redefine a function or grant privileges on it, and could thereby
+    Until its owner changes, the old owner can still replace a function or grant privileges on it, and could thereby
     gain the new owner's privileges.
 
     Raises:
         Failure: With ``concurrent_update``, if the code or its privileges have changed since the inspection.
     """
     reassignments = select(changes, ReassignOwned)
-    if not reassignments:
+    transfers = select(changes, AlterOwner)
+    if not reassignments and not transfers:
         return
     old_owners = {change.role.oid for change in reassignments}
-    new_owners = {change.new_owner.oid for change in reassignments}
     planned = [code for code in before.role_dependencies.code if code.role in old_owners]
-    actual = read_reassigned_code(connection, {change.new_owner.name for change in reassignments})
+    for stray in before.stray_objects:
+        planned += stray.code
+    # The queries find every catalog row that this transaction wrote, including those of the plan's own GRANTs.
+    touched = _find_touched_oids(changes, before)
+    actual = _read_actual_code(connection, reassignments, transfers, touched)
 
+    new_owners = {code.role for code in actual}
     planned_definitions = _list_definitions(planned)
     planned_oids = {oid for oid, _name, _body in planned_definitions}
-    # The query finds every catalog row that this transaction wrote, including those of the plan's own GRANTs.
-    touched = _find_touched_oids(changes, before)
     unexpected = set()
     for oid, name, _body in _list_definitions(actual) - planned_definitions:
         if oid in planned_oids or oid not in touched:
@@ -60,6 +64,20 @@ def verify_reassigned_code(connection: Connection, changes: Sequence[Change], be
             unexpected.add(use.name)
     if unexpected:
         raise concurrent_update(f"{join_names(sorted(unexpected))} changed before its owner did")
+
+
+def _read_actual_code(
+    connection: Connection, reassignments: Sequence[ReassignOwned], transfers: Sequence[AlterOwner], touched: Set[int]
+) -> list[OwnedCode]:
+    actual: list[OwnedCode] = []
+    if reassignments:
+        actual += read_reassigned_code(connection, {change.new_owner.name for change in reassignments})
+    if not transfers:
+        return actual
+    transferred = {oid for _catalog, oid in index_new_owners(transfers)}
+    actual += read_transferred_code(connection, {change.schema for change in transfers}, touched - transferred)
+    # The plan itself can give a partition another owner than its parent.
+    return [code for code in actual if code.kind != "partition"]
 
 
 def _list_definitions(codes: Iterable[OwnedCode]) -> set[tuple[int, str, str]]:

@@ -19,12 +19,13 @@ from ...common.problems import Problem, join_names
 from ...db.commit_status import read_login_access
 from ...db.database import Database
 from ...db.send import concurrent_update
-from ...model.changes import Change, CreateRole, CreateSchema, Grant, Plan, Revoke
+from ...model.changes import AlterOwner, Change, CreateRole, CreateSchema, Grant, Plan, Revoke
 from ...model.options import Options
 from ...model.snapshot import ObjectGroup, Snapshot
 from ...model.state_changes import DeleteFingerprint
 from ...model.statement import Statement
 from ...planner.checks.permissions.privileges import describe_target
+from ...planner.diff.owners import index_new_owners
 from ...planner.diff.roles.passwords import make_verification_options
 from ...planner.plan import make_plan
 from ...planner.sql.digest import list_schema_wide_changes
@@ -107,6 +108,7 @@ def _find_known_oids(before: Snapshot, after: Snapshot, plan: Plan) -> tuple[set
     """Return the OIDs of the objects, and of the roles, that were inspected before the plan or created by it."""
     objects = _list_oids([*before.groups, *before.named, *after.named])
     objects.update(before.schemas, before.databases)
+    objects.update(oid for _catalog, oid in index_new_owners(plan.changes))
     new_schemas = {change.name for change in select(plan.changes, CreateSchema)}
     objects.update(schema.oid for schema in after.schemas.values() if schema.name in new_schemas)
 
@@ -123,6 +125,8 @@ def limit_changes(changes: Iterable[Change], objects: Set[int], roles: Set[int])
         grantee = getattr(change, "grantee", None)
         # PUBLIC has OID 0, and a role that has yet to be created has a negative one.
         if grantee is not None and grantee.oid > 0 and grantee.oid not in roles:
+            continue
+        if isinstance(change, AlterOwner) and objects.isdisjoint(item.oid for _kind, item in change.list_objects()):
             continue
         if not isinstance(change, (Grant, Revoke)):
             limited.append(change)

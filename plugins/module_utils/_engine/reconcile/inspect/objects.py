@@ -16,12 +16,14 @@ from ...catalog.dependencies import read_role_dependencies
 from ...catalog.extensions import add_extension_schemas
 from ...catalog.inheritance import read_inheritance
 from ...catalog.objects import read_objects, read_schemaless_objects
+from ...catalog.owners import ExpectedOwner, read_stray_objects
 from ...common.driver import Connection
 from ...common.failure import Failure
 from ...common.privileges import KINDS, NAMED_KINDS
 from ...common.problems import Problem
 from ...model.changes import Change
 from ...model.desired_state import DesiredState
+from ...model.memberships import DATABASE_OWNER
 from ...model.options import Options
 from ...model.policy import Policy
 from ...model.records import Records
@@ -96,7 +98,7 @@ def inspect_objects(connection: Connection, desired: DesiredState, snapshot: Sna
     """Add the objects that a desired state concerns to a snapshot from ``read_roles``.
 
     This takes two round trips, plus one each for objects outside schemas, routines, columns, serial sequences, role
-    settings and retirements, if the desired state has any.
+    settings, schema owners and retirements, if the desired state has any.
 
     Raises:
         Failure: The server cannot parse an argument type of a routine.
@@ -120,6 +122,7 @@ def inspect_objects(connection: Connection, desired: DesiredState, snapshot: Sna
     snapshot = replace(
         snapshot, groups=groups, named=named, default_acls=default_acls, triggers=triggers, settings=settings
     )
+    snapshot = _add_stray_objects(connection, desired, snapshot)
     if options.planning.policy.mode == "authoritative":
         snapshot = _add_role_dependencies(connection, desired, snapshot)
 
@@ -142,6 +145,23 @@ def _list_schemaless_names(policy: Policy, version: int) -> Mapping[str, Sequenc
         if entry.kind in NAMED_KINDS and entry.name is not None and KINDS[entry.kind].since <= version:
             names.setdefault(entry.kind, set()).add(entry.name)
     return {kind: sorted(of_kind) for kind, of_kind in names.items()}
+
+
+def _add_stray_objects(connection: Connection, desired: DesiredState, snapshot: Snapshot) -> Snapshot:
+    """Add the objects that do not belong to the declared owner of their schema."""
+    expected = []
+    for declared in desired.schemas.values():
+        schema = snapshot.schema_named(declared.name)
+        if schema is None or declared.object_owner is None:
+            continue
+        owner = snapshot.role_oid(declared.object_owner) or 0
+        # The database's owner creates its objects in "public" under its own name.
+        alias = snapshot.database.owner if declared.object_owner == DATABASE_OWNER else 0
+        expected.append(ExpectedOwner(schema.oid, owner, alias, declared.enforce_owner))
+    if not expected:
+        return snapshot
+    superusers = {role.oid for role in snapshot.roles.values() if role.superuser}
+    return replace(snapshot, stray_objects=read_stray_objects(connection, expected, superusers))
 
 
 def _add_role_dependencies(connection: Connection, desired: DesiredState, snapshot: Snapshot) -> Snapshot:

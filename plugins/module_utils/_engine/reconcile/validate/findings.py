@@ -27,6 +27,7 @@ from ...planner.checks.guards.limits import (
     find_joining_roles,
     find_unlisted_members,
 )
+from ...planner.checks.new_owners import find_transfer_guards
 from ...planner.checks.permissions.hints import add_declarations
 from ...planner.checks.permissions.privileges import check_argument_types
 from ...planner.checks.permissions.runners import add_runners
@@ -143,6 +144,7 @@ def _evaluate_guards(
     if is_relevant and not options.planning.enforces_expiry:
         overridable += _check_directory_users(connection, outcome, options.guards.max_member_removals)
         overridable += find_publication_guards(outcome.plan)
+        overridable += find_transfer_guards(outcome.plan.changes)
 
     absolute = list(check_max_revokes(outcome.plan, options.guards.max_revokes))
     absolute += check_primary(outcome)

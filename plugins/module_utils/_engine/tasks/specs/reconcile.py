@@ -51,7 +51,7 @@ RUN_OPTIONS: Options = {
             "Which differences between the manifest and the database to correct.",
             "V(authoritative) corrects all of them, including revoking undeclared privileges in managed schemas.",
             "V(adopt) is like V(authoritative), but does not drop roles, and changes the owner of an existing schema"
-            " only if O(adopt_schema_owners=true).",
+            " or of its objects only if O(adopt_schema_owners=true).",
             "V(additive) only adds access. It does not add or shorten an expiry on existing access.",
             "V(expired_only) does not apply the manifest, which is then optional.",
             "Every mode first revokes the access whose recorded expiry has passed.",
@@ -60,7 +60,10 @@ RUN_OPTIONS: Options = {
     "adopt_schema_owners": {
         "type": "bool",
         "default": False,
-        "description": ["Whether O(reconciliation_mode=adopt) transfers existing schemas to their declared owners."],
+        "description": [
+            "Whether O(reconciliation_mode=adopt) transfers existing schemas to their declared owners, and"
+            " with C(enforce_owner) also their objects."
+        ],
     },
     "plan": {
         "type": "raw",
@@ -155,7 +158,8 @@ RUN_OPTIONS: Options = {
         "minimum": 0,
         "description": [
             "Reject a plan that revokes more than this number of privileges, even if the plan is approved. A privilege"
-            " counts once for each object or column. By default, there is no limit.",
+            " counts once for each object or column, and so does each object that C(enforce_owner) transfers. By"
+            " default, there is no limit.",
         ],
     },
     "max_member_removals": {

@@ -23,7 +23,7 @@ from ....common.grouping import select
 from ....common.patterns import matches
 from ....common.privileges import KINDS, PUBLIC_OID
 from ....common.problems import Problem, join_names
-from ....model.changes import AlterRole, AlterSchemaOwner, DropRole, Plan, RemoveMember, Revoke
+from ....model.changes import AlterOwner, AlterRole, AlterSchemaOwner, DropRole, Plan, RemoveMember, Revoke
 from ....model.desired_state import DesiredState
 from ....summary.effective import list_effective_facts, list_role_names
 from ....summary.grouping import Inventory, merge_facts
@@ -358,7 +358,7 @@ def _list_transferred_users(plan: Plan, policy: DesiredState) -> list[int]:
 
     The result is empty if the plan has other changes through which they could lose access.
     """
-    if any(isinstance(change, (AlterSchemaOwner, DropRole)) for change in plan.changes):
+    if any(isinstance(change, (AlterSchemaOwner, AlterOwner, DropRole)) for change in plan.changes):
         return []
     for revoke in select(plan.changes, Revoke):
         if revoke.grantee.name not in policy.removed_users:

@@ -13,7 +13,16 @@ from collections.abc import Collection, Iterator, Sequence
 
 from ....common.grouping import select
 from ....common.problems import Problem, join_names
-from ....model.changes import AddMember, AlterRole, Plan, RemoveMember, Revoke, RevokeDefault, count_privileges
+from ....model.changes import (
+    AddMember,
+    AlterOwner,
+    AlterRole,
+    Plan,
+    RemoveMember,
+    Revoke,
+    RevokeDefault,
+    count_privileges,
+)
 from ....model.desired_state import DesiredState
 from ....model.policy import Policy
 from ....model.snapshot import Membership, Role, Snapshot
@@ -26,13 +35,18 @@ _FEW_REMOVALS = 2
 
 
 def check_max_revokes(plan: Plan, max_revokes: int | None) -> list[Problem]:
-    """Return a problem if the plan revokes too many privileges. A new or earlier expiry counts as a revoke."""
+    """Return a problem if the plan revokes too many privileges.
+
+    A new or earlier expiry counts as a revoke, and so does the transfer of an object.
+    """
     if max_revokes is None:
         return []
     count = 0
     for change in (*plan.changes, *plan.scheduled_revokes):
         if isinstance(change, (Revoke, RevokeDefault)) and not change.compensating:
             count += count_privileges(change)
+    transferred = sum(change.object_count for change in select(plan.changes, AlterOwner))
+    count += transferred
     if count <= max_revokes:
         return []
 
@@ -40,6 +54,8 @@ def check_max_revokes(plan: Plan, max_revokes: int | None) -> list[Problem]:
     message = f"the plan revokes {count} {noun}, and max_revokes is {max_revokes}"
     if select(plan.scheduled_revokes, Revoke):
         message += " (a new or earlier expiry counts as a revoke)"
+    if transferred:
+        message += " (each object that gets a new owner counts as a revoke)"
     hint = "Review the plan and, if it is correct, raise max_revokes for this run."
     return [Problem(path="max_revokes", message=message, hint=hint, code="plan_too_large")]
 

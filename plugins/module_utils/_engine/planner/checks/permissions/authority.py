@@ -107,6 +107,13 @@ class Authority(Memberships):
         acl = self._state.database.acl
         return any("CREATE" in acl.of(grantee) for grantee in (*self.find_inherited(role), PUBLIC_OID))
 
+    def can_create_in_schema(self, role: int, name: str) -> bool:
+        """Return whether a role has CREATE on a schema, ignoring the plan's grants."""
+        schema = self._state.schema_named(name)
+        if schema is None or self.is_superuser(role):
+            return True
+        return any("CREATE" in schema.acl.of(grantee) for grantee in (*self.find_inherited(role), PUBLIC_OID))
+
     def can_use_schema(self, role: int, name: str | None) -> bool:
         """Return whether a role has USAGE on a schema, which it needs to name the objects in that schema."""
         if name is None:

@@ -254,7 +254,7 @@ def check_argument_types(statements: Iterable[Statement], state: Snapshot, autho
         for routine in change.target.objects:
             if not routine.overloaded:
                 continue
-            for schema in _list_type_schemas(routine.arguments or ""):
+            for schema in list_type_schemas(routine.arguments or ""):
                 if not authority.can_use_schema(role.oid, schema):
                     label = f"function {change.target.schema}.{routine.label}"
                     problem = _report_missing_usage(role, schema, change.grantee, label)
@@ -271,7 +271,7 @@ def _list_named_routine_changes(statements: Iterable[Statement]) -> Iterator[Gra
                 yield change
 
 
-def _list_type_schemas(types: str) -> Iterator[str]:
+def list_type_schemas(types: str) -> Iterator[str]:
     """Yield the unquoted schema names in a comma-separated list of type names."""
     for identifier, dot in _IDENTIFIER.findall(types):
         if not dot:

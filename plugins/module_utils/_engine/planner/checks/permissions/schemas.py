@@ -23,7 +23,7 @@ from . import hints
 from .authority import Authority
 
 
-class _Denial(NamedTuple):
+class Denial(NamedTuple):
     """A reason why a role cannot make a change, and the hint that removes it."""
 
     reason: str
@@ -72,18 +72,18 @@ def _select_role(change: CreateSchema | AlterSchemaOwner, state: Snapshot, autho
 
 def _list_denials(
     change: CreateSchema | AlterSchemaOwner, role: RoleRef, state: Snapshot, authority: Authority
-) -> list[_Denial]:
+) -> list[Denial]:
     denials = []
     if not authority.can_create_schemas(role.oid):
         database = state.server.database
         hint = hints.compose("GRANT CREATE ON DATABASE {} TO {}", database, role)
-        denials.append(_Denial(f'it lacks CREATE on database "{database}"', hint))
+        denials.append(Denial(f'it lacks CREATE on database "{database}"', hint))
     if isinstance(change, AlterSchemaOwner) and not authority.has_privileges_of(role.oid, change.before.oid):
         hint = hints.suggest_membership(role, change.before, "inherit", state, authority)
-        denials.append(_Denial(f'it lacks the privileges of the current owner "{change.before.name}"', hint))
+        denials.append(Denial(f'it lacks the privileges of the current owner "{change.before.name}"', hint))
     if change.owner is not None and not authority.can_set_role(role.oid, change.owner.oid):
         hint = hints.suggest_membership(role, change.owner, "set", state, authority)
-        denials.append(_Denial(f'it cannot SET ROLE to "{change.owner.name}"', hint))
+        denials.append(Denial(f'it cannot SET ROLE to "{change.owner.name}"', hint))
     return denials
 
 
@@ -95,7 +95,12 @@ def _report_denied(change: CreateSchema | AlterSchemaOwner, state: Snapshot, aut
     elif change.owner is not None and change.owner != admin:
         action += f' for "{change.owner.name}"'
 
-    denials = _list_denials(change, admin, state, authority)
+    message, hint = describe_denials(admin, action, _list_denials(change, admin, state, authority))
+    return hints.report_denied(change.owner, f"schema {change.name}", message, hint, change.source)
+
+
+def describe_denials(admin: RoleRef, action: str, denials: Sequence[Denial]) -> tuple[str, str]:
+    """Return the message and the hint for an action that the admin login cannot perform."""
     reasons = " and ".join(denial.reason for denial in denials)
     remedies = dict.fromkeys(denial.hint for denial in denials)
     hint = "; ".join(remedies)
@@ -103,5 +108,4 @@ def _report_denied(change: CreateSchema | AlterSchemaOwner, state: Snapshot, aut
     other_logins = [remedy for remedy in remedies if remedy.startswith("Run as ")]
     if other_logins:
         hint = hints.RUN_AS_SUPERUSER if hints.RUN_AS_SUPERUSER in remedies else other_logins[0]
-    message = f'role "{admin.name}" cannot {action}: {reasons}'
-    return hints.report_denied(change.owner, f"schema {change.name}", message, hint, change.source)
+    return f'role "{admin.name}" cannot {action}: {reasons}', hint

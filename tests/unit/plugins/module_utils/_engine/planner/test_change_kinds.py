@@ -122,6 +122,13 @@ EXAMPLES = (
         ("- {name: x, owner: o}", "+ {name: x, owner: a}"),
     ),
     Example(
+        model.AlterOwner("s", (TABLE,), A, O, "schemas[0]"),
+        'ALTER TABLE "s"."t" OWNER TO "a"',
+        "schemas[0]",
+        'ALTER TABLE "s"."t" OWNER TO "o"',
+        ("- {name: s, object_owners: {table t: o}}", "+ {name: s, object_owners: {table t: a}}"),
+    ),
+    Example(
         model.Grant(TABLE, A, SELECT, sources=("grants[0]",)),
         'GRANT SELECT ON TABLE "s"."t" TO "a"',
         "grants[0]",

@@ -282,6 +282,7 @@ def test_the_summary_counts_each_thing_once() -> None:
         "passwords": {"set": 0},
         "memberships": {"added": 1, "altered": 1, "removed": 1},
         "schemas": {"created": 1, "owner_changed": 1},
+        "objects": {"owner_changed": 0},
         "grants": {"granted": 2, "revoked": 2},
         "default_privileges": {"granted": 1, "revoked": 2},
         "suppressed_revokes": {"b": 3},

@@ -15,6 +15,7 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.problems import Problem
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.changes import (
     AddMember,
+    AlterOwner,
     AlterRole,
     AlterSchemaOwner,
     Change,
@@ -119,6 +120,7 @@ def test_whole_schemas_are_not_counted_but_their_grantees_are() -> None:
         (CreateSchema("n", None, ""), 0, 0),
         (CreateSchema("n", A, ""), 1, 1),
         (AlterSchemaOwner(50, "s", A, O, ""), 1, 1),
+        (AlterOwner("s", (), A, O, "", lock_count=7), 8, 8),
         (GrantDefault(O, "s", "table", A, frozenset(("SELECT",))), 2, 2),
         (RevokeDefault(O, "s", "table", PUBLIC_REF, frozenset(("SELECT",))), 1, 1),
         (TransientUsage(A, "s"), 1, 2),

@@ -1,0 +1,86 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+# These utilities are private to the collection: their names and signatures may change in any release.
+
+"""Changes to the owners of the objects in a schema. ``planner/sql/owners.py`` composes their statements."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from dataclasses import dataclass, field
+
+from ...common.owned_kinds import OWNED_KINDS
+from ..snapshot import Object, RoleRef
+from .base import Change, ChangeSubject, Sides
+from .privileges import Target
+from .retirements import ReassignedCode
+
+
+@dataclass(frozen=True)
+class AlterOwner(Change):
+    """Transfer the objects of one role in one schema from ``before`` to ``owner``.
+
+    Attributes:
+        schema: The name of the schema.
+        targets: The objects that the statements name, by kind. The kinds are keys of ``OWNED_KINDS``.
+        enforced: Whether the schema has ``enforce_owner``. If not, the change is only reported.
+        sequences: The sequences that change owners with their tables.
+        row_security: The tables whose row security does not apply to their owner.
+        lock_count: The number of locks that the statements take on objects.
+        code: The objects that will run code as the new owner.
+        code_hash: A hash of their definitions.
+        escalation: A phrase for a capability that the new owner has and the previous one lacks, or None.
+        acts_as_owner: Whether the previous owner can use the new owner's privileges anyway.
+    """
+
+    schema: str
+    targets: tuple[Target, ...]
+    owner: RoleRef
+    before: RoleRef
+    source: str = field()
+    enforced: bool = True
+    sequences: tuple[Object, ...] = ()
+    row_security: tuple[Object, ...] = ()
+    lock_count: int = 0
+    code: tuple[ReassignedCode, ...] = ()
+    code_hash: str = ""
+    escalation: str | None = None
+    acts_as_owner: bool = False
+    run_as: RoleRef | None = None
+
+    result_name = "alter_owner"
+    diff_section = "schemas"
+    only_adds = False
+    locks = ("owner",)
+
+    @property
+    def object_count(self) -> int:
+        """The number of objects that the statements name."""
+        return sum(len(target.objects) for target in self.targets)
+
+    def list_objects(self) -> Iterator[tuple[str, Object]]:
+        """Yield each object whose owner changes with its kind, including the sequences that follow their tables."""
+        for target in self.targets:
+            for item in target.objects:
+                yield target.kind, item
+        for item in self.sequences:
+            yield "sequence", item
+
+    def list_addresses(self) -> Iterator[tuple[str, int]]:
+        """Yield the system catalog and the OID of each object whose owner changes."""
+        for kind, item in self.list_objects():
+            yield OWNED_KINDS[kind].catalog, item.oid
+
+    def get_subject(self) -> ChangeSubject:
+        return ChangeSubject(self.owner, "schema", None, self.schema)
+
+    def diff(self) -> Sides:
+        objects = []
+        for target in self.targets:
+            names = ", ".join(item.label for item in target.objects)
+            objects.append(f"{target.kind.replace('_', ' ')} {names}")
+        before = dict.fromkeys(objects, self.before.name)
+        after = dict.fromkeys(objects, self.owner.name)
+        return {"object_owners": before}, {"object_owners": after}

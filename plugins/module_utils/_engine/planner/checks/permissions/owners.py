@@ -1,0 +1,97 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+# These utilities are private to the collection: their names and signatures may change in any release.
+
+"""Choose the role that changes the owners of objects (ATExecChangeOwner and AlterObjectOwner_internal in PostgreSQL).
+
+Unless it is a superuser, that role needs the privileges of the current owner, the ability to SET ROLE to the new owner,
+and USAGE on the schema. The new owner needs CREATE on the schema.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
+
+from ....common.problems import Problem
+from ....model.changes import AlterOwner, Change
+from ....model.snapshot import RoleRef, Snapshot
+from . import hints
+from .authority import Authority
+from .privileges import describe_target, list_type_schemas
+from .schemas import Denial, describe_denials
+
+
+def authorize_transfers(
+    changes: Sequence[Change], state: Snapshot, authority: Authority
+) -> tuple[list[Change], list[Problem]]:
+    """Choose the role that runs each transfer of objects. Other changes pass through unmodified.
+
+    Args:
+        changes: The planned changes.
+        state: The snapshot with the plan's roles.
+        authority: The authority with the memberships, schema owners and schema privileges at the time of the transfers.
+
+    Returns:
+        The changes with ``run_as`` set, and a problem for each change that no available role can make.
+    """
+    admin = state.ref(state.server.current_user)
+    authorized: list[Change] = []
+    problems: list[Problem] = []
+    for change in changes:
+        if isinstance(change, AlterOwner):
+            role = _select_role(change, admin, state, authority)
+            if role is None:
+                problems.append(_report_denied(change, admin, state, authority))
+            elif role != admin:
+                change = replace(change, run_as=role)
+        authorized.append(change)
+    return authorized, problems
+
+
+def _select_role(change: AlterOwner, admin: RoleRef, state: Snapshot, authority: Authority) -> RoleRef | None:
+    """Return the first role that can make the change: the admin login, the current owner or the new owner."""
+    for role in (admin, change.before, change.owner):
+        is_available = role == admin or authority.can_become(role.oid)
+        if is_available and not any(_list_denials(change, role, state, authority)):
+            return role
+    return None
+
+
+def _list_denials(change: AlterOwner, role: RoleRef, state: Snapshot, authority: Authority) -> Iterator[Denial]:
+    if authority.is_superuser(role.oid):
+        return
+    if not authority.has_privileges_of(role.oid, change.before.oid):
+        hint = hints.suggest_membership(role, change.before, "inherit", state, authority)
+        yield Denial(f'it lacks the privileges of the current owner "{change.before.name}"', hint)
+    if not authority.can_set_role(role.oid, change.owner.oid):
+        hint = hints.suggest_membership(role, change.owner, "set", state, authority)
+        yield Denial(f'it cannot SET ROLE to "{change.owner.name}"', hint)
+    if not authority.can_create_in_schema(change.owner.oid, change.schema):
+        hint = hints.compose("GRANT CREATE ON SCHEMA {} TO {}", change.schema, change.owner)
+        yield Denial(f'"{change.owner.name}" lacks CREATE on schema "{change.schema}"', hint)
+    for schema in sorted(_find_named_schemas(change)):
+        if authority.can_use_schema(role.oid, schema):
+            continue
+        hint = hints.compose("GRANT USAGE ON SCHEMA {} TO {}", schema, role)
+        if authority.can_use_schema(change.owner.oid, schema):
+            # Unlike a grant on a managed schema, the membership survives the plan.
+            hint = hints.suggest_membership(role, change.owner, "inherit", state, authority)
+        yield Denial(f'it lacks USAGE on schema "{schema}"', hint)
+
+
+def _find_named_schemas(change: AlterOwner) -> set[str]:
+    """Return the schemas of the objects, and of the argument types that the statements have to name."""
+    schemas = {change.schema}
+    for kind, item in change.list_objects():
+        if kind == "operator" or item.overloaded:
+            schemas.update(list_type_schemas(item.arguments or ""))
+    return schemas
+
+
+def _report_denied(change: AlterOwner, admin: RoleRef, state: Snapshot, authority: Authority) -> Problem:
+    action = f'transfer the objects of "{change.before.name}" in schema "{change.schema}" to "{change.owner.name}"'
+    message, hint = describe_denials(admin, action, list(_list_denials(change, admin, state, authority)))
+    return hints.report_denied(change.owner, describe_target(change.targets[0]), message, hint, change.source)

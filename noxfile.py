@@ -14,6 +14,7 @@ from __future__ import annotations
 
 import json
 import os
+import shlex
 import shutil
 import signal
 import sys
@@ -287,11 +288,15 @@ def oldest_psycopg(session: nox.Session) -> None:
         directory = companions.fetch_psycopg(OLDEST_PSYCOPG, DEV / "python", sys.stderr)
     except companions.Unavailable as error:
         session.skip(f"psycopg {OLDEST_PSYCOPG}: {error}")
-    # Without PSYCOPG_IMPL, it would load the C extension of the newest release.
-    session.env.update(PYTHONPATH=str(directory), PSYCOPG_IMPL="python")
-    session.run(DEV / "python", "-c", f"import psycopg; assert psycopg.__version__ == {OLDEST_PSYCOPG!r}")
+    # A script sets the variables, so that the summary's rerun commands have them too. Without PSYCOPG_IMPL, psycopg
+    # would load the C extension of the newest release.
+    command = ("env", f"PYTHONPATH={directory}", "PSYCOPG_IMPL=python", str(DEV / "pytest"))
+    script = BUILD / session.name / "pytest"
+    script.parent.mkdir(exist_ok=True)
+    script.write_text(f'#!/bin/sh\nexec {shlex.join(command)} "$@"\n', encoding="utf-8")
+    script.chmod(0o755)
     tests = ("tests/server",) if TEST_ALL else PSYCOPG_TESTS
-    run_pytest(session, *tests, "--pg", str(OLDEST_SERVER))
+    run_pytest(session, *tests, "--pg", str(OLDEST_SERVER), bin_directory=script.parent)
 
 
 @check("awx")

@@ -134,6 +134,8 @@ def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter) -> None:
 
 
 def pytest_unconfigure() -> None:
+    for cluster in _clusters.values():
+        cluster.connection.close()
     servers.stop_all()
 
 

@@ -61,7 +61,7 @@ def _get_requester(job: Mapping[str, Any]) -> str:
     """Return the name of the user who launched a job."""
     username: str | None = job["summary_fields"].get("created_by", {}).get("username")
     if not username:
-        raise AnsibleActionFail("job was not launched by a user. Hint: Launch it manually instead of from a schedule.")
+        raise AnsibleActionFail("job was not launched by a user\nHint: Launch it manually instead of from a schedule.")
     return username
 
 
@@ -73,7 +73,7 @@ def _fetch_approver(job: Mapping[str, Any]) -> str:
         query = f"status=successful&unified_job_node__workflow_job={workflow_id}"
         approvals = _get(f"workflow_approvals/?{query}")["results"]
     if not approvals:
-        raise AnsibleActionFail('job has not been approved. Hint: Launch the "request access" workflow.')
+        raise AnsibleActionFail('job has not been approved\nHint: Launch the "request access" workflow.')
     username: str = approvals[0]["summary_fields"]["approved_or_denied_by"]["username"]
     return username
 
@@ -84,8 +84,8 @@ def _get(path: str) -> Any:
     authentication = _build_authentication()
     if not host or not authentication:
         raise AnsibleActionFail(
-            "job has no credential for the AWX API."
-            ' Hint: Add a credential of type "Red Hat Ansible Automation Platform" to the job template.'
+            "job has no credential for the AWX API\n"
+            'Hint: Add a credential of type "Red Hat Ansible Automation Platform" to the job template.'
         )
 
     if "://" not in host:
@@ -98,8 +98,8 @@ def _get(path: str) -> Any:
         return json.load(response)
     except (OSError, ValueError) as error:
         raise AnsibleActionFail(
-            f"could not look up the job in the AWX API: {error}."
-            " Hint: Use the token of a member of awx_job_template_readers in the credential."
+            f"could not look up the job in the AWX API: {error}\n"
+            "Hint: Use the token of a member of awx_job_template_readers in the credential."
         ) from None
 
 

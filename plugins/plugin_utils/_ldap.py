@@ -85,7 +85,7 @@ def build_manifest(
     """
     if not isinstance(entries, list) or not all(_is_entry(entry) for entry in entries):
         raise InvalidSearchResults(
-            "input is not a list of LDAP entries. Hint: Pass the results of community.general.ldap_search."
+            "input is not a list of LDAP entries\nHint: Pass the results of community.general.ldap_search."
         )
     directory = _Directory(entries)
     if isinstance(ignore, str):
@@ -234,12 +234,12 @@ class _Directory:
             return matches[0]
         if matches:
             candidates = "; ".join(matches)
-            raise InvalidSearchResults(f'group name "{name}" is ambiguous. Hint: Use one of these DNs: {candidates}.')
+            raise InvalidSearchResults(f'group name "{name}" is ambiguous\nHint: Use one of these DNs: {candidates}.')
 
         message = f'group "{name}" is not in the search results'
         similar = difflib.get_close_matches(name.lower(), self._group_dns_by_name, n=1)
         if similar:
-            message += f'. Hint: Perhaps you meant "{similar[0]}".'
+            message += f'\nHint: Perhaps you meant "{similar[0]}".'
         raise InvalidSearchResults(message)
 
     def find_logins(self, group_dn: str) -> set[str]:
@@ -275,7 +275,7 @@ def _reject_truncated_groups(entries: Sequence[Entry]) -> None:
                 truncated_dns.append(entry["dn"])
     if truncated_dns:
         raise InvalidSearchResults(
-            f'member list of group "{truncated_dns[0]}" is truncated. Hint: Add memberOf to the requested attributes.'
+            f'member list of group "{truncated_dns[0]}" is truncated\nHint: Add memberOf to the requested attributes.'
         )
 
 

@@ -255,7 +255,7 @@ def test_different_plan_is_refused(db: Database) -> None:
     plan = {db.name: {"digest": planned.plan_digest, "access_changes": planned.access_changes, "sql": planned.sql}}
     changed = {"roles": [*APP["roles"], {"name": "other"}]}
     result = db.fails(changed, "not_approved", "is stale", plan=plan)
-    assert "is stale: added: role other will be created. Hint: Run" in result.msg, result.msg
+    assert "is stale: added: role other will be created\nHint: Run" in result.msg, result.msg
     assert result.planned_sql == ['CREATE ROLE "app" LOGIN', 'CREATE ROLE "other"']
 
 
@@ -266,7 +266,7 @@ def test_statements_without_effect_are_compared_with_the_approved_ones(db: Datab
     db.sql("GRANT DELETE ON s.u TO a")
     plan = {db.name: {"digest": planned.plan_digest, "sql": planned.sql}}
     result = db.reconcile("schemas: [{name: s}]", plan=plan)
-    assert 'is stale: added: REVOKE DELETE ON TABLE "s"."u" FROM "a". Hint: Run' in result.msg, result.msg
+    assert 'is stale: added: REVOKE DELETE ON TABLE "s"."u" FROM "a"\nHint: Run' in result.msg, result.msg
 
 
 def test_approval_does_not_cover_a_member_added_later(db: Database) -> None:

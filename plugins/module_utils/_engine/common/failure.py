@@ -76,9 +76,14 @@ class Failure(Exception):
 
     @property
     def text(self) -> str:
-        """The complete error message, in which the hint appears once. Line breaks in names are escaped."""
+        """The complete error message, in which the hint appears once. Line breaks in names are escaped.
+
+        The hint has a line of its own. In a list of several problems, each hint stays on the line of its problem.
+        """
         lines = [escape_invisible(line) for line in (self.message, *self.more)]
         text = "\n".join(lines)
+        if len(self.problems) == 1 and not self.more:
+            text = _move_hint_to_own_line(text, self.problems[0])
         hint = escape_invisible(self.hint or "")
         if hint in text:
             return text
@@ -219,6 +224,15 @@ def _limit_size(items: Sequence[Any], size: int) -> list[Any]:
             break
         kept.append(item)
     return kept
+
+
+def _move_hint_to_own_line(text: str, problem: Problem) -> str:
+    """Return a message that ends with the text of a problem, with a line break before the problem's hint."""
+    inline = escape_invisible(problem.text)
+    if not problem.hint or not text.endswith(inline):
+        return text
+    statement = escape_invisible(replace(problem, hint=None).text)
+    return f"{text.removesuffix(inline)}{statement}\nHint: {escape_invisible(problem.hint)}"
 
 
 def as_failure(

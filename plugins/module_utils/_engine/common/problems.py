@@ -74,7 +74,7 @@ class Problem:
 
     @property
     def text(self) -> str:
-        """The location, the message and the hint, on one line."""
+        """The location, the message and the hint on one line, for a list of problems."""
         location = self.path
         if self.line:
             location = f"{self.path} (line {self.line})"

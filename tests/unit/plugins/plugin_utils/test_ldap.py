@@ -127,7 +127,11 @@ def test_similar_dns_stay_distinct() -> None:
     ("entries", "name", "message"),
     [
         ([], "editors", "no active users"),
-        ([user("alice"), group("editors", "x")], "editor", 'group "editor" is not .* you meant "editors"'),
+        (
+            [user("alice"), group("editors", "x")],
+            "editor",
+            'group "editor" is not .*\nHint: Perhaps you meant "editors"',
+        ),
         ([user("a"), group("e", "x"), group("e", "x", dn="cn=e,ou=old")], "e", 'group name "e" is ambiguous'),
     ],
 )

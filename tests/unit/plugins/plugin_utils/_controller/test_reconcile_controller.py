@@ -82,7 +82,7 @@ def test_invalid_options(given: dict[str, Any], message: str) -> None:
 
 def test_unknown_option() -> None:
     result = reject({"manifest": {}, "mode": "adopt"})
-    assert 'mode: unknown option "mode". Hint: Write reconciliation_mode.' in result["msg"]
+    assert 'mode: unknown option "mode"\nHint: Write reconciliation_mode.' in result["msg"]
 
 
 def test_all_problems_are_shown_at_once() -> None:

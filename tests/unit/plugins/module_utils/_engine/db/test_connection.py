@@ -183,6 +183,7 @@ def test_one_failure_summarizes_all_problems() -> None:
     first = Problem(path="roles[0]", message="is wrong", hint="Mend it.", code="object_missing", role="a")
     one = as_failure([first])
     assert (one.code, one.message) == ("object_missing", "roles[0]: is wrong. Hint: Mend it.")
+    assert one.text == "roles[0]: is wrong\nHint: Mend it."
     both = as_failure([first, Problem(message="other", code="unsafe_plan")], plan=["SELECT"])
     assert (both.code, both.message) == ("object_missing", "2 problems:")
     assert both.text == "2 problems:\nroles[0]: is wrong. Hint: Mend it.\nother"

@@ -48,10 +48,11 @@ NO_ENTRY = 'FATAL:  no pg_hba.conf entry for host "10.0.0.1", user "app", databa
             'ALTER ROLE "app" LOGIN.',
         ),
         (
-            'Peer authentication failed for user "app"',
+            'LDAP authentication failed for user "app"',
             "authentication_failed",
             "Check login_user, login_password and the",
         ),
+        ('Peer authentication failed for user "app"', "authentication_failed", "Set become: true and become_user"),
         ('FATAL: role "app" does not exist', "connection_failed", "Check login_user."),
         (
             "FATAL: sorry, too many clients already",

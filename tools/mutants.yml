@@ -30,6 +30,13 @@ manifest/expand.py:
     with: if True
     tests: tests/unit/plugins/module_utils/_engine/planner/diff/test_provider_roles.py::test_grant_puts_only_api_roles_under_management
 
+common/yaml_text.py:
+  - fault: A wrapped name or comment loses a space, so the export no longer matches the database
+    in: _wrap_string
+    replace: if piece.startswith(" ")
+    with: if False
+    tests: tests/unit/plugins/module_utils/_engine/common/test_yaml_text.py::test_long_string_is_wrapped_and_survives_a_round_trip
+
 manifest/passwords.py:
   - fault: A password enables a login that the manifest disables
     in: add_passwords

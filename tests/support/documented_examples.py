@@ -28,7 +28,7 @@ ROLE = "pg_access.reconcile.reconcile"
 
 _FENCE = re.compile(r"^( *)```ya?ml[^\n]*\n(.*?)^ *```", re.M | re.S)
 
-#: The SQL that creates each type of object that an entry can name. A routine's name includes its arguments.
+#: The SQL that creates each type of object that an entry can name. Routines are handled separately.
 _CREATE = {
     "table": "CREATE TABLE {} ({})",
     "base_table": "CREATE TABLE {} ({})",
@@ -146,6 +146,9 @@ def compose_setup(manifest: dict[str, Any]) -> list[str]:
         objects += [names for names in product(*parts) if "*" not in "".join(names)]
         schemas += _as_list(target.get("name" if target["type"] == "schema" else "schema"))
     schemas += [name for rule in manifest.get("default_privileges", []) for name in _as_list(rule.get("schema"))]
+    for assertion in manifest.get("assertions", []):
+        for target in _as_list(assertion.get("object")):
+            schemas += [name.replace("*", "1") for name in _as_list(target.get("schema"))]
     for name in dict.fromkeys(schemas):
         if not re.match(r"pg_|public$|information_schema$|.*\*", name):
             statements.append(f"CREATE SCHEMA {quoted(name)}")
@@ -156,7 +159,7 @@ def compose_setup(manifest: dict[str, Any]) -> list[str]:
         elif kind == "function":
             routine, _bracket, rest = name.partition("(")
             statements.append(
-                f"CREATE FUNCTION {quoted(schema)}.{quoted(routine)}({rest} RETURNS int LANGUAGE sql AS 'SELECT 1'"
+                f"CREATE FUNCTION {quoted(schema)}.{quoted(routine)}({rest or ')'} RETURNS int LANGUAGE sql AS 'SELECT 1'"
             )
     return statements
 

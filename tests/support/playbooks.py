@@ -51,6 +51,11 @@ class Played(NamedTuple):
         assert match, self.output
         return int(match.group(1))
 
+    @property
+    def warnings(self) -> list[str]:
+        """The collection's warnings, each of which begins with a database and a server."""
+        return re.findall(r"\[WARNING\]: \S+@\S+:\d+: (.*)", self.output)
+
     def check_shows(self, block: str) -> None:
         """Check that the output contains each paragraph of a documented block, in order, ignoring line breaks."""
         rest = " ".join(self.output.split())

@@ -513,7 +513,7 @@ CREATE TRIGGER z BEFORE INSERT ON s.pay FOR EACH ROW EXECUTE FUNCTION e.f(); RES
 
 
 def get_trigger_warnings(result: Any) -> list[str]:
-    return [text for text in result.warnings if "TRIGGER" in text]
+    return [text for text in (*result.warnings, *result.summary) if "lacks the TRIGGER" in text]
 
 
 def test_trigger_that_outlives_the_trigger_privilege_causes_a_warning(db: Database) -> None:
@@ -524,9 +524,11 @@ def test_trigger_that_outlives_the_trigger_privilege_causes_a_warning(db: Databa
         'trigger function e.f() of role "eve" fires on tables where that role lacks the TRIGGER privilege. '
         "If this is not intended, run: DROP TRIGGER z ON s.pay"
     )
-    assert get_trigger_warnings(db.reconcile(eve)) == [warning]
+    later = db.reconcile(eve)
+    assert later.warnings == []
+    assert warning.endswith(later.summary[1].removeprefix("  = "))
     db.sql(warning.partition("run: ")[2])
-    assert get_trigger_warnings(db.reconcile(eve)) == []
+    assert db.reconcile(eve).summary[1:] == []
 
 
 @pytest.mark.parametrize(

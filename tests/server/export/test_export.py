@@ -63,11 +63,11 @@ def test_object_privileges_are_exported(db: Database, tmp_path: Path) -> None:
     )
     result = db.export(tmp_path, schemas=["s"])
     assert get_entries(result) == [
-        ("PUBLIC", "function", "s", "f(integer, text)", "EXECUTE", "absent"),
+        ("PUBLIC", "function", "s", "f", "EXECUTE", "absent"),
         ("PUBLIC", "schema", None, "s", "USAGE", "absent"),
         ("PUBLIC", "table", "s", "b", "SELECT"),
         ("PUBLIC", "type", "s", "t", "USAGE", "absent"),
-        ("r", "function", "s", "f(integer, text)", "EXECUTE"),
+        ("r", "function", "s", "f", "EXECUTE"),
         ("r", "table", "s", "a", "SELECT"),
         ("r", "table", "s", "b", "SELECT"),
         ("r", "table", "s", "v", "SELECT"),
@@ -444,7 +444,7 @@ def test_names_survive_yaml(db: Database, tmp_path: Path) -> None:
     assert all(get_roles(result)[name]["comment"] == name for name in names)
 
 
-def test_routines_of_every_kind_are_exported_with_their_arguments(db: Database, tmp_path: Path) -> None:
+def test_routines_of_every_kind_are_exported_with_unambiguous_names(db: Database, tmp_path: Path) -> None:
     db.sql(
         'CREATE ROLE r; CREATE SCHEMA s; CREATE TYPE s."A b" AS ENUM (); CREATE SCHEMA "o.p"; CREATE TYPE "o.p".t AS (a int)',
         "CREATE FUNCTION s.f(a int, VARIADIC b text[]) RETURNS int LANGUAGE sql AS 'SELECT 1'",
@@ -461,11 +461,11 @@ def test_routines_of_every_kind_are_exported_with_their_arguments(db: Database, 
     names = [entry[3] for entry in get_entries(db.export(tmp_path)) if entry[0] == "r" and entry[1] == "function"]
     assert names == [
         "F (x(integer)",
-        "agg(integer)",
+        "agg",
         'f("o.p".t, s."A b"[])',
         "f(integer, text[])",
         'f(timestamp with time zone, double precision, character, "char")',
-        "p(integer)",
+        "p",
     ]
 
 

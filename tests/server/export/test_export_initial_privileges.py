@@ -27,7 +27,7 @@ def test_changed_privileges_of_public_are_exported(db: Database, tmp_path: Path)
         ("PUBLIC", "database", None, None, "CONNECT", "absent"),
         ("PUBLIC", "database", None, None, "CREATE"),
         ("PUBLIC", "function", "pg_catalog", "pg_ls_dir(text)", "EXECUTE"),
-        ("PUBLIC", "function", "pg_catalog", "pg_sleep(double precision)", "EXECUTE", "absent"),
+        ("PUBLIC", "function", "pg_catalog", "pg_sleep", "EXECUTE", "absent"),
         ("PUBLIC", "language", None, "plpgsql", "USAGE", "absent"),
         ("PUBLIC", "schema", None, "public", "USAGE", "absent"),
         ("PUBLIC", "table", "pg_catalog", "pg_authid", "SELECT", "(rolname)"),
@@ -48,8 +48,8 @@ def test_changed_privileges_of_predefined_roles_are_exported(db: Database, tmp_p
         "GRANT EXECUTE ON FUNCTION pg_ls_logdir() TO r WITH GRANT OPTION",
     )
     assert get_entries(db.export(tmp_path)) == [
-        ("pg_monitor", "function", "pg_catalog", "pg_ls_waldir()", "EXECUTE", "absent"),
-        ("r", "function", "pg_catalog", "pg_ls_logdir()", "EXECUTE", "option"),
+        ("pg_monitor", "function", "pg_catalog", "pg_ls_waldir", "EXECUTE", "absent"),
+        ("r", "function", "pg_catalog", "pg_ls_logdir", "EXECUTE", "option"),
     ]
 
 
@@ -118,12 +118,12 @@ def test_privilege_that_an_extension_revoked_and_an_admin_restored_is_exported(d
         assert [entry for entry in get_entries(db.export(tmp_path)) if entry[2] == "s"] == []
         db.sql("GRANT EXECUTE ON FUNCTION s.f() TO PUBLIC; GRANT EXECUTE ON FUNCTION s.f() TO r")
         assert [entry for entry in get_entries(db.export(tmp_path)) if entry[2] == "s"] == [
-            ("PUBLIC", "function", "s", "f()", "EXECUTE"),
-            ("pg_monitor", "function", "s", "f()", "EXECUTE"),
-            ("r", "function", "s", "f()", "EXECUTE"),
+            ("PUBLIC", "function", "s", "f", "EXECUTE"),
+            ("pg_monitor", "function", "s", "f", "EXECUTE"),
+            ("r", "function", "s", "f", "EXECUTE"),
         ]
         db.sql("REVOKE EXECUTE ON FUNCTION s.f() FROM pg_monitor")
-        assert ("pg_monitor", "function", "s", "f()", "EXECUTE", "absent") in get_entries(db.export(tmp_path))
+        assert ("pg_monitor", "function", "s", "f", "EXECUTE", "absent") in get_entries(db.export(tmp_path))
     finally:
         db.sql("ALTER EXTENSION plpgsql DROP FUNCTION s.f(); ALTER EXTENSION plpgsql DROP FUNCTION s.g()")
 

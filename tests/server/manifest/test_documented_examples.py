@@ -90,8 +90,9 @@ def _play_twice(db: Database, directory: Path, monkeypatch: pytest.MonkeyPatch) 
     planned = play(db, directory, *words, "--check")
     assert planned.status == 0, planned.output
     runs = play(db, directory, *words), play(db, directory, *words)
-    for run in runs:
+    for run in (planned, *runs):
         assert run.status == 0, run.output
+        assert run.warnings == []
     assert runs[1].changed == 0 or "check_mode: true" in (directory / "example.yml").read_text(encoding="utf-8"), runs[
         1
     ].output
@@ -109,6 +110,34 @@ def test_documented_manifests_run(db: Database, example: Example) -> None:
     result = db.converge(manifest, fingerprint_key="a key that is long enough for it")
     shows = result.changed or result.suppressed_revokes or "assertions" in manifest
     assert shows, "the example changes nothing"
+    assert result.warnings == []
+
+
+def _list_other_manifests() -> list[Any]:
+    """Return the manifests that the test above does not run: those in playbooks, and those that other tests run."""
+    cases = []
+    for example in EXAMPLES:
+        if example.kind == "other" or (example.kind == "manifest" and example in RUN_HERE):
+            continue
+        profiles: dict[str, Any] = {}
+        for part in find_manifests(example.value):
+            # The manifest of one database can use the profiles of the task's shared manifest.
+            profiles = {**profiles, **part.get("profiles", {})}
+            manifest = {**part, "profiles": profiles}
+            if "{{" not in str(manifest):
+                cases.append(pytest.param(manifest, id=f"{example.page}:{example.line}"))
+    return cases
+
+
+@pytest.mark.versions(min=18)
+@pytest.mark.parametrize("manifest", _list_other_manifests())
+def test_other_manifests_cause_no_warnings(db: Database, manifest: dict[str, Any]) -> None:
+    for statement in compose_setup(manifest):
+        db.sql(statement)
+    text = re.sub(r"(?<=name: )shop(?=, type: database)", db.name, yaml.safe_dump(manifest, default_flow_style=True))
+    result = db.reconcile(text, check=True)
+    assert not result.failed, result
+    assert result.warnings == []
 
 
 @pytest.mark.slow

@@ -64,6 +64,7 @@ def test_guide_shows_real_output(db: Database, tmp_path: Path, guide: str) -> No
             for _program, playbook, *words in [command for command in commands if command[0] == "ansible-playbook"]:
                 played = play(db, tmp_path, playbook, *(adapt_to_database(db, word) for word in words))
                 assert played.status == 0, played.output
+                assert played.warnings == []
         elif fence.language == "text" and played is not None:
             played.check_shows(omit_digest(fence.text))
             shown += 1

@@ -188,7 +188,7 @@ def test_declaring_legacy_grants_reduces_the_count(brownfield: Database) -> None
         step += grant
         result = db.converge(step)
         counts.append(result.suppressed_revoke_count)
-        assert not [text for text in result.warnings if "remove" in text.lower() and "pgloader_pg" in text]
+        assert not [text for text in result.summary if "no longer needed" in text]
     assert counts == [9, 8, 5, 4, 3, 2]
     # An explicit state: absent applies despite the override.
     step += (
@@ -201,7 +201,7 @@ def test_declaring_legacy_grants_reduces_the_count(brownfield: Database) -> None
     assert not [entry for entry in db.defaults()["app_owner", "inventory", "r"] if entry.startswith("pgloader_pg=")]
     # Once the count is zero, the override can be removed.
     again = db.changes_nothing(step)
-    assert [text for text in again.warnings if "pgloader_pg" in text and "privilege_reconciliation" in text]
+    assert [text for text in again.summary if "pgloader_pg" in text and "privilege_reconciliation" in text]
 
 
 def test_absent_entry_applies_despite_the_override(brownfield: Database) -> None:

@@ -407,13 +407,16 @@ def test_misleading_entries_are_reported(db: Database) -> None:
     result = db.converge(
         """
         grants:
-          - {role: web, privileges: CONNECT, object: {type: database}}
+          - {role: web, privileges: USAGE, object: {type: language, name: plpgsql}}
           - {role: bi, privileges: SELECT, object: {type: table, schema: shop, name: orders}, state: absent}
+          - {role: web, privileges: [CONNECT, TEMPORARY], object: {type: database}}
+          - {role: web, privileges: USAGE, object: {type: schema, name: public}}
         """
     )
     words = "\n".join(result.warnings)
     assert "grants[0] grants privileges that PUBLIC already has" in words
     assert 'grants[1] revokes SELECT, but role "bi" still has it through team' in words
+    assert len(result.warnings) == 2
 
 
 @pytest.mark.parametrize("line", ["{role: web, exclusive: true,", "{role: PUBLIC, state: absent,"])

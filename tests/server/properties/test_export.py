@@ -18,6 +18,7 @@ from hypothesis import strategies as st
 
 from tests.support import oracle
 from tests.support.harness import Cluster, Database, Runner
+from tests.support.harness.database import list_export_warnings
 from tests.support.properties import Trial, examples
 from tests.support.strategies import (
     DEFAULT_KEYWORD,
@@ -133,6 +134,7 @@ def test_run_with_an_export_changes_nothing(
                 again = trial.db.reconcile(manifest, login_user=user)
                 assert not again.failed, f"{again.msg}\n{again.text}\n{again.planned_sql}"
                 assert (again.sql, again.suppressed_revoke_count) == ([], 0)
+                assert list_export_warnings(again) == []
         assert oracle.read_catalog(trial.db.connection) == before
         if not options.keys() - {"login_user"}:
             exported = {entry["name"] for entry in result["manifest"].get("roles", ())}

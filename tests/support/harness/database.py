@@ -26,6 +26,11 @@ CHECKED_AGAIN = frozenset({VERSIONS[0], list_available()[-1]})
 UNCONNECTED = pytest.mark.versions(min=list_available()[-1])
 
 
+def list_export_warnings(result: Result) -> list[str]:
+    """Return the warnings of a run with an export, except the one that an export with no entries must cause."""
+    return [text for text in result.warnings if not text.endswith("so this run manages nothing")]
+
+
 class Database(TaskDatabase):
     """The ``db`` fixture: a new database, with methods that run tasks and assert their outcome."""
 
@@ -136,7 +141,7 @@ class Database(TaskDatabase):
         """Export the database and check the invariants of every export.
 
         It writes nothing, a second export is identical, and reconciling with its manifest, inline or from a file,
-        changes nothing.
+        changes nothing and causes no warnings.
         """
         before = self.snapshot()
         result = self.run_export(**options)
@@ -151,5 +156,6 @@ class Database(TaskDatabase):
             assert not again.failed, again
             assert again.sql == []
             assert again.suppressed_revoke_count == 0
+            assert list_export_warnings(again) == []
         assert self.snapshot() == before, "applying the export wrote something"
         return result

@@ -13,10 +13,19 @@ parse as another type, such as ``on``, ``1e3`` or ``2027-01-31``, is quoted.
 from __future__ import annotations
 
 import re
+import textwrap
 from collections.abc import Mapping
 from typing import Any
 
 from .problems import is_visible
+
+#: The limit of ansible-lint's rule ``yaml[line-length]``.
+MAX_LINE_LENGTH = 160
+
+_INDENT = "  "
+
+#: A word and the space after it, or a further space.
+_WORD = re.compile(r"[^ ]+ ?| ")
 
 #: A string that needs no quotes, even in flow style.
 _PLAIN = re.compile(r"[A-Za-z_][\w.-]*(?: [A-Z]+)?", re.ASCII)
@@ -34,14 +43,18 @@ class Entry(dict[str, Any]):
 
 
 def to_yaml(manifest: Mapping[str, Any]) -> str:
-    """Return a manifest as YAML with one line per entry and a final newline."""
+    """Return a manifest as YAML with a final newline, and with no line longer than ``MAX_LINE_LENGTH``.
+
+    An entry takes one line if it fits. Otherwise it is written in block style, down to the values that fit.
+    """
     lines = []
     for section, value in manifest.items():
         if _is_entry_list(value):
             lines.append(f"{section}:")
-            lines += map(_format_entry, value)
+            for entry in value:
+                lines += _format_entry(entry)
         else:
-            lines.append(f"{section}: {_format_value(value)}")
+            lines += _format_pair(section, value, "")
     return "\n".join(lines) + "\n"
 
 
@@ -49,11 +62,74 @@ def _is_entry_list(value: Any) -> bool:
     return isinstance(value, list) and any(isinstance(item, Mapping) for item in value)
 
 
-def _format_entry(entry: Any) -> str:
-    line = f"  - {_format_value(entry)}"
-    if isinstance(entry, Entry) and entry.comment:
-        line += f"  # {entry.comment}"
-    return line
+def _format_entry(entry: Any) -> list[str]:
+    """Return the lines of an entry. Its comment follows it if both fit on one line, and otherwise precedes it."""
+    lines = _format_item(entry, _INDENT)
+    if not isinstance(entry, Entry) or not entry.comment:
+        return lines
+    commented = f"{lines[0]}  # {entry.comment}"
+    if len(lines) == 1 and len(commented) <= MAX_LINE_LENGTH:
+        return [commented]
+    prefix = f"{_INDENT}# "
+    return textwrap.wrap(entry.comment, MAX_LINE_LENGTH, initial_indent=prefix, subsequent_indent=prefix) + lines
+
+
+def _format_item(value: Any, indent: str, indicator: str = "-") -> list[str]:
+    """Return the lines of a list item or, with another indicator, of an explicit key or its value."""
+    line = f"{indent}{indicator} {_format_value(value)}"
+    if len(line) <= MAX_LINE_LENGTH:
+        return [line]
+    first, *others = _format_block(value, indent + _INDENT)
+    return [f"{indent}{indicator} {first.lstrip(' ')}", *others]
+
+
+def _format_pair(key: Any, value: Any, indent: str) -> list[str]:
+    """Return the lines of a key and its value."""
+    start = f"{indent}{_format_value(key)}:"
+    line = f"{start} {_format_value(value)}"
+    if len(line) <= MAX_LINE_LENGTH:
+        return [line]
+    if len(start) > MAX_LINE_LENGTH:
+        # Only an explicit key can span lines.
+        return _format_item(key, indent, "?") + _format_item(value, indent, ":")
+    return [start, *_format_block(value, indent + _INDENT)]
+
+
+def _format_block(value: Any, indent: str) -> list[str]:
+    """Return a value in block style."""
+    if isinstance(value, str):
+        return _wrap_string(value, indent)
+    lines = []
+    if isinstance(value, Mapping):
+        for key, item in value.items():
+            lines += _format_pair(key, item, indent)
+    elif isinstance(value, (list, tuple)):
+        for item in value:
+            lines += _format_item(item, indent)
+    return lines or [indent + _format_value(value)]
+
+
+def _wrap_string(text: str, indent: str) -> list[str]:
+    """Return a double-quoted scalar with escaped line breaks, which add nothing to its value.
+
+    A line ends after a space where possible, and never inside an escape sequence.
+    """
+    # Each line also needs room for a backslash or the closing quote.
+    width = MAX_LINE_LENGTH - len(indent) - 1
+    lines = []
+    line = '"'
+    for word in _WORD.findall(text):
+        characters = [_escape(char) for char in word]
+        escaped = "".join(characters)
+        pieces = [escaped] if len(escaped) < width else characters
+        for piece in pieces:
+            if len(line) + len(piece) <= width:
+                line += piece
+                continue
+            lines.append(f"{indent}{line}\\")
+            # A parser would take a leading space for indentation.
+            line = f"\\{piece}" if piece.startswith(" ") else piece
+    return [*lines, f'{indent}{line}"']
 
 
 def _format_value(value: Any) -> str:

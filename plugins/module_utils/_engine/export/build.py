@@ -140,7 +140,14 @@ class _ManifestBuilder:
         declared = schema.oid not in self._extras.extension_schemas
         # A wildcard entry would revoke the matching default privileges of a former creator.
         wildcards = declared and not self._implicit_creators.find_former(schema.name)
-        defaults = SchemaDefaults(self._state, schema.oid, self._roles, declared=declared, allow_wildcards=wildcards)
+        defaults = SchemaDefaults(
+            self._state,
+            schema.oid,
+            self._roles,
+            declared=declared,
+            allow_wildcards=wildcards,
+            implicit_creators=self._implicit_creators.find_oids(schema.name),
+        )
         grants = self._grant_exporter.export_schema(schema.oid, defaults)
         if not can_be_named(schema.name):
             self._omit_schema(schema, "a manifest cannot contain its name")

@@ -8,12 +8,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Set
 from dataclasses import replace
 from typing import Any
 
 from ..catalog.cluster import read_cluster, read_settings
 from ..catalog.objects import read_objects, read_schemaless_objects_with_acl
+from ..catalog.superuser_code import read_risky_users
 from ..common.driver import Connection
 from ..common.failure import Failure
 from ..common.nested import iter_leaves
@@ -21,8 +22,11 @@ from ..common.problems import ManifestInvalid, Problem
 from ..common.text_checks import is_evaluated
 from ..manifest.sections import build_policy
 from ..model.options import Options, PolicyOptions
+from ..model.policy import Policy
 from ..model.settings import fold_name
 from ..model.snapshot import Snapshot
+from ..planner.diff.scope import Scope
+from ..planner.diff.superuser_code import find_superuser_code
 from ..planner.plan import make_plan
 from ..planner.sql.order import format_sql
 from ..reconcile.inspect.objects import inspect_policy
@@ -30,7 +34,7 @@ from .queries import ExportCatalog, read_extras
 
 
 def read_catalog(connection: Connection) -> tuple[Snapshot, ExportCatalog]:
-    """Read all roles and all objects of the connected database, in five or six round trips.
+    """Read all roles and all objects of the connected database, in five to seven round trips.
 
     This takes about 0.2 s for 10,000 tables with equal ACLs, because the server groups equivalent objects.
     """
@@ -43,7 +47,17 @@ def read_catalog(connection: Connection) -> tuple[Snapshot, ExportCatalog]:
         parameters.update(map(fold_name, (*role.config, *role.database_config)))
     settings = read_settings(connection, parameters, state.server.current_user) if parameters else {}
     state = replace(state, groups=groups, named=named, default_acls=default_acls, settings=settings)
-    return state, extras
+    return state, replace(extras, superuser_code=_read_superuser_code(connection, state))
+
+
+def _read_superuser_code(connection: Connection, state: Snapshot) -> dict[tuple[str, int], Set[int]]:
+    """Return the users of the views and functions that a run would warn about if no entry named them."""
+    scope = Scope(schemas={schema.name: () for schema in state.schemas.values()})
+    candidates = find_superuser_code(Policy(), state, scope, ())
+    if not candidates:
+        return {}
+    risky = read_risky_users(connection, candidates, {})
+    return {(code.kind, code.oid): users for code, users in risky.items()}
 
 
 def verify_export(connection: Connection, manifest: Mapping[str, Any]) -> None:

@@ -47,15 +47,24 @@ class SchemaDefaults:
         roles: The export's role filter.
         declared: Whether the manifest declares the schema.
         allow_wildcards: Whether the schema can have wildcard grants. It must be declared, to name the creators.
+        implicit_creators: The OIDs of the roles that count as creators if the manifest lists none.
 
     Attributes:
         creators: The OIDs of the roles that have default privileges for their objects in the schema.
+        possible_creators: The roles that count as creators, whether or not the manifest lists ``creators``.
         covered: The default privileges that need no entry of their own.
         has_wildcards: Whether any wildcard grant relies on ``creators``.
     """
 
     def __init__(
-        self, state: Snapshot, schema: int, roles: RoleFilter, *, declared: bool, allow_wildcards: bool
+        self,
+        state: Snapshot,
+        schema: int,
+        roles: RoleFilter,
+        *,
+        declared: bool,
+        allow_wildcards: bool,
+        implicit_creators: Iterable[int],
     ) -> None:
         self.declared = declared
         self._allow_wildcards = allow_wildcards
@@ -71,6 +80,7 @@ class SchemaDefaults:
             if row.schema == schema and roles.can_name(row.owner) and row.kind in KINDS:
                 self._add_row(row)
         self.creators = frozenset(creator for creator, _kind in self._grantees)
+        self.possible_creators = self.creators.union(implicit_creators)
 
     def find_grantees(self, kind: str) -> set[int]:
         """Return the roles that have default privileges on a kind."""

@@ -8,7 +8,7 @@
 
 from __future__ import annotations
 
-from collections import defaultdict
+from collections import Counter, defaultdict
 from collections.abc import Iterable, Sequence
 from dataclasses import replace
 
@@ -44,6 +44,17 @@ class GrantContext:
         self.roles = roles
         self.initial_acls = InitialAcls(state, extras.initial_acls)
         self.implied_usage: dict[int, set[int]] = defaultdict(set)
+        self._routine_counts: Counter[tuple[int | None, str]] = Counter()
+        for group in state.groups:
+            if group.kind == "function":
+                self._routine_counts.update((group.schema, item.name) for item in group.members.objects())
+
+    def get_object_name(self, group: ObjectGroup, item: Object) -> str:
+        """Return an object's name in an entry. A routine has an argument list only if its name alone is ambiguous."""
+        is_unique = group.kind == "function" and self._routine_counts[group.schema, item.name] == 1
+        if is_unique and "(" not in item.name:
+            return item.name
+        return item.label
 
     def record_insert(self, grantee: int, tables: Iterable[Object]) -> None:
         """Record that an entry grants INSERT on tables, and thus USAGE on the sequences of their serial columns."""
@@ -202,7 +213,7 @@ class GrantWriter:
     ) -> None:
         role = self._roles.get_name(grantee)
         schema = self._context.get_schema_name(group)
-        name: str | None = item.label
+        name: str | None = self._context.get_object_name(group, item)
         if group.kind == "database" and item.name == self._context.state.server.database:
             # Without a name, the entry applies to whichever database the manifest is applied to.
             name = None

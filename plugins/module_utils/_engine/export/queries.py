@@ -8,7 +8,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Mapping, Sequence, Set
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
@@ -117,6 +117,7 @@ class ExportCatalog:
         toast_acls: The ACLs of TOAST tables.
         untrusted_languages: The names of the languages on which no privileges can be granted.
         serials: The sequences of serial columns, by table OID.
+        superuser_code: The roles that gain a superuser's privileges through a view or function, by its kind and OID.
     """
 
     initial_acls: Mapping[InitialKey, Acl] = field(default_factory=dict)
@@ -127,6 +128,7 @@ class ExportCatalog:
     toast_acls: Sequence[ToastAcl] = ()
     untrusted_languages: frozenset[str] = frozenset()
     serials: Mapping[int, tuple[int, ...]] = field(default_factory=dict)
+    superuser_code: Mapping[tuple[str, int], Set[int]] = field(default_factory=dict)
 
 
 def read_extras(connection: Connection, schemas: Sequence[int]) -> ExportCatalog:

@@ -65,6 +65,7 @@ class SchemaExporter:
         """Return the entries for the schema and everything in it."""
         for object_type, groups in self._export_special_groups().items():
             self._export_type(object_type, groups)
+            self._name_superuser_code(groups)
 
         # Sequences come after all tables, because INSERT on a table can imply USAGE on them.
         for group in self._groups:
@@ -103,6 +104,17 @@ class SchemaExporter:
             holdings = [_get_holding(group, grantee) for group in groups]
             self._export_grantee(object_type, grantee, holdings)
 
+    def _name_superuser_code(self, groups: Sequence[ObjectGroup]) -> None:
+        """Name the views and functions that expose a superuser's privileges, which a wildcard would hide."""
+        users = self._context.extras.superuser_code
+        if not users:
+            return
+        for group in groups:
+            for item in group.members.objects():
+                for grantee in sorted(users.get((group.kind, item.oid), ())):
+                    if self._roles.can_name(grantee) and self._context.can_name(group, item):
+                        self._writer.add_present(group, grantee, get_privileges(group.acl, grantee), [item])
+
     def _export_public(self, object_type: str, groups: Sequence[ObjectGroup]) -> None:
         """Export how the privileges of PUBLIC differ from the built-in default."""
         builtin = KINDS[COVERS[object_type][0]].public
@@ -116,7 +128,11 @@ class SchemaExporter:
 
         owners = {group.owner for group in groups}
         if groups and all(revoked) and self._defaults.excludes_public(object_type, owners):
-            self._writer.entries.add_all(PUBLIC_REF.name, object_type, self._name, builtin, present=False)
+            # The entry must not claim to cover the future objects of creators that still grant to PUBLIC.
+            future = self._defaults.excludes_public(object_type, self._defaults.possible_creators)
+            self._writer.entries.add_all(
+                PUBLIC_REF.name, object_type, self._name, builtin, present=False, future=future
+            )
             return
         for group, privileges in zip(groups, revoked):
             self._writer.add_absent(group, PUBLIC_OID, privileges)

@@ -52,7 +52,12 @@ def check_changes(
         checked = check_feasibility(differences, policy, options)
     warnings += checked.warnings
 
+    notes: list[str] = []
     if differences.after.triggers:
-        remaining_triggers = warn_about_remaining_triggers(differences.after, scope, checked.changes)
-        warnings += limit_warnings(remaining_triggers, "trigger functions whose owners lack TRIGGER")
-    return checked._replace(warnings=tuple(warnings))
+        # Only a trigger that this plan leaves without the privilege causes a warning.
+        remaining = warn_about_remaining_triggers(differences.after, scope, checked.changes)
+        existing = set(warn_about_remaining_triggers(differences.after, scope, ()))
+        description = "trigger functions whose owners lack TRIGGER"
+        warnings += limit_warnings([text for text in remaining if text not in existing], description)
+        notes = limit_warnings([text for text in remaining if text in existing], description)
+    return checked._replace(warnings=tuple(warnings), notes=tuple(notes))

@@ -13,7 +13,7 @@ from dataclasses import replace
 from typing import NamedTuple
 
 from ..common.grouping import select
-from ..common.problems import INSUFFICIENT_PRIVILEGE, Problem
+from ..common.problems import INSUFFICIENT_PRIVILEGE, Problem, join_names
 from ..model.acl import Acl
 from ..model.changes import (
     AlterOwner,
@@ -53,7 +53,7 @@ from .diff.roles.retirements import RetiringRoles, exclude_dropped_objects, expl
 from .diff.roles.settings import check_settings
 from .diff.schemas import apply_schema_changes, find_schema_changes
 from .diff.scope import Scope
-from .diff.warnings import collect_plan_warnings, limit_warnings, may_have_large_acl
+from .diff.warnings import collect_plan_warnings, limit_warnings, may_have_large_acl, note_expired_passwords
 
 
 def make_plan(
@@ -89,6 +89,11 @@ def make_plan(
     skipped = (*differences.skipped, *checked.skipped)
     notes = describe_provider_privileges(skipped, scope)
     notes += checked.notes
+    notes += note_expired_passwords(desired, snapshot)
+    unneeded = _find_unneeded_overrides(desired, differences)
+    if unneeded:
+        names = join_names(unneeded)
+        notes.append(f"privilege_reconciliation: additive is no longer needed in this database for {names}")
     plan = Plan(
         changes=checked.changes,
         suppressed=tuple(merge_columns(differences.suppressed)),
@@ -96,7 +101,7 @@ def make_plan(
         warnings=tuple(warnings),
         notes=tuple(notes),
         managed=scope.describe(),
-        unneeded_overrides=_find_unneeded_overrides(desired, differences),
+        unneeded_overrides=unneeded,
     )
     return Decision(plan, checked.problems, after, checked.authority, differences.desired, unrevoked)
 

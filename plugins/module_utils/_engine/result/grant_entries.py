@@ -56,6 +56,7 @@ class _Grant(NamedTuple):
     grant_option: bool = False
     present: bool = True
     exceptions: tuple[str, ...] = ()
+    future: bool = True
 
 
 #: For each partial grant, either the privileges by object or the columns by privilege.
@@ -120,10 +121,11 @@ class GrantEntries:
         option: bool = False,
         present: bool = True,
         excepted: Iterable[str] = (),
+        future: bool = True,
     ) -> None:
         """Add privileges on all objects of a manifest type in a schema, apart from the ``excepted`` names.
 
-        ``type_`` is a value of ``object.type``. The other arguments are as in ``add``.
+        ``type_`` is a value of ``object.type``, and ``future`` is as in a manifest. The others are as in ``add``.
         """
         grant = _Grant(
             roles=(role,),
@@ -134,6 +136,7 @@ class GrantEntries:
             grant_option=option,
             present=present,
             exceptions=tuple(sorted(excepted)),
+            future=future,
         )
         self._wildcards.append(grant)
 
@@ -237,8 +240,8 @@ def _make_entry(grant: _Grant) -> Entry:
     )
     if grant.columns:
         entry["columns"] = unwrap_single(grant.columns)
-    if grant.exceptions:
-        entry["future"] = True
+    if grant.exceptions or not grant.future:
+        entry["future"] = grant.future
     if grant.grant_option:
         entry["with_grant_option"] = True
     if not grant.present:

@@ -18,7 +18,6 @@ from ..model.changes import Change, CreateSchema, Grant, Revoke
 from ..model.desired_state import TemporaryMembership
 from ..model.records import StoreStatus
 from ..model.state_changes import RecordUsage, SetExpiry
-from ..planner.diff.warnings import limit_warnings
 from ..summary.events import list_other_losses
 from ..summary.lines import PlanLine
 from ..summary.output import make_item
@@ -71,7 +70,7 @@ def build_return_values(
             values["diff"] += format_diff(outcome.plan, outcome.server.database, leaks, outcome.snapshot)
 
     # Ansible adds the warnings to the result, and the AWX artifact repeats the summary.
-    warnings_size = sum(len(text) + WARNING_OVERHEAD for text in list_warnings(main))
+    warnings_size = sum(len(text) + WARNING_OVERHEAD for text in main.warnings)
     limit = MAX_RESULT_SIZE - warnings_size - 2 * summary_size
 
     # The complete lists are expensive to build, so skip them if they cannot fit. The facts repeat most of them.
@@ -81,17 +80,6 @@ def build_return_values(
             return values
     values.update(_build_brief_lists(outcomes, limit))
     return truncate(values, lines, limit)
-
-
-def list_warnings(outcome: Outcome) -> list[str]:
-    """Return the warnings of a transaction, including one for each override that is no longer needed."""
-    unneeded = []
-    for name in outcome.plan.unneeded_overrides:
-        unneeded.append(
-            f"role {name} has no undeclared privileges left in this database. If no other database needs it, remove "
-            "its privilege_reconciliation: additive"
-        )
-    return [*outcome.warnings, *limit_warnings(unneeded, "roles have no undeclared privileges left in this database")]
 
 
 def list_all_state_changes(outcomes: Iterable[Outcome]) -> list[dict[str, object]]:

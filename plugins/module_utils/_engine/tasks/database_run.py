@@ -26,7 +26,6 @@ from ..reconcile.inspect.objects import check_cluster
 from ..reconcile.retained_access import check_retained_access
 from ..reconcile.retries import reconcile_with_retries
 from ..result.outcome import Outcome
-from ..result.return_values import list_warnings
 from ..store.store import Store
 from .missing_database import find_missing_database
 from .task import Task
@@ -165,7 +164,7 @@ class DatabaseRun:
             db.warn(f"an apply would fail here: {as_failure(self.problems).text}")
 
     def _report_warnings(self, db: Database, outcome: Outcome) -> None:
-        for text in list_warnings(outcome):
+        for text in outcome.warnings:
             db.warn(add_line_numbers(text, self.policy.line_numbers))
 
 

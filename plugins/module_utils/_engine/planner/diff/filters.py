@@ -276,6 +276,12 @@ def is_ignored(name: str, policy: Policy, *, for_removed_user: bool = False) -> 
     return matches_any(name, patterns)
 
 
+def is_specifically_ignored(name: str, policy: Policy) -> bool:
+    """Return whether a role is ignored by a pattern other than ``*``, which suggests that another tool manages it."""
+    patterns = [pattern for pattern in policy.ignore_roles if pattern.strip("*")]
+    return matches_any(name, patterns) and is_ignored(name, policy)
+
+
 def names_ignored_role(change: Change, context: FilterContext) -> bool:
     """Return whether a change affects an ignored role. No pattern matches PUBLIC."""
     desired = context.desired

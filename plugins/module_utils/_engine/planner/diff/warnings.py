@@ -17,7 +17,7 @@ from collections.abc import Iterable, Sequence
 from datetime import datetime, timedelta
 
 from ...common.grouping import select
-from ...common.privileges import PUBLIC
+from ...common.privileges import PUBLIC, is_provider
 from ...common.problems import join_names
 from ...common.timestamps import format_timestamp
 from ...model.changes import (
@@ -31,7 +31,8 @@ from ...model.changes import (
     SkippedChange,
 )
 from ...model.policy import Policy
-from ...model.snapshot import Snapshot
+from ...model.snapshot import Role, Snapshot
+from .filters import is_specifically_ignored
 
 #: How long before ``password_valid_until`` the warnings start.
 EXPIRY_NOTICE = timedelta(days=14)
@@ -163,12 +164,32 @@ def _warn_about_password_expiry(policy: Policy, snapshot: Snapshot) -> list[str]
         valid_until = role.attributes.get("valid_until")
         if not isinstance(valid_until, datetime) or valid_until > now + EXPIRY_NOTICE:
             continue
+        existing = snapshot.roles.get(snapshot.role_oid(role.name) or 0)
+        if existing is not None and _stays_expired(existing, policy, now):
+            continue  # note_expired_passwords reports it.
         subject = f'password_valid_until of role "{role.name}" ({format_timestamp(valid_until)})'
         if valid_until <= now:
             warnings.append(f"{subject} is in the past")
         else:
             warnings.append(f"{subject} is less than 14 days away")
     return warnings
+
+
+def note_expired_passwords(policy: Policy, snapshot: Snapshot) -> list[str]:
+    """Return a note that names the roles whose passwords had expired before the plan, as the manifest declares."""
+    now = snapshot.server.clock
+    names = sorted(role.name for role in snapshot.roles.values() if _stays_expired(role, policy, now))
+    if not names:
+        return []
+    return [f"roles whose password_valid_until is in the past: {join_names(names)}"]
+
+
+def _stays_expired(role: Role, policy: Policy, now: datetime) -> bool:
+    declared = policy.roles.get(role.name)
+    if declared is None or declared.until is not None or declared.expired:
+        return False
+    valid_until = declared.attributes.get("valid_until")
+    return isinstance(valid_until, datetime) and valid_until == role.valid_until and valid_until <= now
 
 
 def warn_about_drop_owned(changes: Iterable[object]) -> list[str]:
@@ -193,6 +214,8 @@ def _warn_about_creators(policy: Policy, snapshot: Snapshot) -> list[str]:
         if group is None or member is None:
             continue
         if not row.automatic or not member.createrole or member.superuser:
+            continue
+        if is_provider(member.name) or is_specifically_ignored(member.name, policy):
             continue
         is_managed = group.name in policy.exclusive_groups or group.name in policy.roles
         if is_managed and member.name not in policy.roles and member.oid not in snapshot.running_as:

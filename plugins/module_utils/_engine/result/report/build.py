@@ -21,7 +21,6 @@ from ...planner.diff.filters import is_ignored
 from ...summary.output import Row
 from ..backlog import build_backlog_manifest, list_backlog
 from ..outcome import Outcome
-from ..return_values import list_warnings
 from .access import ROLE_SET_KEYS, collect_access
 from .review import list_review_rows, make_schema_check
 
@@ -69,7 +68,7 @@ def build_report(
         "address": address,
         "mode": mode,
         "check_mode": check_mode,
-        "warnings": list_warnings(outcome),
+        "warnings": list(outcome.warnings),
         "summary": [{"sign": row.sign, "text": row.text} for row in summary_rows],
         **collect_access(outcome, overview, policy, backlog),
     }

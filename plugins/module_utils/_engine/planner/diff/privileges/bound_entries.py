@@ -55,6 +55,7 @@ class DesiredPrivileges:
         implied: The prerequisites of other privileges. It may keep them, and receives them unless PUBLIC has them.
         expired: The ``absent`` privileges that are absent only because their entries have expired.
         without_option: The privileges whose grant option is revoked even if the object is not managed.
+        canceled: The ``absent`` privileges that another entry would imply.
         sources: The source locations of the entries for each privilege.
     """
 
@@ -64,6 +65,7 @@ class DesiredPrivileges:
     implied: set[str] = field(default_factory=set)
     expired: set[str] = field(default_factory=set)
     without_option: set[str] = field(default_factory=set)
+    canceled: set[str] = field(default_factory=set, compare=False)
     sources: dict[str, list[str]] = field(default_factory=dict, compare=False)
 
     def list_sources(self, privileges: Iterable[str]) -> tuple[str, ...]:
@@ -129,6 +131,7 @@ def combine_entries(entries: Sequence[BoundEntry], table_entries: Sequence[Bound
         # An expired entry has no effect on a privilege that another entry covers.
         wanted.expired -= wanted.granted | wanted.implied | wanted.absent
         wanted.absent |= wanted.expired
+        wanted.canceled = wanted.implied & wanted.absent
         wanted.granted -= wanted.absent
         wanted.option -= wanted.absent
         wanted.implied -= wanted.absent

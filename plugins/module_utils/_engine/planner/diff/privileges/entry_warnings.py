@@ -11,12 +11,16 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Iterable, Mapping, Set
 
-from ....common.privileges import PUBLIC_OID
+from ....common.privileges import PUBLIC_OID, is_predefined
 from ....model.memberships import Memberships
 from ....model.policy import Policy
 from ....model.snapshot import ObjectGroup, Snapshot
 from .bound_entries import NO_PRIVILEGES, DesiredPrivileges, Grantees, Partition
 from .differences import Difference
+
+#: The privileges that a role needs to reach any object, by kind. Declaring them is good practice even while PUBLIC has
+#: them, because the role then keeps its access when PUBLIC loses it.
+_BASIC_PRIVILEGES = {"database": {"CONNECT", "TEMPORARY"}, "schema": {"USAGE"}}
 
 
 class EntryWarnings:
@@ -45,7 +49,7 @@ class EntryWarnings:
         if group.kind != "sequence":
             for grantee, wanted in partition.grantees.items():
                 if grantee != PUBLIC_OID:
-                    self._record_remaining_access(grantee, wanted, held)
+                    self._record_remaining_access(group, grantee, wanted, held)
         self._record_revoke_from_owner(group, schema, partition)
 
     def list_owner_warnings(self) -> list[str]:
@@ -63,7 +67,7 @@ class EntryWarnings:
         return sorted(warnings)
 
     def _record_redundant_grants(self, group: ObjectGroup, grantees: Grantees, held: Mapping[int, Set[str]]) -> None:
-        held_by_public = held.get(PUBLIC_OID, ())
+        held_by_public = set(held.get(PUBLIC_OID, ())).difference(_BASIC_PRIVILEGES.get(group.kind, ()))
         for grantee, wanted in grantees.items():
             if grantee == PUBLIC_OID:
                 continue
@@ -74,7 +78,9 @@ class EntryWarnings:
                 else:
                     self._effective_sources.update(sources)
 
-    def _record_remaining_access(self, grantee: int, wanted: DesiredPrivileges, held: Mapping[int, Set[str]]) -> None:
+    def _record_remaining_access(
+        self, group: ObjectGroup, grantee: int, wanted: DesiredPrivileges, held: Mapping[int, Set[str]]
+    ) -> None:
         """Record the revoked or expiring privileges that a role also has through PUBLIC or a group."""
         revocations = self._list_revocations(wanted)
         if not revocations:
@@ -83,7 +89,7 @@ class EntryWarnings:
         chains = self._memberships.find_paths(grantee, "inherit") if grantee in snapshot.roles else {}
         for privilege, source in revocations:
             holders = [oid for oid in (PUBLIC_OID, *chains) if oid != grantee and privilege in held.get(oid, ())]
-            if not holders:
+            if not holders or self._prevents_direct_grant(group, grantee, wanted, privilege):
                 continue
             chain = chains.get(holders[0]) or holders[:1]
             through = " > ".join(snapshot.ref(oid).name for oid in chain)
@@ -93,6 +99,17 @@ class EntryWarnings:
             else:
                 warning = f'{source} expires, but role "{role}" will still have {privilege} through {through}'
             self._remaining_access.add(warning)
+
+    def _prevents_direct_grant(
+        self, group: ObjectGroup, grantee: int, wanted: DesiredPrivileges, privilege: str
+    ) -> bool:
+        """Return whether an entry that revokes nothing now has a purpose anyway, as the entries of an export do.
+
+        It either cancels an implied privilege, or records that a predefined role has lost one of its initial ones.
+        """
+        if privilege not in wanted.absent or privilege in group.acl.of(grantee):
+            return False
+        return privilege in wanted.canceled or is_predefined(self._snapshot.ref(grantee).name)
 
     def _list_revocations(self, wanted: DesiredPrivileges) -> list[tuple[str, str]]:
         """Return the privilege and source location of each revocation, whether it is due now or on expiry."""
@@ -109,8 +126,11 @@ class EntryWarnings:
         return revocations
 
     def _record_revoke_from_owner(self, group: ObjectGroup, schema: str | None, partition: Partition) -> None:
-        if not partition.objects or not partition.named.get(group.owner, NO_PRIVILEGES).absent:
+        absent = partition.named.get(group.owner, NO_PRIVILEGES).absent
+        if not partition.objects or not absent:
             return
+        if group.column is None and absent.isdisjoint(group.acl.of(group.owner)):
+            return  # The owner has revoked them from itself, and the entry keeps them from being granted again.
         label = partition.objects[0].label
         if schema is not None:
             label = f"{schema}.{label}"

@@ -12,13 +12,12 @@ from collections import defaultdict
 from collections.abc import Iterator, Sequence, Set
 from dataclasses import replace
 
-from ....common.patterns import matches_any
 from ....common.privileges import ALL, KINDS, PUBLIC, PUBLIC_OID, is_system_schema
 from ....model.desired_state import DesiredState
 from ....model.memberships import DATABASE_OWNER, find_inheriting
 from ....model.policy import DefaultPrivilegeEntry, GrantEntry, Policy
 from ....model.snapshot import Snapshot
-from ..filters import is_ignored
+from ..filters import is_specifically_ignored
 from ..roles.retirements import NO_RETIRING_ROLES, RetiringRoles, find_owners
 
 
@@ -102,16 +101,6 @@ def _derive_defaults(entry: GrantEntry, creator: str) -> Iterator[DefaultPrivile
             )
 
 
-def _find_specifically_ignored(policy: Policy, snapshot: Snapshot) -> set[int]:
-    """Return the OIDs of the ignored roles that match a pattern other than ``*``."""
-    patterns = [pattern for pattern in policy.ignore_roles if pattern.strip("*")]
-    ignored = set()
-    for role in snapshot.roles.values():
-        if matches_any(role.name, patterns) and is_ignored(role.name, policy):
-            ignored.add(role.oid)
-    return ignored
-
-
 class CreatorFinder:
     """Finds the roles that can be expected to create objects in a schema after a plan.
 
@@ -132,7 +121,7 @@ class CreatorFinder:
         self._snapshot = snapshot
         self._retiring = retiring
         self._cache: dict[str, Sequence[str]] = {}
-        self._ignored = _find_specifically_ignored(policy, snapshot)
+        self._ignored = {role.oid for role in snapshot.roles.values() if is_specifically_ignored(role.name, policy)}
         self._owners = find_owners(snapshot.groups, snapshot, retiring)
         self._with_create: dict[str, set[int]] = defaultdict(set)
         for schema in snapshot.schemas.values():
@@ -148,7 +137,7 @@ class CreatorFinder:
     def find(self, schema: str) -> Sequence[str]:
         """Return the sorted names of a schema's creators."""
         if schema not in self._cache:
-            oids = self._find_oids(schema) - self._retiring.roles
+            oids = self.find_oids(schema) - self._retiring.roles
             self._cache[schema] = sorted(self._snapshot.ref(oid).name for oid in oids)
         return self._cache[schema]
 
@@ -158,7 +147,8 @@ class CreatorFinder:
         oids = (self._with_defaults[schema] & self._ignored) - owners
         return sorted(self._snapshot.ref(oid).name for oid in oids)
 
-    def _find_oids(self, schema: str) -> Set[int]:
+    def find_oids(self, schema: str) -> Set[int]:
+        """Return the OIDs of a schema's creators, including those that the plan drops."""
         snapshot = self._snapshot
         declared = self._policy.schemas.get(schema)
         if declared is not None and declared.creators:

@@ -40,7 +40,7 @@ def test_manifest_round_trip() -> None:
     assert to_yaml(MANIFEST) == text
 
 
-def test_each_item_is_one_line() -> None:
+def test_short_entry_is_one_line() -> None:
     line = Entry(role="r", privileges=["SELECT", "INSERT"], object={"type": "table", "schema": "s", "name": "*"})
     line.comment = "look"
     assert to_yaml({"roles": MANIFEST["roles"], "grants": [line], "ignore_roles": ["a", "b"]}).splitlines() == [
@@ -67,3 +67,34 @@ def test_any_string_survives_a_round_trip(text: str) -> None:
         assert yaml.load(quote_string(text), loader) == text
         value: dict[str, Any] = {"roles": [{"name": text, "config": {text: text}}], "ignore_roles": [text]}
         assert yaml.load(to_yaml(value), loader) == value
+
+
+def test_long_entry_is_split_only_where_necessary() -> None:
+    names = [f"a_table_with_a_long_name_{number}" for number in range(6)]
+    entry = Entry(role="r", privileges=["SELECT", "INSERT"], object={"type": "table", "name": names})
+    entry.comment = "look"
+    assert to_yaml({"grants": [entry]}).splitlines() == [
+        "grants:",
+        "  # look",
+        "  - role: r",
+        "    privileges: [SELECT, INSERT]",
+        "    object:",
+        "      type: table",
+        "      name:",
+        *(f"        - {name}" for name in names),
+    ]
+
+
+@pytest.mark.parametrize("text", [*TEXTS, "word", "two words ", "  ", "---", "\\ "])
+@pytest.mark.parametrize("count", [70, 151, 400])
+def test_long_string_is_wrapped_and_survives_a_round_trip(text: str, count: int) -> None:
+    long = text * count
+    entry = Entry(name=long, config={long: long}, members=[long, {"name": long}, [long]])
+    entry.comment = "remark " * count + "x" * count
+    value = {"roles": [entry], "ignore_roles": [long]}
+    written = to_yaml(value)
+    for loader in (yaml.SafeLoader, getattr(yaml, "CSafeLoader", yaml.SafeLoader)):
+        assert yaml.load(written, loader) == value
+    for line in written.splitlines():
+        assert len(line) <= 160
+        assert line == line.rstrip(" ")

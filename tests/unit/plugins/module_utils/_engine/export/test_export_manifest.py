@@ -36,7 +36,7 @@ def test_grant_option_is_exported_only_for_its_table() -> None:
 def test_privilege_revoked_from_public_is_exported_as_absent() -> None:
     world = World()
     world.objects("function", "s", ["f"], "o", arguments="")
-    function = {"type": "function", "schema": "s", "name": "f()"}
+    function = {"type": "function", "schema": "s", "name": "f"}
     line = {"role": "PUBLIC", "privileges": "EXECUTE", "object": function, "state": "absent"}
     assert line in exported(world)["grants"]
 

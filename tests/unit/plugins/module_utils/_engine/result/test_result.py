@@ -46,7 +46,6 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.result
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.result.outcome import Outcome
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.result.return_values import (
     build_return_values,
-    list_warnings,
 )
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.result.skipped_changes import (
     list_skipped_changes,
@@ -360,15 +359,6 @@ def test_item_order_is_independent_of_catalog_order() -> None:
 def run_of(plan: Plan, sql: Sequence[str] = ()) -> Outcome:
     state = World().state
     return Outcome(state, plan, tuple(sql))
-
-
-def test_warnings_include_unneeded_overrides() -> None:
-    plan = Plan(suppressed=(Revoke(table("t"), A, SELECT, O),), unneeded_overrides=("b",))
-    assert list_warnings(replace(run_of(plan), warnings=("first",))) == [
-        "first",
-        "role b has no undeclared privileges left in this database. If no other database needs it, remove its"
-        " privilege_reconciliation: additive",
-    ]
 
 
 def test_result_lists_unneeded_overrides() -> None:

@@ -321,3 +321,6 @@ def test_an_override_without_a_backlog_is_ready_to_be_removed() -> None:
         world.role(name)
     world.table("s", "t", "o", ("other", "SELECT", "o"))
     assert world.plan(LEGACY).unneeded_overrides == ("legacy",)
+    assert world.plan(LEGACY).notes == (
+        "privilege_reconciliation: additive is no longer needed in this database for legacy",
+    )

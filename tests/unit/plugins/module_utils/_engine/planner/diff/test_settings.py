@@ -365,3 +365,12 @@ def test_past_or_imminent_valid_until(days: int | None, words: str | None) -> No
     if words:
         assert warnings[0].startswith('password_valid_until of role "r" (202')
         assert warnings[0].endswith(words)
+
+
+def test_password_that_had_already_expired_is_only_noted() -> None:
+    made = World()
+    made.clock = datetime.datetime(2027, 1, 1, tzinfo=datetime.timezone.utc)
+    past = made.clock - datetime.timedelta(days=1)
+    made.role("r", valid_until=past)
+    plan = made.plan({"roles": [{"name": "r", "password_valid_until": past.isoformat()}]})
+    assert (plan.warnings, plan.notes) == ((), ("roles whose password_valid_until is in the past: r",))

@@ -18,6 +18,7 @@ from typing import Any, NamedTuple, Union
 from ..common.grouping import group_by
 from ..common.privileges import KINDS
 from ..model.desired_state import DesiredState
+from ..model.inheritance import TableName
 from ..model.policy import ATTRIBUTE_DEFAULTS, DesiredRole, GrantEntry
 from ..model.records import MEMBERSHIP, ROLE, Expiry, Records, Subject, TemporaryAccess
 from ..model.snapshot import Role, Snapshot
@@ -131,7 +132,7 @@ def make_revocation_policy(ids: Collection[str], snapshot: Snapshot, records: Re
         subject = record.subject
         oid = snapshot.role_oid(subject.role)
         if subject.is_privilege:
-            privileges.append(subject)
+            privileges.append(record)
         elif subject.kind == MEMBERSHIP:
             memberships.add((subject.name, subject.role))
         elif oid is not None:
@@ -152,17 +153,17 @@ def _make_expired_role(role: Role) -> DesiredRole:
     return DesiredRole(role.name, SOURCE, attributes=attributes, expired=True, login_only=True)
 
 
-def _make_revocation_entries(subjects: Sequence[Subject]) -> list[GrantEntry]:
-    """Return entries that revoke these privileges. Subjects that differ only by object within a schema share one."""
-    labels: dict[Subject, set[str]] = defaultdict(set)
-    for subject in subjects:
+def _make_revocation_entries(records: Sequence[Expiry]) -> list[GrantEntry]:
+    """Return entries that revoke these privileges. Records that differ only by object within a schema share one."""
+    labels: dict[tuple[Subject, frozenset[TableName]], set[str]] = defaultdict(set)
+    for record in records:
+        subject = record.subject
         if KINDS[subject.kind].in_schema:
-            labels[subject._replace(name="")].add(subject.name)
-        else:
-            labels[subject].add(subject.name)
+            subject = subject._replace(name="")
+        labels[subject, record.spared_children].add(record.subject.name)
 
     entries = []
-    for subject, objects in labels.items():
+    for (subject, spared_children), objects in labels.items():
         entry = GrantEntry(
             roles=(subject.role,),
             privileges=frozenset({subject.privilege}),
@@ -174,6 +175,7 @@ def _make_revocation_entries(subjects: Sequence[Subject]) -> list[GrantEntry]:
             columns=(subject.column,) if subject.column else (),
             expired=True,
             recorded_objects=frozenset(objects),
+            spared_children=spared_children,
         )
         entries.append(entry)
     return entries

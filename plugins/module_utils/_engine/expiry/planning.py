@@ -23,14 +23,17 @@ from ..common.privileges import PUBLIC, PUBLIC_OID
 from ..model.acl_lookup import list_shared_groups
 from ..model.changes import AlterRole, Change, Revoke, Target
 from ..model.desired_state import DesiredState
+from ..model.inheritance import TableName
 from ..model.policy import DesiredRole
 from ..model.records import MEMBERSHIP, ROLE, Expiry, Records, Subject, TemporaryAccess
 from ..model.snapshot import Object, ObjectGroup, Snapshot
 from ..model.state_changes import CloseTemporaryAccess, SetExpiry, ShortenTemporaryAccess, StateChange
 from ..planner.diff.privileges.binding import bind_entries
-from ..planner.diff.privileges.bound_entries import BoundEntries, Lookups, split_by_entries
+from ..planner.diff.privileges.bound_entries import Lookups
+from ..planner.diff.privileges.declarations import Declarations
 from ..planner.diff.privileges.objects import find_columns_without_acl
 from ..planner.diff.roles.memberships import make_removal
+from .children import ChildExpiries
 
 
 class ExpiryChange(NamedTuple):
@@ -112,7 +115,14 @@ class _RecordedExpiries:
         return min(record.until for record in records)
 
     def compare(
-        self, subject: Subject, until: datetime | None, entry: str, *, granting: bool, object_oid: int | None = None
+        self,
+        subject: Subject,
+        until: datetime | None,
+        entry: str,
+        *,
+        granting: bool,
+        object_oid: int | None = None,
+        spared_children: frozenset[TableName] = frozenset(),
     ) -> SetExpiry | None:
         """Return the change that records an expiry, or None if the current rows already do.
 
@@ -123,6 +133,7 @@ class _RecordedExpiries:
             granting: Whether the plan grants the access. It then always gets a new row, because a concurrent run may
                 delete the current one.
             object_oid: The OID of the subject's object, if it exists.
+            spared_children: The descendants of the subject's table that the expiry must not cover.
         """
         before = self.get_expiry(subject)
         needs_new_row = granting
@@ -132,9 +143,11 @@ class _RecordedExpiries:
             # A row must have both the current names and the current OIDs to survive the next rename or restore.
             if record.outdated or record.object_oid not in (None, object_oid):
                 needs_new_row = True
+            if record.spared_children != spared_children:
+                needs_new_row = True
         if until == before and (until is None or not needs_new_row):
             return None
-        return SetExpiry(subject, until, before, tuple(replaces), entry, object_oid)
+        return SetExpiry(subject, until, before, tuple(replaces), entry, object_oid, spared_children=spared_children)
 
     def outlives_role_entry(self, change: SetExpiry) -> bool:
         """Return whether a change would only lift an expiry that came from a role entry that is now deleted."""
@@ -287,9 +300,15 @@ class _PrivilegeComparison:
         rules, _problems = bind_entries(self._desired, snapshot, lookups)
         self._schema_entries = _index_schema_entries(self._desired, rules)
         columns = find_columns_without_acl(snapshot, rules, lookups)
+        declarations = Declarations(rules, snapshot.inheritance)
+        children = ChildExpiries(snapshot, declarations, self._find_expiry)
         for group in (*list_shared_groups(snapshot), *snapshot.groups, *columns):
-            for privilege in self._list_privileges(group, rules, grantees):
-                yield from self._compare_privilege(privilege)
+            for privilege in self._list_privileges(group, declarations, grantees):
+                yield from self._compare_privilege(privilege, children)
+
+    def _find_expiry(self, role: str, entries: Iterable[str]) -> datetime | None:
+        """Return when a role loses a privilege that these entries grant, or None if it never does."""
+        return _limit_to_role(self._desired, role, _latest(map(self._entry_expiries.get, entries)))
 
     def _find_concerned_grantees(self) -> set[int]:
         """Return the OIDs of the grantees that have a declared or recorded expiry."""
@@ -306,15 +325,15 @@ class _PrivilegeComparison:
         return oids
 
     def _list_privileges(
-        self, group: ObjectGroup, rules: BoundEntries, grantees: set[int]
+        self, group: ObjectGroup, declarations: Declarations, grantees: set[int]
     ) -> Iterator[_GrantedPrivilege]:
         """Yield the privileges that the manifest grants to these grantees on a group's objects."""
         schema = None
         if group.schema is not None:
             schema = self._after.schemas[group.schema].name
-        for part in split_by_entries(group, schema, rules):
+        for part in declarations.split(group, schema):
             # Patterns do not match extension objects, and an owner's privileges are never revoked.
-            wanted_by_grantee = part.named if group.extension else part.grantees
+            wanted_by_grantee = part.declared.named if group.extension else part.declared.grantees
             concerned = (wanted_by_grantee.keys() & grantees) - {group.owner}
             for grantee in sorted(concerned):
                 wanted = wanted_by_grantee[grantee]
@@ -323,15 +342,14 @@ class _PrivilegeComparison:
                     declared = name in wanted.granted
                     yield _GrantedPrivilege(group, schema, objects, grantee, name, declared, wanted.sources[name])
 
-    def _compare_privilege(self, privilege: _GrantedPrivilege) -> Iterator[ExpiryChange]:
+    def _compare_privilege(self, privilege: _GrantedPrivilege, children: ChildExpiries) -> Iterator[ExpiryChange]:
         """Yield the changes that leave existing access intact, and separately those that cut it short."""
         group = privilege.group
         role = PUBLIC if privilege.grantee == PUBLIC_OID else self._after.ref(privilege.grantee).name
         entries = list(privilege.entries)
         if group.kind == "schema" and privilege.name == "USAGE":
             entries += self._schema_entries.get((privilege.objects[0].name, role), ())
-        entry_expiry = _latest(map(self._entry_expiries.get, entries))
-        until = _limit_to_role(self._desired, role, entry_expiry)
+        until = self._find_expiry(role, entries)
 
         grantors = group.acl.of(privilege.grantee).get(privilege.name, {})
         granting = privilege.declared and not grantors
@@ -344,7 +362,10 @@ class _PrivilegeComparison:
         for item in privilege.objects:
             subject = Subject(group.kind, role, item.label, privilege.schema or "", group.column or "", privilege.name)
             object_oid = item.oid if item.oid > 0 else None
-            change = self._recorded.compare(subject, until, entries[0], granting=granting, object_oid=object_oid)
+            spared = children.find_spared(subject, privilege.grantee, until)
+            change = self._recorded.compare(
+                subject, until, entries[0], granting=granting, object_oid=object_oid, spared_children=spared
+            )
             if change is None or self._keeps_record(change, privilege):
                 continue
             change = replace(change, objects_in_schema=self._object_counts[group.kind, group.schema])
@@ -355,6 +376,7 @@ class _PrivilegeComparison:
         yield ExpiryChange(harmless)
         if shortened:
             revocations = self._list_revocations(privilege, tuple(shortened), grantors)
+            revocations += children.list_revocations(list(shortened.values()), privilege.grantee)
             yield ExpiryChange(list(shortened.values()), revocations)
 
     def _keeps_record(self, change: SetExpiry, privilege: _GrantedPrivilege) -> bool:

@@ -24,7 +24,8 @@ from ..model.memberships import MembershipChain
 from ..model.snapshot import PUBLIC_REF, Object, Snapshot
 from ..planner.checks.permissions.authority import Authority
 from ..planner.decision import Decision
-from ..planner.diff.privileges.bound_entries import Grantees, Lookups
+from ..planner.diff.privileges.bound_entries import Lookups
+from ..planner.diff.privileges.declarations import Declaration
 from ..planner.diff.roles.retirements import RetiringRoles
 from .chains import OPTIONS, ChainFinder, ChainLimit, Edge, compare_chains, get_last_edge, list_edges
 from .collector import ExplanationCollector
@@ -277,7 +278,7 @@ class Explainer:
                         collector.add(self._describe_entry(path, entry, compared, column, declared), objects)
 
     def _describe_entry(
-        self, path: _Path, entry: Entry, compared: ComparedObjects, column: str | None, declared: Grantees
+        self, path: _Path, entry: Entry, compared: ComparedObjects, column: str | None, declared: Declaration
     ) -> HeldPrivilege:
         if path.plan == LOST:
             owner = compared.old_owner

@@ -19,7 +19,8 @@ from ..model.desired_state import DesiredState
 from ..model.memberships import DATABASE_OWNER
 from ..model.snapshot import Object, ObjectGroup, ObjectList, Snapshot
 from ..planner.diff.privileges.binding import bind_entries
-from ..planner.diff.privileges.bound_entries import BoundEntries, DesiredPrivileges, Grantees, Lookups, split_by_entries
+from ..planner.diff.privileges.bound_entries import DesiredPrivileges, Lookups
+from ..planner.diff.privileges.declarations import Declaration, Declarations
 from ..planner.diff.privileges.defaults import bind_defaults, find_allowed
 from .chains import Edge
 from .compared_objects import ComparedObjects, OmittedRevoke
@@ -64,7 +65,7 @@ class ReasonFinder:
     def __init__(self, policy: DesiredState, after: Snapshot, plan: Plan, lookups: Lookups) -> None:
         self._policy = policy
         self._after = after
-        self._grants: BoundEntries = bind_entries(policy, after, lookups)[0]
+        self._declarations = Declarations(bind_entries(policy, after, lookups)[0], after.inheritance)
         self._defaults = bind_defaults(policy, after)[0]
 
         # The locations of the entries that cause changes, by role OID and by schema name.
@@ -104,21 +105,21 @@ class ReasonFinder:
 
     def split_by_entries(
         self, compared: ComparedObjects, column: str | None
-    ) -> Iterator[tuple[Sequence[Object], Grantees]]:
+    ) -> Iterator[tuple[Sequence[Object], Declaration]]:
         """Split objects by the manifest entries that cover them, and yield each part with its declared privileges."""
         owner = compared.old_owner if compared.new_owner is None else compared.new_owner
         members = ObjectList.of(compared.objects)
         group = ObjectGroup(compared.kind, None, owner or 0, Acl(), members, compared.extension, column)
-        for objects, by_any_entry, by_name, _exclusive in split_by_entries(group, compared.schema, self._grants):
-            # Wildcards do not cover the members of an extension.
-            declared = by_name if compared.extension else by_any_entry
+        for objects, declared in self._declarations.split(group, compared.schema):
             yield objects or compared.objects, declared
 
     def explain_privilege(
-        self, entry: Entry, compared: ComparedObjects, column: str | None, declared: Grantees
+        self, entry: Entry, compared: ComparedObjects, column: str | None, declared: Declaration
     ) -> Reason:
         """Return why an ACL entry exists after the plan. ``declared`` comes from ``split_by_entries``."""
-        wanted = declared.get(entry.grantee, _NOTHING_WANTED)
+        # Wildcards do not cover the members of an extension.
+        grantees = declared.named if compared.extension else declared.grantees
+        wanted = grantees.get(entry.grantee, _NOTHING_WANTED)
         if entry.privilege in wanted.granted | wanted.implied:
             return Reason(DECLARED, _join_locations(wanted.list_sources((entry.privilege,))))
         for omitted in compared.omitted_revokes:
@@ -126,8 +127,10 @@ class ReasonFinder:
                 return self._explain_omitted_revoke(omitted)
         if entry.grantee in self._pending_retirements:
             return Reason(RETIRED, self._pending_retirements[entry.grantee])
+        if entry.privilege in wanted.tolerated:
+            return Reason(PERMITTED, _join_locations(wanted.list_sources((entry.privilege,))))
         if column is None:
-            locations = self._find_default_entries(entry, compared)
+            locations = self._find_default_entries(entry, compared, declared)
             if locations:
                 return Reason(PERMITTED, _join_locations(locations))
         if entry.grantee == compared.new_owner:
@@ -188,12 +191,14 @@ class ReasonFinder:
             return Reason(SUPPRESSED, override)
         return Reason(SUPPRESSED, f"{role.source}.{override}")
 
-    def _find_default_entries(self, entry: Entry, compared: ComparedObjects) -> list[str]:
+    def _find_default_entries(self, entry: Entry, compared: ComparedObjects, declared: Declaration) -> list[str]:
         """Return the locations of the declared default privileges that permit an ACL entry on existing objects."""
         if compared.new_owner is None:
             return []
         locations: list[str] = []
-        for defaults in find_allowed(self._defaults, compared.new_owner, compared.schema, compared.kind):
+        for defaults in find_allowed(
+            self._defaults, compared.new_owner, compared.schema, compared.kind, declared.ancestry
+        ):
             wanted = defaults.get(entry.grantee, _NOTHING_WANTED)
             locations.extend(wanted.sources.get(entry.privilege, ()))
         return locations

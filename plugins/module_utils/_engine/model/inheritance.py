@@ -118,7 +118,9 @@ class Inheritance:
             self._ancestors[parents] = ancestors
         return self._ancestors[parents]
 
-    def list_descendants(self, table: TableName, stop_at: Callable[[TableName], bool]) -> Iterator[TableName]:
+    def list_descendants(
+        self, table: TableName, stop_at: Callable[[TableName], bool] | None = None
+    ) -> Iterator[TableName]:
         """Yield the children of a table and their descendants, but none below a table for which ``stop_at`` is true."""
         pending = [table]
         seen = set()
@@ -130,7 +132,7 @@ class Inheritance:
                         continue
                     seen.add(child)
                     yield child
-                    if not stop_at(child):
+                    if stop_at is None or not stop_at(child):
                         pending.append(child)
 
     def add_child_schemas(self, schemas: Iterable[str]) -> frozenset[str]:

@@ -20,6 +20,7 @@ from ..common.privileges import DEFAULT_COVERS
 from ..common.problems import join_names
 from ..common.text_checks import fill_pattern
 from ..common.timestamps import Timestamp
+from .inheritance import TableName
 
 #: A role's settings, by case-folded parameter name. ``settings.py`` describes the values.
 Config = Mapping[str, tuple[str, ...]]
@@ -223,6 +224,7 @@ class GrantEntry:
         from_schema_pattern: Whether ``schema`` came from a pattern, so that the object need not exist (resolved).
         object_path: The location of the object's name, for formats in which it is not below ``source``.
         recorded_objects: For a recorded expiry, the labels of its objects, which are matched literally (resolved).
+        spared_children: For a recorded expiry, the descendants of its tables that it does not cover (resolved).
     """
 
     roles: tuple[str, ...]
@@ -244,6 +246,7 @@ class GrantEntry:
     from_schema_pattern: bool = False
     object_path: str | None = None
     recorded_objects: frozenset[str] = frozenset()
+    spared_children: frozenset[TableName] = frozenset()
 
     @property
     def kind(self) -> str:

@@ -17,6 +17,7 @@ from datetime import datetime
 from typing import Any, NamedTuple
 
 from ..common.problems import Problem
+from .inheritance import TableName
 
 #: The values of ``Subject.kind`` that belong to the cluster. Every other value is an object type.
 ROLE = "role"
@@ -62,6 +63,7 @@ class Expiry:
         in_flight: Whether the transaction that this row precedes is still running.
         orphaned: Whether the role or the group no longer exists.
         outdated: Whether a name or an OID in the row is out of date. The next restore or rename would then detach it.
+        spared_children: The descendants of the subject's table that another entry covers for longer.
     """
 
     id: str
@@ -73,6 +75,7 @@ class Expiry:
     in_flight: bool = False
     orphaned: bool = False
     outdated: bool = False
+    spared_children: frozenset[TableName] = frozenset()
 
 
 @dataclass(frozen=True)

@@ -12,6 +12,7 @@ from dataclasses import dataclass
 from datetime import datetime
 
 from ..common.timestamps import to_microseconds
+from .inheritance import TableName
 from .records import DirectoryUser, Expiry, Subject, TemporaryAccess, UsageSnapshot
 
 
@@ -69,6 +70,7 @@ class SetExpiry(StateChange):
         entry: The manifest entry that requires the change.
         object_oid: The object's OID, if it already exists.
         objects_in_schema: How many objects of the subject's type its schema contains.
+        spared_children: See ``Expiry``.
     """
 
     subject: Subject
@@ -78,6 +80,7 @@ class SetExpiry(StateChange):
     entry: str = ""
     object_oid: int | None = None
     objects_in_schema: int = 0
+    spared_children: frozenset[TableName] = frozenset()
 
     @property
     def shortens(self) -> bool:
@@ -88,7 +91,8 @@ class SetExpiry(StateChange):
 
     @property
     def approval_key(self) -> tuple[object, ...]:
-        return "expiry", *self.subject, _to_key(self.until), _to_key(self.before)
+        spared = map(str, sorted(self.spared_children))
+        return "expiry", *self.subject, _to_key(self.until), _to_key(self.before), *spared
 
     @property
     def cluster_wide(self) -> bool:

@@ -82,7 +82,7 @@ def make_plan(
     if not differences.nothing_to_check or after.triggers or may_have_large_acl((), after):
         checked, unrevoked = _check_differences(differences, desired, scope, options)
 
-    warnings = limit_warnings(differences.warnings, "entries cannot revoke privileges from an owner")
+    warnings = list(differences.warnings)
     warnings += checked.warnings
     warnings += collect_plan_warnings(checked.changes, differences.skipped_drops, desired, snapshot, after)
     warnings += limit_warnings(differences.desired.warnings, "entries have no effect")
@@ -206,7 +206,7 @@ def find_differences(
         suppressed=tuple(privileges.suppressed),
         skipped=tuple(skipped),
         skipped_drops=tuple(skipped_drops),
-        warnings=tuple(privileges.owner_warnings),
+        warnings=tuple(privileges.warnings),
         role_problems=tuple(role_problems),
         membership_problems=tuple(membership_problems),
         object_problems=(*schema_problems, *privileges.problems),
@@ -220,7 +220,7 @@ class _PrivilegeDifferences(NamedTuple):
     skipped: list[SkippedChange]
     suppressed: list[Revoke | RevokeDefault]
     with_other_grantors: list[ObjectSet]
-    owner_warnings: list[str]
+    warnings: list[str]
     entry_warnings: list[str]
     problems: list[Problem]
 
@@ -288,12 +288,14 @@ class _PrivilegePlanner:
         skipped += [SkippedChange(change, OBJECT_MISSING) for change in entries.skipped]
         skipped += find_unmanaged_privileges(desired, after, self._scope, entries, self._retiring)
         changes, suppressed = suppress_revokes(changes, desired)
+        warnings = limit_warnings(objects.owner_warnings, "entries cannot revoke privileges from an owner")
+        warnings += limit_warnings(objects.child_warnings, "tables are accessible through their partitions or children")
         return _PrivilegeDifferences(
             changes=changes,
             skipped=skipped,
             suppressed=suppressed,
             with_other_grantors=objects.with_other_grantors,
-            owner_warnings=objects.owner_warnings,
+            warnings=warnings,
             entry_warnings=objects.entry_warnings,
             problems=missing + default_problems,
         )

@@ -13,17 +13,19 @@ from collections import deque
 from collections.abc import Sequence
 from dataclasses import replace
 
+from ..catalog.inheritance import read_inheritance
 from ..common.failure import Failure
 from ..common.grouping import select
 from ..common.problems import Problem
 from ..db.database import Database
 from ..expiry.due import DueRecord, group_by_holders
 from ..expiry.isolation import read_busy_relations, split_failed_batch
+from ..model.inheritance import TableName
 from ..model.options import EXPIRY_MODE, Options, PolicyOptions, Selection
 from ..model.records import ROLE, Expiry
 from ..result.outcome import Outcome
 from ..store.store import Store
-from .goals import DisableExpiredLogins, Goal, RevokeRecorded
+from .goals import DisableExpiredLogins, Goal, RevokeOnParents, RevokeRecorded
 from .retries import reconcile_with_retries
 
 #: How long a statement waits for a lock while other revocations are still pending, in milliseconds.
@@ -92,6 +94,24 @@ class ExpiryPass:
             roles = [record.id for record in select(batch, Expiry) if record.subject.kind == ROLE]
             if roles:
                 self._attempt(hurried, store, DisableExpiredLogins(roles), options)
+            self._revoke_on_parents(hurried, store, select(batch, Expiry), options)
+
+    def _revoke_on_parents(self, db: Database, store: Store, records: Sequence[Expiry], options: Options) -> None:
+        """Try tables without their children, so that a locked or foreign-owned child does not prolong access."""
+        on_tables = [record for record in records if record.subject.kind == "table"]
+        if not on_tables:
+            return
+        with db.read_only():
+            inheritance = read_inheritance(db.connection)
+        ids = []
+        children: set[TableName] = set()
+        for record in on_tables:
+            table = TableName(record.subject.schema, record.subject.name)
+            if inheritance.has_children(table):
+                ids.append(record.id)
+                children.update(inheritance.list_descendants(table))
+        if ids:
+            self._attempt(db, store, RevokeOnParents(ids, frozenset(children)), options)
 
     def _attempt(self, db: Database, store: Store, goal: Goal, options: Options) -> Failure | None:
         try:

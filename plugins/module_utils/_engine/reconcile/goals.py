@@ -19,6 +19,7 @@ from ..expiry.due import make_revocation_policy
 from ..expiry.planning import plan_expiries
 from ..model.changes import Change, Plan, RemoveMember, Revoke, SkippedChange
 from ..model.desired_state import DesiredState
+from ..model.inheritance import TableName
 from ..model.options import Planning
 from ..model.policy import Policy
 from ..model.records import ROLE, Records
@@ -216,6 +217,26 @@ class DisableExpiredLogins(RevokeRecorded):
 
     def plan_state(self, decision: Decision, inspection: Inspection, planning: Planning) -> Plan:
         return decision.plan
+
+
+class RevokeOnParents(RevokeRecorded):
+    """Revoke expired privileges on tables whose children cannot be changed, and keep their records open.
+
+    Args:
+        ids: The IDs of rows in ``entry_expiry``.
+        children: The descendants of their tables.
+    """
+
+    def __init__(self, ids: Collection[str], children: frozenset[TableName]) -> None:
+        super().__init__(ids)
+        self._children = children
+
+    def resolve(self, db: Database, snapshot: Snapshot, records: Records) -> DesiredState:
+        entries = super().resolve(db, snapshot, records).grants
+        return DesiredState(grants=tuple(replace(entry, spared_children=self._children) for entry in entries))
+
+    def plan_state(self, decision: Decision, inspection: Inspection, planning: Planning) -> Plan:
+        return replace(decision.plan, skipped=())
 
 
 def _find_protected_roles(plan: Plan) -> list[str]:

@@ -135,7 +135,11 @@ def _describe_new_expiries(changes: Sequence[SetExpiry]) -> Iterator[_Descriptio
     subjects_by_wording: dict[tuple[str, str], list[Subject]] = defaultdict(list)
     for change in changes:
         totals[change.subject.kind, change.subject.schema] = change.objects_in_schema
-        subjects_by_wording[_word_expiry_change(change)].append(change.subject)
+        verb, ending = _word_expiry_change(change)
+        if change.spared_children:
+            names = [".".join(map(quote_name, child)) for child in sorted(change.spared_children)]
+            ending += f", except on {', '.join(names)}"
+        subjects_by_wording[verb, ending].append(change.subject)
 
     for (verb, ending), subjects in sorted(subjects_by_wording.items()):
         for roles, access in _describe_subjects(subjects, totals):

@@ -12,6 +12,7 @@ keeps its records and a new role of the same name gets none. After a restore or 
 
 from __future__ import annotations
 
+import json
 from collections.abc import Mapping, Sequence
 from typing import Any, NamedTuple
 
@@ -19,6 +20,7 @@ from ..common.driver import Connection
 from ..common.privileges import BOOTSTRAP_OID, STORE_SCHEMA
 from ..common.timestamps import from_microseconds
 from ..db.queries import fetch
+from ..model.inheritance import TableName
 from ..model.records import (
     MEMBERSHIP,
     DirectoryUser,
@@ -76,7 +78,7 @@ SELECT r.id::text, r.kind, coalesce(u.rolname::text, r.role), coalesce(g.rolname
        CASE WHEN r.local AND r.database_oid = %s::oid THEN r.object_oid::int8 END, r.column_number,
        r.revoked_at IS NOT NULL, {_IN_FLIGHT},
        r.role_oid <> 0 AND u.oid IS NULL OR r.kind = 'membership' AND g.oid IS NULL,
-       r.local IS FALSE, r.role, coalesce(r.object, ''), r.database, r.database_oid::int8
+       r.local IS FALSE, r.role, coalesce(r.object, ''), r.database, r.database_oid::int8, r.spared_children
 FROM {_table("entry_expiry")}
 {_join_role("u", "role")}
 {_join_role("g", "object")} AND r.kind = 'membership'
@@ -180,6 +182,7 @@ class _ExpiryRow(NamedTuple):
     recorded_name: str
     database: str | None
     database_oid: int | None
+    spared_children: str | None
 
 
 class _TemporaryAccessRow(NamedTuple):
@@ -228,6 +231,7 @@ class _RecordBuilder:
         renamed = subject.role != row.recorded_role or subject.name != row.recorded_name
         same_database = row.database == self._identity.database and row.database_oid == self._identity.database_oid
         moved = subject.is_privilege and not same_database
+        spared_children = frozenset(TableName(*child) for child in json.loads(row.spared_children or "[]"))
         return Expiry(
             id=row.id,
             subject=subject,
@@ -238,6 +242,7 @@ class _RecordBuilder:
             in_flight=row.in_flight,
             orphaned=row.orphaned,
             outdated=row.restored or renamed or moved,
+            spared_children=spared_children,
         )
 
     def build_temporary_access(self, values: Sequence[Any]) -> TemporaryAccess:

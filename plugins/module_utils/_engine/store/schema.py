@@ -73,6 +73,7 @@ TABLES = {
             "column_name": "text",
             "column_number": "smallint",
             "privilege": "text",
+            "spared_children": "text",
             "entry": "text",
             "revoked_at": _TIME,
         },

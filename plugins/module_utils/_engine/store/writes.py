@@ -175,6 +175,8 @@ def _build_expiry_row(change: SetExpiry, until: datetime, write: PendingWrite, i
             privilege=subject.privilege,
             column_number=write.column_numbers.get((change.object_oid, subject.column)),
         )
+    if change.spared_children:
+        row["spared_children"] = json.dumps(sorted(change.spared_children), ensure_ascii=False)
     return row
 
 

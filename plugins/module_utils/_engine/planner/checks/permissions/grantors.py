@@ -208,7 +208,7 @@ class _ChainResolver:
         if self._object_set.managed:
             return True
         wanted = self._object_set.wanted.get(entry.grantee)
-        return wanted is not None and entry.privilege in wanted.granted | wanted.implied
+        return wanted is not None and entry.privilege in wanted.granted | wanted.implied | wanted.tolerated
 
     def _find_early_dependents(self, revoked: Set[Entry]) -> list[Entry]:
         """Return the column entries that cannot wait for the REVOKE on the table.

@@ -103,6 +103,7 @@ class _Binder:
         self._everywhere: dict[Location, list[int]] = defaultdict(list)
         self._named: _EntryIndex = defaultdict(lambda: defaultdict(list))
         self._matched: _EntryIndex = defaultdict(lambda: defaultdict(list))
+        self._excepted: _EntryIndex = defaultdict(lambda: defaultdict(list))
         self._columns: dict[tuple[str, str], set[str]] = defaultdict(set)
         self._problems: list[Problem] = []
         self._skipped: list[SkippedEntry] = []
@@ -144,7 +145,10 @@ class _Binder:
             expired=entry.expired,
             recorded=bool(entry.recorded_objects),
         )
-        self._index_entry(self._append(bound), entry, objects)
+        index = self._append(bound)
+        self._index_entry(index, entry, objects)
+        self._index_exceptions(index, entry)
+        self._spare_children(bound, entry)
         if entry.schema is not None and entry.present and not entry.without_implied:
             self._add_prerequisites(entry, entry.schema, grantees, objects)
 
@@ -171,6 +175,7 @@ class _Binder:
             everywhere={location: tuple(indexes) for location, indexes in self._everywhere.items()},
             named=_freeze(self._named),
             matched=_freeze(self._matched),
+            excepted=_freeze(self._excepted),
             columns=self._columns,
             skipped=self._skipped,
             unbound=self._unbound,
@@ -236,6 +241,23 @@ class _Binder:
                     continue
                 for key in keys:
                     by_object[location][key].append(index)
+
+    def _index_exceptions(self, index: int, entry: GrantEntry) -> None:
+        """Register a granting entry for the parent and child tables that it excepts, even if it has expired."""
+        if not (entry.present or entry.expired):
+            return
+        for name in self._resolver.list_excepted_relatives(entry):
+            for column in entry.columns or (None,):
+                self._excepted["table", str(entry.schema), column][name].append(index)
+
+    def _spare_children(self, bound: BoundEntry, entry: GrantEntry) -> None:
+        """Exempt the child tables that have an entry of their own from a recorded expiry."""
+        if not entry.spared_children:
+            return
+        index = self._append(BoundEntry(bound.grantees, bound.privileges, bound.source, tolerated=True))
+        for child in entry.spared_children:
+            for column in entry.columns or (None,):
+                self._matched["table", child.schema, column][child.name].append(index)
 
     def _add_prerequisites(
         self, entry: GrantEntry, schema: str, grantees: tuple[int, ...], objects: ResolvedObjects

@@ -8,14 +8,13 @@
 
 from __future__ import annotations
 
-from collections import defaultdict
-from collections.abc import Iterable, Iterator, Mapping, Sequence, Set
+from collections.abc import Iterable, Mapping, Sequence, Set
 from dataclasses import dataclass, field
 from typing import NamedTuple, Optional, Union
 
 from ....model.changes import SkippedEntry
 from ....model.policy import GrantEntry
-from ....model.snapshot import Object, ObjectGroup
+from ....model.snapshot import Object
 
 #: An object kind, a schema (empty for kinds outside schemas), and a column (None for the objects themselves).
 Location = tuple[str, str, Optional[str]]
@@ -56,6 +55,10 @@ class DesiredPrivileges:
         expired: The ``absent`` privileges that are absent only because their entries have expired.
         without_option: The privileges whose grant option is revoked even if the object is not managed.
         canceled: The ``absent`` privileges that another entry would imply.
+        tolerated: The privileges that it may keep but does not receive, because an entry grants them on a parent table.
+        tolerated_option: The ``tolerated`` privileges whose grant option it may keep too.
+        excepted: The privileges that ``except`` withholds on this table or on a parent, and that no entry grants.
+        withheld: The privileges that the entries for a parent table rule out, even if default privileges allow them.
         sources: The source locations of the entries for each privilege.
     """
 
@@ -66,6 +69,10 @@ class DesiredPrivileges:
     expired: set[str] = field(default_factory=set)
     without_option: set[str] = field(default_factory=set)
     canceled: set[str] = field(default_factory=set, compare=False)
+    tolerated: set[str] = field(default_factory=set)
+    tolerated_option: set[str] = field(default_factory=set)
+    excepted: set[str] = field(default_factory=set)
+    withheld: set[str] = field(default_factory=set)
     sources: dict[str, list[str]] = field(default_factory=dict, compare=False)
 
     def list_sources(self, privileges: Iterable[str]) -> tuple[str, ...]:
@@ -96,6 +103,7 @@ class BoundEntry(NamedTuple):
         exclusive: Whether the privileges are revoked from all other roles.
         expired: Whether the entry revokes the privileges because they have expired.
         recorded: Whether the entry enforces an expiry from the state store, where columns have their own records.
+        tolerated: Whether the entry only exempts a child table from the recorded expiry of its parent.
     """
 
     grantees: tuple[int, ...]
@@ -107,6 +115,7 @@ class BoundEntry(NamedTuple):
     exclusive: bool = False
     expired: bool = False
     recorded: bool = False
+    tolerated: bool = False
 
 
 def combine_entries(entries: Sequence[BoundEntry], table_entries: Sequence[BoundEntry] = ()) -> Grantees:
@@ -141,6 +150,8 @@ def combine_entries(entries: Sequence[BoundEntry], table_entries: Sequence[Bound
 def _add_entry(wanted: DesiredPrivileges, entry: BoundEntry) -> None:
     if entry.expired:
         wanted.expired.update(entry.privileges)
+    elif entry.tolerated:
+        wanted.tolerated.update(entry.privileges)
     elif entry.implied:
         wanted.implied.update(entry.privileges)
     elif entry.present:
@@ -171,6 +182,7 @@ class BoundEntries:
         everywhere: The entries that apply to all objects in a location.
         named: The entries that name an object.
         matched: The entries whose pattern matches an object. Patterns never match extension members.
+        excepted: The granting entries whose ``except`` matches a table that has a parent or children.
         columns: The columns that entries name, by object kind and schema.
         skipped: The changes that entries with ``if_exists`` cannot make yet.
         unbound: The entries with ``if_exists`` that apply to nothing, and therefore imply nothing either.
@@ -180,6 +192,7 @@ class BoundEntries:
     everywhere: Mapping[Location, Indexes] = field(default_factory=dict)
     named: Mapping[Location, Mapping[ObjectKey, Indexes]] = field(default_factory=dict)
     matched: Mapping[Location, Mapping[ObjectKey, Indexes]] = field(default_factory=dict)
+    excepted: Mapping[Location, Mapping[ObjectKey, Indexes]] = field(default_factory=dict)
     columns: Mapping[tuple[str, str], set[str]] = field(default_factory=dict)
     skipped: Sequence[SkippedEntry] = ()
     unbound: Set[GrantEntry] = frozenset()
@@ -203,59 +216,6 @@ class BoundEntries:
                 for privilege in entry.privileges:
                     sources.setdefault(privilege, entry.source)
         return sources
-
-
-class Partition(NamedTuple):
-    """The objects of a group to which the same entries apply.
-
-    Attributes:
-        objects: The objects, or None for the entire group.
-        grantees: The privileges that all of those entries declare.
-        named: The privileges declared by the entries that name the objects, as opposed to matching them.
-        exclusive: The source location of each privilege that other roles must not have.
-    """
-
-    objects: list[Object] | None
-    grantees: Grantees
-    named: Grantees
-    exclusive: Mapping[str, str]
-
-
-def split_by_entries(group: ObjectGroup, schema: str | None, entries: BoundEntries) -> Iterator[Partition]:
-    """Partition a group by the entries that apply. Its objects are decoded only if an entry singles one out."""
-    location = (group.kind, schema or "", group.column)
-    everywhere = entries.everywhere.get(location, ())
-    named = entries.named.get(location, {})
-    matched = entries.matched.get(location, {})
-
-    table_everywhere: Indexes = ()
-    table_named: Mapping[ObjectKey, Indexes] = {}
-    table_matched: Mapping[ObjectKey, Indexes] = {}
-    if group.column is not None:
-        table_location = (group.kind, schema or "", None)
-        table_everywhere = entries.everywhere.get(table_location, ())
-        table_named = entries.named.get(table_location, {})
-        table_matched = entries.matched.get(table_location, {})
-
-    if not (named or table_named or matched or table_matched):
-        exclusive = entries.find_exclusive(everywhere + table_everywhere)
-        yield Partition(None, entries.combine(everywhere, table_everywhere), {}, exclusive)
-        return
-
-    partitions: dict[tuple[Indexes, ...], list[Object]] = defaultdict(list)
-    for item in group.members.objects():
-        key = get_object_key(group.kind, item)
-        applicable = (named.get(key, ()), table_named.get(key, ()), matched.get(key, ()), table_matched.get(key, ()))
-        partitions[applicable].append(item)
-    for (by_name, by_table_name, by_pattern, by_table_pattern), objects in partitions.items():
-        indexes = everywhere + by_name + by_pattern
-        table_indexes = table_everywhere + by_table_name + by_table_pattern
-        yield Partition(
-            objects,
-            grantees=entries.combine(indexes, table_indexes),
-            named=entries.combine(by_name, by_table_name),
-            exclusive=entries.find_exclusive(indexes + table_indexes),
-        )
 
 
 def get_object_key(kind: str, item: Object) -> ObjectKey:

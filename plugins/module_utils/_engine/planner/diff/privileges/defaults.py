@@ -29,6 +29,7 @@ from ..scope import Scope
 from .acl_changes import apply_change
 from .binding import check_server_version, expand_privileges, find_grantee
 from .bound_entries import BoundEntry, Grantees, combine_entries
+from .declarations import Ancestry
 from .differences import compare_acl
 
 #: An owner's OID, a schema name (None for the global layer), and an object kind.
@@ -146,7 +147,9 @@ def _report_missing_schema(entry: DefaultPrivilegeEntry) -> Problem:
     )
 
 
-def find_allowed(defaults: BoundDefaults, owner: int, schema: str | None, kind: str) -> list[Grantees]:
+def find_allowed(
+    defaults: BoundDefaults, owner: int, schema: str | None, kind: str, ancestry: Ancestry = frozenset()
+) -> list[Grantees]:
     """Return the declared default privileges that cover an existing object. They are neither granted nor revoked.
 
     Args:
@@ -154,13 +157,18 @@ def find_allowed(defaults: BoundDefaults, owner: int, schema: str | None, kind: 
         owner: The OID of the object's owner.
         schema: The name of the object's schema, or None.
         kind: The object's kind.
+        ancestry: For a child table, its ancestors. The default privileges of those in other schemas cover it too.
 
     Returns:
         The privileges by grantee, with one item for each layer that applies.
     """
     default_kind = _COVERED_BY.get(kind, "")
+    layers: list[Layer] = [(owner, schema, default_kind), (owner, None, default_kind)]
+    for parent_schema, parent_owner in sorted(ancestry):
+        if parent_schema != schema:
+            layers += [(parent_owner, parent_schema, default_kind), (parent_owner, None, default_kind)]
     allowed = []
-    for layer in ((owner, schema, default_kind), (owner, None, default_kind)):
+    for layer in layers:
         if layer in defaults.permitted:
             allowed.append(defaults.permitted[layer])
     return allowed

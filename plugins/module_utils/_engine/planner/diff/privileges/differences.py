@@ -138,12 +138,12 @@ class _ExcessFinder:
     def __init__(self, grantee: int, wanted: DesiredPrivileges, allowed: Iterable[Grantees]) -> None:
         self._grantee = grantee
         self._wanted = wanted
-        self._permitted = wanted.granted | wanted.implied
-        self._permitted_options = set(wanted.option)
+        self._permitted = wanted.granted | wanted.implied | wanted.tolerated
+        self._permitted_options = wanted.option | wanted.tolerated_option
         for layer in allowed:
             if grantee in layer:
-                self._permitted |= layer[grantee].granted - wanted.absent
-                self._permitted_options |= layer[grantee].option - wanted.absent
+                self._permitted |= layer[grantee].granted - wanted.absent - wanted.withheld
+                self._permitted_options |= layer[grantee].option - wanted.absent - wanted.withheld
 
     def find(self, held: _HeldPrivileges, managed: bool, spared: Set[str] | None) -> list[Difference]:
         """Return the revocations that entries request and, on a managed object, those of undeclared privileges."""

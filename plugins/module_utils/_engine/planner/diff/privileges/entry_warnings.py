@@ -15,7 +15,8 @@ from ....common.privileges import PUBLIC_OID, is_predefined
 from ....model.memberships import Memberships
 from ....model.policy import Policy
 from ....model.snapshot import ObjectGroup, Snapshot
-from .bound_entries import NO_PRIVILEGES, DesiredPrivileges, Grantees, Partition
+from .bound_entries import NO_PRIVILEGES, DesiredPrivileges, Grantees
+from .declarations import Subset
 from .differences import Difference
 
 #: The privileges that a role needs to reach any object, by kind. Declaring them is good practice even while PUBLIC has
@@ -40,17 +41,17 @@ class EntryWarnings:
         self._owner_warnings: set[str] = set()
 
     def inspect(
-        self, group: ObjectGroup, schema: str | None, partition: Partition, differences: Iterable[Difference]
+        self, group: ObjectGroup, schema: str | None, subset: Subset, differences: Iterable[Difference]
     ) -> None:
-        """Examine the entries for a partition of a group, given the differences that were found there."""
+        """Examine the entries for a subset of a group, given the differences that were found there."""
         held = _project_privileges(group, differences)
-        self._record_redundant_grants(group, partition.grantees, held)
+        self._record_redundant_grants(group, subset.declared.grantees, held)
         # The export revokes USAGE on sequences only to cancel the USAGE that INSERT implies.
         if group.kind != "sequence":
-            for grantee, wanted in partition.grantees.items():
+            for grantee, wanted in subset.declared.grantees.items():
                 if grantee != PUBLIC_OID:
                     self._record_remaining_access(group, grantee, wanted, held)
-        self._record_revoke_from_owner(group, schema, partition)
+        self._record_revoke_from_owner(group, schema, subset)
 
     def list_owner_warnings(self) -> list[str]:
         """Return the warnings about entries that try to revoke privileges from an object's owner."""
@@ -125,13 +126,13 @@ class EntryWarnings:
                     revocations.append((privilege, source))
         return revocations
 
-    def _record_revoke_from_owner(self, group: ObjectGroup, schema: str | None, partition: Partition) -> None:
-        absent = partition.named.get(group.owner, NO_PRIVILEGES).absent
-        if not partition.objects or not absent:
+    def _record_revoke_from_owner(self, group: ObjectGroup, schema: str | None, subset: Subset) -> None:
+        absent = subset.declared.named.get(group.owner, NO_PRIVILEGES).absent
+        if not subset.objects or not absent:
             return
         if group.column is None and absent.isdisjoint(group.acl.of(group.owner)):
             return  # The owner has revoked them from itself, and the entry keeps them from being granted again.
-        label = partition.objects[0].label
+        label = subset.objects[0].label
         if schema is not None:
             label = f"{schema}.{label}"
         owner = self._snapshot.ref(group.owner).name

@@ -19,6 +19,7 @@ from ....common.patterns import is_pattern, matches, matches_any
 from ....common.privileges import KINDS
 from ....common.problems import Problem
 from ....common.signatures import split_signature
+from ....model.inheritance import TableName
 from ....model.policy import GrantEntry, Policy
 from ....model.snapshot import Object, Snapshot
 from .bound_entries import Lookups, ObjectKey, get_object_key
@@ -117,6 +118,19 @@ class NameResolver:
                 objects += by_name.get(str(name), ())
         return objects
 
+    def list_excepted_relatives(self, entry: GrantEntry) -> list[str]:
+        """Return the names of the parent and child tables that an entry excepts, unless it excepts an ancestor too."""
+        if not entry.excepted or "table" not in entry.kinds:
+            return []
+        inheritance = self._snapshot.inheritance
+        names = []
+        for name in self._objects["table", str(entry.schema)]:
+            table = TableName(str(entry.schema), name)
+            has_relatives = inheritance.has_children(table) or inheritance.find_parents(table)
+            if has_relatives and matches_any(name, entry.excepted) and not self._has_excepted_ancestor(entry, name):
+                names.append(name)
+        return names
+
     def find_sequences(self, oids: Iterable[int]) -> list[tuple[str, str]]:
         """Return the schema and name of each of these serial sequences that is in an indexed schema."""
         return [self._sequences[oid] for oid in oids if oid in self._sequences]
@@ -182,8 +196,17 @@ class NameResolver:
 
     def _match(self, entry: GrantEntry, kind: str, schema: str) -> Iterator[Object]:
         for name, items in self._objects[kind, schema].items():
-            if matches(name, str(entry.name)) and not matches_any(name, entry.excepted):
+            if not matches(name, str(entry.name)) or matches_any(name, entry.excepted):
+                continue
+            if kind != "table" or not self._has_excepted_ancestor(entry, name):
                 yield from self._exclude_extension_members(items)
+
+    def _has_excepted_ancestor(self, entry: GrantEntry, name: str) -> bool:
+        """Return whether ``except`` matches the name of a table's parent or other ancestor, in whichever schema."""
+        if not entry.excepted:
+            return False
+        ancestors = self._snapshot.inheritance.find_ancestors(TableName(str(entry.schema), name))
+        return any(matches_any(ancestor.table.name, entry.excepted) for ancestor in ancestors)
 
     def _find_missing_columns(self, entry: GrantEntry, relations: Set[int]) -> tuple[str, ...]:
         """Return the entry's columns that none of the relations has."""

@@ -24,15 +24,9 @@ from ....model.policy import Policy
 from ....model.snapshot import Object, ObjectGroup, ObjectList, Snapshot
 from ..roles.retirements import RetiringRoles, find_owners
 from ..scope import Scope
-from .bound_entries import (
-    NO_PRIVILEGES,
-    BoundEntries,
-    DesiredPrivileges,
-    Grantees,
-    Lookups,
-    Partition,
-    split_by_entries,
-)
+from .bound_entries import NO_PRIVILEGES, BoundEntries, DesiredPrivileges, Grantees, Lookups
+from .child_warnings import warn_about_future_children, warn_about_row_security
+from .declarations import Ancestry, Declarations, Subset
 from .defaults import bind_defaults, find_allowed
 from .differences import Difference, SparedPrivileges, compare_acl
 from .entry_warnings import EntryWarnings
@@ -63,12 +57,14 @@ class PrivilegeComparison(NamedTuple):
         with_other_grantors: The objects on which a role other than the owner has granted a privilege.
         owner_warnings: The warnings about entries that try to revoke an owner's privileges.
         entry_warnings: The warnings about other ineffective entries.
+        child_warnings: The warnings about access through partitions and inheritance children.
     """
 
     changes: list[Grant | Revoke]
     with_other_grantors: list[ObjectSet]
     owner_warnings: list[str]
     entry_warnings: list[str]
+    child_warnings: Sequence[str] = ()
 
 
 def compare_privileges(
@@ -102,7 +98,9 @@ def compare_privileges(
     comparer = _Comparer(policy, snapshot, scope, entries, retiring, additive)
     for group in groups:
         comparer.compare_group(group)
-    return comparer.finish()
+    if only_schemas:
+        return comparer.finish()
+    return comparer.finish()._replace(child_warnings=comparer.list_child_warnings())
 
 
 def find_columns_without_acl(snapshot: Snapshot, entries: BoundEntries, lookups: Lookups) -> Iterator[ObjectGroup]:
@@ -141,13 +139,18 @@ def make_target(group: ObjectGroup, objects: Sequence[Object] | None, snapshot: 
     return Target(group.kind, get_schema_name(group, snapshot), tuple(objects), snapshot.ref(group.owner), columns)
 
 
-def find_claims(
-    group: ObjectGroup, schema: str | None, objects: list[Object] | None, scope: Scope
-) -> tuple[str, ...] | None:
+def _find_deciding_schema(schema: str, ancestry: Ancestry, scope: Scope) -> str:
+    """Return the schema that decides whether an object is managed. A child is managed if one of its ancestors is."""
+    if schema in scope.schemas:
+        return schema
+    return min((name for name, _owner in ancestry if name in scope.schemas), default=schema)
+
+
+def find_claims(group: ObjectGroup, schema: str | None, subset: Subset, scope: Scope) -> tuple[str, ...] | None:
     """Return the source locations that make some objects of a group managed, or None if they are unmanaged."""
     if schema is not None:
-        return scope.schemas.get(schema)
-    name = _get_first_name(group, objects)
+        return scope.schemas.get(_find_deciding_schema(schema, subset.declared.ancestry, scope))
+    name = _get_first_name(group, subset.objects)
     if group.kind == "schema":
         return scope.schemas.get(name)
     return scope.shared.get((group.kind, name))
@@ -187,7 +190,7 @@ class _Comparer:
         self._policy = policy
         self._snapshot = snapshot
         self._scope = scope
-        self._entries = entries
+        self._declarations = Declarations(entries, snapshot.inheritance)
         self._retiring = retiring
         self._additive = additive
         self._defaults, _problems = bind_defaults(policy, snapshot)
@@ -202,28 +205,29 @@ class _Comparer:
         """Add the changes and warnings for a group of objects with equal ACLs."""
         schema = get_schema_name(group, self._snapshot)
         has_other_grantors = any(entry.grantor != group.owner for entry in group.acl.entries)
-        allowed: list[Grantees] = []
-        if group.column is None:  # Default privileges never apply to columns.
-            allowed = find_allowed(self._defaults, self._retiring.get_final_owner(group.owner), schema, group.kind)
-
-        for partition in split_by_entries(group, schema, self._entries):
-            claims = find_claims(group, schema, partition.objects, self._scope)
+        owner = self._retiring.get_final_owner(group.owner)
+        for subset in self._declarations.split(group, schema):
+            declared = subset.declared
+            allowed: list[Grantees] = []
+            if group.column is None:  # Default privileges never apply to columns.
+                allowed = find_allowed(self._defaults, owner, schema, group.kind, declared.ancestry)
+            claims = find_claims(group, schema, subset, self._scope)
             managed = claims is not None
-            if not (managed or partition.grantees or partition.exclusive):
+            if not (managed or declared.grantees or declared.exclusive):
                 continue
-            wanted = partition.grantees
+            wanted = declared.grantees
             if has_other_grantors and self._retiring.roles and not managed:
                 wanted = self._revoke_from_retiring_grantors(group, wanted)
-            differences = self._find_differences(group, partition, wanted, allowed, managed)
-            self._warnings.inspect(group, schema, partition, differences)
+            differences = self._find_differences(group, subset, wanted, allowed, managed)
+            self._warnings.inspect(group, schema, subset, differences)
             if not differences and not has_other_grantors:
                 continue
 
-            target = make_target(group, partition.objects, self._snapshot)
+            target = make_target(group, subset.objects, self._snapshot)
             for difference in differences:
-                self._add_changes(_attribute_to_exclusive(difference, partition.exclusive), target, claims)
+                self._add_changes(_attribute_to_exclusive(difference, declared.exclusive), target, claims)
             if has_other_grantors:
-                self._with_other_grantors.append(ObjectSet(group, target, partition.grantees, managed))
+                self._with_other_grantors.append(ObjectSet(group, target, declared.grantees, managed))
 
     def finish(self) -> PrivilegeComparison:
         """Return the result for the groups that have been compared."""
@@ -234,27 +238,33 @@ class _Comparer:
             entry_warnings=self._warnings.list_entry_warnings(),
         )
 
+    def list_child_warnings(self) -> list[str]:
+        """Return the warnings about access through partitions and inheritance children."""
+        warnings = warn_about_row_security(self._snapshot, self._declarations)
+        return warnings + warn_about_future_children(self._snapshot, self._scope, self._declarations, self._defaults)
+
     def _find_differences(
-        self, group: ObjectGroup, partition: Partition, wanted: Grantees, allowed: Sequence[Grantees], managed: bool
+        self, group: ObjectGroup, subset: Subset, wanted: Grantees, allowed: Sequence[Grantees], managed: bool
     ) -> list[Difference]:
+        declared = subset.declared
         spared: SparedPrivileges = {}
         if managed:
-            spared = self._find_spared(group, partition.objects)
-        exclusive = partition.exclusive.keys()
+            spared = self._find_spared(group, subset)
+        exclusive = declared.exclusive.keys()
         differences = list(
             compare_acl(group.owner, group.acl, wanted, managed, allowed, spared, exclusive, self._additive)
         )
         if group.extension:
-            differences = _mark_extension_differences(group, partition.named, differences)
+            differences = _mark_extension_differences(group, declared.named, differences)
         if group.kind == "schema" and managed and not self._additive:
-            differences += self._preserve_owner_usage(group, differences, partition.grantees)
+            differences += self._preserve_owner_usage(group, differences, declared.grantees)
         return differences
 
-    def _find_spared(self, group: ObjectGroup, objects: list[Object] | None) -> SparedPrivileges:
+    def _find_spared(self, group: ObjectGroup, subset: Subset) -> SparedPrivileges:
         """Return the undeclared privileges that PUBLIC and the owners of a schema's objects keep on managed objects."""
         spared: dict[int, Set[str] | None] = {}
         if group.kind == "schema":
-            name = _get_first_name(group, objects)
+            name = _get_first_name(group, subset.objects)
             for owner in self._object_owners[name]:
                 spared[owner] = KINDS["schema"].privileges.keys()
             if name in self._scope.spares_public:
@@ -264,6 +274,8 @@ class _Comparer:
             return spared
 
         schema = get_schema_name(group, self._snapshot)
+        if schema is not None:
+            schema = _find_deciding_schema(schema, subset.declared.ancestry, self._scope)
         if schema is None or schema in self._scope.spares_public:
             spared[PUBLIC_OID] = None
         elif group.column is None:

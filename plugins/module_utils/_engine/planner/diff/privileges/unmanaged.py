@@ -18,7 +18,8 @@ from ..filters import skip_unmanaged
 from ..roles.attributes import find_declared_roles
 from ..roles.retirements import RetiringRoles, find_owners
 from ..scope import Scope
-from .bound_entries import BoundEntries, Grantees, split_by_entries
+from .bound_entries import BoundEntries, Grantees
+from .declarations import Declarations
 from .defaults import BoundDefaults, bind_defaults, find_allowed
 from .differences import compare_acl
 from .objects import find_claims, get_schema_name, make_target
@@ -36,6 +37,7 @@ def find_unmanaged_privileges(
     declared = find_declared_roles(policy, snapshot)
     defaults, _problems = bind_defaults(policy, snapshot)
     owners = _find_object_owners(snapshot, snapshot.uninspected, retiring)
+    declarations = Declarations(entries, snapshot.inheritance)
     skipped = []
     for group in (*list_shared_groups(snapshot), *snapshot.groups, *snapshot.uninspected.groups):
         if group.owner in retiring.destroyed:
@@ -47,7 +49,7 @@ def find_unmanaged_privileges(
             grantees -= owners.get(group.members.objects()[0].name, set())
         if not grantees:
             continue
-        for change in _compare_group(group, grantees, snapshot, scope, entries, defaults):
+        for change in _compare_group(group, grantees, snapshot, scope, declarations, defaults):
             # DROP OWNED revokes the privileges that a retired role has granted.
             if change.grantor == change.target.owner or change.grantor.oid not in retiring.with_drop_owned:
                 skipped.append(skip_unmanaged(change, snapshot.server.database))
@@ -68,30 +70,30 @@ def _compare_group(
     grantees: Collection[int],
     snapshot: Snapshot,
     scope: Scope,
-    entries: BoundEntries,
+    declarations: Declarations,
     defaults: BoundDefaults,
 ) -> Iterator[Revoke]:
     """Yield the revocations of these grantees' undeclared privileges on the group's unmanaged objects."""
     schema = get_schema_name(group, snapshot)
     if schema in scope.schemas:
         return
-    allowed: list[Grantees] = []
-    if group.column is None:
-        allowed = find_allowed(defaults, group.owner, schema, group.kind)
-
-    for partition in split_by_entries(group, schema, entries):
-        if find_claims(group, schema, partition.objects, scope) is not None:
+    for subset in declarations.split(group, schema):
+        if find_claims(group, schema, subset, scope) is not None:
             continue
-        for difference in compare_acl(group.owner, group.acl, partition.grantees, managed=True, allowed=allowed):
+        declared = subset.declared
+        allowed: list[Grantees] = []
+        if group.column is None:
+            allowed = find_allowed(defaults, group.owner, schema, group.kind, declared.ancestry)
+        for difference in compare_acl(group.owner, group.acl, declared.grantees, managed=True, allowed=allowed):
             if difference.grantor is None or difference.explicit or difference.grantee not in grantees:
                 continue
             privileges = difference.privileges
             if not difference.option:
                 # The plan itself revokes exclusive privileges.
-                privileges = privileges.difference(partition.exclusive)
+                privileges = privileges.difference(declared.exclusive)
             if privileges:
                 yield Revoke(
-                    make_target(group, partition.objects, snapshot),
+                    make_target(group, subset.objects, snapshot),
                     snapshot.ref(difference.grantee),
                     privileges,
                     grantor=snapshot.ref(difference.grantor),

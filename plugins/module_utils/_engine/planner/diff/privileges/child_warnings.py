@@ -1,0 +1,164 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+# These utilities are private to the collection: their names and signatures may change in any release.
+
+"""Warn if a role can reach the rows of a table through its partitions or inheritance children, but should not."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterator, Mapping, Set
+
+from ....common.privileges import PUBLIC_OID, sort_privileges
+from ....common.problems import join_names
+from ....model.inheritance import Family, TableName
+from ....model.memberships import find_inheriting
+from ....model.snapshot import ObjectGroup, Snapshot
+from ..scope import Scope
+from .bound_entries import NO_PRIVILEGES
+from .children import find_closed
+from .declarations import Declaration, Declarations
+from .defaults import BoundDefaults, read_layers
+
+#: The privileges whose use row security restricts.
+_ROW_PRIVILEGES = frozenset({"SELECT", "INSERT", "UPDATE", "DELETE"})
+
+
+def warn_about_row_security(snapshot: Snapshot, declarations: Declarations) -> list[str]:
+    """Return a warning for each table with row security whose children lack it and are accessible to its grantees.
+
+    The policies of a table do not apply to a query that names a child. Entries that name the child do not count.
+    """
+    unprotected = _find_unprotected_children(snapshot)
+    grantees: dict[tuple[TableName, str], set[int]] = defaultdict(set)
+    for group in snapshot.groups:
+        if group.kind != "table" or group.schema is None or group.extension:
+            continue
+        schema = snapshot.schemas[group.schema].name
+        if schema not in unprotected:
+            continue
+        for objects, declared in declarations.split(group, schema):
+            holders = set(_list_unnamed_holders(group, declared))
+            parents = {unprotected[schema].get(item.name) for item in objects or group.members.objects()}
+            for parent in filter(None, parents):
+                grantees[parent, schema] |= holders
+
+    warnings = []
+    users: dict[tuple[str, frozenset[int]], list[str]] = {}
+    for (parent, schema), oids in sorted(grantees.items()):
+        key = (schema, frozenset(oids))
+        if key not in users:
+            users[key] = _name_schema_users(oids, schema, snapshot, declarations)
+        if users[key]:
+            warnings.append(
+                f'row security on {parent} does not apply to its partitions or children in schema "{schema}", which '
+                f"{join_names(users[key])} can access directly. Enable row security on them, or revoke that access."
+            )
+    return warnings
+
+
+def _find_unprotected_children(snapshot: Snapshot) -> Mapping[str, Mapping[str, TableName]]:
+    """Return the topmost ancestor with row security of each child that has none, by the child's schema and name."""
+    inheritance = snapshot.inheritance
+    unprotected: dict[str, dict[str, TableName]] = {}
+    if not any(family.parent.row_security for family in inheritance.families):
+        return unprotected
+    for family in inheritance.families:
+        ancestors = (family.parent, *inheritance.find_ancestors(family.parent.table))
+        protected = [ancestor.table for ancestor in ancestors if ancestor.row_security]
+        if protected and not family.row_security:
+            unprotected.setdefault(family.schema, {}).update(dict.fromkeys(family.names, protected[-1]))
+    return unprotected
+
+
+def _list_unnamed_holders(group: ObjectGroup, declared: Declaration) -> Iterator[int]:
+    """Yield the grantees that will have access to the rows of these tables because of a parent or a pattern."""
+    for grantee, wanted in declared.grantees.items():
+        kept = wanted.tolerated & group.acl.of(grantee).keys()
+        unnamed = (wanted.granted | kept) - declared.named.get(grantee, NO_PRIVILEGES).granted
+        if grantee != group.owner and unnamed & _ROW_PRIVILEGES:
+            yield grantee
+
+
+def _name_schema_users(grantees: Set[int], name: str, snapshot: Snapshot, declarations: Declarations) -> list[str]:
+    """Return the quoted names of the grantees that are subject to row security and can use a schema."""
+    schema = snapshot.schema_named(name)
+    if schema is None or not grantees:
+        return []
+    with_usage = {entry.grantee for entry in schema.acl.entries if entry.privilege == "USAGE"}
+    for grantee, wanted in declarations.find_on_schema(name).grantees.items():
+        if "USAGE" in wanted.absent:
+            with_usage.discard(grantee)
+        elif "USAGE" in wanted.granted | wanted.implied:
+            with_usage.add(grantee)
+    users = find_inheriting(snapshot, with_usage)
+
+    names = []
+    for grantee in grantees:
+        if grantee == PUBLIC_OID:
+            if users - {schema.owner}:
+                names.append("PUBLIC")
+            continue
+        role = snapshot.roles[grantee]
+        if role.superuser or role.bypassrls:
+            continue
+        if PUBLIC_OID in users or users & find_inheriting(snapshot, {grantee}):
+            names.append(f'"{role.name}"')
+    return sorted(names)
+
+
+def warn_about_future_children(
+    snapshot: Snapshot, scope: Scope, declarations: Declarations, defaults: BoundDefaults
+) -> list[str]:
+    """Return a warning for each table whose new children get privileges by default that the manifest rules out."""
+    if not snapshot.inheritance.families:
+        return []
+    by_default = _find_default_privileges(snapshot, scope, defaults)
+    warnings = []
+    for family in snapshot.inheritance.families:
+        applicable = [by_default[schema] for schema in (family.schema, None) if schema in by_default]
+        if not applicable:
+            continue
+        declared = declarations.find_on_table(family.parent.table, extension=family.parent.extension)
+        for privileges_by_grantee in applicable:
+            warnings += _describe_future_access(family, declared, privileges_by_grantee, snapshot)
+    return sorted(set(warnings))
+
+
+def _describe_future_access(
+    family: Family, declared: Declaration, by_default: Mapping[int, Set[str]], snapshot: Snapshot
+) -> Iterator[str]:
+    grantees = by_default.keys()
+    if not declared.exclusive:
+        grantees &= declared.grantees.keys()
+    for grantee in grantees:
+        opened = by_default[grantee] & find_closed(declared.grantees.get(grantee, NO_PRIVILEGES), declared.exclusive)
+        if opened and grantee != family.parent.owner:
+            privileges = ", ".join(sort_privileges(frozenset(opened), "table"))
+            yield (
+                f'default privileges give role "{snapshot.ref(grantee).name}" {privileges} on new partitions or '
+                f'children of {family.parent.table} in schema "{family.schema}" until the next run. '
+                "Set future: false on its entries for that schema, or create them in another schema."
+            )
+
+
+def _find_default_privileges(
+    snapshot: Snapshot, scope: Scope, defaults: BoundDefaults
+) -> Mapping[str | None, Mapping[int, Set[str]]]:
+    """Return the privileges of each grantee on future tables after the plan, by schema. None stands for any schema."""
+    privileges: dict[str | None, dict[int, set[str]]] = defaultdict(lambda: defaultdict(set))
+    for (_owner, schema, kind), grantees in defaults.wanted.items():
+        if kind != "table":
+            continue
+        for grantee, wanted in grantees.items():
+            privileges[schema][grantee] |= wanted.granted
+    for layer, acl in read_layers(snapshot).items():
+        owner, schema, kind = layer
+        if kind != "table" or schema in scope.schemas:
+            continue
+        for grantee in acl.grantees().keys() - {owner}:
+            revoked = defaults.wanted.get(layer, {}).get(grantee, NO_PRIVILEGES).absent
+            privileges[schema][grantee] |= acl.of(grantee).keys() - revoked
+    return dict(privileges)

@@ -737,7 +737,7 @@ db/connection.py:
 
 reconcile/other_databases.py:
   - fault: Behind a pooler, DROP OWNED runs on a different server
-    in: _transaction_in
+    in: open_transaction_in
     replace: if rows[0] != (database, server_start)
     with: if False
     tests: tests/server/retirement/test_retirements_in_all_databases.py::test_connection_to_another_server_is_refused
@@ -988,6 +988,75 @@ plugin_utils/_controller/plans.py:
     replace: str(name) == host
     with: name == host
     tests: tests/unit/plugins/plugin_utils/_controller/test_plans.py::test_names_that_awx_converted_to_numbers_are_found
+
+planner/diff/privileges/children.py:
+  - fault: An expired privilege remains on partitions
+    in: _combine
+    replace: wanted.expired |= parent.expired - wanted.granted - own.tolerated
+    with: pass
+    tests: tests/server/privileges/test_partitions.py::test_recorded_expiry_covers_later_partitions_but_not_named_ones
+  - fault: A wildcard for another schema opens the partitions of an excepted table
+    in: find_closed
+    replace: ' | wanted.excepted'
+    with: ''
+    tests: tests/unit/plugins/module_utils/_engine/planner/diff/test_child_tables.py::test_children_lose_what_their_parent_loses
+  - fault: The privileges that pg_partman copies to partitions are revoked
+    in: _combine
+    replace: wanted.tolerated |= parent.granted | parent.tolerated
+    with: pass
+    tests: tests/unit/plugins/module_utils/_engine/planner/diff/test_child_tables.py::test_children_lose_what_their_parent_loses
+  - fault: A revoke on a parent overrides the entry that names its partition
+    in: follow_parents
+    replace: closed - by_name
+    with: closed
+    tests: tests/unit/plugins/module_utils/_engine/planner/diff/test_child_tables.py::test_children_lose_what_their_parent_loses
+  - fault: Partitions stay open after a revoke on their parent
+    in: _combine
+    replace: wanted.absent |= (parent.absent - parent.expired) & closed
+    with: pass
+    tests: tests/unit/plugins/module_utils/_engine/planner/diff/test_child_tables.py::test_children_lose_what_their_parent_loses
+
+planner/diff/privileges/objects.py:
+  - fault: A deleted entry leaves partitions in other schemas open
+    in: _find_deciding_schema
+    replace: if schema in scope.schemas
+    with: if True
+    tests: tests/unit/plugins/module_utils/_engine/planner/diff/test_child_tables.py::test_children_lose_what_their_parent_loses
+
+expiry/children.py:
+  - fault: A recorded expiry revokes a permanent grant on a partition
+    in: ChildExpiries._outlasts
+    replace: expiry is None or expiry > until
+    with: 'False'
+    tests: tests/server/privileges/test_partitions.py::test_child_that_is_named_later_is_added_to_the_record
+
+reconcile/expire.py:
+  - fault: A partition of another owner prolongs expired access to its parent
+    in: ExpiryPass._revoke_on_parents
+    replace: if ids
+    with: if False
+    tests: tests/server/privileges/test_partitions.py::test_child_of_another_owner_does_not_prolong_access_to_the_parent
+
+export/children.py:
+  - fault: An export names partitions, and fails after retention
+    in: ChildGrants._compare
+    replace: if group is None or
+    with: if True or
+    tests: tests/server/privileges/test_partitions.py::test_export_names_the_parent_and_survives_maintenance
+
+planner/diff/schema_patterns.py:
+  - fault: A schema pattern revokes USAGE on the schemas of an extension
+    in: expand_schema_patterns
+    replace: ' and schema.oid not in snapshot.extension_schemas'
+    with: ''
+    tests: tests/server/privileges/test_extensions.py::test_schema_of_an_extension_is_managed_only_by_name
+
+catalog/cron_jobs.py:
+  - fault: Jobs that row security hides are taken for none
+    in: _JOB_TABLE
+    replace: ' AND NOT row_security_active(c.oid)'
+    with: ''
+    tests: tests/server/retirement/test_cron_jobs.py::test_jobs_that_row_security_hides_are_not_mistaken_for_none
 
 model/scripts.py:
   - fault: A module commits a plan whose undo script the controller does not have

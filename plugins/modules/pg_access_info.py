@@ -213,7 +213,8 @@ privileges:
     status:
       description:
         - How the privilege relates to O(manifest).
-        - V(declared) means that an entry grants it, and V(permitted) that declared default privileges allow it.
+        - V(declared) means that an entry grants it, and V(permitted) that declared default privileges or an entry
+          for a parent table allow it.
           V(owner) and V(predefined) mean that it comes with ownership or a predefined role, and V(temporary) marks a
           temporary membership.
         - Applying the manifest in authoritative mode would remove a privilege that is V(undeclared) or declared

@@ -210,6 +210,8 @@ not_exported:
           owner's privileges are never managed.
         - V(provider) is a membership between roles that PostgreSQL or a cloud service created.
         - V(automatic_membership) is a membership that a role received by creating another role.
+        - V(partition) is a privilege that partitions or inheritance children have in common with their parent, or one
+          on a relation that TimescaleDB generated. Applying the manifest keeps it, but does not grant it.
         - V(uncovered_type) is a privilege on a table's row type, an array type or a multirange type.
         - V(toast_table) is a privilege on a TOAST table or its columns, which is never managed.
         - V(untrusted_language) is an ACL on an untrusted language, which does not accept grants.

@@ -84,6 +84,8 @@ class Catalog:
     columns: dict[tuple[Key, str], Entries] = field(default_factory=dict)
     #: Tables with the sequences that their columns use.
     serials: set[tuple[Key, Key]] = field(default_factory=set)
+    #: The partitioned table of each partition. The strategies create one level, in one schema.
+    parents: dict[Key, Key] = field(default_factory=dict)
     #: By owner, schema (or None) and kind. Without a global row, the built-in default applies.
     defaults: dict[tuple[str, str | None, str], Entries] = field(default_factory=dict)
 
@@ -219,6 +221,11 @@ def read_catalog(connection: psycopg.Connection[Any]) -> Catalog:
         " JOIN pg_namespace n ON n.oid = s.relnamespace"
     ):
         catalog.serials.add(((table[0], table[1], table[2]), ("sequence", schema, sequence)))
+    for schema, partition, parent in select(
+        "SELECT n.nspname, c.relname, p.relname FROM pg_inherits JOIN pg_class c ON c.oid = inhrelid"
+        " JOIN pg_class p ON p.oid = inhparent JOIN pg_namespace n ON n.oid = c.relnamespace WHERE c.relkind = 'r'"
+    ):
+        catalog.parents["table", schema, partition] = ("table", schema, parent)
     for owner, schema, letter, entries in select(
         f"SELECT pg_get_userbyid(d.defaclrole), n.nspname, d.defaclobjtype::text, {_EXPLODED.format('d.defaclacl')}"
         " FROM pg_default_acl d LEFT JOIN pg_namespace n ON n.oid = d.defaclnamespace"
@@ -326,6 +333,12 @@ class Rule:
             and (self.all or not other.all)
             and set(COVERS.get(other.type, [other.type])) <= set(COVERS.get(self.type, [self.type]))
         )
+
+    def excepts(self, key: Key | None) -> bool:
+        """Return whether this lists the object under ``except``."""
+        if key is None or key[:2] != (self.kind, self.schema):
+            return False
+        return any(matches(key[2], pattern) for pattern in self.excepted)
 
     def is_about(self, key: Key) -> bool:
         """Return whether this applies to the object. Patterns match a function's name without its argument types."""
@@ -812,10 +825,24 @@ def _find_declaration(
     flat: FlatManifest, catalog: Catalog, key: Key, column: str | None, who: str, privilege: str
 ) -> Declaration:
     kind, schema, _name = key
-    rules = [r for r in flat.rules if (r.who, r.privilege) == (who, privilege) and r.is_about(key)]
+    parent = catalog.parents.get(key)
+    candidates = [r for r in flat.rules if (r.who, r.privilege) == (who, privilege)]
+    rules = [r for r in candidates if r.is_about(key) and not r.excepts(parent)]
     # Revoking a privilege on a table also revokes it on the columns.
     absent = any(not r.present for r in rules if r.column in (None, column))
     present = [r for r in rules if r.present and r.column == column and not absent]
+    closed = False
+    tolerating: list[Rule] = []
+    if parent is not None:
+        on_parent = [r for r in candidates if r.is_about(parent) and r.column in (None, column)]
+        revoked = any(not r.present for r in on_parent)
+        named = any(r.present and "*" not in r.name and r.column in (None, column) for r in rules)
+        closed = not named and (revoked or _is_excepted(candidates, parent, column, None))
+        absent = absent or (closed and revoked)
+        if closed:
+            present = []
+        elif not (absent or revoked or _is_excepted(candidates, key, column, parent)):
+            tolerating = [r for r in on_parent if r.column == column]
     permits: list[DefaultRule] = []
     for place in {schema, None} if column is None else set():
         layer = [
@@ -825,15 +852,21 @@ def _find_declaration(
             and (d.owner, d.who, d.privilege, d.schema) == (catalog.objects[key].owner, who, privilege, place)
             and kind in COVERS.get(d.kind, [d.kind])
         ]
-        permits += layer if all(d.present for d in layer) and not absent else []
+        permits += layer if all(d.present for d in layer) and not absent and not closed else []
     return Declaration(
         bool(present),
         any(r.option for r in present),
         absent,
         column is None and not absent and _is_needed(flat, catalog, key, who, privilege),
-        bool(permits),
-        any(d.option for d in permits),
+        bool(permits or tolerating),
+        any(d.option for d in permits) or any(r.option for r in tolerating),
     )
+
+
+def _is_excepted(rules: list[Rule], key: Key, column: str | None, parent: Key | None) -> bool:
+    """Return whether a grant excepts a table, and no other grant covers it. Grants that except its parent do not count."""
+    grants = [r for r in rules if r.present and r.column in (None, column) and not r.excepts(parent)]
+    return any(r.excepts(key) for r in grants) and not any(r.is_about(key) for r in grants)
 
 
 def _is_needed(flat: FlatManifest, catalog: Catalog, key: Key, who: str, privilege: str) -> bool:
@@ -847,7 +880,7 @@ def _is_needed(flat: FlatManifest, catalog: Catalog, key: Key, who: str, privile
         return name in users and not _is_system_schema(name)
     inserts = [rule for rule in rules if (rule.kind, rule.privilege) == ("table", "INSERT")]
     tables = [table for table, sequence in catalog.serials if sequence == key]
-    return any(rule.is_about(table) for rule in inserts for table in tables)
+    return any(r.is_about(table) and not r.excepts(catalog.parents.get(table)) for r in inserts for table in tables)
 
 
 def _find_spared(catalog: Catalog, key: Key, column: str | None, who: str) -> set[str]:

@@ -209,7 +209,7 @@ def test_every_reason_is_documented(documented: Mapping[str, Any]) -> None:
     reasons = {
         "password", "database_setting", "secret", "unknown_setting", "text", "valid_until", "connection_limit", "name",
         "dangling_grantee", "owner_privileges", "uncovered_type", "toast_table", "untrusted_language", "unknown_kind",
-        "unknown_privilege",
+        "unknown_privilege", "partition",
     }  # fmt: skip
     for reason in reasons:
         assert f"V({reason})" in description

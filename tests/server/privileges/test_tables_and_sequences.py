@@ -69,7 +69,7 @@ def test_wildcards_affect_only_their_own_object_type(db: Database) -> None:
 
 def test_grant_on_a_partitioned_table_does_not_affect_its_partitions(db: Database) -> None:
     create_partitioned_table(db)
-    db.sql("GRANT SELECT ON s.pt1 TO r")
+    db.sql("GRANT INSERT ON s.pt1 TO r")
     db.converge(R + f"grants: [{format_grant('table', 'pt')}]")
     assert "r=r/postgres" in (db.acl("s.pt") or ())
     assert db.acl("s.pt1") == {f"postgres={db.full}/postgres"}

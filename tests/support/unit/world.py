@@ -7,6 +7,7 @@
 from __future__ import annotations
 
 import itertools
+import json
 from collections.abc import Iterable, Sequence
 from typing import Any
 
@@ -26,6 +27,12 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.
     Target,
 )
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.desired_state import DesiredState
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.inheritance import (
+    Family,
+    Inheritance,
+    Parent,
+    TableName,
+)
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.options import PolicyOptions
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.policy import Policy
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.snapshot import (
@@ -79,6 +86,7 @@ class World:
         self._groups: list[ObjectGroup] = []
         self._named: list[ObjectGroup] = []
         self._defaults: list[DefaultAcl] = []
+        self._families: list[Family] = []
         self.database("app", owner)
         self._executor, self._login = admin_login, login or admin_login
         self._settings: dict[str, Setting] = {}
@@ -163,6 +171,25 @@ class World:
         """Create a table."""
         return self.objects("table", schema, [name], owner, *held)[0]
 
+    def children(
+        self, parent: str, schema: str, names: Sequence[str], *held: Held, row_security: bool = False
+    ) -> tuple[Object, ...]:
+        """Create partitions of the table ``schema.name``, with its owner. Tables that exist only gain a parent."""
+        table = TableName(*parent.split("."))
+        group, item = self._list_tables(table.schema)[table.name]
+        existing = self._list_tables(schema) if schema in self._schemas else {}
+        above = Parent(item.oid, table, group.owner, group.extension, row_security)
+        self._families.append(Family(above, schema, False, json.dumps(list(names))))
+        created = [name for name in names if name not in existing]
+        return self.objects("table", schema, created, self.state.ref(group.owner).name, *held) if created else ()
+
+    def _list_tables(self, schema: str) -> dict[str, tuple[ObjectGroup, Object]]:
+        tables = {}
+        for group in self._groups:
+            if group.schema == self._schemas[schema].oid and group.column is None:
+                tables.update({item.name: (group, item) for item in group.members.objects()})
+        return tables
+
     def column(self, schema: str, table: Object, column: str, owner: str, *held: Held) -> None:
         """Set the ACL of a table's column."""
         place, who = self._schemas[schema].oid, self.oid(owner)
@@ -205,6 +232,7 @@ class World:
             tuple(self._named),
             tuple(self._defaults),
             settings=dict(self._settings),
+            inheritance=Inheritance(self._families),
         )
 
     # Changes

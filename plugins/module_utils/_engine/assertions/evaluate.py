@@ -173,7 +173,7 @@ class _Evaluator:
         """Yield the covered tables on which row security is disabled or not forced."""
         children = {child for _parent, child in self._links.inheritance}
         by_predicate: dict[str, list[str]] = defaultdict(list)
-        for table in self._finder.graph.select(assertion.objects, ["table"]):
+        for table in self._finder.graph.select_for_row_security(assertion.objects):
             oid = table.item.oid
             # The parent's policies apply to a partition unless it is queried directly.
             if oid in children and not self._has_other_holders(table):
@@ -187,9 +187,15 @@ class _Evaluator:
 
     def _has_other_holders(self, table: LocatedObject) -> bool:
         """Return whether a role other than the owner holds a privilege on a table or one of its columns."""
+        irrelevant = table.group.owner
+        # pg_read_all_data and similar roles hold privileges on every table, which matters only if they have members.
+        for predefined in self._access.predefined["table"].values():
+            for role in split_roles(predefined):
+                if self._access.roles.find_members(role) == role:
+                    irrelevant |= role
         for target in self._finder.graph.list_with_columns(table):
             for holders in target.group.holders.values():
-                if holders & ~table.group.owner:
+                if holders & ~irrelevant:
                     return True
         return False
 

@@ -18,7 +18,9 @@ from ..access.grants import RELATION_KINDS
 from ..access.object_lookup import LocatedObject, list_objects
 from ..access.role_sets import AFTER_SELF_GRANT, EVERY_ROLE, RoleSet
 from ..access.view_access import UPDATABLE_BITS
+from ..common.patterns import is_pattern, matches_any
 from ..common.privileges import is_system_schema
+from ..model.inheritance import TableName
 from ..model.policy import ObjectSelector
 from .links import ObjectLinks, RuleUse
 from .selection import covers, covers_kind
@@ -108,10 +110,49 @@ class ObjectGraph:
                 is_connected = located.item.oid == self._access.state.server.database_oid
                 covered = is_connected and any(covers_kind(selector, kind, None) for selector in selectors)
             else:
-                covered = covers(selectors, located)
+                covered = covers(self._drop_excepting(selectors, located), located)
             if covered:
                 selected.append(located)
         return selected
+
+    def _drop_excepting(self, selectors: Sequence[ObjectSelector], located: LocatedObject) -> Sequence[ObjectSelector]:
+        """Return the selectors whose ``except`` matches none of a table's ancestors."""
+        if located.key.kind != "table" or located.item.oid not in self.parents:
+            return selectors
+        ancestors = self._access.state.inheritance.find_ancestors(TableName(str(located.key.schema), located.item.name))
+        remaining = []
+        for selector in selectors:
+            if not any(matches_any(ancestor.table.name, selector.excepted) for ancestor in ancestors):
+                remaining.append(selector)
+        return remaining
+
+    def select_for_row_security(self, selectors: Sequence[ObjectSelector]) -> list[LocatedObject]:
+        """Return the tables that a row security assertion covers, including their descendants in any schema.
+
+        An extension decides which of its tables have row security, so they are covered only by name.
+        """
+        state = self._access.state
+        members: set[int] = set()
+        for group in state.groups:
+            if group.kind == "table" and group.extension:
+                members.update(item.oid for item in group.members.objects())
+        extension_schemas = {schema.name for schema in state.schemas.values() if schema.oid in state.extension_schemas}
+        naming_tables = [selector for selector in selectors if _is_literal(selector.name)]
+        naming_schemas = [selector for selector in selectors if _is_literal(selector.schema)]
+
+        tables = []
+        for table in self.select(selectors, ["table"]):
+            if covers(naming_tables, table):
+                tables.append(table)
+            elif table.item.oid in members:
+                continue
+            elif table.key.schema not in extension_schemas or covers(naming_schemas, table):
+                tables.append(table)
+        for child, _parent in self.find_descendants([table.item.oid for table in tables]):
+            is_excepted = any(matches_any(child.item.name, selector.excepted) for selector in selectors)
+            if child.item.oid not in members and not is_excepted:
+                tables.append(child)
+        return tables
 
     def list_with_columns(self, located: LocatedObject) -> list[LocatedObject]:
         """Return an object, followed by its columns that have an ACL."""
@@ -222,3 +263,7 @@ class ObjectGraph:
     def _add_link(self, effect: Operation, cause: Operation, check: _Check, relationship: str) -> None:
         if effect.relation in self.relations and cause.relation in self.relations:
             self._links[effect].append(_Link(cause, check, relationship))
+
+
+def _is_literal(name: str | None) -> bool:
+    return name is not None and not is_pattern(name)

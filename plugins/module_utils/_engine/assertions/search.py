@@ -165,7 +165,7 @@ class PathFinder:
     def _find_row_security_bypasses(self, assertion: Assertion) -> Iterator[PrivilegePath]:
         """Yield the roles that can act as a role with BYPASSRLS and a privilege on a covered table."""
         paths: list[PrivilegePath] = []
-        for table in self.graph.select(assertion.objects, ["table"]):
+        for table in self.graph.select_for_row_security(assertion.objects):
             paths.extend(self._holders.find_holders(table, ("SELECT", *ROW_WRITES)))
         for bypass in self._holders.find_attribute_holders("bypassrls"):
             reason = f'where "{self._holders.get_name(bypass.holder)}" bypasses row security with BYPASSRLS'

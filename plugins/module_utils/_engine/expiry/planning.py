@@ -29,7 +29,7 @@ from ..model.records import MEMBERSHIP, ROLE, Expiry, Records, Subject, Temporar
 from ..model.snapshot import Object, ObjectGroup, Snapshot
 from ..model.state_changes import CloseTemporaryAccess, SetExpiry, ShortenTemporaryAccess, StateChange
 from ..planner.diff.privileges.binding import bind_entries
-from ..planner.diff.privileges.bound_entries import Lookups
+from ..planner.diff.privileges.bound_entries import BoundEntries, Lookups
 from ..planner.diff.privileges.declarations import Declarations
 from ..planner.diff.privileges.objects import find_columns_without_acl
 from ..planner.diff.roles.memberships import make_removal

@@ -13,7 +13,7 @@ reported, and is omitted in such a way that reconciliation preserves it.
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping, Set
 from typing import Any, NamedTuple
 
 from ..common.grouping import group_by
@@ -28,6 +28,7 @@ from .defaults import DefaultPrivilegeExporter, SchemaDefaults
 from .grants import GrantExporter
 from .memberships import export_memberships
 from .model import ExportedManifest, Omission, Selection
+from .named_grants import GrantWriter
 from .queries import ExportCatalog
 from .role_filter import RoleFilter
 from .roles import RoleExporter, report_unreadable_fingerprints
@@ -52,7 +53,20 @@ def build_manifest(
         leaks: Returns whether a string contains one of the task's secrets.
         records: The contents of the state store.
     """
-    return _ManifestBuilder(state, extras, selection).build(leaks, records)
+    schemas = set()
+    for schema in state.schemas.values():
+        if not is_system_schema(schema.name) and selection.includes_schema(schema.name):
+            schemas.add(schema.name)
+    with_parents = {family.parent.table.schema for family in state.inheritance.families}
+    omissions: list[Omission] = []
+    while True:
+        builder = _ManifestBuilder(state, extras, selection, schemas, omissions)
+        exported = builder.build(leaks, records)
+        if with_parents.isdisjoint(schemas - builder.exported_schemas):
+            return exported
+        # Children cannot rely on the entries for their parents in a schema that was not exported after all.
+        schemas = builder.exported_schemas
+        omissions = [omission for omission in exported.omissions if omission.kind == "schema"]
 
 
 def count_entries(manifest: Mapping[str, Any]) -> dict[str, int]:
@@ -72,12 +86,22 @@ def count_entries(manifest: Mapping[str, Any]) -> dict[str, int]:
 
 
 class _ManifestBuilder:
-    def __init__(self, state: Snapshot, extras: ExportCatalog, selection: Selection) -> None:
+    """Builds a manifest for the schemas with the names in ``schemas``, and reports ``omissions`` along with its own.
+
+    Attributes:
+        exported_schemas: Those of the schemas that were relevant and could be exported.
+    """
+
+    def __init__(
+        self, state: Snapshot, extras: ExportCatalog, selection: Selection, schemas: Set[str], omissions: list[Omission]
+    ) -> None:
+        self.exported_schemas: set[str] = set()
+        self._schemas = schemas
         self._state = state
         self._extras = extras
         self._selection = selection
         self._roles = RoleFilter(state, selection)
-        self._grant_exporter = GrantExporter(state, extras, self._roles)
+        self._grant_exporter = GrantExporter(state, extras, self._roles, schemas)
         self._default_exporter = DefaultPrivilegeExporter(state, self._roles)
         declared_roles = {role.name: "roles" for role in self._roles.list_declared()}
         policy = Policy(ignore_roles=tuple(self._roles.list_ignore_patterns()), named_roles=declared_roles)
@@ -85,7 +109,7 @@ class _ManifestBuilder:
         self._default_acls = group_by(state.default_acls, lambda row: row.schema)
 
         self._grants = GrantEntries()
-        self._omissions: list[Omission] = []
+        self._omissions = list(omissions)
         self._declared_schemas: dict[_SchemaOptions, list[str]] = defaultdict(list)
         self._object_counts: dict[tuple[str, str], int] = defaultdict(int)
 
@@ -118,6 +142,8 @@ class _ManifestBuilder:
         for schema in sorted(self._state.schemas.values(), key=lambda schema: schema.name):
             if self._is_selected(schema):
                 self._export_schema(schema)
+            elif self._state.inheritance.get_families_in(schema.name):
+                self._export_children(schema)
         for row in self._default_acls.get(None, ()):
             if self._is_relevant(row):
                 self._default_exporter.add(row)
@@ -126,7 +152,7 @@ class _ManifestBuilder:
         self._omissions.extend(self._grant_exporter.report_toast_tables())
 
     def _is_selected(self, schema: Schema) -> bool:
-        if is_system_schema(schema.name) or not self._selection.includes_schema(schema.name):
+        if schema.name not in self._schemas:
             return False
         if self._grant_exporter.is_relevant(schema.oid):
             return True
@@ -137,7 +163,7 @@ class _ManifestBuilder:
 
     def _export_schema(self, schema: Schema) -> None:
         """Export a schema, or omit all of it if a privilege that cannot be expressed would be treated as drift."""
-        declared = schema.oid not in self._extras.extension_schemas
+        declared = schema.oid not in self._state.extension_schemas
         # A wildcard entry would revoke the matching default privileges of a former creator.
         wildcards = declared and not self._implicit_creators.find_former(schema.name)
         defaults = SchemaDefaults(
@@ -159,8 +185,8 @@ class _ManifestBuilder:
             self._omit_schema(schema, description)
             return
 
-        self._grants.update(grants.entries)
-        self._omissions.extend(grants.omissions)
+        self.exported_schemas.add(schema.name)
+        self._add_grants(grants)
         for row in self._default_acls.get(schema.oid, ()):
             self._default_exporter.add(row, defaults.covered)
         for group in self._grant_exporter.get_groups(schema.oid):
@@ -170,9 +196,20 @@ class _ManifestBuilder:
         if declared and not is_unused:
             self._declared_schemas[self._find_options(schema, defaults)].append(schema.name)
 
+    def _export_children(self, schema: Schema) -> None:
+        """Export the privileges that applying the manifest would revoke in a schema that is otherwise not exported."""
+        defaults = SchemaDefaults(self._state, schema.oid, self._roles, declared=False, allow_wildcards=False)
+        self._add_grants(self._grant_exporter.export_children(schema.oid, defaults))
+
+    def _add_grants(self, grants: GrantWriter) -> None:
+        self._grants.update(grants.entries)
+        self._omissions.extend(grants.omissions)
+        self._omissions.extend(grants.copies.list_omissions())
+
     def _omit_schema(self, schema: Schema, description: str) -> None:
         target = describe_object("schema", None, schema.name)
         self._omissions.append(Omission("schema", None, target, description, "name"))
+        self._export_children(schema)
 
     def _is_empty_public_schema(self, schema: Schema) -> bool:
         """Return whether a schema is the one that initdb creates, and contains no objects."""

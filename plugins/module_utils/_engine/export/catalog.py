@@ -13,6 +13,8 @@ from dataclasses import replace
 from typing import Any
 
 from ..catalog.cluster import read_cluster, read_settings
+from ..catalog.extensions import add_extension_schemas
+from ..catalog.inheritance import read_inheritance
 from ..catalog.objects import read_objects, read_schemaless_objects_with_acl
 from ..catalog.superuser_code import read_risky_users
 from ..common.driver import Connection
@@ -34,11 +36,12 @@ from .queries import ExportCatalog, read_extras
 
 
 def read_catalog(connection: Connection) -> tuple[Snapshot, ExportCatalog]:
-    """Read all roles and all objects of the connected database, in five to seven round trips.
+    """Read all roles and all objects of the connected database, in seven to nine round trips.
 
     This takes about 0.2 s for 10,000 tables with equal ACLs, because the server groups equivalent objects.
     """
-    state = read_cluster(connection, [])
+    state = add_extension_schemas(connection, read_cluster(connection, []))
+    state = replace(state, inheritance=read_inheritance(connection))
     extras = read_extras(connection, list(state.schemas))
     groups, default_acls, _triggers = read_objects(connection, list(state.schemas))
     named = read_schemaless_objects_with_acl(connection)

@@ -9,7 +9,7 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterator, Sequence
+from collections.abc import Collection, Iterator, Sequence
 
 from ..common.names import describe_object
 from ..common.privileges import STORE_SCHEMA, is_system_schema
@@ -26,13 +26,16 @@ from .schema_grants import SchemaExporter
 
 
 class GrantExporter:
-    """Builds the entries of a manifest's ``grants`` section. Schemas are given by OID."""
+    """Builds the entries of a manifest's ``grants`` section.
 
-    def __init__(self, state: Snapshot, extras: ExportCatalog, roles: RoleFilter) -> None:
+    ``schemas`` has the names of the schemas to export. The methods take a schema's OID.
+    """
+
+    def __init__(self, state: Snapshot, extras: ExportCatalog, roles: RoleFilter, schemas: Collection[str]) -> None:
         self._state = state
         self._extras = extras
         self._roles = roles
-        self._context = GrantContext(state, extras, roles)
+        self._context = GrantContext(state, extras, roles, schemas)
 
         self._groups_by_schema: dict[int, list[ObjectGroup]] = defaultdict(list)
         for group in state.groups:
@@ -57,6 +60,10 @@ class GrantExporter:
     def export_schema(self, schema: int, defaults: SchemaDefaults) -> GrantWriter:
         """Return the entries for a schema and everything in it."""
         return SchemaExporter(self._context, self._schemas[schema], self.get_groups(schema), defaults).export()
+
+    def export_children(self, schema: int, defaults: SchemaDefaults) -> GrantWriter:
+        """Return the entries for the child tables in an unexported schema whose parents are exported."""
+        return SchemaExporter(self._context, self._schemas[schema], self.get_groups(schema), defaults).export_children()
 
     def export_outside_schemas(self) -> GrantWriter:
         """Return the entries for the connected database, other objects outside schemas, and system schemas.

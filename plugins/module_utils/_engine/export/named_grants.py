@@ -9,7 +9,7 @@
 from __future__ import annotations
 
 from collections import Counter, defaultdict
-from collections.abc import Iterable, Sequence
+from collections.abc import Collection, Iterable, Sequence
 from dataclasses import replace
 
 from ..common.names import can_be_named, describe_object, is_valid_in_manifest, is_valid_routine_label
@@ -18,6 +18,7 @@ from ..common.text_checks import is_evaluated
 from ..model.acl import Acl
 from ..model.snapshot import Object, ObjectGroup, Snapshot
 from ..result.grant_entries import GrantEntries, order_privileges
+from .children import ChildGrants, OmittedCopies
 from .initial_acls import InitialAcls, Privileges, get_non_owner_privileges
 from .model import Omission
 from .queries import ExportCatalog
@@ -35,14 +36,16 @@ class GrantContext:
         extras: The additional catalog data.
         roles: The export's role filter.
         initial_acls: The initial privileges of objects.
+        children: Compares child tables with their ancestors in the exported schemas.
         implied_usage: By grantee, the OIDs of the sequences on which an INSERT entry written so far implies USAGE.
     """
 
-    def __init__(self, state: Snapshot, extras: ExportCatalog, roles: RoleFilter) -> None:
+    def __init__(self, state: Snapshot, extras: ExportCatalog, roles: RoleFilter, schemas: Collection[str]) -> None:
         self.state = state
         self.extras = extras
         self.roles = roles
         self.initial_acls = InitialAcls(state, extras.initial_acls)
+        self.children = ChildGrants(state, schemas)
         self.implied_usage: dict[int, set[int]] = defaultdict(set)
         self._routine_counts: Counter[tuple[int | None, str]] = Counter()
         for group in state.groups:
@@ -89,6 +92,7 @@ class GrantWriter:
     Attributes:
         entries: The entries.
         omissions: The privileges that no entry can express, and that reconciliation does not change.
+        copies: The privileges on child tables that the entries for their parents tolerate.
         blockers: Descriptions of the privileges that no entry can express, but that reconciliation would change. A
             schema with a blocker cannot be exported.
     """
@@ -98,6 +102,7 @@ class GrantWriter:
         self._roles = context.roles
         self.entries = GrantEntries()
         self.omissions: list[Omission] = []
+        self.copies = OmittedCopies()
         self.blockers: list[str] = []
 
     @property
@@ -108,8 +113,19 @@ class GrantWriter:
     def add_present(
         self, group: ObjectGroup, grantee: int, privileges: Privileges, objects: Sequence[Object] | None = None
     ) -> None:
-        """Add entries that grant privileges on ``objects``, by default on all objects of the group."""
-        self._add(group, grantee, privileges, objects, present=True)
+        """Add entries that grant privileges on ``objects``, by default on all objects of the group.
+
+        A child table gets no entry for the privileges that it has in common with an ancestor.
+        """
+        if not privileges or not self._roles.can_name(grantee):
+            self._add(group, grantee, privileges, objects, present=True)
+            return
+        if objects is None:
+            objects = group.members.objects()
+        schema = self._context.get_schema_name(group) or ""
+        for copies in self._context.children.split(group, objects, grantee, privileges):
+            self._add(group, grantee, copies.remaining, copies.objects, present=True)
+            self.copies.add(self._roles.get_reported_name(grantee), schema, group.column, copies)
 
     def add_absent(
         self, group: ObjectGroup, grantee: int, privileges: Iterable[str], objects: Sequence[Object] | None = None

@@ -26,11 +26,6 @@ LEFT JOIN pg_attribute AS a ON i.classoid = 'pg_class'::regclass AND i.objsubid 
 WHERE i.objsubid = 0 OR a.attnum IS NOT NULL
 """.format(exploded=EXPLODED.format(acl="i.initprivs"))
 
-_EXTENSION_SCHEMAS = """
-SELECT objid::int8 FROM pg_depend
-WHERE classid = 'pg_namespace'::regclass AND refclassid = 'pg_extension'::regclass AND deptype = 'e'
-"""
-
 _DATABASE_SETTINGS = """
 SELECT s.setrole::int8, d.datname, ARRAY(SELECT left(item, 100000) FROM unnest(s.setconfig) AS item)
 FROM pg_db_role_setting AS s
@@ -110,7 +105,6 @@ class ExportCatalog:
 
     Attributes:
         initial_acls: The ACLs that initdb or an extension's script created.
-        extension_schemas: The OIDs of the schemas that belong to an extension.
         database_settings: The settings of roles for other databases.
         with_password: The OIDs of the roles that have a password. It is empty if the admin login cannot see that.
         uncovered_types: The ACLs of row, array and multirange types.
@@ -121,7 +115,6 @@ class ExportCatalog:
     """
 
     initial_acls: Mapping[InitialKey, Acl] = field(default_factory=dict)
-    extension_schemas: frozenset[int] = frozenset()
     database_settings: Sequence[DatabaseSettings] = ()
     with_password: frozenset[int] = frozenset()
     uncovered_types: Sequence[UncoveredType] = ()
@@ -140,7 +133,6 @@ def read_extras(connection: Connection, schemas: Sequence[int]) -> ExportCatalog
     """
     queries: dict[str, Query] = {
         "initial": (_INITIAL, ()),
-        "extension_schemas": (_EXTENSION_SCHEMAS, ()),
         "untrusted": (UNTRUSTED_LANGUAGES, ()),
         "settings": (_DATABASE_SETTINGS, ()),
         "uncovered": (_UNCOVERED, ()),
@@ -170,7 +162,6 @@ def read_extras(connection: Connection, schemas: Sequence[int]) -> ExportCatalog
 
     return ExportCatalog(
         initial_acls=initial_acls,
-        extension_schemas=frozenset(row[0] for row in rows["extension_schemas"]),
         database_settings=database_settings,
         with_password=with_password,
         uncovered_types=uncovered_types,

@@ -79,6 +79,18 @@ class SchemaExporter:
         self._export_schema()
         return self._writer
 
+    def export_children(self) -> GrantWriter:
+        """Return the entries for the child tables of an unexported schema that are managed along with their parents."""
+        for group in map(self._context.children.select_managed, self._groups):
+            if not group.members.count:
+                continue
+            for grantee, held in sorted(get_non_owner_privileges(group.acl, group.owner).items()):
+                self._writer.add_present(group, grantee, held)
+        for group in filter(_is_sequence_group, self._groups):
+            self._export_missing_sequence_usage(group)
+        self._cancel_implied_usage(self._find_roles_with_entries())
+        return self._writer
+
     def _export_special_groups(self) -> dict[str, list[ObjectGroup]]:
         """Export columns and extension members other than sequences, and return the ordinary groups by type."""
         ordinary: dict[str, list[ObjectGroup]] = {object_type: [] for object_type in SCHEMA_KINDS}
@@ -225,7 +237,7 @@ class SchemaExporter:
         names = []
         for group in lacking:
             for item in group.members.objects():
-                if not self._context.can_name(group, item):
+                if not self._context.can_name(group, item) or not self._context.children.can_be_excepted(group, item):
                     return None
                 names.append(item.name)
         return tuple(sorted(names))
@@ -273,10 +285,8 @@ class SchemaExporter:
         schema = self._schema
         held_by_grantee = get_non_owner_privileges(schema.acl, schema.owner)
         held_by_public = held_by_grantee.get(PUBLIC_OID, {})
-        with_implied_usage = self._find_roles_with_implied_usage()
-        for grantee in sorted(with_implied_usage):
-            if "USAGE" not in schema.acl.of(grantee) and "USAGE" not in held_by_public:
-                self._writer.add_absent(schema, grantee, ["USAGE"])
+        with_implied_usage = self._defaults.find_uncovered_grantees() | self._find_roles_with_entries()
+        self._cancel_implied_usage(with_implied_usage)
         if not self._defaults.declared:
             self._writer.add_changes_from_initial(schema)
             return
@@ -291,9 +301,16 @@ class SchemaExporter:
                 held = _without(held, ["USAGE"])
             self._writer.add_present(schema, grantee, held)
 
-    def _find_roles_with_implied_usage(self) -> set[int]:
+    def _cancel_implied_usage(self, grantees: Iterable[int]) -> None:
+        """Revoke the USAGE on the schema that entries imply, for those of the grantees that do not have it."""
+        acl = self._schema.acl
+        for grantee in sorted(grantees):
+            if "USAGE" not in acl.of(grantee) and "USAGE" not in acl.of(PUBLIC_OID):
+                self._writer.add_absent(self._schema, grantee, ["USAGE"])
+
+    def _find_roles_with_entries(self) -> set[int]:
         """Return the roles whose entries for objects in the schema imply USAGE on the schema."""
-        roles = self._defaults.find_uncovered_grantees()
+        roles = set()
         for name in self._writer.entries.find_users():
             if name == PUBLIC_REF.name:
                 roles.add(PUBLIC_OID)

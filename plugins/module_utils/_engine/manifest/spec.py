@@ -36,7 +36,7 @@ _SCHEMA_OPTIONS: Options = {
                 "check": "declared_schema",
                 "description": [
                     "The name of the schema, or a pattern such as V(tenant_*). A pattern never creates a schema or"
-                    " changes an owner.",
+                    " changes an owner, and skips the schemas of extensions.",
                 ],
             }
         )

@@ -100,8 +100,8 @@ _OBJECT_EXCEPT: Option = {
     "check": "pattern",
     "in_effect": "none",
     "description": [
-        'Names and patterns to exclude when C(name) is a pattern. With C(name: "*"), the entry must also set'
-        " C(future).",
+        "Names and patterns to exclude when C(name) is a pattern. Excluding a table also excludes its partitions and"
+        ' inheritance children. With C(name: "*"), the entry must also set C(future).',
     ],
 }
 

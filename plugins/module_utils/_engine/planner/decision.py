@@ -38,7 +38,7 @@ class Differences:
         suppressed: The revocations that a role's ``privilege_reconciliation: additive`` prevents.
         skipped: The changes that are not made for any other reason.
         skipped_drops: The ``skipped`` changes that would drop a role.
-        warnings: The warnings about entries that try to revoke an owner's privileges.
+        warnings: The warnings about revoking an owner's privileges, and about access through child tables.
         role_problems: The problems with the manifest's roles and databases.
         membership_problems: The problems with its memberships.
         object_problems: The problems with the schemas and objects that it names.

@@ -51,7 +51,7 @@ def read_other_databases(db: Database, policy: Policy, snapshot: Snapshot) -> Sn
     unreadable: dict[str, str] = {}
     for database, roles in find_databases_to_clean(policy, snapshot, find_retired_roles(policy, snapshot)).items():
         try:
-            with _transaction_in(db, database, read_only=True) as other:
+            with open_transaction_in(db, database, read_only=True) as other:
                 readable[database] = _read_dependencies(other, database, roles, policy)
         except Failure as failure:
             unreadable[database] = failure.message
@@ -91,7 +91,7 @@ def clean_up_database(
     """
     changes = [change for change in proposal.plan.changes if change.database == database]
     try:
-        with _transaction_in(db, database, read_only=False) as other:
+        with open_transaction_in(db, database, read_only=False) as other:
             acquire_advisory_lock(other)
             _run_and_verify(other, database, sql, changes, proposal)
             commit_warnings = commit(other, changed=True)
@@ -125,7 +125,7 @@ def _run_and_verify(
 
 
 @contextmanager
-def _transaction_in(db: Database, database: str, *, read_only: bool) -> Iterator[Database]:
+def open_transaction_in(db: Database, database: str, *, read_only: bool) -> Iterator[Database]:
     """Connect to another database of the same server, and run the block in a transaction there."""
     try:
         database.encode()

@@ -33,6 +33,7 @@ from ..result.outcome import Outcome
 from ..store.store import Store
 from ..usage.lookup import look_up_usage
 from ..usage.report import UsageReport
+from .cron_jobs import warn_about_cron_jobs
 from .goals import Goal
 from .inspect.objects import Inspection
 from .progress import Progress
@@ -78,6 +79,7 @@ def plan_changes(
     warnings = _warn_about_superuser_code(db, inspection, decision)
     warnings += _warn_about_server(snapshot)
     own_changes = select_changes(decision.plan.changes, planning.selection)
+    warnings += warn_about_cron_jobs(db, snapshot.server.database, own_changes)
     return Proposal(inspection, decision, replace(decision.plan, changes=own_changes), usage, tuple(warnings))
 
 

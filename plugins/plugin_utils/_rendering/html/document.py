@@ -33,7 +33,7 @@ class _StatusText(NamedTuple):
 
 _STATUS_TEXTS = {
     explain.DECLARED: _StatusText("declared", " in"),
-    explain.PERMITTED: _StatusText("allowed by default privileges", " in"),
+    explain.PERMITTED: _StatusText("allowed by default privileges or a parent table", " in"),
     explain.SUPPRESSED: _StatusText("undeclared, revoke suppressed", " by"),
     explain.TEMPORARY: _StatusText("temporary", ""),
     explain.SKIPPED: _StatusText("undeclared, revoke skipped", ":"),

@@ -116,7 +116,7 @@ def warn_about_future_children(
     if not snapshot.inheritance.families:
         return []
     by_default = _find_default_privileges(snapshot, scope, defaults)
-    warnings = []
+    warnings: list[str] = []
     for family in snapshot.inheritance.families:
         applicable = [by_default[schema] for schema in (family.schema, None) if schema in by_default]
         if not applicable:
@@ -130,10 +130,7 @@ def warn_about_future_children(
 def _describe_future_access(
     family: Family, declared: Declaration, by_default: Mapping[int, Set[str]], snapshot: Snapshot
 ) -> Iterator[str]:
-    grantees = by_default.keys()
-    if not declared.exclusive:
-        grantees &= declared.grantees.keys()
-    for grantee in grantees:
+    for grantee in by_default:
         opened = by_default[grantee] & find_closed(declared.grantees.get(grantee, NO_PRIVILEGES), declared.exclusive)
         if opened and grantee != family.parent.owner:
             privileges = ", ".join(sort_privileges(frozenset(opened), "table"))

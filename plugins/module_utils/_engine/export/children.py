@@ -1,0 +1,165 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+# These utilities are private to the collection: their names and signatures may change in any release.
+
+"""Find the privileges on partitions and inheritance children that an export leaves to the entries for their parents.
+
+Retention drops children and maintenance creates them, so an entry that names one would soon fail or be incomplete.
+"""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict
+from collections.abc import Collection, Iterator, Sequence
+from dataclasses import replace
+from typing import NamedTuple
+
+from ..common.names import describe_object
+from ..model.inheritance import Parent, TableName
+from ..model.snapshot import Object, ObjectGroup, ObjectList, Snapshot
+from .initial_acls import Privileges, get_privileges
+from .model import Omission
+
+#: TimescaleDB copies the privileges of hypertables to the relations that it generates in this schema. Those for
+#: compressed data and continuous aggregates are not children of the hypertable, but come and go in the same way.
+_TIMESCALEDB_SCHEMA = "_timescaledb_internal"
+
+
+class Copy(NamedTuple):
+    """Privileges that children have in common with an ancestor. ``parent`` is None if TimescaleDB generated them."""
+
+    parent: TableName | None
+    privileges: tuple[str, ...]
+
+
+class Copies(NamedTuple):
+    """One grantee's privileges on some tables, divided into those that need an entry and those that do not."""
+
+    objects: list[Object]
+    remaining: Privileges
+    omitted: tuple[Copy, ...]
+
+
+class ChildGrants:
+    """Compares the privileges on child tables with those on their ancestors.
+
+    Args:
+        state: The snapshot.
+        exported: The names of the schemas whose privileges the manifest declares.
+    """
+
+    def __init__(self, state: Snapshot, exported: Collection[str]) -> None:
+        self._state = state
+        self._inheritance = state.inheritance
+        self._exported = exported
+        parents = {family.parent.oid for family in self._inheritance.families}
+        schemas = {family.parent.table.schema for family in self._inheritance.families}
+        self._parent_names = {family.parent.table.name for family in self._inheritance.families}
+        #: The group of each parent and of its columns, by OID and column name.
+        self._parent_groups: dict[tuple[int, str | None], ObjectGroup] = {}
+        for group in state.groups:
+            if group.kind != "table" or self._get_schema(group) not in schemas:
+                continue
+            for item in group.members.objects():
+                if item.oid in parents:
+                    self._parent_groups[item.oid, group.column] = group
+
+    def can_be_excepted(self, group: ObjectGroup, item: Object) -> bool:
+        """Return whether ``except`` can list an object. It would also cover the children of any table of that name."""
+        if item.name in self._parent_names:
+            return False
+        return not self._inheritance.find_parents(TableName(self._get_schema(group), item.name))
+
+    def select_managed(self, group: ObjectGroup) -> ObjectGroup:
+        """Return a group with only those tables that are managed because an ancestor is in a declared schema."""
+        objects = []
+        schema = self._get_schema(group)
+        if group.kind == "table" and not group.extension and self._inheritance.get_families_in(schema):
+            objects = [item for item in group.members.objects() if self._is_managed(TableName(schema, item.name))]
+        return replace(group, members=ObjectList.of(objects))
+
+    def split(
+        self, group: ObjectGroup, objects: Sequence[Object], grantee: int, privileges: Privileges
+    ) -> Iterator[Copies]:
+        """Yield objects of a group that have the same privileges in common with their ancestors."""
+        schema = self._get_schema(group)
+        is_relation = group.kind in ("table", "view")
+        is_internal = is_relation and schema == _TIMESCALEDB_SCHEMA and group.schema in self._state.extension_schemas
+        has_children = group.kind == "table" and self._inheritance.get_families_in(schema)
+        if group.extension or not (has_children or is_internal):
+            yield Copies(list(objects), privileges, ())
+            return
+
+        parents = self._inheritance.index_parents(schema)
+        siblings: dict[tuple[Parent, ...], list[Object]] = defaultdict(list)
+        for item in objects:
+            siblings[parents.get(item.name, ())].append(item)
+        for items in siblings.values():
+            table = TableName(schema, items[0].name)
+            if is_internal and not self._is_managed(table):
+                yield Copies(items, {}, (Copy(None, tuple(sorted(privileges))),))
+            else:
+                yield Copies(items, *self._compare(table, group.column, grantee, privileges))
+
+    def _compare(
+        self, table: TableName, column: str | None, grantee: int, privileges: Privileges
+    ) -> tuple[Privileges, tuple[Copy, ...]]:
+        """Return the privileges that no ancestor has, and the others by their topmost ancestor."""
+        remaining = dict(privileges)
+        copies = []
+        for ancestor in reversed(self._inheritance.find_ancestors(table)):
+            group = self._parent_groups.get((ancestor.oid, column))
+            if group is None or grantee == ancestor.owner or not self._is_exported(ancestor):
+                continue
+            held = get_privileges(group.acl, grantee)
+            copied = tuple(name for name, option in remaining.items() if name in held and option <= held[name])
+            if copied:
+                copies.append(Copy(ancestor.table, tuple(sorted(copied))))
+            for name in copied:
+                del remaining[name]
+        return remaining, tuple(copies)
+
+    def _is_exported(self, parent: Parent) -> bool:
+        schema = parent.table.schema
+        return schema in self._exported and schema != _TIMESCALEDB_SCHEMA and not parent.extension
+
+    def _is_managed(self, table: TableName) -> bool:
+        for ancestor in self._inheritance.find_ancestors(table):
+            schema = self._state.schema_named(ancestor.table.schema)
+            if schema and self._is_exported(ancestor) and schema.oid not in self._state.extension_schemas:
+                return True
+        return False
+
+    def _get_schema(self, group: ObjectGroup) -> str:
+        if group.schema is None:
+            return ""
+        return self._state.schemas[group.schema].name
+
+
+class OmittedCopies:
+    """Counts the omitted privileges on the children in one schema, so that each parent is reported once."""
+
+    def __init__(self) -> None:
+        self._counts: Counter[tuple[str | None, str, str | None, Copy]] = Counter()
+
+    def add(self, role: str | None, schema: str, column: str | None, copies: Copies) -> None:
+        """Count a role's omitted privileges. ``role`` is None for PUBLIC."""
+        for copy in copies.omitted:
+            self._counts[role, schema, column, copy] += len(copies.objects)
+
+    def list_omissions(self) -> Iterator[Omission]:
+        """Yield one omission for each role, parent and set of privileges."""
+        for (role, schema, column, copy), count in self._counts.items():
+            privileges = ", ".join(copy.privileges)
+            columns = [] if column is None else [column]
+            if copy.parent is None:
+                target = describe_object("table", schema, None, columns)
+                noun = "relation" if count == 1 else "relations"
+                description = f"{privileges} on {count} {noun} that TimescaleDB generated"
+            else:
+                target = describe_object("table", copy.parent.schema, copy.parent.name, columns)
+                noun = "partition or child" if count == 1 else "partitions or children"
+                description = f'{privileges} on {count} {noun} in schema "{schema}", as on this table'
+            yield Omission("grant", role, target, description, "partition")

@@ -96,6 +96,18 @@ model/memberships.py:
     with: if follows is not None
     tests: tests/unit/plugins/module_utils/_engine/planner/diff/test_grantors.py::test_inherit_is_per_membership_in_16_and_later
 
+catalog/admin_login.py:
+  - fault: A reviewer's plan ignores the admin login's createrole_self_grant
+    in: assume_admin_login
+    replace: parse_self_grant(rows[0][0])
+    with: snapshot.server.self_grant
+    tests: tests/server/execution/test_reviewer_plans.py::test_createrole_self_grant_is_that_of_the_admin_login
+  - fault: A reviewer's plan is made for the reviewer
+    in: assume_admin_login
+    replace: current_user=current_user
+    with: current_user=snapshot.server.current_user
+    tests: tests/server/execution/test_reviewer_plans.py::test_plan_has_the_new_schema_and_role_switches_of_the_admin_login
+
 catalog/objects.py:
   - fault: A range type in a schema breaks wildcard function grants for non-superuser logins
     in: _ROUTINES
@@ -868,6 +880,13 @@ plugin_utils/_rendering/templating.py:
     with: default=False
     tests: tests/unit/plugins/plugin_utils/_rendering/test_html_report.py::test_names_are_never_interpreted_as_markup
 
+planner/checks/permissions/runners.py:
+  - fault: A hint asks for a superuser although the admin login can run it
+    in: RunnerFinder.describe_runner
+    replace: if runner is None
+    with: if runner in (None, self._admin)
+    tests: tests/server/checks/test_hint_runners.py::test_admin_login_grants_itself_a_role_that_it_created
+
 planner/checks/permissions/hints.py:
   - fault: A hint suggests a grant that the next run revokes
     in: add_declarations
@@ -959,6 +978,16 @@ tasks/arguments.py:
     tests: tests/server/passwords/test_fingerprints.py::test_short_key_is_refused_and_not_shown
 
 reconcile/validate/approval.py:
+  - fault: A plan that did not announce the state store approves its creation
+    in: _matches_review
+    replace: 'saved.get("reviewer") and '
+    with: ''
+    tests: tests/server/execution/test_reviewer_plans.py::test_apply_adds_passwords_and_the_store_that_the_review_announced
+  - fault: A reviewer's plan approves a state store that a publication includes
+    in: _matches_review
+    replace: 'outcome.records.status.publications or '
+    with: ''
+    tests: tests/server/execution/test_reviewer_plans.py::test_review_does_not_approve_a_published_store
   - fault: A plan other than the approved one is applied
     in: _matches_any
     replace: saved.get("digest") == digest

@@ -12,6 +12,14 @@ docs/awx.md:
 roles/awx_job_template/README.md:
   "*": {by: tests/awx/test_examples.py}
 docs/deployment.md:
+  "# access/reviewed.yml": {by: tests/server/execution/test_operations_recipes.py}
+  "# pull-request.yml": {by: tests/server/execution/test_operations_recipes.py}
+  "# merge.yml": {by: tests/server/execution/test_operations_recipes.py}
+  "# managed-service.yml": {by: tests/server/execution/test_operations_recipes.py}
+  "# rotation.yml": {by: tests/server/execution/test_operations_recipes.py}
+  "# access/vault.yml": {by: tests/server/execution/test_operations_recipes.py}
+  "# access/audit.yml": {by: tests/server/execution/test_operations_recipes.py}
+  "# audit.yml": {by: tests/server/execution/test_operations_recipes.py}
   "# access/new-shop.yml": {by: tests/server/execution/test_environment_recipes.py}
   "# new-environment.yml": {by: tests/server/execution/test_environment_recipes.py}
   "# cluster-inventory.yml": {by: tests/server/execution/test_environment_recipes.py}

@@ -59,6 +59,7 @@ def test_reviewer_sees_default_privileges_even_without_plan_for(db: Database) ->
     assert "Set plan_for" in " ".join(reviewed.warnings)
 
 
+@pytest.mark.slow
 @pytest.mark.each_version
 def test_plan_has_the_new_schema_and_role_switches_of_the_admin_login(db: Database, admin_login: AdminLogin) -> None:
     admin = create_shop(db, admin_login)

@@ -63,16 +63,17 @@ def _find_missing(selector: ObjectSelector, access: EffectiveAccess) -> str | No
         return f'schema "{selector.schema}"'
     if selector.name is None or _covers_any_object(selector, access):
         return None
+    kind = selector.type or "object"
     if selector.schema:
-        return f'{selector.type} "{selector.schema}.{selector.name}"'
-    return f'{selector.type} "{selector.name}"'
+        return f'{kind} "{selector.schema}.{selector.name}"'
+    return f'{kind} "{selector.name}"'
 
 
 def _covers_any_object(selector: ObjectSelector, access: EffectiveAccess) -> bool:
-    if selector.type is None:
-        return False
     for key, groups in access.objects.items():
-        if not covers_kind(selector, key.kind, key.schema):
+        # A selector without a type also covers the schema and the database, which are not the object that it names.
+        is_container = selector.type is None and selector.schema is not None and key.schema is None
+        if is_container or not covers_kind(selector, key.kind, key.schema):
             continue
         for group in groups:
             if any(_covers_name(selector, key.kind, item) for item in group.members.objects()):

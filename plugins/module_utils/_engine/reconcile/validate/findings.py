@@ -184,7 +184,7 @@ def _summarize_missing_privileges(problems: Sequence[Problem], snapshot: Snapsho
     if not problems:
         return []
     login = snapshot.roles[snapshot.server.current_user]
-    if login.superuser or login.createrole or snapshot.server.reviewer is not None:
+    if login.superuser or login.createrole:
         return [Problem(message=" ".join(summarize_problems(problems, snapshot.server.database)))]
-    message = f"{login.name} lacks the privileges for {len(problems)} changes. Set plan_for to the admin login"
+    message = f"{login.name} lacks the privileges for {len(problems)} changes. Set plan_for to a login that has them"
     return [Problem(message=message)]

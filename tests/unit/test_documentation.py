@@ -192,6 +192,7 @@ def test_error_codes() -> None:
         "owned",
         "reassign_owned_to",
         "unmanaged_privilege",
+        "additive_owner",
         "no_policy",
         "all",
         "some",

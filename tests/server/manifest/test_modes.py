@@ -99,7 +99,10 @@ def test_undeclared_role_keeps_its_own_attributes_and_objects(db: Database) -> N
     manifest = "roles: [{name: r}, {name: o}]\nschemas: [{name: s, owner: o}]"
     result = db.converge(manifest, reconciliation_mode="adopt", approve=True)
     assert own() == before
-    assert [(item["role"], item["reason"]) for item in result.skipped_changes] == [("r", "unmanaged_privilege")]
+    assert [(item["role"], item["reason"]) for item in result.skipped_changes] == [
+        ("o", "other_owner"),
+        ("r", "unmanaged_privilege"),
+    ]
     assert not result.find_statements("DROP|ALTER ROLE|COMMENT")
     assert {entry.partition("=")[0] for entry in db.acl("s.t") or ()} == {"postgres"}
     assert db.column_acl("s.t", "a") in (None, set())

@@ -92,6 +92,10 @@ ADDITIVE = """
     alter_schema_owner z schema s []: ALTER SCHEMA "s" OWNER TO "z"
 """
 
+STRAY = "CREATE ROLE p; CREATE ROLE x; CREATE SCHEMA s AUTHORIZATION p; CREATE TABLE s.t (); ALTER TABLE s.t OWNER TO x"
+ENFORCED = "schemas: [{name: s, owner: p, enforce_owner: true}]\n"
+TRANSFER = 'alter_owner p table s.t of x []: ALTER TABLE "s"."t" OWNER TO "p"'
+
 CASES = {
     "additive": Case(
         "mode", SURPLUS, WANT, ADDITIVE,
@@ -238,6 +242,15 @@ REVOKE SELECT ON TABLES FROM "rds_superuser"
         "unmanaged_password", "CREATE ROLE r LOGIN PASSWORD 'theirs'", "roles: [{name: r}]",
         'alter_role r role r []: ALTER ROLE "r" PASSWORD NULL', ['ALTER ROLE "r" NOLOGIN'], {"approve": True},
     ),
+    "a setting for this database": Case(
+        "database_setting", "CREATE ROLE r; ALTER ROLE r SET jit = off; ALTER ROLE r IN DATABASE @DB SET jit = on",
+        "roles: [{name: r, config: {jit: false}}]", 'alter_role r parameter jit []: ALTER ROLE "r" IN DATABASE "@DB" RESET "jit"',
+    ),
+    "another owner": Case("other_owner", STRAY, "schemas: [{name: s, owner: p}]", TRANSFER),
+    "an additive owner": Case(
+        "additive_owner", STRAY, ENFORCED + "roles: [{name: x, privilege_reconciliation: additive}]", TRANSFER
+    ),
+    "an ignored owner": Case("ignored_owner", STRAY, ENFORCED + "ignore_roles: [x]", TRANSFER),
     "an unmanaged schema": Case(
         "unmanaged_privilege", "CREATE ROLE r; CREATE SCHEMA s; GRANT USAGE ON SCHEMA s TO r", "roles: [{name: r}]",
         'revoke r schema s [USAGE]: REVOKE USAGE ON SCHEMA "s" FROM "r"',

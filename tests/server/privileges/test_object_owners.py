@@ -236,6 +236,18 @@ def test_code_that_changes_after_the_plan_is_not_transferred(db: Database) -> No
     assert db.value("SELECT pg_get_userbyid(proowner) FROM pg_proc WHERE proname = 'run'") == "old"
 
 
+@pytest.mark.versions(min=17)
+def test_grants_of_the_same_plan_are_not_mistaken_for_concurrent_changes(db: Database) -> None:
+    db.sql(
+        ROLES,
+        "CREATE FUNCTION public.f() RETURNS int RETURN 1; CREATE TABLE s.t (a int DEFAULT public.f())",
+        "CREATE MATERIALIZED VIEW s.m AS SELECT public.f()",
+    )
+    grants = [{"role": "old", "privileges": "ALL", "object": {"type": "table", "schema": "s", "name": "*"}}]
+    result = db.reconcile(declare(grants=grants))
+    assert result.changed, result
+
+
 @pytest.mark.each_version
 def test_transfer_precedes_a_retirement(db: Database) -> None:
     db.sql(ROLES, "CREATE ROLE archive; GRANT CREATE ON SCHEMA public TO old")

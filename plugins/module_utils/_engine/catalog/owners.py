@@ -124,8 +124,8 @@ _BRANCH = """
 
 _BRANCHES = "UNION ALL".join(_BRANCH.format(catalog=name, **parts._asdict()) for name, parts in _CATALOGS.items())
 
-_FOLLOWING_SEQUENCE = "following_sequence"
-_ROW_SECURITY = "row_security"
+_FOLLOWING_SEQUENCE = "following sequence"
+_ROW_SECURITY = "row security"
 
 # Changing the owner locks a table with its indexes, its TOAST table and the TOAST index (ATExecChangeOwner in
 # tablecmds.c). Any other object takes at most one lock.

@@ -41,8 +41,7 @@ def verify_reassigned_code(connection: Connection, changes: Sequence[Change], be
         Failure: With ``concurrent_update``, if the code or its privileges have changed since the inspection.
     """
     reassignments = select(changes, ReassignOwned)
-    transfers = select(changes, AlterOwner)
-    if not reassignments and not transfers:
+    if not reassignments and not select(changes, AlterOwner):
         return
     old_owners = {change.role.oid for change in reassignments}
     planned = [code for code in before.role_dependencies.code if code.role in old_owners]
@@ -50,7 +49,7 @@ def verify_reassigned_code(connection: Connection, changes: Sequence[Change], be
         planned += stray.code
     # The queries find every catalog row that this transaction wrote, including those of the plan's own GRANTs.
     touched = _find_touched_oids(changes, before)
-    actual = _read_actual_code(connection, reassignments, transfers, touched)
+    actual = _read_actual_code(connection, changes, touched)
 
     new_owners = {code.role for code in actual}
     planned_definitions = _list_definitions(planned)
@@ -66,15 +65,19 @@ def verify_reassigned_code(connection: Connection, changes: Sequence[Change], be
         raise concurrent_update(f"{join_names(sorted(unexpected))} changed before its owner did")
 
 
-def _read_actual_code(
-    connection: Connection, reassignments: Sequence[ReassignOwned], transfers: Sequence[AlterOwner], touched: Set[int]
-) -> list[OwnedCode]:
+def _read_actual_code(connection: Connection, changes: Sequence[Change], touched: Set[int]) -> list[OwnedCode]:
+    reassignments = select(changes, ReassignOwned)
+    transfers = select(changes, AlterOwner)
     actual: list[OwnedCode] = []
     if reassignments:
         actual += read_reassigned_code(connection, {change.new_owner.name for change in reassignments})
     if not transfers:
         return actual
     transferred = {oid for _catalog, oid in index_new_owners(transfers)}
+    # With MAINTAIN, the query reports functions that the inspection did not. A materialized view cannot be redefined.
+    for grant in select(changes, Grant):
+        if grant.target.kind == "materialized_view" and "MAINTAIN" in grant.privileges:
+            transferred.difference_update(item.oid for item in grant.target.objects)
     actual += read_transferred_code(connection, {change.schema for change in transfers}, touched - transferred)
     # The plan itself can give a partition another owner than its parent.
     return [code for code in actual if code.kind != "partition"]
@@ -83,7 +86,9 @@ def _read_actual_code(
 def _list_definitions(codes: Iterable[OwnedCode]) -> set[tuple[int, str, str]]:
     definitions: set[tuple[int, str, str]] = set()
     for code in codes:
-        definitions.update(code.objects)
+        # Such an item stands only for privileges on a table, which the plan may grant.
+        if code.kind != "table":
+            definitions.update(code.objects)
     return definitions
 
 

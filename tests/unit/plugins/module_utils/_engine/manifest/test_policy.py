@@ -92,7 +92,7 @@ def test_profile_generates_a_role_for_each_schema() -> None:
         GrantEntry(("b_reader",), select, TABLES, "b", "*", f"{path}[1] for b_reader"),
     )
     assert policy.schemas == {
-        name: DesiredSchema(name, "schemas[0]", owner="o", create_owner="o") for name in ("a", "b")
+        name: DesiredSchema(name, "schemas[0]", owner="o", create_owner="o", object_owner="o") for name in ("a", "b")
     }
 
 

@@ -116,6 +116,7 @@ def test_applying_an_export_to_its_source_changes_nothing(db: Database, name: st
     assert yaml.safe_load(result.yaml) == result.manifest
     assert export(db).yaml == result.yaml
     run = db.changes_nothing(**write_manifest(result, tmp_path))
+    assert run.warnings == []
     assert run.suppressed_revoke_count == 0
     assert read_facts(db) == before
 

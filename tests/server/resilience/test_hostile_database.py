@@ -61,6 +61,7 @@ def test_export_avoids_the_traps(hostile: Database) -> None:
     FaultPlan(hostile).reset()
     exported = hostile.run_export()
     assert not exported.failed, exported
+    assert hostile.reconcile(exported["manifest"], check=True).warnings == []
 
 
 def test_waiting_run_avoids_the_traps(hostile: Database) -> None:

@@ -42,7 +42,7 @@ def describe_provider_privileges(skipped: Iterable[SkippedChange], scope: Scope)
         noun = "provider role" if len(roles) == 1 else "provider roles"
         notes.append(f"{_describe_roles(roles)} {_describe_schemas(schemas)} ({noun})")
     for creator, grantees in sorted(by_creator.items()):
-        # The notes above already cover a role's default privileges in the same schemas.
+        # A role that is already named for a schema keeps its default privileges there too.
         others = {role: schemas.difference(schemas_by_role.get(role, ())) for role, schemas in grantees.items()}
         for schemas, roles in _group_by_schemas(others).items():
             objects = f"on future objects {_describe_schemas(schemas)} (created by {quote_role(creator)})"

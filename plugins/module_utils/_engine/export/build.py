@@ -198,7 +198,9 @@ class _ManifestBuilder:
 
     def _export_children(self, schema: Schema) -> None:
         """Export the privileges that applying the manifest would revoke in a schema that is otherwise not exported."""
-        defaults = SchemaDefaults(self._state, schema.oid, self._roles, declared=False, allow_wildcards=False)
+        defaults = SchemaDefaults(
+            self._state, schema.oid, self._roles, declared=False, allow_wildcards=False, implicit_creators=()
+        )
         self._add_grants(self._grant_exporter.export_children(schema.oid, defaults))
 
     def _add_grants(self, grants: GrantWriter) -> None:

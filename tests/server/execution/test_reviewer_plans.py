@@ -181,3 +181,23 @@ def test_only_the_named_role_runs_the_plan(db: Database) -> None:
     unreachable = db.reconcile(manifest, check=True, plan_for="adm", session_role=REVIEWER)
     assert "cannot switch to session_role" in unreachable.msg
     db.converge(manifest, plan_for="adm", **admin)
+
+
+def test_several_databases_are_reviewed_and_applied(db: Database, others: Others, admin_login: AdminLogin) -> None:
+    admin = admin_login()
+    others("_b").execute(f"GRANT CREATE ON DATABASE {db.name}_b TO {admin.get('login_user', 'postgres')}")
+    own = {
+        "schemas": [{"name": "s"}],
+        "grants": [{"role": "app", "privileges": "SELECT", "object": {"type": "table", "schema": "s", "name": "*"}}],
+    }
+    manifest = "roles: [{name: app, login: true}]"
+    options: dict[str, Any] = {"databases": {db.name: own, f"{db.name}_b": own}, "login_db": None}
+    plan_for = admin.get("login_user", "postgres")
+    reviewed = db.reconcile(manifest, check=True, login_user=REVIEWER, plan_for=plan_for, **options)
+    plan: dict[str, Any] = {}
+    for result in reviewed.databases.values():
+        plan.update(approval(Result(result)))
+    secrets: dict[str, Any] = {"passwords": {"app": "a long password"}, "fingerprint_key": KEY}
+    applied = db.reconcile(manifest, plan=plan, **admin, **options, **secrets)
+    assert not applied.failed, applied
+    assert [statement for statement in applied.sql if "PASSWORD" not in statement] == reviewed.sql

@@ -102,7 +102,7 @@ def test_admin_login_applies_the_plan_of_a_pull_request(db: Database, project: P
     [
         ("invalid manifest", "Error", "logon"),
         ("new violation", "Error", "assertion failed"),
-        ("existing violation", "Warnings", "assertion failed"),
+        ("existing violation", "Warnings", "may not write (reviewed.yml: assertions[0] (line 8))"),
         ("missing database", "Warnings", "does not exist"),
     ],
 )

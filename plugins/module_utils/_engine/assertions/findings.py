@@ -12,7 +12,7 @@ from collections.abc import Iterable, Sequence
 from typing import NamedTuple
 
 from ..common.driver import Connection
-from ..common.problems import Problem, add_line_numbers
+from ..common.problems import Problem
 from ..model.policy import Policy
 from ..planner.projection.access import PlannedAccess
 from .evaluate import NAMES_PER_MESSAGE, Violation, find_violations
@@ -54,7 +54,7 @@ def check_assertions(connection: Connection, policy: Policy, access: PlannedAcce
     warnings = list(list_missing_object_warnings(policy, access.after))
     if any(violation.new for violation in violations):
         return AssertionFindings(_list_problems(violations), tuple(warnings))
-    warnings.extend(_list_warnings(violations, policy))
+    warnings.extend(_list_warnings(violations))
     return AssertionFindings((), tuple(warnings))
 
 
@@ -83,12 +83,12 @@ def _get_only(names: Sequence[str]) -> str | None:
     return names[0] if len(names) == 1 else None
 
 
-def _list_warnings(violations: Sequence[Violation], policy: Policy) -> list[str]:
+def _list_warnings(violations: Sequence[Violation]) -> list[str]:
     parts = _split_all(violations, NAMES_PER_MESSAGE)
     warnings: list[str] = []
     length = 0
     for part in parts:
-        warning = f"{part.message} ({add_line_numbers(part.assertion.source, policy.line_numbers)})"
+        warning = f"{part.message} ({part.assertion.source})"
         length += len(warning)
         if length > _MAX_WARNING_CHARACTERS:
             warnings.append(f"assertion failed: INCOMPLETE: showing {len(warnings)} of {len(parts)} violations")

@@ -149,6 +149,9 @@ def compose_setup(manifest: dict[str, Any]) -> list[str]:
     for assertion in manifest.get("assertions", []):
         for target in _as_list(assertion.get("object")):
             schemas += [name.replace("*", "1") for name in _as_list(target.get("schema"))]
+            objects += product(
+                [target.get("type", "table")], _as_list(target.get("schema")), _as_list(target.get("name"))
+            )
     for name in dict.fromkeys(schemas):
         if not re.match(r"pg_|public$|information_schema$|.*\*", name):
             statements.append(f"CREATE SCHEMA {quoted(name)}")

@@ -51,6 +51,7 @@ def test_only_overloaded_routines_have_argument_lists(db: Database, tmp_path: Pa
 
 
 WILDCARD = "GRANT USAGE ON SCHEMA s TO r; GRANT SELECT ON ALL TABLES IN SCHEMA s TO r; ALTER DEFAULT PRIVILEGES IN SCHEMA s GRANT SELECT ON TABLES TO r"
+PARTITIONS = "CREATE TABLE s.p (a int) PARTITION BY LIST (a); CREATE TABLE s.p1 PARTITION OF s.p DEFAULT"
 
 #: States whose faithful description resembles a mistake in a manifest.
 STATES = {
@@ -65,6 +66,7 @@ STATES = {
         CREATE FUNCTION s.f() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RETURN NEW; END'; ALTER FUNCTION s.f() OWNER TO r;
         CREATE TRIGGER z BEFORE INSERT ON s.t FOR EACH ROW EXECUTE FUNCTION s.f()
     """,
+    "parent excepted from a wildcard": f"{PARTITIONS}; CREATE TABLE s.u (); CREATE TABLE s.w (); {WILDCARD}; REVOKE SELECT ON s.p, s.p1 FROM r",
     "created by a provider": "CREATE ROLE rds_superuser CREATEROLE; SET ROLE rds_superuser; CREATE ROLE made; RESET ROLE",
     "created by an ignored role": "CREATE ROLE tool_1 CREATEROLE; SET ROLE tool_1; CREATE ROLE made; RESET ROLE",
 }  # fmt: skip

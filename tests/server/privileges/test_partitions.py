@@ -182,6 +182,30 @@ def test_export_of_one_schema_keeps_the_privileges_on_children(
         assert ("bi", "table", "parts", "cards_1_1", "SELECT") in entries
 
 
+def test_export_survives_dropping_a_partition_with_privileges_of_its_own(db: Database, tmp_path: Path) -> None:
+    db.sql(PARTITIONS, "GRANT SELECT ON parts.cards_2 TO bi")
+    result = db.export(tmp_path)
+    assert ("bi", "table", "parts", "cards_2", "SELECT") in get_entries(result)
+    db.sql("DROP FOREIGN TABLE parts.cards_2")
+    assert db.changes_nothing(result["manifest"]).warnings == []
+
+
+@pytest.mark.parametrize(
+    ("definition", "named"), [("", False), ("note text", True), ("FOREIGN KEY (a) REFERENCES s.owners", True)]
+)
+def test_export_names_inheritance_children_that_are_more_than_partitions(
+    db: Database, tmp_path: Path, definition: str, named: bool
+) -> None:
+    """An application queries these by name, so a database that is rebuilt from the export needs their privileges."""
+    db.sql(
+        "CREATE ROLE bi; CREATE SCHEMA s; CREATE TABLE s.owners (a int PRIMARY KEY); CREATE TABLE s.file (a int)",
+        f"CREATE TABLE s.one ({definition}) INHERITS (s.file); CREATE TABLE s.two () INHERITS (s.file)",
+        "GRANT USAGE ON SCHEMA s TO bi; GRANT SELECT ON s.file, s.one, s.two TO bi",
+    )
+    names = [entry[3] for entry in get_entries(db.export(tmp_path))]
+    assert names == (["file", "one", "two"] if named else ["file"])
+
+
 def test_export_keeps_the_children_of_an_omitted_schema(db: Database, tmp_path: Path) -> None:
     db.sql(PARTITIONS, f'CREATE TABLE s."a*" (); GRANT SELECT ON {CARDS}, s."a*" TO bi')
     result = db.export(tmp_path)

@@ -48,9 +48,11 @@ class ChildGrants:
     Args:
         state: The snapshot.
         exported: The names of the schemas whose privileges the manifest declares.
+        supertypes: See ``ExportCatalog``. Applications query such children by name, so they need entries of their own.
     """
 
-    def __init__(self, state: Snapshot, exported: Collection[str]) -> None:
+    def __init__(self, state: Snapshot, exported: Collection[str], supertypes: Collection[int]) -> None:
+        self._supertypes = supertypes
         self._state = state
         self._inheritance = state.inheritance
         self._exported = exported
@@ -70,7 +72,11 @@ class ChildGrants:
         """Return whether ``except`` can list an object. It would also cover the children of any table of that name."""
         if item.name in self._parent_names:
             return False
-        return not self._inheritance.find_parents(TableName(self._get_schema(group), item.name))
+        return not self.is_child(group, item)
+
+    def is_child(self, group: ObjectGroup, item: Object) -> bool:
+        """Return whether an object is a partition or an inheritance child."""
+        return group.kind == "table" and item.name in self._inheritance.index_parents(self._get_schema(group))
 
     def select_managed(self, group: ObjectGroup) -> ObjectGroup:
         """Return a group with only those tables that are managed because an ancestor is in a declared schema."""
@@ -96,10 +102,12 @@ class ChildGrants:
         siblings: dict[tuple[Parent, ...], list[Object]] = defaultdict(list)
         for item in objects:
             siblings[parents.get(item.name, ())].append(item)
-        for items in siblings.values():
+        for direct_parents, items in siblings.items():
             table = TableName(schema, items[0].name)
             if is_internal and not self._is_managed(table):
                 yield Copies(items, {}, (Copy(None, tuple(sorted(privileges))),))
+            elif any(parent.oid in self._supertypes for parent in direct_parents):
+                yield Copies(items, privileges, ())
             else:
                 yield Copies(items, *self._compare(table, group.column, grantee, privileges))
 

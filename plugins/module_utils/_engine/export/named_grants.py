@@ -45,7 +45,7 @@ class GrantContext:
         self.extras = extras
         self.roles = roles
         self.initial_acls = InitialAcls(state, extras.initial_acls)
-        self.children = ChildGrants(state, schemas)
+        self.children = ChildGrants(state, schemas, extras.supertypes)
         self.implied_usage: dict[int, set[int]] = defaultdict(set)
         self._routine_counts: Counter[tuple[int | None, str]] = Counter()
         for group in state.groups:
@@ -235,11 +235,21 @@ class GrantWriter:
             name = None
         if present and group.kind == "table" and "INSERT" in privileges:
             self._context.record_insert(grantee, [item])
+        # Retention can drop a child at any time.
+        if_exists = self._context.children.is_child(group, item)
         for option in (False, True):
             names = {privilege for privilege, has_option in privileges.items() if has_option is option}
             if names:
                 self.entries.add(
-                    role, group.kind, schema, name, names, option=option, present=present, column=group.column
+                    role,
+                    group.kind,
+                    schema,
+                    name,
+                    names,
+                    option=option,
+                    present=present,
+                    column=group.column,
+                    if_exists=if_exists,
                 )
 
     def _is_managed(self, group: ObjectGroup) -> bool:

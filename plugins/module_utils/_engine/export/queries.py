@@ -34,6 +34,17 @@ WHERE s.setrole <> 0 AND d.datname <> current_database()
 ORDER BY d.datname
 """
 
+# The tables whose inheritance children are not mere partitions: one of them has a column or a foreign key of its own.
+_SUPERTYPES = """
+SELECT DISTINCT i.inhparent::int8
+FROM pg_inherits AS i
+JOIN pg_class AS c ON c.oid = i.inhrelid AND c.relkind IN ('r', 'f') AND NOT c.relispartition
+WHERE c.relpersistence <> 't' AND (
+    EXISTS (SELECT FROM pg_attribute WHERE attrelid = c.oid AND attnum > 0 AND attinhcount = 0 AND NOT attisdropped)
+    OR EXISTS (SELECT confrelid FROM pg_constraint WHERE conrelid = c.oid AND contype = 'f'
+               EXCEPT SELECT confrelid FROM pg_constraint WHERE conrelid = i.inhparent AND contype = 'f'))
+"""
+
 _MAY_SEE_PASSWORDS = "SELECT has_column_privilege('pg_authid', 'rolpassword', 'SELECT')"
 _PASSWORDS = "SELECT oid::int8 FROM pg_authid WHERE rolpassword IS NOT NULL"
 
@@ -110,6 +121,7 @@ class ExportCatalog:
         uncovered_types: The ACLs of row, array and multirange types.
         toast_acls: The ACLs of TOAST tables.
         untrusted_languages: The names of the languages on which no privileges can be granted.
+        supertypes: The OIDs of the tables whose inheritance children are tables in their own right, not partitions.
         serials: The sequences of serial columns, by table OID.
         superuser_code: The roles that gain a superuser's privileges through a view or function, by its kind and OID.
     """
@@ -120,6 +132,7 @@ class ExportCatalog:
     uncovered_types: Sequence[UncoveredType] = ()
     toast_acls: Sequence[ToastAcl] = ()
     untrusted_languages: frozenset[str] = frozenset()
+    supertypes: frozenset[int] = frozenset()
     serials: Mapping[int, tuple[int, ...]] = field(default_factory=dict)
     superuser_code: Mapping[tuple[str, int], Set[int]] = field(default_factory=dict)
 
@@ -137,6 +150,7 @@ def read_extras(connection: Connection, schemas: Sequence[int]) -> ExportCatalog
         "settings": (_DATABASE_SETTINGS, ()),
         "uncovered": (_UNCOVERED, ()),
         "toast": (_TOAST, ()),
+        "supertypes": (_SUPERTYPES, ()),
         "may_see_passwords": (_MAY_SEE_PASSWORDS, ()),
     }
     rows = dict(zip(queries, fetch(connection, list(queries.values()))))
@@ -167,5 +181,6 @@ def read_extras(connection: Connection, schemas: Sequence[int]) -> ExportCatalog
         uncovered_types=uncovered_types,
         toast_acls=toast_acls,
         untrusted_languages=frozenset(row[0] for row in rows["untrusted"]),
+        supertypes=frozenset(row[0] for row in rows["supertypes"]),
         serials=read_serial_sequences(connection, schemas),
     )

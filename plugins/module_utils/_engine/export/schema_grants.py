@@ -285,8 +285,9 @@ class SchemaExporter:
         schema = self._schema
         held_by_grantee = get_non_owner_privileges(schema.acl, schema.owner)
         held_by_public = held_by_grantee.get(PUBLIC_OID, {})
-        with_implied_usage = self._defaults.find_uncovered_grantees() | self._find_roles_with_entries()
-        self._cancel_implied_usage(with_implied_usage)
+        with_defaults = self._defaults.find_uncovered_grantees()
+        with_implied_usage = with_defaults | self._find_roles_with_entries(lasting=True)
+        self._cancel_implied_usage(with_defaults | self._find_roles_with_entries())
         if not self._defaults.declared:
             self._writer.add_changes_from_initial(schema)
             return
@@ -308,10 +309,10 @@ class SchemaExporter:
             if "USAGE" not in acl.of(grantee) and "USAGE" not in acl.of(PUBLIC_OID):
                 self._writer.add_absent(self._schema, grantee, ["USAGE"])
 
-    def _find_roles_with_entries(self) -> set[int]:
+    def _find_roles_with_entries(self, *, lasting: bool = False) -> set[int]:
         """Return the roles whose entries for objects in the schema imply USAGE on the schema."""
         roles = set()
-        for name in self._writer.entries.find_users():
+        for name in self._writer.entries.find_users(lasting=lasting):
             if name == PUBLIC_REF.name:
                 roles.add(PUBLIC_OID)
             else:

@@ -57,6 +57,7 @@ class _Grant(NamedTuple):
     present: bool = True
     exceptions: tuple[str, ...] = ()
     future: bool = True
+    if_exists: bool = False
 
 
 #: For each partial grant, either the privileges by object or the columns by privilege.
@@ -89,6 +90,7 @@ class GrantEntries:
         option: bool = False,
         present: bool = True,
         column: str | None = None,
+        if_exists: bool = False,
     ) -> None:
         """Add privileges of a role on one object or column.
 
@@ -101,9 +103,10 @@ class GrantEntries:
             option: Whether they are held with grant option.
             present: False to declare them with ``state: absent``.
             column: The column, for column privileges.
+            if_exists: Whether the entry must remain valid after the object is dropped.
         """
         schemas = tuple(as_list(schema))
-        key = _Grant((role,), MANIFEST_TYPES[kind], schemas, grant_option=option, present=present)
+        key = _Grant((role,), MANIFEST_TYPES[kind], schemas, grant_option=option, present=present, if_exists=if_exists)
         if column is None:
             self._privileges_by_object[key][name or ""].update(privileges)
             return
@@ -146,11 +149,14 @@ class GrantEntries:
         _update_index(self._columns_by_privilege, other._columns_by_privilege)
         self._wildcards += other._wildcards
 
-    def find_users(self) -> set[str]:
-        """Return the roles that are granted privileges on objects in a schema, which implies USAGE on the schema."""
+    def find_users(self, *, lasting: bool = False) -> set[str]:
+        """Return the roles that are granted privileges on objects in a schema, which implies USAGE on the schema.
+
+        With ``lasting``, entries with ``if_exists`` do not count.
+        """
         roles: set[str] = set()
         for grant in (*self._wildcards, *self._privileges_by_object, *self._columns_by_privilege):
-            if grant.schemas and grant.present:
+            if grant.schemas and grant.present and not (lasting and grant.if_exists):
                 roles.update(grant.roles)
         return roles
 
@@ -246,6 +252,8 @@ def _make_entry(grant: _Grant) -> Entry:
         entry["with_grant_option"] = True
     if not grant.present:
         entry["state"] = "absent"
+    if grant.if_exists:
+        entry["if_exists"] = True
     return entry
 
 

@@ -13,7 +13,7 @@ export BENCH_PG BENCH_SIZES BENCH_ROUNDS BENCH_TOOLS
 
 comma = ,
 
-.PHONY: help test test-all lint units sanity playbooks server-tests generate mutants faults load fuzz bench docs build \
+.PHONY: help test test-all lint units sanity playbooks server-tests generate mutants faults load fuzz bench bench-usage docs build \
 	dev servers demo demo-server update-tools clean
 
 help:
@@ -38,6 +38,7 @@ help:
 	@echo "make load          start many runs concurrently (PG=16,18 LOAD_ROUNDS=40)"
 	@echo "make fuzz          test with random input (FUZZ_EXAMPLES=12000)"
 	@echo "make bench         compare speed with other tools (BENCH_PG=18 BENCH_SIZES=10x10 BENCH_ROUNDS=1 BENCH_TOOLS=none)"
+	@echo "make bench-usage   measure how many unused privileges are found with real clients"
 
 test:
 	@$(SUITE)
@@ -78,6 +79,10 @@ fuzz: servers
 
 bench: dev
 	@PYTHONPATH=tools $(BIN)/python -m benchmarks.bench
+
+bench-usage: dev
+	@PYTHONPATH=tools $(BIN)/python -c 'import tree; tree.link_checkout()'
+	@PYTHONPATH=tools:.build/server-tests $(BIN)/python -m benchmarks.usage.measure
 
 update-tools:
 	@$(PYTHON) tools/update.py

@@ -174,6 +174,11 @@ def fetch_slapd(log: TextIO) -> Path:
     return _fetch_from_debian("usr/sbin/slapd", ("slapd", "python3-ldap"), log)
 
 
+def fetch_jdbc_driver(log: TextIO) -> Path:
+    """Return the path of PostgreSQL's JDBC driver."""
+    return _fetch_from_debian("usr/share/java/postgresql.jar", ("libpostgresql-jdbc-java",), log)
+
+
 def fetch_chromium(log: TextIO) -> Path:
     """Return the path of a headless Chromium, which is unpacked with a font.
 

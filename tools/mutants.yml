@@ -657,18 +657,39 @@ usage/traces.py:
     with: user
     tests: tests/server/usage/test_usage.py
 
-usage/report.py:
+usage/attribution.py:
   - fault: A privilege that a dropped login used is reported as unused
-    in: UsageReport._combine_traces
-    replace: oid == ANY_ROLE or
-    with: ""
-    tests: tests/server/usage/test_usage.py
+    in: Attribution.__init__
+    replace: 'traces.keys() - state.roles.keys() - {ANY_ROLE}'
+    with: '()'
+    tests: tests/server/usage/test_usage.py::test_dropped_role_is_not_another_roles_use
+
+usage/transactions.py:
+  - fault: The last query of a client that disconnects without COMMIT is overlooked
+    in: Transactions.find_blind_spots
+    replace: ' or self.begun != self.ended'
+    with: ''
+    tests: tests/server/usage/test_usage.py::test_query_of_a_client_that_disconnects_without_commit
+
+usage/activity.py:
+  - fault: A privilege on a table with unexplained activity is reported as unused
+    in: TableActivity.__init__
+    replace: '_find_unexplained(usage, words)'
+    with: '()'
+    tests: tests/server/usage/test_usage.py::test_activity_that_no_statement_explains
+
+usage/history.py:
+  - fault: An eviction after a snapshot goes unnoticed
+    in: History._has_new_evictions
+    replace: 'server.counters.evictions != recorded.evictions'
+    with: 'False'
+    tests: tests/server/usage/test_usage.py::test_snapshots_keep_the_periods_before_an_eviction
 
 usage/statement_text.py:
   - fault: A privilege that a merged statement used is reported as unused
-    in: find_merged_privileges
-    replace: 'return dict.fromkeys(privileges, level)'
-    with: 'return {}'
+    in: find_merged_statements
+    replace: 'return spots'
+    with: 'return set()'
     tests: tests/unit/plugins/module_utils/_engine/usage/test_statement_texts.py
 
 db/transaction.py:

@@ -1,6 +1,8 @@
 # Each workload uses privileges in a way that is easy to miss. It runs as app, or as the role named on a line that
 # starts with --. The roles own, mid and app already exist, as does the schema shop, which is owned by own and on which
-# mid and app have USAGE. An indented line continues the previous one.
+# mid and app have USAGE. An indented line continues the previous one. A prefix runs a statement in the extended query
+# protocol (extended:), in a named portal (portal:), or expects a constraint violation (fails:). The statistics are reset
+# after the setup, except for those of the tables if the case has keeps_counters.
 ---
 cases:
   - name: SECURITY DEFINER function that calls a function
@@ -517,6 +519,128 @@ cases:
       CREATE TABLE shop.b(id int); GRANT SELECT ON shop.b TO app;
     run: |
       SELECT query_to_xmlschema('SELECT * FROM shop.b', true, true, '');
+  - name: lost query on a table that others read
+    keeps_counters: true
+    setup: |
+      CREATE TABLE shop.jobs (state text); GRANT SELECT ON shop.jobs TO app;
+    run: |
+      BEGIN
+      extended: SELECT count(*) FROM shop.jobs
+      -- postgres
+      SELECT * FROM shop.jobs;
+  - name: lost query that locks rows, takes a number and calls a function
+    setup: |
+      CREATE TABLE shop.jobs (id int); INSERT INTO shop.jobs VALUES (1); GRANT SELECT, UPDATE ON shop.jobs TO app;
+      CREATE SEQUENCE shop.s; GRANT USAGE ON SEQUENCE shop.s TO app;
+      CREATE FUNCTION shop.f() RETURNS int LANGUAGE plpgsql AS 'BEGIN RETURN 1; END';
+    run: |
+      BEGIN
+      extended: SELECT nextval('shop.s'), shop.f() FROM shop.jobs FOR UPDATE
+      -- postgres
+      SELECT * FROM shop.jobs;
+  - name: lost query on a view of a partitioned table
+    setup: |
+      CREATE TABLE shop.p (id int) PARTITION BY LIST (id); CREATE TABLE shop.p1 PARTITION OF shop.p DEFAULT;
+      CREATE VIEW shop.v AS TABLE shop.p; ALTER VIEW shop.v OWNER TO mid; GRANT SELECT ON shop.p TO mid;
+      GRANT SELECT ON shop.v TO app;
+    run: |
+      BEGIN
+      extended: SELECT * FROM shop.v
+      -- postgres
+      SELECT * FROM shop.p;
+  - name: lost query that scans nothing
+    keeps_counters: true
+    setup: |
+      CREATE TABLE shop.t (id int PRIMARY KEY); GRANT SELECT ON shop.t TO app;
+    run: |
+      BEGIN
+      extended: SELECT * FROM shop.t LIMIT 0
+  - name: lost query after SET ROLE
+    setup: |
+      CREATE TABLE shop.t (id int); GRANT SELECT ON shop.t TO mid;
+    run: |
+      -- postgres
+      SELECT * FROM shop.t;
+      BEGIN; SET LOCAL ROLE mid
+      extended: SELECT count(*) FROM shop.t
+  - name: lost query before a reset of the table statistics
+    setup: |
+      CREATE TABLE shop.t (id int PRIMARY KEY); GRANT SELECT ON shop.t TO app;
+    run: |
+      BEGIN
+      extended: SELECT * FROM shop.t
+      -- postgres
+      SELECT pg_stat_reset();
+  - name: named portal that is rolled back
+    setup: |
+      CREATE TABLE shop.t (id int); GRANT SELECT ON shop.t TO app;
+    run: |
+      BEGIN
+      portal: SELECT count(*) FROM shop.t
+      ROLLBACK
+      -- postgres
+      SELECT * FROM shop.t;
+  - name: INSERT that always violates a constraint
+    keeps_counters: true
+    setup: |
+      CREATE TABLE shop.locks (n serial, id int PRIMARY KEY); GRANT INSERT ON shop.locks TO app;
+      GRANT USAGE ON SEQUENCE shop.locks_n_seq TO app;
+    run: |
+      -- postgres
+      INSERT INTO shop.locks (id) VALUES (1) ON CONFLICT DO NOTHING;
+      -- app
+      SELECT 1;
+      fails: INSERT INTO shop.locks (id) VALUES (1)
+  - name: former member
+    setup: |
+      CREATE TABLE shop.ledger (id int); GRANT SELECT ON shop.ledger TO mid;
+    run: |
+      -- postgres
+      GRANT mid TO app;
+      -- app
+      SELECT * FROM shop.ledger;
+      -- postgres
+      REVOKE mid FROM app;
+  - name: trigger that a function fires, only outer statements
+    track: top
+    setup: |
+      CREATE TABLE shop.t (id serial); CREATE TABLE shop.audit (id int); GRANT INSERT ON shop.t, shop.audit TO app;
+      GRANT USAGE ON SEQUENCE shop.t_id_seq TO app;
+      CREATE FUNCTION shop.note() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN INSERT INTO shop.audit SELECT 1 WHERE false;
+        RETURN NEW; END'; CREATE TRIGGER note AFTER INSERT ON shop.t FOR EACH ROW EXECUTE FUNCTION shop.note();
+      CREATE FUNCTION shop.f() RETURNS void LANGUAGE plpgsql AS 'BEGIN INSERT INTO shop.t DEFAULT VALUES; END';
+    run: |
+      SELECT shop.f();
+  - name: dynamic SQL on a view, only outer statements
+    track: top
+    setup: |
+      CREATE TABLE shop.t (id int); GRANT SELECT ON shop.t TO mid; CREATE VIEW shop.v1 AS TABLE shop.t;
+      ALTER VIEW shop.v1 OWNER TO mid; GRANT SELECT ON shop.v1 TO app;
+    run: |
+      DO $$BEGIN EXECUTE 'SELECT * FROM shop.v' || 1 || ' LIMIT 0'; END$$;
+  - name: renamed function
+    setup: |
+      CREATE FUNCTION shop.renamed(int) RETURNS int LANGUAGE plpgsql AS 'BEGIN RETURN 1; END';
+    run: |
+      -- postgres
+      ALTER FUNCTION shop.renamed(int) RENAME TO original;
+      -- app
+      SELECT shop.original(1);
+      -- postgres
+      ALTER FUNCTION shop.original(int) RENAME TO renamed;
+  - name: alias that is the name of another table, which others read
+    since: 18
+    keeps_counters: true
+    setup: |
+      CREATE TABLE shop.orders (id int); CREATE TABLE shop.archive (id int);
+      GRANT SELECT, INSERT, UPDATE, DELETE ON ALL TABLES IN SCHEMA shop TO app;
+    run: |
+      SELECT orders.id FROM shop.orders; SELECT orders.id FROM shop.archive AS orders;
+      INSERT INTO shop.orders VALUES (1); INSERT INTO shop.archive AS orders VALUES (1);
+      DELETE FROM shop.orders WHERE id = 2; DELETE FROM shop.archive AS orders WHERE id = 2;
+      UPDATE shop.orders SET id = 1; UPDATE shop.archive AS orders SET id = 1;
+      -- postgres
+      SELECT count(*) FROM shop.archive;
 whole:
   setup: |
     CREATE ROLE reporter; CREATE ROLE batch LOGIN; CREATE ROLE report LOGIN; CREATE ROLE readers; CREATE ROLE idle LOGIN

@@ -9,7 +9,11 @@ from __future__ import annotations
 import csv
 import io
 import json
+import os
 import re
+import select
+import socket
+import time
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
@@ -30,12 +34,24 @@ from tests.support.state_store import USAGE_SNAPSHOT
 #: Uses of a privilege that are easy to miss, and a workload that uses 28 of about 240 privileges.
 CASES, WHOLE = yaml.safe_load((DATA / "usage_cases.yml").read_text(encoding="utf-8")).values()
 
+MAX_STATEMENTS = 500
+
 #: A replication slot needs the last two.
-SETTINGS = "shared_preload_libraries = 'pg_stat_statements'\nwal_level = replica\nmax_wal_senders = 1\n"
+SETTINGS = f"""
+shared_preload_libraries = 'pg_stat_statements'
+pg_stat_statements.max = {MAX_STATEMENTS}
+wal_level = replica
+max_wal_senders = 1
+"""
 
 ROLES = """
 CREATE ROLE own; CREATE ROLE mid; CREATE ROLE app LOGIN;
 CREATE SCHEMA shop AUTHORIZATION own; GRANT USAGE ON SCHEMA shop TO app, mid
+"""
+
+TABLES = """
+CREATE TABLE shop.t (id int PRIMARY KEY); CREATE TABLE shop.u (id int PRIMARY KEY);
+GRANT SELECT, INSERT, DELETE ON shop.t, shop.u TO app
 """
 
 
@@ -52,6 +68,7 @@ def observed(statistics: Cluster, runner: Runner) -> Iterator[Database]:
     try:
         database.sql("CREATE EXTENSION pg_stat_statements", ROLES)
         track(database)
+        database.sql("SELECT pg_stat_statements_reset()")
         yield database
     finally:
         database.sql("DROP EVENT TRIGGER IF EXISTS watch; DROP EVENT TRIGGER IF EXISTS e")
@@ -70,15 +87,74 @@ def split(script: str) -> list[str]:
 
 
 def use(database: Database, workload: str) -> None:
-    """Run a workload line by line. Each session is closed before the next starts, which flushes its statistics."""
+    """Run a workload in the format of usage_cases.yml. Each session has flushed its statistics before the next starts."""
     session = database.connect("app")
     for line in split(workload):
         if line.startswith("-- "):
-            session.close()
+            disconnect(database, session)
             session = database.connect(line[3:])
+        elif line.startswith("extended: "):
+            session.execute(line.removeprefix("extended: "), binary=True).fetchall()
+        elif line.startswith("portal: "):
+            open_portal(session, line.removeprefix("portal: "))
+        elif line.startswith("fails: "):
+            with pytest.raises(psycopg.IntegrityError):
+                session.execute(line.removeprefix("fails: "))
         elif line:
             session.execute(line)
+    disconnect(database, session)
+
+
+def open_portal(session: psycopg.Connection[Any], query: str) -> None:
+    """Run a query in a named portal, as JDBC does with a fetch size. libpq cannot do that."""
+    messages = [(b"P", b"\0" + query.encode() + b"\0\0\0"), (b"B", b"p\0\0" + bytes(6)), (b"E", b"p\0" + bytes(4))]
+    with socket.socket(fileno=os.dup(session.fileno())) as stream:
+        for kind, body in (*messages, (b"S", b"")):
+            stream.sendall(kind + (len(body) + 4).to_bytes(4, "big") + body)
+        response = b""
+        while not response[:-1].endswith(b"Z\0\0\0\5"):
+            select.select([stream], [], [])
+            response += stream.recv(4096)
+    assert response.endswith(b"T"), response
+
+
+def disconnect(database: Database, session: psycopg.Connection[Any]) -> None:
+    process = session.info.backend_pid
     session.close()
+    while database.value(f"SELECT count(*) FROM pg_stat_activity WHERE pid = {process}"):
+        time.sleep(0.005)
+
+
+def reset(database: Database, *, tables: bool = True) -> None:
+    database.sql("SELECT pg_stat_force_next_flush()")
+    if tables:
+        database.sql("SELECT pg_stat_reset()")
+    database.sql("SELECT pg_stat_statements_reset()")
+
+
+def evict(database: Database) -> None:
+    """Run enough distinct statements to evict all others, which have run only a few times."""
+    names = [f"c{number}" for number in range(2 * MAX_STATEMENTS)]
+    database.sql("".join(f"DECLARE {name} CURSOR FOR SELECT;" + f"FETCH {name};" * 5 for name in names))
+    assert database.value("SELECT dealloc FROM pg_stat_statements_info")
+    # Without free entries, the test's own statements would cause further evictions. Removing all entries would
+    # reset the counter.
+    use(database, "-- postgres\nSET ROLE own; SELECT 1")
+    database.sql("SELECT pg_stat_statements_reset('postgres'::regrole, 0, 0)")
+
+
+def get_table_usage(database: Database, role: str = "app", **options: Any) -> dict[str, dict[str, Any]]:
+    """Return a role's usage by privilege and table, as in `SELECT orders`."""
+    usage = {}
+    for line in assess_usage(database, **options).suppressed_revokes:
+        if line["role"] == role and line["object"]["type"] == "table":
+            for name in listed(line["object"]["name"]):
+                usage.update({f"{privilege} {name}": line["usage"] for privilege in line["privileges"]})
+    return usage
+
+
+def get_reasons(database: Database, role: str = "app", **options: Any) -> dict[str, str]:
+    return {key: usage["reason"] for key, usage in get_table_usage(database, role, **options).items()}
 
 
 def assess_usage(database: Database, *grants: Any, check: bool = True, **options: Any) -> Result:
@@ -138,7 +214,7 @@ def check_case(observed: Database, case: dict[str, Any]) -> None:
     track(observed, case.get("track", "all"))
     for line in split(case["setup"]):
         observed.sql(line)
-    observed.sql("SELECT pg_stat_reset(); SELECT pg_stat_statements_reset()")
+    reset(observed, tables=not case.get("keeps_counters"))
     use(observed, case["run"])
     revoke_unused(observed, assess_usage(observed))
     use(observed, case["run"])
@@ -148,10 +224,13 @@ def check_case(observed: Database, case: dict[str, Any]) -> None:
 def test_most_unused_privileges_are_found(observed: Database) -> None:
     for line in split(WHOLE["setup"]):
         observed.sql(line)
+    reset(observed)
     use(observed, WHOLE["run"])
     result = assess_usage(observed)
     found = count(result)
-    assert found["not_seen"] > 0.85 * (sum(found.values()) - 28), found
+    # On PostgreSQL 18, a role that reads one table may have read any other that was scanned.
+    share = 0.85 if observed.version < 18 else 0.75
+    assert found["not_seen"] > share * (sum(found.values()) - 28), found
     used = [line for line in result.suppressed_revokes if line["role"] == "app" and line["usage"]["status"] == "used"]
     assert {privilege for line in used for privilege in line["privileges"]} >= {"SELECT", "INSERT"}
     revoke_unused(observed, result)
@@ -159,6 +238,109 @@ def test_most_unused_privileges_are_found(observed: Database) -> None:
     # Unused privileges are listed first.
     words = [line["usage"]["status"] for line in result.suppressed_revokes]
     assert words == sorted(words, key=["not_seen", "unknown", "used"].index)
+
+
+@pytest.mark.each_version
+def test_query_of_a_client_that_disconnects_without_commit(observed: Database) -> None:
+    """Another role's statements explain the scans of the table, so only the missing COMMIT reveals the loss."""
+    observed.sql(TABLES, "CREATE ROLE idle LOGIN; GRANT SELECT ON shop.t TO idle")
+    reset(observed)
+    use(observed, "BEGIN\nextended: SELECT count(*) FROM shop.t\n-- postgres\nSELECT * FROM shop.t")
+    assert not observed.value("SELECT count(*) FROM pg_stat_statements WHERE query ~ 'count.*shop'")
+    reasons = get_reasons(observed)
+    assert reasons["SELECT t"] == "uncommitted_transactions"
+    assert reasons["SELECT u"] == reasons["DELETE t"] == "no_activity"
+    assert get_reasons(observed, "idle") == {"SELECT t": "no_activity"}
+
+
+def test_backup_does_not_make_tables_look_read(observed: Database) -> None:
+    observed.sql(TABLES)
+    reset(observed)
+    use(observed, "BEGIN\nextended: SELECT count(*) FROM shop.t")
+    backup = observed.connect()
+    for table in ("t", "u"):
+        with backup.cursor().copy(f"COPY shop.{table} (id) TO STDOUT") as rows:
+            assert not list(rows)
+    disconnect(observed, backup)
+    reasons = get_reasons(observed)
+    assert (reasons["SELECT t"], reasons["SELECT u"]) == ("uncommitted_transactions", "no_activity")
+
+
+def test_activity_that_no_statement_explains(observed: Database) -> None:
+    observed.sql(TABLES)
+    reset(observed)
+    use(observed, "INSERT INTO shop.t VALUES (1)")
+    observed.sql("SELECT pg_stat_statements_reset('app'::regrole, 0, 0)")
+    reasons = get_reasons(observed)
+    assert (reasons["INSERT t"], reasons["INSERT u"]) == ("unexplained_activity", "no_activity")
+
+
+def test_default_settings_hide_only_dynamic_sql(observed: Database) -> None:
+    track(observed, "top")
+    observed.sql(TABLES, "CREATE FUNCTION shop.f() RETURNS void LANGUAGE plpgsql AS 'BEGIN DELETE FROM shop.t; END'")
+    reset(observed)
+    use(observed, "INSERT INTO shop.t VALUES (1) ON CONFLICT DO NOTHING /* call u */\nSELECT shop.f()")
+    reasons = get_reasons(observed)
+    assert (reasons["DELETE t"], reasons["INSERT u"]) == ("possible_use", "no_activity")
+    use(observed, "DO $$BEGIN EXECUTE 'SELECT 1'; END$$")
+    assert get_reasons(observed)["INSERT u"] == "nested_statements"
+    assert "  = usage evidence is limited: set pg_stat_statements.track = all" in assess_usage(observed).summary
+
+
+def test_recorded_use_survives_a_disabled_setting(observed: Database) -> None:
+    observed.sql(TABLES)
+    use(observed, "SELECT * FROM shop.t")
+    observed.sql(f"ALTER DATABASE {observed.name} SET pg_stat_statements.track_utility = off")
+    reasons = get_reasons(observed)
+    assert (reasons["SELECT t"], reasons["SELECT u"]) == ("statement", "tracking_disabled")
+    advice = "usage evidence is limited: pg_stat_statements.track_utility is not on; change that setting"
+    assert advice in observed.access_info(roles="app").summary
+    observed.fails(USAGE_SNAPSHOT, "not_supported", "pg_stat_statements.track_utility is not on")
+
+
+def test_eviction_keeps_the_uses_that_remain(observed: Database) -> None:
+    observed.sql(TABLES)
+    evict(observed)
+    use(observed, "SELECT * FROM shop.t")
+    reasons = get_reasons(observed)
+    assert (reasons["SELECT t"], reasons["SELECT u"]) == ("statement", "evicted")
+    assert any("raise pg_stat_statements.max" in line for line in assess_usage(observed).summary)
+
+
+def test_dropped_role_is_not_another_roles_use(observed: Database) -> None:
+    observed.sql(TABLES, "CREATE ROLE leaver LOGIN IN ROLE mid; GRANT SELECT ON shop.t TO mid")
+    reset(observed)
+    use(observed, "-- leaver\nSELECT * FROM shop.t")
+    snapshot(observed)
+    observed.sql("DROP ROLE leaver; CREATE ROLE idle LOGIN; GRANT SELECT ON shop.t TO idle")
+    assert get_reasons(observed, "idle") == {"SELECT t": "no_activity"}
+    assert get_reasons(observed, "mid") == {"SELECT t": "former_member"}
+    # A new role with the old name does not inherit the use, and the doubt outlasts the statistics.
+    observed.sql("CREATE ROLE leaver LOGIN; GRANT SELECT ON shop.t TO leaver")
+    snapshot(observed)
+    observed.sql("SELECT pg_stat_statements_reset()")
+    assert get_reasons(observed, "leaver") == {"SELECT t": "possible_use"}
+    assert get_reasons(observed, "mid") == {"SELECT t": "former_member"}
+
+
+def test_own_statements_are_not_usage(observed: Database) -> None:
+    admin = observed.create_admin()
+    observed.sql("GRANT pg_read_all_stats, own, app TO adm")
+    observed.sql("SET ROLE own; CREATE TABLE shop.t (); GRANT SELECT, DELETE ON shop.t TO app; RESET ROLE")
+    reset(observed)
+    grant = {"role": "mid", "privileges": "SELECT", "object": {"type": "table", "schema": "shop", "name": "t"}}
+    assert assess_usage(observed, grant, check=False, **admin).changed
+    kept = [line for line in assess_usage(observed, grant, **admin).suppressed_revokes if line["role"] == "app"]
+    assert len(kept) == 2 and {line["usage"]["status"] for line in kept} == {"not_seen"}, kept
+
+
+def test_backlog_entries_can_be_pasted_into_a_manifest(observed: Database) -> None:
+    observed.sql(TABLES)
+    use(observed, "SELECT * FROM shop.t")
+    result = assess_usage(observed)
+    check_result("pg_role_reconcile", result)
+    assert any(line.endswith("which is evidence, not proof (see suppressed_revokes)") for line in result.summary)
+    assert not assess_usage(observed, *result.suppressed_revokes).suppressed_revokes
 
 
 def test_no_statement_is_parsed_on_the_server(observed: Database) -> None:
@@ -181,17 +363,17 @@ def test_no_statement_is_parsed_on_the_server(observed: Database) -> None:
 
 
 def test_reasons_for_unknown_usage(observed: Database) -> None:
-    def get_reasons() -> set[str]:
+    def get_details() -> set[str]:
         return {line["usage"]["detail"] for line in assess_usage(observed).suppressed_revokes}
 
     observed.sql("GRANT CREATE ON SCHEMA shop TO app")
-    assert "PostgreSQL does not track its use" in get_reasons()
+    assert "PostgreSQL does not track its use" in get_details()
     observed.sql("ALTER ROLE app SET pg_stat_statements.track = none")
-    assert get_reasons() == {"pg_stat_statements does not track all statements"}
+    assert "a role turns off pg_stat_statements.track or a related setting" in get_details()
     observed.sql("ALTER ROLE app RESET ALL", "SELECT pg_create_physical_replication_slot('standby')")
-    assert "it may be used on a standby" in get_reasons()
+    assert "it may be used on a standby" in get_details()
     observed.sql("SELECT pg_drop_replication_slot('standby')", "DROP EXTENSION pg_stat_statements")
-    assert get_reasons() == {'extension "pg_stat_statements" is not installed in the database'}
+    assert get_details() == {'extension "pg_stat_statements" is not installed in the database'}
 
 
 def test_login_that_cannot_read_statements_detects_only_idle_roles(observed: Database) -> None:
@@ -256,6 +438,7 @@ def snapshot(observed: Database, **options: Any) -> Result:
 def test_snapshots_outlive_the_statistics(observed: Database) -> None:
     observed.sql("CREATE TABLE shop.t (id int); GRANT SELECT, INSERT ON shop.t TO app; CREATE TABLE shop.u (id int)")
     observed.sql("GRANT SELECT ON shop.u TO app")
+    reset(observed)
     use(observed, "SELECT * FROM shop.t")
     began = snapshot(observed).usage_since
     observed.sql("SELECT pg_stat_statements_reset()")
@@ -267,6 +450,27 @@ def test_snapshots_outlive_the_statistics(observed: Database) -> None:
     assert usage["INSERT", "t"]["status"] == usage["SELECT", "u"]["status"] == "not_seen"
     # Activity between the last snapshot and the reset is lost, so the tracking period restarts.
     assert snapshot(observed).usage_since > began
+
+
+@pytest.mark.each_version
+def test_snapshots_keep_the_periods_before_an_eviction(observed: Database) -> None:
+    observed.sql(TABLES)
+    reset(observed)
+    use(observed, "SELECT * FROM shop.t")
+    snapshot(observed)
+    use(observed, "INSERT INTO shop.u VALUES (1)")
+    evict(observed)
+    assert not observed.value("SELECT count(*) FROM pg_stat_statements WHERE userid = 'app'::regrole")
+    expected = {"SELECT t": "statement", "INSERT u": "evicted", "INSERT t": "no_activity", "DELETE t": "no_activity"}
+    usage = get_table_usage(observed)
+    assert {key: usage[key]["reason"] for key in expected} == expected
+    period = {key: usage["INSERT t"][key] for key in ("since", "until")}
+    assert period["until"]
+
+    assert "raise pg_stat_statements.max" in snapshot(observed).summary[-1]
+    usage = get_table_usage(observed)
+    assert {key: usage[key]["reason"] for key in expected} == expected
+    assert usage["INSERT t"]["earlier_periods"] == [period] and usage["INSERT t"]["until"] is None
 
 
 def test_tracking_period_continues_across_a_reload(observed: Database) -> None:
@@ -494,7 +698,8 @@ def test_admin_without_superuser_takes_a_snapshot(observed: Database) -> None:
 
 def test_access_info_splits_objects_by_usage(observed: Database) -> None:
     observed.sql("CREATE TABLE shop.hot (); CREATE TABLE shop.cold (); GRANT SELECT ON shop.hot, shop.cold TO app")
-    observed.connect("app").execute("SELECT FROM shop.hot")
+    reset(observed)
+    use(observed, "SELECT FROM shop.hot")
     result = observed.access_info(roles="app", standbys=[])
     tables = [item for item in result.privileges if item["object"]["schema"] == "shop" and item["source"] == "direct"]
     assert {item["object"]["name"]: item["usage"]["status"] for item in tables} == {"hot": "used", "cold": "not_seen"}

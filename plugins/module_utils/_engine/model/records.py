@@ -135,20 +135,24 @@ class UsageSnapshot:
     """The recorded privilege usage of one database.
 
     Attributes:
-        seen: Tuples of role, privilege, schema, object, statement types and the time of last use.
-        began: When tracking began, or the epoch if the snapshot came with a copy of the database.
+        seen: The rows of ``privilege_usage``, as tuples with the fields of ``UsageRecord``.
+        local: Whether it was taken in this database, rather than coming with a copy of the store.
         recorded_at: When the snapshot was taken.
         since: The start of the period for which no statement was lost.
-        counters: The reset and eviction counters of ``pg_stat_statements``, by server.
+        periods: The start and end of each earlier such period, in microseconds since the epoch.
+        counters: The reset and eviction counters of the statistics, by server.
         calls: The number of calls, by statement key.
+        tables: The cumulative counters of the tables, by server and OID.
     """
 
     seen: Sequence[tuple[Any, ...]]
-    began: datetime
+    local: bool
     recorded_at: datetime
     since: datetime
+    periods: Sequence[Sequence[int]]
     counters: Mapping[str, Sequence[Any]]
     calls: Mapping[str, int]
+    tables: Mapping[str, Mapping[str, Sequence[int]]]
 
 
 @dataclass(frozen=True)

@@ -198,9 +198,15 @@ class DeleteFingerprint(StateChange):
 
 @dataclass(frozen=True)
 class RecordUsage(StateChange):
-    """Add a usage snapshot to the records of the connected database."""
+    """Add a usage snapshot to the records of the connected database.
+
+    Attributes:
+        snapshot: The new records, and the state of the statistics.
+        after_eviction: Whether statements were evicted since the last snapshot.
+    """
 
     snapshot: UsageSnapshot
+    after_eviction: bool = False
 
     @property
     def cluster_wide(self) -> bool:

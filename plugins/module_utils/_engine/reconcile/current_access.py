@@ -94,7 +94,7 @@ def read_current_access(
         db.warn(warning)
 
     decision = _compare_with_manifest(db, inspection, snapshot)
-    usage = UsageReport(evidence, inspection.snapshot)
+    usage = UsageReport(evidence, snapshot)
     privileges: list[Explanation] = []
     for explanation in explain_access(roles, tables, snapshot, decision, inspection.lookups):
         privileges += _add_usage(explanation, usage, snapshot)

@@ -127,7 +127,10 @@ def _describe_fingerprints(verb: str, changes: Sequence[SetFingerprint | DeleteF
 
 def _describe_usage_snapshot(change: RecordUsage) -> _Description:
     minute = format_timestamp(change.snapshot.since)[:16]
-    return _Description("privilege_usage", [], "record", f"a usage snapshot (tracked since {minute} UTC)")
+    note = f"tracked since {minute} UTC"
+    if change.after_eviction:
+        note += " because statements were evicted; raise pg_stat_statements.max"
+    return _Description("privilege_usage", [], "record", f"a usage snapshot ({note})")
 
 
 def _describe_new_expiries(changes: Sequence[SetExpiry]) -> Iterator[_Description]:

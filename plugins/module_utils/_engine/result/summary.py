@@ -18,7 +18,7 @@ from ..summary.impact import list_plan_lines, sort_lines
 from ..summary.lines import Action, PlanLine
 from ..summary.names import quote_role
 from ..summary.output import Body, Row
-from ..usage.status import NOT_SEEN, format_period
+from ..usage.status import NOT_SEEN, format_period, list_advice
 from .outcome import Outcome
 from .state_changes import list_state_lines
 
@@ -115,6 +115,7 @@ def _describe_remaining(result: Mapping[str, Any]) -> Iterator[str]:
     """Describe the differences from the manifest that remain after the plan."""
     if result["counts"]["suppressed_revokes"]:
         yield _describe_backlog(result)
+        yield from list_advice(entry["usage"] for entry in result["suppressed_revokes"])
     missing = [change["object"] for change in result["skipped_changes"] if change["reason"] == OBJECT_MISSING]
     if missing:
         names = list(dict.fromkeys(map(_name_missing_object, missing)))

@@ -143,13 +143,13 @@ ORDER BY r.role
 _ROLES = "SELECT rolname, oid::int8 FROM pg_roles"
 
 _USAGE = f"""
-SELECT role, privilege, schema, object, statements, {_microseconds("last_seen")}
+SELECT kind, role, role_oid::int8, privilege, schema, object, detail, {_microseconds("last_seen")}
 FROM {STORE_SCHEMA}.privilege_usage WHERE database = %s
 """
 
 _USAGE_RUN = f"""
-SELECT CASE WHEN system_identifier = %s AND database_oid = %s::oid THEN {_microseconds("began")} ELSE 0 END,
-       {_microseconds("recorded_at")}, {_microseconds("since")}, counters, calls
+SELECT system_identifier = %s AND database_oid = %s::oid,
+       {_microseconds("recorded_at")}, {_microseconds("since")}, periods, counters, calls, tables
 FROM {STORE_SCHEMA}.privilege_usage_run WHERE database = %s
 """
 
@@ -328,14 +328,16 @@ def read_usage(connection: Connection, identity: Identity) -> UsageSnapshot | No
     seen = []
     for *columns, last_seen in usage_rows:
         seen.append((*columns, from_microseconds(last_seen)))
-    began, recorded_at, since, counters, calls = runs[0]
+    local, recorded_at, since, periods, counters, calls, tables = runs[0]
     return UsageSnapshot(
         seen=seen,
-        began=from_microseconds(began),
+        local=local,
         recorded_at=from_microseconds(recorded_at),
         since=from_microseconds(since),
+        periods=periods,
         counters=counters,
         calls=calls,
+        tables=tables,
     )
 
 

@@ -237,25 +237,27 @@ def _record_usage(snapshot: UsageSnapshot, identity: Identity) -> list[str]:
     """Return the statements that merge a usage snapshot into the records of its database."""
     now = format_timestamp(snapshot.recorded_at)
     rows = []
-    for seen in snapshot.seen:
-        row = dict(zip(("role", "privilege", "schema", "object", "statements"), seen))
-        rows.append({**row, "database": identity.database, "first_seen": now, "last_seen": now})
+    for *values, last_seen in snapshot.seen:
+        row = dict(zip(("kind", "role", "role_oid", "privilege", "schema", "object", "detail"), values))
+        rows.append({**row, "database": identity.database, "first_seen": now, "last_seen": format_timestamp(last_seen)})
     run = {
         "database_oid": identity.database_oid,
         "system_identifier": identity.system_identifier,
         "recorded_at": now,
-        "began": format_timestamp(snapshot.began),
         "since": format_timestamp(snapshot.since),
         "counters": snapshot.counters,
+        "periods": snapshot.periods,
         "calls": snapshot.calls,
+        "tables": snapshot.tables,
     }
-    delete_dropped_roles = (
-        f"DELETE FROM {STORE_SCHEMA}.privilege_usage"
-        " WHERE database = {} AND role <> '' AND role NOT IN (SELECT rolname FROM pg_roles)"
+    # The snapshot repeats the rows of dropped and renamed roles under their new owners.
+    delete_former_roles = (
+        f"DELETE FROM {STORE_SCHEMA}.privilege_usage AS u WHERE database = {{}} AND role <> ''"
+        " AND NOT EXISTS (SELECT FROM pg_roles AS r WHERE r.rolname = u.role AND r.oid = u.role_oid)"
     )
-    upsert = _on_conflict("database, role, privilege, schema, object", "statements", "last_seen")
-    statements = _insert("privilege_usage", rows, upsert)
-    statements.append(_with_values(delete_dropped_roles, identity.database))
+    upsert = _on_conflict("database, kind, role, privilege, schema, object, detail", "role_oid", "last_seen")
+    statements = [_with_values(delete_former_roles, identity.database)]
+    statements += _insert("privilege_usage", rows, upsert)
     run_row = {**run, "database": identity.database}
     statements += _insert("privilege_usage_run", [run_row], _on_conflict("database", *run))
     return statements

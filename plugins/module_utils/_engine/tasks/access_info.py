@@ -24,6 +24,7 @@ from ..reconcile.temporary_access import list_recorded_memberships
 from ..result.return_values import list_temporary_memberships
 from ..result.server import describe_server
 from ..result.summary import list_temporary_access
+from ..usage.status import list_advice
 from .specs.access_info import ACCESS_INFO_OPTIONS
 from .task import Task
 
@@ -87,6 +88,7 @@ class AccessInfoTask(Task):
         lines = _shorten(lines) or ["No matching privileges"]
         if result.get("truncated"):
             lines.append("INCOMPLETE: set roles or tables to narrow the result.")
+        lines += list_advice(item["usage"] for item in result["privileges"])
         lines += [row.text for row in list_temporary_access(result)]
         return lines
 

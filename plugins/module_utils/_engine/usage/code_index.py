@@ -15,8 +15,8 @@ from collections import defaultdict, deque
 from collections.abc import Collection, Mapping
 from typing import NamedTuple
 
-from .model import NOT_PLANNED, POSSIBLY_SCANNED, VIEW, UsageEvidence
-from .statement_text import EMPTY_WORD, find_renames, find_words, get_keyword
+from .model import UsageEvidence
+from .statement_text import EMPTY_WORD, Reference, find_renames, find_words, get_keyword, is_dynamic_code
 
 #: By table privilege, the words of which a statement must contain one to require it. SELECT requires none.
 _PRIVILEGE_KEYWORDS: Mapping[str, frozenset[str]] = {
@@ -47,6 +47,8 @@ _PRIVILEGE_KEYWORDS: Mapping[str, frozenset[str]] = {
 
 TABLE_PRIVILEGES = frozenset(["SELECT", *_PRIVILEGE_KEYWORDS])
 
+WRITE_PRIVILEGES = frozenset(["INSERT", "UPDATE", "DELETE", "TRUNCATE"])
+
 #: Functions that find a sequence by a constant, which statement texts omit. ``lastval`` finds the most recent one.
 SEQUENCE_FUNCTIONS = frozenset(
     [
@@ -69,6 +71,9 @@ _READERS = frozenset(["currtid2", "dblink_get_pkey", "pg_prewarm", "pgrowlocks"]
 #: Among the words that code reaches, this marks code whose statements ``pg_stat_statements`` may miss.
 UNTRACKED = "!"
 
+#: This marks code that builds statements at run time. They are known only if nested statements are tracked.
+DYNAMIC = "?"
+
 #: A word with this prefix leads to the code of a table, but does not count as naming the table.
 _CODE_ONLY = "!"
 
@@ -90,7 +95,9 @@ class Context(NamedTuple):
         """Return the context of code that is called from this context."""
         owner = self.owner if inner.owner is None else inner.owner
         privileges = self.privileges if inner.privileges is None else inner.privileges
-        return Context(owner, privileges, self.only_on_write or inner.only_on_write)
+        # Code that writes runs the triggers and defaults of its tables, whatever the calling statement does.
+        writes = self.privileges is not None and not self.privileges.isdisjoint(WRITE_PRIVILEGES)
+        return Context(owner, privileges, self.only_on_write or (inner.only_on_write and not writes))
 
 
 class _Code(NamedTuple):
@@ -111,19 +118,19 @@ class CodeIndex:
     """The objects and the stored code of a database.
 
     Attributes:
-        functions: The keywords of all user-defined functions.
-        functions_with_source: Those that have source code. The others can run only statements that they are passed.
+        owners: The OIDs of the roles whose privileges some code uses in place of the caller's.
+        callable_functions: The keywords of the user-defined functions, other than trigger functions.
         lookup_functions: The keywords of the functions and casts that find an object by a constant.
         reading_functions: The keywords of the functions that find a table by a constant and may read it.
-        schemas_by_name: The schemas that contain an object with each case-folded name.
-        activity: The ``TableActivity.level`` of each table and view, by schema and name.
+        schemas: The keywords of the schemas.
+        schemas_by_name: For each case-folded name, the case-folded schema of every object that has it.
     """
 
     def __init__(self, usage: UsageEvidence) -> None:
         self._code: dict[str, list[_Code]] = defaultdict(list)
         self._reach_cache: dict[str, Mapping[Context, set[str]]] = {}
-        self.functions: set[str] = set()
-        self.functions_with_source: set[str] = set()
+        self.owners: set[int] = set()
+        self.callable_functions: set[str] = set()
         self._add_dependencies(usage)
         self._add_sources(usage)
         self._add_aliases(usage)
@@ -135,20 +142,18 @@ class CodeIndex:
             if reads:
                 self.reading_functions.add(get_keyword(name))
 
-        self.schemas_by_name: dict[str, set[str]] = {}
+        self.schemas = set(map(get_keyword, usage.names_by_schema))
+        self.schemas_by_name: dict[str, list[str]] = {}
         for schema, names in usage.names_by_schema.items():
-            for name in names:
-                self.schemas_by_name.setdefault(name.casefold(), set()).add(schema)
-        self.activity = self._find_activity(usage)
+            for name in filter(None, names):
+                self.schemas_by_name.setdefault(name.casefold(), []).append(schema.casefold())
 
-    def list_owners(self) -> set[int]:
-        """Return the OIDs of the roles whose privileges some code uses in place of the caller's."""
-        owners = set()
-        for pieces in self._code.values():
-            for code in pieces:
-                if code.context.owner is not None:
-                    owners.add(code.context.owner)
-        return owners
+    def identifies(self, reference: Reference, schema: str | None) -> bool:
+        """Return whether a reference can only mean one object, and that is in the schema with this case-folded name."""
+        schemas = self.schemas_by_name.get(reference.name, [])
+        if reference.schema is None:
+            return schemas == [schema]
+        return reference.schema == schema and schemas.count(reference.schema) == 1
 
     def find_reached(self, keyword: str) -> Mapping[Context, set[str]]:
         """Return the words in all code that using an object can run, directly or indirectly, by context."""
@@ -163,7 +168,7 @@ class CodeIndex:
         pending = deque([(Context(), keyword)])
         while pending:
             outer, word = pending.popleft()
-            if word == UNTRACKED:
+            if word in (UNTRACKED, DYNAMIC):
                 continue
             for code in self._code.get(word.lstrip(_CODE_ONLY), ()):
                 context = outer.enter(code.context)
@@ -174,6 +179,8 @@ class CodeIndex:
 
     def _add(self, name: str, context: Context, words: Collection[str]) -> None:
         self._code[get_keyword(name)].append(_Code(context, frozenset(words)))
+        if context.owner is not None:
+            self.owners.add(context.owner)
 
     def _add_dependencies(self, usage: UsageEvidence) -> None:
         for dependency in usage.dependencies:
@@ -184,13 +191,13 @@ class CodeIndex:
     def _add_sources(self, usage: UsageEvidence) -> None:
         for source in usage.sources:
             words = find_words(source.text) - {EMPTY_WORD}
-            if source.untracked:
+            if source.opaque or is_dynamic_code(source.text):
+                words |= {DYNAMIC}
+            if source.parallel and is_dynamic_code(source.text):
                 words |= {UNTRACKED}
             self._add(source.name, Context(source.definer, find_table_privileges(words)), words)
-            if source.is_function:
-                self.functions.add(get_keyword(source.name))
-                if source.text:
-                    self.functions_with_source.add(get_keyword(source.name))
+            if source.is_callable:
+                self.callable_functions.add(get_keyword(source.name))
 
     def _add_aliases(self, usage: UsageEvidence) -> None:
         """Link parent tables to the code of their children, and old names to new ones."""
@@ -201,22 +208,3 @@ class CodeIndex:
         for statement in usage.statements:
             for old, new in find_renames(statement.text or ""):
                 self._add(old, Context(), [get_keyword(new)])
-
-    def _find_activity(self, usage: UsageEvidence) -> dict[tuple[str, str], int]:
-        levels: dict[str, int] = {}
-        for table in usage.tables:
-            if table.level != VIEW:
-                keyword = get_keyword(table.name)
-                levels[keyword] = min(table.level, levels.get(keyword, table.level))
-        unplanned = {keyword for keyword, level in levels.items() if level == NOT_PLANNED}
-
-        activity = {}
-        for table in usage.tables:
-            level = table.level
-            if level == VIEW:
-                # The plan of a query on a view includes all of its tables.
-                reached = self.find_reached(get_keyword(table.name)).values()
-                has_unplanned_table = any(not unplanned.isdisjoint(words) for words in reached)
-                level = NOT_PLANNED if has_unplanned_table else POSSIBLY_SCANNED
-            activity[table.schema, table.name] = level
-        return activity

@@ -8,27 +8,25 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Sequence
 from datetime import datetime
 from itertools import starmap
 
 from ..common.driver import Connection
-from ..common.timestamps import EPOCH
 from ..db.queries import fetch
 from ..model.records import UsageSnapshot
 from ..model.snapshot import Snapshot
+from .history import GAP_MEMORY, History
 from .model import (
+    EVICTED,
+    UNCOUNTED,
     CodeDependency,
-    Counters,
     ServerStatistics,
     SourceCode,
-    Statement,
-    TableActivity,
     TableLink,
     UsageEvidence,
     UsageRecord,
 )
-from .statement_text import contains_constant, make_statement_key
 from .statistics import read_statistics
 
 # Returns CodeDependency rows. PostgreSQL checks the owner's privileges for the relations in views and rules and for the
@@ -97,25 +95,30 @@ HAVING count(*) > 0
 
 # Returns SourceCode rows. A function can change the role, and the statements of parallel workers are not tracked. A
 # trigger's arguments can name a sequence, as can a string in a column default. A reg* column resolves names on input.
+# A C function such as crosstab() can run a statement that it is passed.
 _SOURCES = r"""
 SELECT p.proname, CASE WHEN l.lanname IN ('c', 'internal') THEN ''
                        WHEN p.prosqlbody IS NOT NULL THEN pg_get_function_sqlbody(p.oid)
                        ELSE p.prosrc END
         || CASE WHEN p.prosrc ~* '\mset\s+(local\s+|session\s+)?(role|session\s+authorization)\M'
                 THEN ' set_config' ELSE '' END,
-    CASE WHEN p.prosecdef THEN p.proowner::int8 END, p.proparallel = 's' AND p.prosrc ~* '\mexecute\M', true
+    CASE WHEN p.prosecdef THEN p.proowner::int8 END,
+    CASE WHEN l.lanname IN ('c', 'internal')
+         THEN p.provolatile <> 'i' AND p.proargtypes::oid[] && '{text,varchar,cstring}'::regtype[]::oid[]
+         ELSE l.lanname NOT IN ('sql', 'plpgsql') END,
+    p.proparallel = 's', p.prorettype NOT IN ('trigger'::regtype, 'event_trigger'::regtype)
 FROM pg_proc AS p JOIN pg_language AS l ON l.oid = p.prolang
 WHERE p.oid >= 16384
 UNION ALL
-SELECT c.relname, encode(t.tgargs, 'escape'), NULL, false, false
+SELECT c.relname, encode(t.tgargs, 'escape'), NULL, false, false, false
 FROM pg_trigger AS t JOIN pg_class AS c ON c.oid = t.tgrelid
 WHERE t.tgnargs > 0 AND NOT t.tgisinternal
 UNION ALL
-SELECT c.relname, 'nextval', NULL, false, false
+SELECT c.relname, 'nextval', NULL, false, false, false
 FROM pg_attrdef AS d JOIN pg_class AS c ON c.oid = d.adrelid
 WHERE d.adbin::text LIKE '%:funcid 1574 %' AND d.adbin::text NOT LIKE '%:consttype 2205 %'
 UNION ALL
-SELECT c.relname, 'regclass', NULL, false, false
+SELECT c.relname, 'regclass', NULL, false, false, false
 FROM (
     SELECT attrelid FROM pg_attribute
     WHERE atttypid = ANY('{regclass,regproc,regprocedure,regoper,regoperator,regtype}'::regtype[]::oid[])
@@ -152,15 +155,15 @@ GROUP BY n.nspname
 # Returns TableLink rows. A statement on a parent runs its children's triggers, defaults and checks, and a foreign key
 # check reads both tables.
 _TABLE_LINKS = """
-SELECT p.relname, c.relname, true
-FROM pg_inherits AS i JOIN pg_class AS p ON p.oid = i.inhparent JOIN pg_class AS c ON c.oid = i.inhrelid
-WHERE p.relkind IN ('r', 'p', 'f')
-UNION
-SELECT c.relname, r.relname, false
-FROM pg_constraint AS o JOIN pg_class AS c ON c.oid = o.conrelid JOIN pg_class AS r ON r.oid = o.confrelid
+SELECT n.nspname, t.relname, m.nspname, o.relname, l.inherits
+FROM (
+    SELECT inhparent AS oid, inhrelid AS other, true AS inherits FROM pg_inherits
+    UNION SELECT conrelid, confrelid, false FROM pg_constraint WHERE contype = 'f'
+) AS l
+JOIN pg_class AS t ON t.oid = l.oid JOIN pg_namespace AS n ON n.oid = t.relnamespace
+JOIN pg_class AS o ON o.oid = l.other JOIN pg_namespace AS m ON m.oid = o.relnamespace
+WHERE t.relkind IN ('r', 'p', 'f')
 """
-
-_NO_SNAPSHOT = UsageSnapshot(seen=(), began=EPOCH, recorded_at=EPOCH, since=EPOCH, counters={}, calls={})
 
 
 def read_usage(
@@ -169,7 +172,7 @@ def read_usage(
     snapshot: UsageSnapshot | None,
     standbys: Sequence[ServerStatistics] | None = None,
 ) -> UsageEvidence:
-    """Return the evidence of privilege usage in the connected database. This takes 0.5 s for 10,000 tables.
+    """Return the evidence of privilege usage in the connected database.
 
     Args:
         connection: A connection to the primary.
@@ -185,90 +188,42 @@ def read_usage(
     queries = (_DEPENDENCIES, _SOURCES, _LOOKUP_FUNCTIONS, _NAMES, _TABLE_LINKS)
     dependencies, sources, lookup_functions, names, links = fetch(connection, [(query, ()) for query in queries])
 
-    history = _History(snapshot or _NO_SNAPSHOT, state)
-    counters = {server.name: server.counters for server in servers if server.counters is not None}
-    since = max(server.since for server in servers)
-    problem = None
-    if history.counters and history.counters == counters:
-        since = history.find_tracking_start(servers)
-    elif any(server.evictions for server in counters.values()):
-        problem = "statements were evicted because pg_stat_statements.max is too low"
-
+    history = History(snapshot, state)
     statements = []
+    limit = None
+    role_problems = dict.fromkeys(primary.subscribers, "subscription")
     for server in servers:
-        for statement in (*server.completed, *server.running):
-            statements.append(statement._replace(new=history.is_new(statement, counters)))
+        limit = limit or server.limit
+        role_problems.update(dict.fromkeys(server.untracked_roles, "tracking_disabled"))
+        for statement in (*server.completed, *server.sessions):
+            statements.append(history.classify(statement, server))
+    possible_activity, certain_activity = history.find_activity(servers)
     return UsageEvidence(
-        problem=problem,
-        since=since,
-        first_snapshot_at=history.first_snapshot_at,
-        last_snapshot_at=history.snapshot.recorded_at,
+        limit=limit,
+        coverage=history.find_coverage(servers),
         has_snapshot=snapshot is not None,
-        records=history.records,
+        is_copy=snapshot is not None and not snapshot.local,
+        records=_list_records(snapshot, state.server.clock),
+        servers=servers,
         statements=statements,
-        counters=counters,
-        tracks_nested=all(server.tracks_nested for server in counters.values()),
+        tracks_nested=all(server.counters.tracks_nested for server in servers),
         has_unqueried_standbys=standbys is None and primary.has_standbys,
-        subscribers=frozenset(primary.subscribers),
+        role_problems=role_problems,
         dependencies=list(starmap(CodeDependency, dependencies)),
         sources=list(starmap(SourceCode, sources)),
         lookup_functions=dict(lookup_functions),
         names_by_schema=dict(names),
         table_links=list(starmap(TableLink, links)),
-        tables=_merge_activity(servers),
+        possible_activity=possible_activity,
+        certain_activity=certain_activity,
     )
 
 
-class _History:
-    """The last snapshot, to the extent that it can be compared with the current statistics."""
-
-    def __init__(self, snapshot: UsageSnapshot, state: Snapshot) -> None:
-        self._state = state
-        self._now = state.server.clock
-        self.snapshot = snapshot
-        self.records = list(starmap(UsageRecord, snapshot.seen))
-        self._recorded_roles = {state.role_oid(record.role) for record in self.records}
-        self.first_snapshot_at = EPOCH
-        self.counters: dict[str, Counters] = {}
-        # Otherwise, the snapshot came with a copy of the database, or was taken while the clock was wrong.
-        if snapshot.began != EPOCH and snapshot.since <= self._now:
-            self.first_snapshot_at = snapshot.began
-            self.counters = {server: Counters(*values) for server, values in snapshot.counters.items()}
-
-    def find_tracking_start(self, servers: Iterable[ServerStatistics]) -> datetime:
-        """Return the start of the tracking period, given that the counters have not changed since the snapshot."""
-        # Statements can also be removed individually, which no counter reveals.
-        present = set()
-        for server in servers:
-            for statement in server.completed:
-                present.add(make_statement_key(statement.server, statement.text, statement.role))
-        if self.snapshot.calls.keys() <= present:
-            return self.snapshot.since
-        return self._now
-
-    def is_new(self, statement: Statement, counters: Mapping[str, Counters]) -> bool:
-        """Return whether a statement may have run since the snapshot."""
-        recorded = self.counters.get(statement.server)
-        if recorded is None or recorded.reset_at != counters[statement.server].reset_at:
-            # A reset restarts the call counts.
-            return True
-        if statement.role in self._state.roles and statement.role not in self._recorded_roles:
-            # A renamed role has no records.
-            return True
-        if contains_constant(statement.text):
-            # All such statements of a role share one key.
-            return True
-        key = make_statement_key(statement.server, statement.text, statement.role)
-        return self.snapshot.calls.get(key) != statement.calls
-
-
-def _merge_activity(servers: Iterable[ServerStatistics]) -> list[TableActivity]:
-    """Return the activity of each table, combined from the statistics of all servers."""
-    tables: dict[tuple[str, str], TableActivity] = {}
-    for server in servers:
-        for table in server.tables:
-            known = tables.get((table.schema, table.name), table)
-            level = min(table.level, known.level)
-            last_scan = max(table.last_scan, known.last_scan)
-            tables[table.schema, table.name] = TableActivity(table.schema, table.name, level, last_scan)
-    return list(tables.values())
+def _list_records(snapshot: UsageSnapshot | None, now: datetime) -> list[UsageRecord]:
+    """Return the records of a snapshot, except for those about gaps in the evidence that are long past."""
+    records = []
+    for record in starmap(UsageRecord, snapshot.seen if snapshot else ()):
+        is_about_gap = record.detail.startswith(EVICTED) or record.detail.endswith(UNCOUNTED)
+        if not is_about_gap or record.last_seen > now - GAP_MEMORY:
+            records.append(record)
+    return records

@@ -49,8 +49,9 @@ def plan_snapshot(usage: UsageEvidence, state: Snapshot) -> RecordUsage:
     """Return the change that records a usage snapshot in the state store.
 
     Raises:
-        Failure: The statement statistics could not be read.
+        Failure: The statement statistics could not be read, or a setting disables them.
     """
-    if usage.counters is None:
-        raise Failure("not_supported", f"could not take a usage snapshot: {usage.problem}")
-    return RecordUsage(build_snapshot(usage, usage.counters, state))
+    problem = usage.limit.detail if usage.limit else usage.problem
+    if problem is not None:
+        raise Failure("not_supported", f"could not take a usage snapshot: {problem}")
+    return RecordUsage(build_snapshot(usage, state), after_eviction=usage.coverage.since is None)

@@ -11,20 +11,22 @@ When in doubt, usage is reported as unknown: revoking a privilege that was wrong
 
 from __future__ import annotations
 
-from collections import defaultdict, deque
 from collections.abc import Iterable, Mapping
-from datetime import datetime
+from datetime import datetime, timedelta
+from typing import NamedTuple
 
 from ..access.grants import TABLE_KINDS
-from ..access.role_sets import IMMEDIATE, RoleGraph
+from ..common.privileges import PUBLIC_OID
 from ..common.timestamps import EPOCH, format_timestamp
 from ..model.snapshot import Snapshot
+from .activity import UNEXPLAINED_SPOTS
+from .attribution import Attribution, add_code_in_blind_spots
 from .code_index import SEQUENCE_FUNCTIONS, TABLE_PRIVILEGES, CodeIndex
-from .model import UsageEvidence
-from .snapshots import add_recorded_usage
+from .model import BlindSpot, UsageEvidence
+from .snapshots import trace_all
 from .statement_text import Reference, get_keyword
-from .status import Period, Usage
-from .traces import ANY_PRIVILEGE, ANY_ROLE, Trace, keep_highest, trace_statements
+from .status import Usage
+from .traces import ANY_PRIVILEGE, ANY_ROLE, Trace, widen_blind_spots
 
 #: The privileges whose use can be inferred from statements, by object kind. PostgreSQL does not record the use of any
 #: others.
@@ -37,32 +39,40 @@ _TRACEABLE: Mapping[str, frozenset[str]] = {
 
 _USABLE_ON_STANDBY = ("SELECT", "USAGE", "EXECUTE")
 
-#: The privileges that a scan of a table may have required.
-_SCAN_PRIVILEGES = ("SELECT", "UPDATE", "DELETE", "USAGE")
+#: Sessions report their table activity with a delay of some seconds, which matters only in a period this short.
+_YOUNG_PERIOD = timedelta(hours=1)
+
+
+class _Target(NamedTuple):
+    """A privilege on one object. A function's name has no argument types."""
+
+    kind: str
+    schema: str
+    name: str
+    privilege: str
 
 
 class UsageReport:
-    """Determines whether privileges are used, from statement statistics and earlier snapshots."""
+    """Determines whether privileges are used, from statement statistics, table statistics and earlier snapshots."""
 
     def __init__(self, usage: UsageEvidence, state: Snapshot) -> None:
         self._usage = usage
         self._state = state
-        self._roles = RoleGraph(state)
+        if usage.problem is not None:
+            return
         self._code = CodeIndex(usage)
-        self._traces: dict[int, Trace] = {}
-        if usage.problem is None:
-            self._traces = trace_statements(usage.statements, usage, state, self._code)
-            add_recorded_usage(self._traces, usage, state)
-        self._combined_traces: dict[int, Trace] = {}
-        self._unexplained_tables = _find_unexplained_scans(usage, self._traces.values())
-        self._unexplained_schemas = {schema for schema, _name in self._unexplained_tables}
+        self._traces, self._activity = trace_all(usage, state, self._code)
+        self._unexplained_functions = self._find_unexplained_functions()
+        self._add_blind_spots()
+        self._attribution = Attribution(self._traces, state, self._code)
 
     @property
     def since(self) -> str | None:
-        """The start of the tracking period, or None if usage cannot be determined."""
-        if self._usage.problem:
+        """The start of the current tracking period, or None if there is none."""
+        since = self._usage.coverage.since
+        if since is None or self._usage.limit is not None:
             return None
-        return format_timestamp(self._usage.since)
+        return format_timestamp(since)
 
     def describe(
         self, grantee: int, kind: str, schema: str | None, names: Iterable[str], privilege: str
@@ -70,7 +80,7 @@ class UsageReport:
         """Return whether a grantee, or any of its members, uses a privilege on objects.
 
         Args:
-            grantee: The grantee's OID.
+            grantee: The grantee's OID. The role does not have to exist yet.
             kind: The kind of the objects.
             schema: Their schema, if any.
             names: Their names, with the argument types for functions.
@@ -83,110 +93,132 @@ class UsageReport:
             return dict.fromkeys(names, Usage("unavailable", self._usage.problem))
         if privilege not in _TRACEABLE.get(kind, ()):
             return dict.fromkeys(names, Usage("untracked_privilege"))
+        if grantee != PUBLIC_OID and grantee not in self._state.roles:
+            return dict.fromkeys(names, Usage("new_role"))
 
-        trace = self._combine_traces(grantee)
-        not_seen = self._describe_not_seen(trace)
-        descriptions = {}
+        trace = self._attribution.combine(grantee)
+        former_members = self._attribution.get_former_members(grantee)
+        usage_by_name = {}
         for name in names:
-            commands = self._find_certain_uses(trace, kind, schema, name, privilege)
-            if commands:
-                descriptions[name] = _describe_use(commands)
-                continue
-            doubt = self._find_doubt(trace, kind, schema, name, privilege)
-            descriptions[name] = not_seen if doubt is None else doubt
-        return descriptions
+            bare_name = name.partition("(")[0] if kind == "function" else name
+            usage_by_name[name] = self._assess(trace, former_members, _Target(kind, schema or "", bare_name, privilege))
+        return usage_by_name
 
     def describe_login(self, name: str) -> Usage:
         """Return whether a login was seen in this database at all. The role does not have to exist yet."""
-        role = self._state.role_oid(name)
-        if role is None:
+        oid = self._state.role_oid(name)
+        if oid is None:
             return Usage("new_role")
         if self._usage.problem is not None:
             return Usage("unavailable", self._usage.problem)
-        if role in self._traces:
-            return Usage("activity")
+        trace = self._traces.get(oid, Trace())
+        if trace.seen_at is not None or oid == self._state.server.session_user:
+            return _describe_use("activity", trace.seen_at or EPOCH)
+        return self._usage.limit or self._find_login_doubt(oid) or self._describe_not_seen(trace)
+
+    def _find_login_doubt(self, oid: int) -> Usage | None:
+        if oid in self._usage.role_problems:
+            return Usage(self._usage.role_problems[oid])
         if self._usage.has_unqueried_standbys:
             return Usage("standby")
-        return self._describe_not_seen(Trace())
-
-    def _combine_traces(self, grantee: int) -> Trace:
-        """Return the combined trace of a grantee and its members. Superusers need no other role's privileges."""
-        if grantee in self._combined_traces:
-            return self._combined_traces[grantee]
-        roles = self._roles
-        members = roles.find_members(roles.bits[grantee]) & ~roles.superusers[IMMEDIATE]
-        if grantee in self._state.roles:
-            members |= roles.bits[grantee]
-        combined = Trace()
-        for oid, trace in self._traces.items():
-            if oid == ANY_ROLE or roles.bits.get(oid, 0) & members:
-                combined.update(trace)
-        self._combined_traces[grantee] = combined
-        return combined
-
-    def _describe_not_seen(self, trace: Trace) -> Usage:
-        usage = self._usage
-        earlier: tuple[Period, ...] = ()
-        if EPOCH < usage.first_snapshot_at < usage.since and not trace.has_old_caveats:
-            earlier = (Period(usage.first_snapshot_at, usage.last_snapshot_at),)
-        return Usage("no_activity", since=usage.since, earlier_periods=earlier)
-
-    def _find_certain_uses(
-        self, trace: Trace, kind: str, schema: str | None, name: str, privilege: str
-    ) -> Mapping[str, datetime]:
-        """Return the commands that certainly used a privilege, each with the time when it was last seen."""
-        if kind == "schema":
-            return self._find_schema_uses(trace, name)
-        if kind == "sequence" or not trace.used:
-            return {}
-        folded = _strip_arguments(name).casefold()
-        commands = dict(trace.used.get(Reference(privilege, str(schema).casefold(), folded), {}))
-        # An unqualified name is certain only if a single schema has an object with that name.
-        if len(self._code.schemas_by_name.get(folded, ())) == 1:
-            commands.update(trace.used.get(Reference(privilege, None, folded), {}))
-        return commands
-
-    def _find_schema_uses(self, trace: Trace, schema: str) -> Mapping[str, datetime]:
-        commands: dict[str, datetime] = {}
-        for reference, used_by in trace.used.items():
-            if reference.schema is None:
-                is_in_schema = self._code.schemas_by_name.get(reference.name) == {schema}
-            else:
-                is_in_schema = reference.schema == schema.casefold()
-            if is_in_schema:
-                keep_highest(commands, used_by)
-        return commands
-
-    def _find_doubt(self, trace: Trace, kind: str, schema: str | None, name: str, privilege: str) -> Usage | None:
-        """Return why a privilege may have been used although no statement certainly used it, or None."""
-        if trace.problem is not None:
-            return Usage("nested_statements", trace.problem)
-        if self._usage.has_unqueried_standbys and privilege in _USABLE_ON_STANDBY:
-            return Usage("standby")
-        if privilege in _SCAN_PRIVILEGES and self._has_unexplained_scan(kind, schema, name):
-            return Usage("unexplained_activity")
-        if self._is_mentioned(trace, kind, name, privilege):
-            return Usage("possible_use")
-        if self._may_be_merged(trace, kind, str(schema), name, privilege):
-            return Usage("merged_statements")
+        if self._state.roles[oid].replication:
+            return Usage("untracked_privilege", "PostgreSQL does not track replication connections")
+        if self._attribution.may_have_switched(oid):
+            return Usage("set_role")
+        if any(spot.reason == "evicted" for spot in self._traces[ANY_ROLE].blind_spots):
+            return Usage("evicted")
         return None
 
-    def _has_unexplained_scan(self, kind: str, schema: str | None, name: str) -> bool:
-        if kind == "schema":
-            return name in self._unexplained_schemas
-        return (schema, name) in self._unexplained_tables
+    def _add_blind_spots(self) -> None:
+        """Add the blind spots that snapshots do not record, and the code that the statements in any of them can run."""
+        self._traces.setdefault(ANY_ROLE, Trace()).blind_spots |= UNEXPLAINED_SPOTS
+        coverage = self._usage.coverage
+        if not coverage.closed and (coverage.since or EPOCH) > self._state.server.clock - _YOUNG_PERIOD:
+            for server in self._usage.servers:
+                for role in self._traces.keys() & server.unflushed_roles:
+                    self._traces[role].blind_spots |= widen_blind_spots(self._traces[role].blind_spots)
+        add_code_in_blind_spots(self._traces, self._code, self._activity)
 
-    def _is_mentioned(self, trace: Trace, kind: str, name: str, privilege: str) -> bool:
+    def _find_unexplained_functions(self) -> set[tuple[str, str]]:
+        """Return the functions that were called, according to ``track_functions``, although no statement does so."""
+        words = set().union(*(trace.words[ANY_PRIVILEGE] for trace in self._traces.values()))
+        unexplained: set[tuple[str, str]] = set()
+        for server in self._usage.servers:
+            unexplained.update(
+                function for function in server.called_functions if get_keyword(function[1]) not in words
+            )
+        return unexplained
+
+    def _assess(self, trace: Trace, former_members: Trace, target: _Target) -> Usage:
+        last_seen = self._find_use(trace, target)
+        if last_seen is not None:
+            return _describe_use("statement", last_seen)
+        if self._usage.limit is not None:
+            return self._usage.limit
+        reason = self._find_doubt(trace, target)
+        if reason is None and self._find_doubt(former_members, target) is not None:
+            reason = "former_member"
+        if reason is None and self._usage.has_unqueried_standbys and target.privilege in _USABLE_ON_STANDBY:
+            reason = "standby"
+        return self._describe_not_seen(trace) if reason is None else Usage(reason)
+
+    def _describe_not_seen(self, trace: Trace) -> Usage:
+        coverage = self._usage.coverage
+        if coverage.since is not None:
+            earlier = () if trace.has_old_problem else coverage.closed
+            return Usage("no_activity", since=coverage.since, earlier_periods=earlier)
+        if not coverage.closed:
+            return Usage("evicted")
+        since, until = coverage.closed[-1]
+        return Usage("no_activity", since=since, until=until, earlier_periods=coverage.closed[:-1])
+
+    def _find_use(self, trace: Trace, target: _Target) -> datetime | None:
+        """Return when a privilege was last seen in use, EPOCH if that is unknown, or None if no use is certain."""
+        if target.kind == "schema":
+            schema = target.name.casefold()
+            references = list(trace.used)
+        else:
+            schema = target.schema.casefold()
+            references = [Reference(target.privilege, named, target.name.casefold()) for named in (schema, None)]
+        times = []
+        for reference in references:
+            if reference in trace.used and self._code.identifies(reference, schema):
+                times.append(trace.used[reference])
+        return max(times, default=None)
+
+    def _find_doubt(self, trace: Trace, target: _Target) -> str | None:
+        """Return why a privilege may have been used although no statement certainly used it, or None."""
+        reasons = {spot.reason for spot in trace.blind_spots if self._is_in_blind_spot(spot, target)}
+        if target.kind == "function" and (target.schema, target.name) in self._unexplained_functions:
+            reasons.add("unexplained_activity")
+        if self._is_mentioned(trace, target):
+            return "possible_use"
+        return min(reasons, default=trace.problem)
+
+    def _is_in_blind_spot(self, spot: BlindSpot, target: _Target) -> bool:
+        if target.kind == "function":
+            return spot.privilege == "EXECUTE"
+        if target.kind == "schema":
+            return spot.privilege == "EXECUTE" or self._activity.includes(target.name, None, spot.activity)
+        # USAGE stands for the sequence functions, most of which accept any of several privileges.
+        calls_function = target.kind == "sequence" and spot.privilege == "USAGE"
+        reads_sequence = target.kind == "sequence" and spot.privilege == target.privilege == "SELECT"
+        uses_table = target.kind != "sequence" and spot.privilege == target.privilege
+        if calls_function or reads_sequence or uses_table:
+            return self._activity.includes(target.schema, target.name, spot.activity)
+        return False
+
+    def _is_mentioned(self, trace: Trace, target: _Target) -> bool:
         """Return whether a statement, or code that it can run, contains a word that can lead to an object."""
         words = trace.words[ANY_PRIVILEGE]
-        keyword = get_keyword(_strip_arguments(name))
-        if kind == "function":
+        keyword = get_keyword(target.name)
+        if target.kind == "function":
             return keyword in words
-        if kind == "sequence":
+        if target.kind == "sequence":
             return keyword in words or not SEQUENCE_FUNCTIONS.isdisjoint(words)
-        if kind == "schema":
-            return self._is_schema_mentioned(words, name)
-        return self._is_table_mentioned(trace.words[privilege], keyword, privilege)
+        if target.kind == "schema":
+            return self._is_schema_mentioned(words, target.name)
+        return self._is_table_mentioned(trace.words[target.privilege], keyword, target.privilege)
 
     def _is_schema_mentioned(self, words: set[str], schema: str) -> bool:
         if words & self._code.lookup_functions or words & self._code.reading_functions:
@@ -209,61 +241,6 @@ class UsageReport:
             return bool(words)
         return privilege == "REFERENCES" and {"alter", "type"} <= words
 
-    def _may_be_merged(self, trace: Trace, kind: str, schema: str, name: str, privilege: str) -> bool:
-        """Return whether a statement on another table can stand for a statement that used this privilege."""
-        if kind == "schema":
-            if not trace.merged:
-                return False
-            level = max(trace.merged.values())
-            return any(self._may_be_active(name, table, level) for table in self._usage.names_by_schema.get(name, ()))
-        if kind == "sequence" and "SELECT" in trace.merged:
-            return True
-        return self._may_be_active(schema, name, trace.merged.get(privilege, 0))
 
-    def _may_be_active(self, schema: str, name: str, level: int) -> bool:
-        activity = self._code.activity.get((schema, name))
-        return activity is not None and activity <= level
-
-
-def _find_unexplained_scans(usage: UsageEvidence, traces: Iterable[Trace]) -> set[tuple[str, str]]:
-    """Return the schema and name of each table that was scanned in the tracking period although no statement names it.
-
-    For example, the server does not track a statement whose cursor is still open at a ROLLBACK.
-    """
-    explained: set[str] = set()
-    for trace in traces:
-        explained.update(*trace.words.values())
-    _add_linked_tables(explained, usage)
-    unexplained = set()
-    for table in usage.tables:
-        if table.last_scan > usage.since and get_keyword(table.name) not in explained:
-            unexplained.add((table.schema, table.name))
-    return unexplained
-
-
-def _add_linked_tables(keywords: set[str], usage: UsageEvidence) -> None:
-    """Add the tables that statements on these tables also scan: those linked by foreign keys, and descendants."""
-    children: dict[str, list[str]] = defaultdict(list)
-    for link in usage.table_links:
-        table = get_keyword(link.table)
-        other = get_keyword(link.other)
-        if link.is_inheritance:
-            children[table].append(other)
-        elif table in keywords or other in keywords:
-            keywords.update((table, other))
-
-    pending = deque(keywords & children.keys())
-    while pending:
-        for child in children[pending.popleft()]:
-            if child not in keywords:
-                keywords.add(child)
-                pending.append(child)
-
-
-def _describe_use(commands: Mapping[str, datetime]) -> Usage:
-    last_seen = max(commands.values())
-    return Usage("statement", last_seen=None if last_seen == EPOCH else last_seen)
-
-
-def _strip_arguments(name: str) -> str:
-    return name.partition("(")[0]
+def _describe_use(reason: str, last_seen: datetime) -> Usage:
+    return Usage(reason, last_seen=None if last_seen == EPOCH else last_seen)

@@ -19,7 +19,9 @@ from functools import lru_cache
 from typing import NamedTuple
 from zlib import crc32
 
-from .model import NOT_PLANNED, NOT_SCANNED, POSSIBLY_SCANNED
+from .model import ANY_TABLE, INSERTED, PLANNED, READ, WRITTEN, BlindSpot
+from .table_references import MERGE, TableReference, find_tables
+from .tokens import STRING, get_token, scan, tokenize
 
 #: PostgreSQL treats every non-ASCII character as a letter.
 _WORD = re.compile(r"[0-9a-z_\x80-\U0010ffff]+")
@@ -36,97 +38,29 @@ _UNICODE_ESCAPE = 'u&"'
 #: The start of a string constant. A placeholder such as ``$1`` does not match.
 _CONSTANT = re.compile(r"'|\$(?:[^\W\d]\w*)?\$")
 
-#: Comments and string constants. Quoted identifiers also match, because they can contain the delimiters of either.
-_COMMENT_OR_CONSTANT = re.compile(
-    r"\"(?:[^\"]|\"\")*\"|--[^\n]*|/\*.*?\*/|'(?:[^']|'')*'|\$(\w*)\$.*?\$\1\$", re.DOTALL
-)
-_QUOTED = re.compile(r'"(?:[^"]|"")*"')
-
-_NAME = r'(?:"(?:[^"]|"")+"|[a-z_\x80-\U0010ffff][\w$\x80-\U0010ffff]*)'
-_PATH = rf"(?P<path>{_NAME}(?:\s*\.\s*{_NAME})*)"
-
-#: The tokens that can appear between a table's name and its alias.
-_BEFORE_ALIAS = r"[\s)*]*(?:\bas\b\s*)?"
-
-#: A table, with the keyword before it and the token after it.
-_TABLE = re.compile(
-    rf"\b(?P<verb>delete\s+from|from|join|using|into|update|truncate(?:\s+table)?|copy|table)\b\s*(?:only\b\s*)?[(\s]*"
-    rf"{_PATH}{_BEFORE_ALIAS}(?=(?P<next>{_NAME}|\()|)"
+#: The commands that PostgreSQL checks against the privileges on the tables that they name.
+QUERY_COMMANDS = frozenset(
+    {"call", "copy", "declare", "delete", "explain", "insert", "merge", "prepare", "select", "table", "truncate"}
+    | {"update", "values", "with"}
 )
 
-#: A further table in a FROM list, with the token after it.
-_FROM_LIST_ITEM = re.compile(rf",\s*(?:(?:only|lateral)\b\s*)?[(\s]*{_PATH}{_BEFORE_ALIAS}(?=(?P<next>{_NAME}|\()|)")
-
-#: The keywords that can follow the name of a table or column. Any other word is an alias.
-_NON_ALIASES = frozenset(
-    [
-        "and",
-        "asc",
-        "cross",
-        "default",
-        "desc",
-        "else",
-        "end",
-        "except",
-        "fetch",
-        "for",
-        "from",
-        "full",
-        "group",
-        "having",
-        "in",
-        "inner",
-        "intersect",
-        "is",
-        "join",
-        "left",
-        "like",
-        "limit",
-        "natural",
-        "nulls",
-        "offset",
-        "on",
-        "or",
-        "order",
-        "overriding",
-        "returning",
-        "right",
-        "select",
-        "set",
-        "tablesample",
-        "then",
-        "to",
-        "union",
-        "using",
-        "values",
-        "when",
-        "where",
-        "window",
-        "with",
-    ]
+#: The commands that manage roles and privileges, by their first one or two words.
+_ACCESS_COMMANDS = frozenset(
+    {"grant", "revoke", "alter default", "alter role", "create role", "drop owned", "drop role", "reassign owned"}
 )
 
-_PRIVILEGES = {"update": "UPDATE", "into": "INSERT", "delete": "DELETE", "truncate": "TRUNCATE"}
-
-#: Commands without a query. They name tables after keywords that have another meaning in a query.
-_WITHOUT_QUERY = ("alter", "comment", "drop", "grant", "lock", "revoke", "truncate")
+#: Functions that run a statement from a constant or a variable.
+_DYNAMIC_FUNCTIONS = re.compile(r"(?:cursor|database|query|schema|table)_to_xml\w*|ts_rewrite|ts_stat")
 
 #: Constructs with which a statement can finish without scanning a table that it names, because another table is empty
 #: or because of a constant, as in LIMIT 0 or WHERE false.
 _MAY_SKIP_SCAN = re.compile(
-    r"^\s*(?:declare|explain|prepare)\b|\b(?:fetch|join|limit|using)\b|\bselect\b.*\bselect\b|\bupdate\b.*\bfrom\b"
-    r"|\bis\s+null\b|\bctid\b|\b(?:and|not|on|or|where)\b[\s(]*(?:\$|false\b|null\b|\w+\s*(?:[=<>]|\bis\b))",
-    re.DOTALL,
+    r"^(?:declare|explain|prepare)\b|\b(?:fetch|join|limit|using|ctid|is null)\b"
+    r"|\b(?:and|not|on|or|where)\b[ (]*(?:\$|false\b|null\b|\w+ (?:[=<>]|is\b))"
 )
 
-#: The planner removes a subquery in FROM if a condition outside it is never true.
-_MAY_DROP_SUBQUERY = re.compile(r"\bfrom\s*\(.*\b(?:and|on|where)\b[\s(]*(?:\$|false\b|null\b)", re.DOTALL)
-
-#: The target of INSERT or COPY, and the clauses that make the statement read it.
-_TARGET = re.compile(rf"(?:insert\s+into|copy)\s+{_PATH}")
-_READS_TARGET = re.compile(r"\b(?:conflict|returning)\b|^copy\b(?!.*\bfrom\b)|^copy\b.*\bwhere\b", re.DOTALL)
-
-_RENAMES = re.compile(rf"({_NAME})\s+rename\s+to\s+({_NAME})")
+#: The planner removes a subquery if a condition outside it is never true.
+_CONSTANT_CONDITION = re.compile(r"\b(?:and|on|where)\b[ (]*(?:\$|false\b|null\b)")
 
 
 class Reference(NamedTuple):
@@ -138,7 +72,13 @@ class Reference(NamedTuple):
 
 
 def find_words(text: str) -> frozenset[str]:
-    """Return the case-folded words of a text without their leading digits, and EMPTY_WORD."""
+    """Return the case-folded words of a text without their leading digits, and EMPTY_WORD.
+
+    Words in string constants count, because a constant can be code or a name. Words in comments do not.
+    """
+    # Where a string with a backslash ends depends on the session's standard_conforming_strings.
+    if ("--" in text or "/*" in text) and "\\" not in text:
+        text = " ".join(token.text for token in tokenize(text))
     return frozenset([EMPTY_WORD, *_split_words(text)])
 
 
@@ -151,9 +91,44 @@ def get_keyword(name: str) -> str:
 
 
 def find_command(text: str) -> str:
-    """Return the first word of a statement in uppercase, ignoring comments."""
-    match = re.search("[a-z]+", _normalize(text))
-    return match.group().upper() if match else ""
+    """Return the first keyword of a statement in lowercase, or an empty string if the text has several statements.
+
+    The server can record the query inside a utility statement with the whole string that the client sent.
+    """
+    if ";" in text and any(token.keyword == ";" for token in tokenize(text)[:-1]):
+        return ""
+    for token in scan(text):
+        if token.keyword != "(":
+            return token.keyword
+    return ""
+
+
+def manages_access(text: str) -> bool:
+    """Return whether a statement manages roles or privileges, which uses no privilege on the objects that it names."""
+    command = find_command(text)
+    return command in _ACCESS_COMMANDS or f"{command} {get_token(tokenize(text), 1).keyword}" in _ACCESS_COMMANDS
+
+
+def is_dynamic_code(source: str) -> bool:
+    """Return whether the SQL or PL/pgSQL source of a function can run statements that it does not spell out."""
+    if "\\" in source:
+        words = set(_split_words(source))
+    else:
+        words = {token.text for token in tokenize(source) if token.is_identifier}
+    return "execute" in words or any(map(_DYNAMIC_FUNCTIONS.fullmatch, words))
+
+
+def is_dynamic_statement(text: str) -> bool:
+    """Return whether a statement can run others that neither its text nor any stored code spells out."""
+    tokens = tokenize(text)
+    if find_command(text) != "do":
+        return any(_DYNAMIC_FUNCTIONS.fullmatch(token.text) for token in tokens if token.is_identifier)
+    for index, token in enumerate(tokens):
+        if token.keyword == "language" and get_token(tokens, index + 1).text != "plpgsql":
+            return True
+        if token.kind == STRING and is_dynamic_code(token.text):
+            return True
+    return False
 
 
 def hides_names(text: str | None) -> bool:
@@ -178,124 +153,152 @@ def make_statement_key(server: str, text: str | None, role: int) -> str:
 
 
 def find_references(text: str) -> Iterator[Reference]:
-    """Yield the names that a statement uses in the position of a table."""
-    normalized = _normalize(text)
-    for match in _TABLE.finditer(normalized):
-        keyword = _get_table_keyword(match)
-        is_function_call = match["next"] == "(" and keyword not in ("into", "copy")
-        if is_function_call:
-            continue
-        privilege = _PRIVILEGES.get(keyword, "SELECT")
-        if keyword == "copy" and " from " in _QUOTED.sub("", normalized):
-            privilege = "INSERT"
-        schema, name = _split_path(match["path"])
-        yield Reference(privilege, schema, name)
+    """Yield the tables and functions for which a statement certainly needed a privilege, if they exist."""
+    if find_command(text) not in QUERY_COMMANDS:
+        return
+    tables = _find_tables(text)
+    for table in tables:
+        for privilege in _list_privileges(table, text):
+            yield Reference(privilege, table.schema, table.name)
+
+    tokens = tokenize(text)
+    # Tables and keywords can precede a parenthesis too.
+    other_names = {"and", "as", "from", "in", "on", "or", "using", "values", *(table.name for table in tables)}
+    for index, token in enumerate(tokens):
+        if token.is_identifier and get_token(tokens, index + 1).keyword == "(" and token.text not in other_names:
+            is_qualified = get_token(tokens, index - 1).keyword == "."
+            yield Reference("EXECUTE", get_token(tokens, index - 2).text if is_qualified else None, token.text)
 
 
 def find_insert_only(text: str) -> frozenset[str]:
     """Return the keyword of the table into which a statement inserts without reading it, if there is one."""
-    normalized = _normalize(text).lstrip("( \n\t")
-    target = _TARGET.match(normalized)
-    if target is None or _READS_TARGET.search(_QUOTED.sub("", normalized)):
+    command = find_command(text)
+    if command not in ("insert", "copy") or "\\" in text:
         return frozenset()
-    _schema, name = _split_path(target["path"])
-    keyword = get_keyword(name)
-    if keyword == EMPTY_WORD or _split_words(normalized).count(keyword) != 1:
+    tables = _find_tables(text)
+    reading = {"where"} if command == "copy" else {"conflict", "returning"}
+    if not tables or tables[0].privilege != "INSERT" or any(token.keyword in reading for token in tokenize(text)):
+        return frozenset()
+    keyword = get_keyword(tables[0].name)
+    if keyword == EMPTY_WORD or _split_words(text).count(keyword) != 1:
         return frozenset()
     return frozenset([keyword])
 
 
-def find_merged_privileges(text: str) -> dict[str, int]:
+def find_merged_statements(text: str, *, always_finds_rows: bool) -> set[BlindSpot]:
     """Return the privileges that statements with this text may have used on tables that it does not name.
 
-    In PostgreSQL 18 and later, statements that differ only in a table share one entry if they give it the same alias.
+    In PostgreSQL 18 and later, the query ID covers a table's alias or, without one, its unqualified name. The entry for
+    ``FROM a AS x`` thus also counts ``FROM b AS x``, and the entry for ``FROM a`` also counts ``FROM b AS a``. The
+    former is common, so it is ruled out only for tables that no query plan has included.
 
-    Returns:
-        Each privilege with the highest ``TableActivity.level`` that such a table can still have.
+    Args:
+        text: The text of the entry.
+        always_finds_rows: Whether the entry has at least as many rows as calls. If not, an UPDATE or DELETE of another
+            table may have left nothing but a scan.
     """
-    normalized = _normalize(text).strip("( \n\t")
-    if normalized.startswith(_WITHOUT_QUERY):
-        return {}
-    from_position = normalized.find("from")
-    from_list = list(_FROM_LIST_ITEM.finditer(normalized, from_position)) if from_position >= 0 else []
-    aliased = _find_aliased_privileges(normalized, from_list)
-    if not aliased:
-        return {}
+    if find_command(text) not in QUERY_COMMANDS - {"truncate"}:
+        return set()
+    keywords = " ".join(token.keyword or "name" for token in tokenize(text))
+    locks_rows = re.search(r"\bfor (?:no key update|update|key share|share)\b", keywords) is not None
+    is_copy = find_command(text) == "copy" and not keywords.startswith("copy (")
+    tables = [] if is_copy else _find_tables(text)
+    only_inserts = bool(find_insert_only(text))
+    alias_activity = _find_alias_activity(keywords, len(tables))
+    spots: set[BlindSpot] = set()
+    for table in tables:
+        if table.name.startswith("pg_") or table.schema == "information_schema":
+            continue
+        privileges = _list_privileges(table, text)
+        if not only_inserts or table.privilege != "INSERT":
+            privileges.add("SELECT")
+        if locks_rows or (table.privilege == "INSERT" and " do update " in keywords):
+            privileges.add("UPDATE")
+        spots.update(_list_merged_spots(table, privileges, alias_activity, always_finds_rows=always_finds_rows))
+    return spots
 
-    # The target of an INSERT is not part of any scan.
-    if "INSERT" in aliased or _MAY_DROP_SUBQUERY.search(normalized):
-        level = NOT_PLANNED
-    elif from_list or _MAY_SKIP_SCAN.search(normalized):
-        level = NOT_SCANNED
-    else:
-        level = POSSIBLY_SCANNED
 
-    tokens = set(normalized.split())
-    privileges = {"SELECT", *aliased}
-    if tokens & {"update", "share"}:
-        privileges.add("UPDATE")
-    if "merge" in tokens:
-        privileges |= {"INSERT", "UPDATE", "DELETE"}
-    return dict.fromkeys(privileges, level)
+def find_copied_table(text: str) -> tuple[str, str] | None:
+    """Return the schema and name in ``COPY schema.table TO``, which scans that table exactly once."""
+    if find_command(text) != "copy" or get_token(tokenize(text), 1).keyword == "(":
+        return None
+    for table in _find_tables(text):
+        if table.privilege == "SELECT" and table.schema is not None:
+            return table.schema, table.name
+    return None
 
 
 def find_renames(text: str) -> Iterator[tuple[str, str]]:
     """Yield the old and the new name in ALTER ... RENAME TO. Earlier statement texts keep the old name forever."""
-    if "rename" in text.lower():
-        for old, new in _RENAMES.findall(_normalize(text)):
-            yield _unquote(old), _unquote(new)
+    if "rename" not in text.lower():
+        return
+    tokens = tokenize(text)
+    if find_command(text) == "do":
+        tokens = tokenize(" ".join(token.text for token in tokens if token.kind == STRING))
+    # A function's name precedes its argument list.
+    name = ""
+    depth = 0
+    for index, token in enumerate(tokens):
+        depth = max(0, depth + {"(": 1, ")": -1}.get(token.keyword, 0))
+        if token.keyword == "rename" and get_token(tokens, index + 1).keyword == "to":
+            yield name, get_token(tokens, index + 2).text
+        elif token.is_identifier and depth == 0:
+            name = token.text
 
 
-def _find_aliased_privileges(normalized: str, from_list: list[re.Match[str]]) -> set[str]:
-    """Return the privileges that a statement requires on tables that have an alias."""
+def find_temporary_table(text: str) -> str | None:
+    """Return the name of the temporary table or view that a statement creates, if any."""
+    tokens = tokenize(text)
+    for index, token in enumerate(tokens):
+        if token.keyword in ("temp", "temporary") and get_token(tokens, index + 1).keyword in ("table", "view"):
+            offset = 5 if get_token(tokens, index + 2).keyword == "if" else 2
+            return get_token(tokens, index + offset).text
+    return None
+
+
+@lru_cache(maxsize=1)
+def _find_tables(text: str) -> list[TableReference]:
+    return find_tables(text)
+
+
+def _list_privileges(table: TableReference, text: str) -> set[str]:
+    if table.privilege != MERGE:
+        return {table.privilege}
+    tokens = tokenize(text)
     privileges = set()
-    for match in _TABLE.finditer(normalized):
-        keyword = _get_table_keyword(match)
-        if keyword not in ("copy", "table") and _has_alias(match):
-            privileges.add(_PRIVILEGES.get(keyword, "SELECT"))
-    if any(map(_has_alias, from_list)):
-        privileges.add("SELECT")
+    for token, action in zip(tokens, tokens[1:]):
+        if token.keyword == "then" and action.keyword in ("insert", "update", "delete"):
+            privileges.add(action.keyword.upper())
     return privileges
 
 
-def _has_alias(match: re.Match[str]) -> bool:
-    """Return whether a match is a user table with an alias. The "table" in DO UPDATE SET is not one."""
-    if match["path"] == "set" or match["path"].startswith("pg_"):
-        return False
-    following = match["next"]
-    return following is not None and following != "(" and following not in _NON_ALIASES
+def _find_alias_activity(keywords: str, table_count: int) -> str:
+    """Return the activity that a statement is sure to cause on a table that it reads."""
+    subquery = keywords.find("from (")
+    if subquery >= 0 and _CONSTANT_CONDITION.search(keywords, subquery):
+        return ANY_TABLE
+    has_several_sources = table_count > 1 or keywords.count("select ") > 1 or " , " in keywords.partition(" from ")[2]
+    if has_several_sources or _MAY_SKIP_SCAN.search(keywords):
+        return PLANNED
+    return READ
 
 
-def _get_table_keyword(match: re.Match[str]) -> str:
-    return match["verb"].split()[0]
+def _list_merged_spots(
+    table: TableReference, privileges: set[str], alias_activity: str, *, always_finds_rows: bool
+) -> Iterator[BlindSpot]:
+    is_insert = table.privilege in ("INSERT", MERGE)
+    for privilege in privileges:
+        if table.has_alias:
+            # The target of an INSERT is not part of any scan.
+            activity = ANY_TABLE if is_insert else alias_activity
+        elif table.privilege == "INSERT" or privilege == "INSERT":
+            activity = INSERTED
+        elif always_finds_rows and privilege == table.privilege:
+            activity = WRITTEN.get(privilege, READ)
+        else:
+            activity = READ
+        yield BlindSpot(privilege, activity, "merged_statements")
 
 
 def _split_words(text: str) -> list[str]:
     return [word.lstrip("0123456789") for word in _WORD.findall(text.casefold())]
-
-
-@lru_cache(maxsize=1)
-def _normalize(text: str) -> str:
-    """Return a case-folded text without comments and string constants."""
-    folded = text.casefold()
-    if not any(delimiter in folded for delimiter in ("'", "--", "/*", "$$")):
-        return folded
-    return _COMMENT_OR_CONSTANT.sub(_keep_identifier, folded)
-
-
-def _keep_identifier(match: re.Match[str]) -> str:
-    return match[0] if match[0].startswith('"') else " "
-
-
-def _split_path(path: str) -> tuple[str | None, str]:
-    """Return the schema, if any, and the name in a possibly qualified name."""
-    names = [_unquote(name) for name in re.findall(_NAME, path)]
-    if len(names) == 1:
-        return None, names[0]
-    return names[-2], names[-1]
-
-
-def _unquote(name: str) -> str:
-    if name.startswith('"'):
-        return name[1:-1].replace('""', '"')
-    return name

@@ -12,11 +12,12 @@ from collections.abc import Sequence
 from typing import Any, NamedTuple
 
 from ..common.driver import Connection
-from ..common.timestamps import from_microseconds
+from ..common.timestamps import EPOCH, from_microseconds
 from ..db.queries import SYSTEM_IDENTIFIER, fetch
 from ..model.quoting import compose
 from ..model.snapshot import Snapshot
-from .model import POSSIBLY_SCANNED, Counters, ServerStatistics, Statement, TableActivity
+from .model import Counters, ServerStatistics, Statement, TableCounters, TableStatistics
+from .status import Usage
 
 _CONDITIONS = """
 SELECT pg_is_in_recovery(), has_function_privilege('pg_control_system()', 'EXECUTE'),
@@ -27,9 +28,12 @@ SELECT pg_is_in_recovery(), has_function_privilege('pg_control_system()', 'EXECU
              FROM pg_proc AS p
              WHERE p.pronamespace = n.oid AND p.proname IN ('pg_stat_statements', 'pg_stat_statements_info')),
     current_setting('pg_stat_statements.track', true), current_setting('pg_stat_statements.track_utility', true),
-    current_setting('compute_query_id', true),
-    EXISTS (SELECT FROM pg_db_role_setting, unnest(setconfig) AS setting
-            WHERE setdatabase IN (0, %s) AND setting ~ '^(pg_stat_statements\\.track|compute_query_id|track_counts)'),
+    current_setting('compute_query_id', true), current_setting('track_counts'),
+    (SELECT json_agg(json_build_array(setrole::int8, lower(setting)))
+     FROM pg_db_role_setting, unnest(setconfig) AS setting
+     WHERE setdatabase IN (0, %s) AND setting ~* '^(pg_stat_statements\\.track|compute_query_id|track_counts)'),
+    EXISTS (SELECT FROM pg_settings WHERE name = 'pg_stat_statements.track'
+                AND source IN ('user', 'database user', 'client', 'session')),
     EXISTS (SELECT FROM pg_replication_slots WHERE slot_type = 'physical')
         OR EXISTS (SELECT FROM pg_stat_replication AS r
                    WHERE NOT EXISTS (SELECT FROM pg_replication_slots AS l WHERE l.active_pid = r.pid)),
@@ -55,44 +59,67 @@ SELECT modification FROM pg_stat_file(regexp_replace(pg_relation_filepath('pg_cl
 _FIRST_SEEN = "SELECT min(stats_since) FROM {}.pg_stat_statements WHERE dbid = %s"
 
 _STATEMENTS = """
-SELECT query, userid::int8, sum(calls)::int8 FROM {}.pg_stat_statements WHERE dbid = %s GROUP BY query, userid
+SELECT query, userid::int8, sum(calls)::int8, sum(rows)::int8, {first_seen}
+FROM {{}}.pg_stat_statements WHERE dbid = %s GROUP BY query, userid
 """
 
-# pg_stat_statements counts a statement only when it finishes. pg_stat_activity truncates long texts.
-_RUNNING = """
-SELECT CASE WHEN octet_length(query) < pg_size_bytes(current_setting('track_activity_query_size')) - 1 THEN query END,
-    usesysid::int8, 0
+# pg_stat_statements counts a statement only when it finishes. pg_stat_activity truncates long texts, at a character
+# boundary. An idle session reports its table activity after at most 10 seconds (PGSTAT_IDLE_INTERVAL).
+_SESSIONS = """
+SELECT CASE WHEN state = 'idle' OR octet_length(query) < pg_size_bytes(current_setting('track_activity_query_size')) - 4
+            THEN query END,
+    usesysid::int8, coalesce(state <> 'idle' OR state_change > clock_timestamp() - interval '11 seconds', true)
 FROM pg_stat_activity
-WHERE datid = %s AND usesysid IS NOT NULL AND state IS DISTINCT FROM 'idle' AND pid <> pg_backend_pid()
+WHERE datid = %s AND usesysid IS NOT NULL AND pid <> pg_backend_pid()
 """
 
 # The tracking period starts no earlier than the last configuration reload, because the settings may have differed
 # before it, and no earlier than the database's creation, because a restored or copied database has no older statements.
 _TIMES = """
-SELECT dealloc, (extract(epoch FROM stats_reset) * 1000000)::int8,
-    (extract(epoch FROM greatest(stats_reset, pg_conf_load_time(), %s)) * 1000000)::int8,
-    (SELECT (extract(epoch FROM stats_reset) * 1000000)::int8 FROM pg_stat_database WHERE datname = current_database()),
-    current_setting('track_counts')::bool
-FROM {}.pg_stat_statements_info
+SELECT i.dealloc, (extract(epoch FROM i.stats_reset) * 1000000)::int8,
+    coalesce((extract(epoch FROM d.stats_reset) * 1000000)::int8, 0),
+    (extract(epoch FROM greatest(i.stats_reset, d.stats_reset, pg_conf_load_time(), %s)) * 1000000)::int8
+FROM {}.pg_stat_statements_info AS i, pg_stat_database AS d
+WHERE d.datname = current_database()
 """
 
-# The third column is TableActivity.level. The planner reads the metapage of each valid B-tree index of a table, so a
-# table whose indexes were never read was not part of any query plan. A transaction reports its counters only when it
-# ends, but holds its locks until then.
-_ACTIVITY = """
-SELECT n.nspname, c.relname,
-    CASE WHEN c.relkind IN ('v', 'm') THEN 0
-         WHEN c.relkind <> 'r' OR pg_stat_get_numscans(c.oid) > 0 OR i.touched OR l.relation IS NOT NULL THEN 1
-         WHEN i.ordered THEN 3 ELSE 2 END, {last}, i.last
+# Returns TableStatistics rows, with the counters flattened. A transaction reports its counters only when it ends, but
+# holds its locks until then.
+_TABLES = """
+SELECT c.oid::int8, n.nspname, c.relname, c.relkind::text, i.ordered, l.relation IS NOT NULL,
+    coalesce((extract(epoch FROM greatest({last_scan}, i.last_scan)) * 1000000)::int8, 0),
+    CASE WHEN pg_stat_get_mod_since_analyze(c.oid) = 0 THEN coalesce((extract(epoch FROM greatest(
+        pg_stat_get_last_analyze_time(c.oid), pg_stat_get_last_autoanalyze_time(c.oid))) * 1000000)::int8, 0)
+        ELSE 0 END,
+    pg_stat_get_numscans(c.oid) + i.scans,
+    CASE WHEN c.relkind = 'S' THEN pg_stat_get_blocks_fetched(c.oid) ELSE i.blocks END,
+    pg_stat_get_tuples_inserted(c.oid), pg_stat_get_tuples_updated(c.oid), pg_stat_get_tuples_deleted(c.oid),
+    pg_stat_get_live_tuples(c.oid)
 FROM pg_class AS c JOIN pg_namespace AS n ON n.oid = c.relnamespace
-LEFT JOIN (SELECT DISTINCT relation FROM pg_locks WHERE locktype = 'relation') AS l ON l.relation = c.oid, LATERAL (
-    SELECT coalesce(max(pg_stat_get_numscans(x.oid) + pg_stat_get_blocks_fetched(x.oid)) > 0, false) AS touched,
-        coalesce(bool_or(i.indisvalid AND a.amname = 'btree'), false) AS ordered, {indexes} AS last
+LEFT JOIN (
+    SELECT DISTINCT relation FROM pg_locks
+    WHERE locktype = 'relation' AND database = %s AND mode <> 'ShareUpdateExclusiveLock' AND pid <> pg_backend_pid()
+) AS l ON l.relation = c.oid, LATERAL (
+    SELECT coalesce(sum(pg_stat_get_numscans(x.oid)), 0)::int8 AS scans,
+        coalesce(sum(pg_stat_get_blocks_fetched(x.oid)), 0)::int8 AS blocks,
+        coalesce(bool_or(i.indisvalid AND a.amname = 'btree'), false) AS ordered, max({last_index_scan}) AS last_scan
     FROM pg_index AS i JOIN pg_class AS x ON x.oid = i.indexrelid JOIN pg_am AS a ON a.oid = x.relam
     WHERE i.indrelid = c.oid
 ) AS i
-WHERE c.oid >= 16384 AND c.relkind IN ('r', 'p', 'f', 'v', 'm')
+WHERE c.oid >= 16384 AND c.relkind IN ('r', 'p', 'f', 'v', 'm', 'S') AND c.relpersistence <> 't'
 """
+
+# This is empty unless track_functions is set. Calling a trigger function requires no privilege.
+_CALLED_FUNCTIONS = """
+SELECT n.nspname, p.proname FROM pg_proc AS p JOIN pg_namespace AS n ON n.oid = p.pronamespace
+WHERE p.oid >= 16384 AND pg_stat_get_function_calls(p.oid) > 0 AND p.prorettype <> 'trigger'::regtype
+"""
+
+_TRACK = "pg_stat_statements.track"
+
+#: The settings without which evidence is missing, each with the values that turn it off.
+_OFF = ("off", "of", "false", "f", "no", "n", "0")
+_DISABLING_VALUES = {_TRACK: ("none",), f"{_TRACK}_utility": _OFF, "compute_query_id": _OFF, "track_counts": _OFF}
 
 
 class _Conditions(NamedTuple):
@@ -107,7 +134,9 @@ class _Conditions(NamedTuple):
     track: str | None
     track_utility: str | None
     compute_query_id: str | None
-    settings_overridden: bool
+    track_counts: str
+    overrides: list[tuple[int, str]] | None
+    has_own_track_setting: bool
     has_standbys: bool
     subscribers: list[int]
 
@@ -130,33 +159,70 @@ def read_statistics(connection: Connection, state: Snapshot, standby: str = "") 
         return ServerStatistics(standby, f'{problem} on standby "{standby}"' if standby else problem)
 
     schema = conditions.extension_schema
+    version = state.server.version
+    (created_at,) = _read_creation_time(connection, state, conditions)
+    # In this order, activity that ends between two queries is seen by at least one of them, and can be explained.
     queries = [
-        (compose(_TIMES, schema), _read_creation_time(connection, state, conditions)),
-        (compose(_STATEMENTS, schema), (database,)),
-        (_RUNNING, (database,)),
-        (_compose_activity_query(state.server.version), ()),
+        (_SESSIONS, (database,)),
+        (_compose_tables_query(version), (database,)),
+        (_CALLED_FUNCTIONS, ()),
+        (_compose_statements_query(version, schema), (database,)),
+        (compose(_TIMES, schema), (created_at,)),
     ]
-    times, completed, running, activity = fetch(connection, queries)
-    evictions, reset_at, since, table_counters_reset_at, track_counts = times[0]
+    sessions, tables, functions, completed, times = fetch(connection, queries)
+    evictions, reset_at, tables_reset_at, since = times[0]
 
-    # Table statistics prove nothing unless they cover the whole tracking period.
-    conclusive = track_counts and (table_counters_reset_at or 0) <= since
-    tables = []
-    for table_schema, name, level, last_table_scan, last_index_scan in activity:
-        if not conclusive:
-            level = min(level, POSSIBLY_SCANNED)
-        last_scan = from_microseconds(max(last_table_scan or 0, last_index_scan or 0))
-        tables.append(TableActivity(table_schema, name, level, last_scan))
+    statements = []
+    for text, role, calls, rows, first_seen in completed:
+        statements.append(Statement(text, role, calls, rows, from_microseconds(first_seen), standby))
     return ServerStatistics(
         name=standby,
+        limit=_find_limit(conditions, standby),
+        untracked_roles=[role for role, setting in conditions.overrides or () if role and _disables_tracking(setting)],
         since=from_microseconds(since),
-        completed=[Statement(text, role, calls, server=standby) for text, role, calls in completed],
-        running=[Statement(text, role, calls, server=standby) for text, role, calls in running],
-        tables=tables,
-        counters=Counters(reset_at, evictions, tracks_nested=conditions.track == "all"),
+        # The fallback is merely the time of the first statement.
+        created_at=created_at if conditions.can_stat_files and created_at else EPOCH,
+        completed=statements,
+        sessions=[Statement(text, role, server=standby) for text, role, _unflushed in sessions],
+        unflushed_roles=[role for _text, role, unflushed in sessions if unflushed],
+        tables=list(map(_decode_table, tables)),
+        called_functions=functions,
+        counters=Counters(reset_at, evictions, _tracks_nested(conditions), tables_reset_at),
         has_standbys=conditions.has_standbys,
         subscribers=conditions.subscribers,
     )
+
+
+def _decode_table(row: Sequence[Any]) -> TableStatistics:
+    oid, schema, name, kind, has_btree, locked, last_scan, unchanged_since, *counters = row
+    scanned_at = from_microseconds(last_scan)
+    analyzed_at = from_microseconds(unchanged_since)
+    return TableStatistics(
+        oid, schema, name, kind, has_btree, locked, scanned_at, analyzed_at, TableCounters(*counters)
+    )
+
+
+def _find_limit(conditions: _Conditions, standby: str) -> Usage | None:
+    """Return the usage of privileges without a recorded use if a setting omits evidence for all roles, or else None."""
+    values = (conditions.track, conditions.track_utility, conditions.compute_query_id, conditions.track_counts)
+    settings = [f"{name}={value}" for name, value in zip(_DISABLING_VALUES, values)]
+    settings += [setting for role, setting in conditions.overrides or () if not role]
+    for setting in filter(_disables_tracking, settings):
+        name = setting.partition("=")[0]
+        place = f' on standby "{standby}"' if standby else ""
+        return Usage("tracking_disabled", f"{name} is not {'all' if name == _TRACK else 'on'}{place}")
+    return None
+
+
+def _disables_tracking(setting: str) -> bool:
+    name, _equals, value = setting.partition("=")
+    return value in _DISABLING_VALUES.get(name, ())
+
+
+def _tracks_nested(conditions: _Conditions) -> bool:
+    """Return whether all roles track nested statements. The admin login's own setting says nothing about the others."""
+    is_lowered = any(setting == f"{_TRACK}=top" for _role, setting in conditions.overrides or ())
+    return conditions.track == "all" and not is_lowered and not conditions.has_own_track_setting
 
 
 def _check_identity(connection: Connection, state: Snapshot, conditions: _Conditions, standby: str) -> str | None:
@@ -173,7 +239,7 @@ def _check_identity(connection: Connection, state: Snapshot, conditions: _Condit
 
 
 def _check_tracking(conditions: _Conditions) -> str | None:
-    """Return a problem unless ``pg_stat_statements`` is readable and tracks all statements."""
+    """Return a problem unless ``pg_stat_statements`` is readable."""
     if conditions.track is None:
         return "pg_stat_statements is not in shared_preload_libraries"
     if not conditions.extension_schema:
@@ -182,9 +248,6 @@ def _check_tracking(conditions: _Conditions) -> str | None:
         return 'extension "pg_stat_statements" needs an update'
     if not conditions.can_read_statistics:
         return "permission denied for pg_stat_statements"
-    disabled = conditions.track == "none" or conditions.compute_query_id == "off"
-    if disabled or conditions.track_utility != "on" or conditions.settings_overridden:
-        return "pg_stat_statements does not track all statements"
     return None
 
 
@@ -197,11 +260,14 @@ def _read_creation_time(connection: Connection, state: Snapshot, conditions: _Co
     return (None,)
 
 
-def _compose_activity_query(version: int) -> str:
-    last_scan = "0"
-    if version >= 16:
-        last_scan = "(extract(epoch FROM pg_stat_get_lastscan({}.oid)) * 1000000)::int8"
-    return _ACTIVITY.format(last=last_scan.format("c"), indexes=f"max({last_scan.format('x')})")
+def _compose_statements_query(version: int, schema: str) -> Any:
+    first_seen = "(extract(epoch FROM min(stats_since)) * 1000000)::int8" if version >= 17 else "0"
+    return compose(_STATEMENTS.format(first_seen=first_seen), schema)
+
+
+def _compose_tables_query(version: int) -> str:
+    last_scan = "pg_stat_get_lastscan({}.oid)" if version >= 16 else "NULL::timestamptz"
+    return _TABLES.format(last_scan=last_scan.format("c"), last_index_scan=last_scan.format("x"))
 
 
 def _fetch_row(connection: Connection, query: str, parameters: Sequence[Any] = ()) -> Sequence[Any]:

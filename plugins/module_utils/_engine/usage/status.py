@@ -8,7 +8,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from datetime import datetime
 from typing import Any, NamedTuple
 
@@ -34,11 +34,25 @@ REASONS: Mapping[str, tuple[str, str]] = {
     "standby": (UNKNOWN, "it may be used on a standby"),
     "subscription": (UNKNOWN, "a subscription may use it"),
     "hidden_statements": (UNKNOWN, "the admin login cannot read all statements"),
-    "nested_statements": (UNKNOWN, "a function may use it in a statement that is not tracked"),
+    "tracking_disabled": (UNKNOWN, "a role turns off pg_stat_statements.track or a related setting"),
+    "nested_statements": (UNKNOWN, "dynamic SQL may use it, and pg_stat_statements.track is not all"),
+    "parallel_function": (UNKNOWN, "dynamic SQL in a parallel worker may use it"),
+    "uncommitted_transactions": (UNKNOWN, "the role ends transactions without COMMIT, which can hide their queries"),
+    "failed_statements": (UNKNOWN, "table statistics show writes that may include failed statements of the role"),
+    "former_member": (UNKNOWN, "a dropped role or a former member may have used it"),
+    "set_role": (UNKNOWN, "its statements may have been recorded for another role"),
     "evicted": (UNKNOWN, "statements were evicted because pg_stat_statements.max is too low"),
     "possible_use": (UNKNOWN, "a statement mentions it or an object that uses it"),
     "merged_statements": (UNKNOWN, "pg_stat_statements may have merged a statement that uses it with another one"),
     "unexplained_activity": (UNKNOWN, "table statistics show activity that no recorded statement explains"),
+}
+
+#: The change that would yield more evidence, by reason.
+_ADVICE = {
+    "nested_statements": "set pg_stat_statements.track = all",
+    "evicted": "raise pg_stat_statements.max, and take usage snapshots",
+    "hidden_statements": "grant pg_read_all_stats to the admin login",
+    "standby": "set the standbys option",
 }
 
 _MINUTE_LENGTH = len("2026-12-24 10:42")
@@ -102,6 +116,18 @@ def format_usage(usage: Mapping[str, Any] | None) -> str:
     if usage["last_seen"]:
         return f"used, last seen {_format_minute(usage['last_seen'])}"
     return f"used: {usage['detail']}"
+
+
+def list_advice(usages: Iterable[Mapping[str, Any] | None]) -> list[str]:
+    """Return a line for each setting that limits the evidence in some values from ``Usage.to_data``."""
+    lines = set()
+    for usage in filter(None, usages):
+        reason = "evicted" if usage["until"] else usage["reason"]
+        if reason == "tracking_disabled":
+            lines.add(f"usage evidence is limited: {usage['detail']}; change that setting")
+        elif reason in _ADVICE:
+            lines.add(f"usage evidence is limited: {_ADVICE[reason]}")
+    return sorted(lines)
 
 
 def format_period(usage: Mapping[str, Any]) -> str:

@@ -11,24 +11,27 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Iterable, Mapping, Set
 from datetime import datetime
-from typing import TypeVar
 
+from ..common.privileges import STORE_SCHEMA
 from ..common.timestamps import EPOCH
 from ..model.snapshot import Snapshot
-from .code_index import UNTRACKED, CodeIndex, Context, find_table_privileges
-from .model import Statement, UsageEvidence
+from .code_index import DYNAMIC, SEQUENCE_FUNCTIONS, UNTRACKED, WRITE_PRIVILEGES, CodeIndex, find_table_privileges
+from .model import UNCOUNTED, BlindSpot, Statement, UsageEvidence
 from .statement_text import (
     Reference,
     find_command,
     find_insert_only,
-    find_merged_privileges,
+    find_merged_statements,
     find_references,
+    find_temporary_table,
     find_words,
-    get_keyword,
     hides_names,
+    is_dynamic_statement,
+    manages_access,
 )
+from .transactions import FAILED_WRITES, Transactions
 
-#: Stands for an unknown role: one that has been dropped, or the role after a statement has changed it.
+#: Stands for a role that cannot be identified, such as the role after a statement has changed it.
 ANY_ROLE = -1
 
 #: Stands for the privileges on functions, sequences and schemas, which any statement can require.
@@ -40,32 +43,9 @@ _MERGES_ALIASED_SINCE = 18
 #: The statement text that a login sees if it is not allowed to read it.
 _REDACTED = "<insufficient privilege>"
 
-_WRITE_PRIVILEGES = frozenset(["INSERT", "UPDATE", "DELETE", "TRUNCATE"])
-
-#: Commands and functions that run a statement from a constant or a variable.
-_DYNAMIC_SQL = frozenset(
-    [
-        "call",
-        "crosstab",
-        "cursor_to_xml",
-        "cursor_to_xmlschema",
-        "database_to_xml",
-        "database_to_xml_and_xmlschema",
-        "database_to_xmlschema",
-        "do",
-        "execute",
-        "query_to_xml",
-        "query_to_xml_and_xmlschema",
-        "query_to_xmlschema",
-        "schema_to_xml",
-        "schema_to_xml_and_xmlschema",
-        "schema_to_xmlschema",
-        "table_to_xml",
-        "table_to_xml_and_xmlschema",
-        "table_to_xmlschema",
-        "ts_rewrite",
-        "ts_stat",
-    ]
+#: The commands with which the collection reads the catalogs and controls its transactions.
+_OWN_COMMANDS = frozenset(
+    ["begin", "comment", "commit", "deallocate", "release", "reset", "rollback", "savepoint", "select", "set", "with"]
 )
 
 
@@ -74,56 +54,53 @@ class Trace:
 
     Attributes:
         words: By privilege, the words in the statements and in the code that they can run.
-        merged: The privileges that may have been used on unnamed tables. See ``find_merged_privileges``.
-        used: The certain uses, each with its commands and the time when they were last seen.
-        problem: Why the statements do not reveal everything that they used, or None.
-        has_old_caveats: Whether snapshots from before the tracking period were inconclusive.
+        used: The certain uses, each with the time when it was last seen.
+        blind_spots: The statements that may be missing.
+        problem: The reason why the role may have used anything, or None.
+        has_old_problem: Whether there was such a reason before the current period.
+        seen_at: When the role itself was last seen, EPOCH if that is unknown, or None if it was not seen.
+        switched_to: Whether other roles may have run SET ROLE to this one.
     """
 
     def __init__(self) -> None:
         self.words: dict[str, set[str]] = defaultdict(set)
-        self.merged: dict[str, int] = {}
-        self.used: dict[Reference, dict[str, datetime]] = defaultdict(dict)
+        self.used: dict[Reference, datetime] = {}
+        self.blind_spots: set[BlindSpot] = set()
         self.problem: str | None = None
-        self.has_old_caveats = False
+        self.has_old_problem = False
+        self.seen_at: datetime | None = None
+        self.switched_to = False
 
-    def update(self, other: Trace) -> None:
-        """Add the contents of another trace."""
+    def add_doubts(self, other: Trace) -> None:
+        """Add the possible uses of another trace."""
         for privilege, words in other.words.items():
             self.words[privilege] |= words
-        self.add_merged(other.merged)
-        for reference, commands in other.used.items():
-            self.add_use(reference, commands)
+        self.blind_spots |= other.blind_spots
         self.problem = self.problem or other.problem
-        self.has_old_caveats = self.has_old_caveats or other.has_old_caveats
+        self.has_old_problem = self.has_old_problem or other.has_old_problem
 
     def add_words(self, privileges: Iterable[str], words: Set[str]) -> None:
         """Add words for some table privileges and for ANY_PRIVILEGE."""
         for privilege in (ANY_PRIVILEGE, *privileges):
             self.words[privilege].update(words)
 
-    def add_merged(self, levels: Mapping[str, int]) -> None:
-        """Add privileges that may have been used on unnamed tables."""
-        keep_highest(self.merged, levels)
+    def add_uses(self, uses: Mapping[Reference, datetime]) -> None:
+        """Add certain uses, each with the time when it was last seen."""
+        for reference, last_seen in uses.items():
+            self.used[reference] = max(last_seen, self.used.get(reference, EPOCH))
 
-    def add_use(self, reference: Reference, commands: Mapping[str, datetime]) -> None:
-        """Add commands that certainly used an object, each with the time when it was last seen."""
-        keep_highest(self.used[reference], commands)
-
-
-_Ordered = TypeVar("_Ordered", int, datetime)
-
-
-def keep_highest(target: dict[str, _Ordered], values: Mapping[str, _Ordered]) -> None:
-    """Update ``target`` with ``values``, keeping the higher value for each key."""
-    for key, value in values.items():
-        target[key] = max(value, target.get(key, value))
+    def mark_seen(self, time: datetime) -> None:
+        """Note that the role itself was active."""
+        self.seen_at = max(time, self.seen_at or EPOCH)
 
 
 def trace_statements(
     statements: Iterable[Statement], usage: UsageEvidence, state: Snapshot, code: CodeIndex
 ) -> dict[int, Trace]:
-    """Return the traces of statements, keyed by the OID of the role whose privileges were checked, or by ANY_ROLE."""
+    """Return the traces of statements, keyed by the OID of the role whose privileges were checked, or by ANY_ROLE.
+
+    The keys can include the OIDs of dropped roles.
+    """
     tracer = _Tracer(usage, state, code)
     for statement in statements:
         tracer.add(statement)
@@ -135,50 +112,116 @@ class _Tracer:
         self._usage = usage
         self._state = state
         self._code = code
-        self._code_owners = code.list_owners()
-        self._merged_code_cache: dict[int, Mapping[Context, set[str]]] = {}
+        self._admins = {state.server.session_user, state.server.current_user}
         self._traces: dict[int, Trace] = defaultdict(Trace)
-        for owner in usage.subscribers:
-            self._traces[owner].problem = "a subscription may use it"
+        self._groups = {membership.group for membership in state.memberships if not membership.automatic}
+        self._groups.update(role.oid for role in state.roles.values() if not role.login)
+        self._uncounted_roles: set[int] = set()
+        self._roles_with_problems: set[int] = set()
+        # A transaction can span snapshots, and a temporary table can be older than the statements that use it.
+        self._transactions: dict[int, Transactions] = defaultdict(Transactions)
+        self._temporary_tables = set()
+        for statement in usage.statements:
+            text = statement.text or ""
+            self._transactions[statement.role].add(statement)
+            if "temp" in text.lower():
+                self._temporary_tables.add(find_temporary_table(text))
+        for role, reason in usage.role_problems.items():
+            self._add_problem(role, reason)
 
     def add(self, statement: Statement) -> None:
-        user = statement.role if statement.role in self._state.roles else ANY_ROLE
+        user = statement.role
         text = statement.text
+        last_seen = self._state.server.clock if self._usage.has_snapshot and statement.new else EPOCH
         if text is None or text == _REDACTED or hides_names(text):
-            for role in (user, *self._code_owners):
-                self._traces[role].problem = "the admin login cannot read all statements"
+            self._traces[user].mark_seen(last_seen)
+            self._add_problem(user, "hidden_statements")
             return
         words = find_words(text)
-        self._add_possible_uses(user, text, words)
-        self._add_certain_uses(self._traces[user], text, words, is_new=statement.new)
-        if self._state.server.version >= _MERGES_ALIASED_SINCE:
-            self._traces[user].add_merged(find_merged_privileges(text))
+        if user in self._admins and self._is_own_statement(text, words):
+            return
+
+        trace = self._traces[user]
+        if find_command(text) in ("set", "reset"):
+            self._add_setting(user, words)
+        elif manages_access(text):
+            # Only the names have to be resolved, and a grantor is recognized by its grants.
+            trace.add_words((), words & self._code.schemas)
+        else:
+            trace.mark_seen(last_seen)
+            self._add_possible_uses(user, text, words)
+        if statement.calls:
+            self._add_completed(trace, statement, text, last_seen)
 
     def finish(self) -> dict[int, Trace]:
-        for user, trace in list(self._traces.items()):
-            if trace.merged:
-                self._add_merged_code(user, trace.merged)
-        return dict(self._traces)
+        for role, trace in self._traces.items():
+            if trace.seen_at is None and not trace.switched_to:
+                continue
+            trace.blind_spots |= self._transactions[role].find_blind_spots(switched_to=trace.switched_to)
+            if role in self._uncounted_roles:
+                trace.blind_spots |= widen_blind_spots(trace.blind_spots)
+            trace.blind_spots |= FAILED_WRITES
+        return self._traces
+
+    def _add_problem(self, user: int, reason: str) -> None:
+        """Note that a role may have run any statement, and with it any code that uses its owner's privileges."""
+        if user not in self._roles_with_problems:
+            self._roles_with_problems.add(user)
+            for role in (user, *self._code.owners):
+                self._traces[role].problem = reason
+
+    def _is_own_statement(self, text: str, words: Set[str]) -> bool:
+        """Return whether a statement of the admin login is of a kind that the collection runs."""
+        if manages_access(text) or STORE_SCHEMA in words:
+            return True
+        if find_command(text) not in _OWN_COMMANDS or not SEQUENCE_FUNCTIONS.isdisjoint(words):
+            return False
+        names = {reference.name for reference in find_references(text)}
+        names -= {"pg_stat_statements", "pg_stat_statements_info"}
+        return self._code.schemas_by_name.keys().isdisjoint(names) and not is_dynamic_statement(text)
+
+    def _add_setting(self, user: int, words: Set[str]) -> None:
+        self._traces[user].add_words((), words & self._code.schemas)
+        if not words.isdisjoint(("role", "authorization")):
+            # The statement is recorded for the role that is current when it ends.
+            self._traces[user].switched_to = True
+        if "pg_stat_statements" in words or "compute_query_id" in words:
+            self._add_problem(user, "tracking_disabled")
+
+    def _add_completed(self, trace: Trace, statement: Statement, text: str, last_seen: datetime) -> None:
+        if not statement.counted:
+            self._uncounted_roles.add(statement.role)
+        if self._state.server.version >= _MERGES_ALIASED_SINCE:
+            trace.blind_spots |= find_merged_statements(text, always_finds_rows=statement.rows >= statement.calls)
+        if not statement.new:
+            # The snapshot has its uses, along with the name that the OID had when the statement ran.
+            return
+        for reference in find_references(text):
+            may_be_temporary = reference.schema is None and reference.name in self._temporary_tables
+            if reference.name in self._code.schemas_by_name and not may_be_temporary:
+                trace.add_uses({reference: last_seen})
 
     def _add_possible_uses(self, user: int, text: str, words: frozenset[str]) -> None:
         reached = self._find_reached(user, text, words)
         # After set_config('role', ...), the statement can have used the privileges of any role.
         changes_role = any("set_config" in reached_words for reached_words in reached.values())
+        self._traces[user].switched_to |= changes_role and user in self._groups
+        is_dynamic = not self._usage.tracks_nested and is_dynamic_statement(text)
         for (role, privileges), reached_words in reached.items():
-            problem = self._find_untracked_problem(words, reached_words, as_caller=role == user)
             roles = [role]
             if changes_role and role == user:
                 roles.append(ANY_ROLE)
             for affected in roles:
-                trace = self._traces[affected]
-                trace.add_words(privileges, reached_words)
-                if problem is not None:
-                    trace.problem = problem
+                self._traces[affected].add_words(privileges, reached_words)
+                if UNTRACKED in reached_words:
+                    self._add_problem(affected, "parallel_function")
+                elif not self._usage.tracks_nested and (DYNAMIC in reached_words or (is_dynamic and role == user)):
+                    self._add_problem(affected, "nested_statements")
 
     def _find_reached(self, user: int, text: str, words: frozenset[str]) -> dict[tuple[int, frozenset[str]], set[str]]:
         """Return the words that a statement reaches, keyed by the checked role and the possible table privileges."""
         statement_privileges = find_table_privileges(words)
-        writes = not statement_privileges.isdisjoint(_WRITE_PRIVILEGES)
+        writes = not statement_privileges.isdisjoint(WRITE_PRIVILEGES)
         reached: dict[tuple[int, frozenset[str]], set[str]] = defaultdict(set)
         for word in words:
             for context, code_words in self._code.find_reached(word).items():
@@ -191,44 +234,7 @@ class _Tracer:
         reached[user, statement_privileges - {"SELECT"}] |= words
         return reached
 
-    def _find_untracked_problem(self, words: Set[str], reached: Set[str], *, as_caller: bool) -> str | None:
-        """Return a problem if a statement can run nested statements that ``pg_stat_statements`` misses."""
-        if UNTRACKED in reached:
-            return "a function may use it"
-        if self._usage.tracks_nested:
-            return None
-        runs_nested = not self._code.functions_with_source.isdisjoint(reached)
-        if as_caller and not runs_nested:
-            runs_nested = not self._code.functions.isdisjoint(words) or not _DYNAMIC_SQL.isdisjoint(words)
-        if runs_nested:
-            return 'a function may use it and pg_stat_statements.track is not "all"'
-        return None
 
-    def _add_certain_uses(self, trace: Trace, text: str, words: Set[str], *, is_new: bool) -> None:
-        """Record the tables that a statement names, and the functions that it calls."""
-        last_seen = EPOCH
-        if self._usage.has_snapshot and is_new:
-            last_seen = self._state.server.clock
-        commands = {find_command(text): last_seen}
-        for reference in find_references(text):
-            trace.add_use(reference, commands)
-        for word in words & self._code.functions:
-            if f"{word}(" in text.lower():
-                trace.add_use(Reference("EXECUTE", None, word), commands)
-
-    def _add_merged_code(self, user: int, merged: Mapping[str, int]) -> None:
-        """Add the code of all tables and views that a role's merged statements may have used."""
-        level = max(merged.values())
-        if level not in self._merged_code_cache:
-            self._merged_code_cache[level] = self._find_code_up_to(level)
-        for context, words in self._merged_code_cache[level].items():
-            role = user if context.owner is None else context.owner
-            self._traces[role].add_words(context.privileges or merged, words)
-
-    def _find_code_up_to(self, level: int) -> Mapping[Context, set[str]]:
-        reached: dict[Context, set[str]] = defaultdict(set)
-        for (_schema, name), activity in self._code.activity.items():
-            if activity <= level:
-                for context, words in self._code.find_reached(get_keyword(name)).items():
-                    reached[context] |= words
-        return reached
+def widen_blind_spots(spots: Iterable[BlindSpot]) -> set[BlindSpot]:
+    """Return the blind spots that apply if the table statistics do not cover a role's statements."""
+    return {spot._replace(activity=UNCOUNTED) for spot in spots if spot not in FAILED_WRITES}

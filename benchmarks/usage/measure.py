@@ -36,6 +36,9 @@ SETTINGS = f"shared_preload_libraries = 'pg_stat_statements'\npg_stat_statements
 
 LOGINS = ("web", "bench", "backup", "monitor", "reports", "legacy")
 
+#: How clients report a missing privilege. Without USAGE, a schema in the search path is skipped.
+DENIALS = ("permission denied", "does not exist", "may lack SELECT privilege")
+
 
 class Privilege(NamedTuple):
     """One privilege of a login on one object."""
@@ -99,7 +102,7 @@ class Shop:
         if role not in self._clients:
             return True
         process = self._run(role, self._clients[role])
-        if process.returncode and not any(text in process.stderr for text in ("permission denied", "does not exist")):
+        if process.returncode and not any(text in process.stderr for text in DENIALS):
             raise RuntimeError(process.stderr)
         return process.returncode == 0
 

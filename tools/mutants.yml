@@ -738,6 +738,11 @@ summary/grouping.py:
     tests: tests/server/output/test_summary.py::test_objects_are_abbreviated_only_without_loss
 
 db/send.py:
+  - fault: The statement count in progress reports stays at zero while the server buffers its results
+    in: _run_pipeline
+    replace: if prompt
+    with: if False
+    tests: tests/server/output/test_progress.py::test_blocked_statement_is_reported_without_disturbing_json
   - fault: A run succeeds although the server warned that a GRANT had no effect
     in: run_plan
     replace: if warnings

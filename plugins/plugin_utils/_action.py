@@ -29,6 +29,7 @@ from ._console import show, show_verbose
 from ._controller.plans import RunCounter
 from ._controller.task import ControllerTask, Executor, Invocation, join_summaries
 from ._loading.file_reader import read_manifest_files
+from ._progress import ProgressPrinter, send_status
 
 try:
     from ansible.module_utils.secrets import register_secrets
@@ -62,7 +63,6 @@ class CollectionAction(ActionBase):  # type: ignore[misc]
         arguments = json.loads(json.dumps(self._resolve_files(arguments), default=_to_text))
 
         environment = self._get_environment()
-        executor = self._choose_executor(variables, environment, host)
         invocation = Invocation(
             arguments,
             check_mode=self.check_mode,
@@ -75,9 +75,14 @@ class CollectionAction(ActionBase):  # type: ignore[misc]
             playbook_run=self.playbook_run,
         )
         result: dict[str, Any] = {}
+        progress = ProgressPrinter(lambda line: show(invocation.label + line))
         try:
+            executor = self._choose_executor(variables, environment, host, progress.pipe)
+            if executor.is_local and not self._task.no_log:
+                progress.start()
             result = self.CONTROLLER(invocation).run(executor)
         finally:
+            progress.close()
             # Masking matters most after an exception, because Ansible prints it.
             if register_secrets is not None:
                 register_secrets(list(find_maskable_secrets(arguments, result)))
@@ -170,11 +175,13 @@ class CollectionAction(ActionBase):  # type: ignore[misc]
             return f'host "{self._task.delegate_to}" (delegated from "{host}")'
         return f'host "{host}"'
 
-    def _choose_executor(self, variables: dict[str, Any], environment: Mapping[str, str], host: str) -> Executor:
+    def _choose_executor(
+        self, variables: dict[str, Any], environment: Mapping[str, str], host: str, status_pipe: int
+    ) -> Executor:
         reason = self._find_reason_for_module(variables)
         if reason is None:
             show_verbose("The task runs on the controller", host)
-            return _WorkerExecutor(self.CONTROLLER.TASK, self._loader.get_basedir(), environment)
+            return _WorkerExecutor(self.CONTROLLER.TASK, self._loader.get_basedir(), environment, status_pipe)
         show_verbose(f"The task runs as a module ({reason})", host)
         return _ModuleExecutor(self, variables)
 
@@ -247,20 +254,32 @@ class _WorkerExecutor:
 
     is_local = True
 
-    def __init__(self, task: str, directory: str, environment: Mapping[str, str]) -> None:
+    def __init__(self, task: str, directory: str, environment: Mapping[str, str], status_pipe: int) -> None:
         self._task = task
+        self._status_pipe = status_pipe
         self._directory = directory
         # Relative entries would import from the playbook's directory.
         python_path = filter(os.path.isabs, environment.get("PYTHONPATH", "").split(os.pathsep))
         self._environment = {**environment, "PYTHONPATH": os.pathsep.join(python_path)}
 
     def execute(self, request: Request, undo_directory: str | None = None) -> Response:
-        message = {"task": self._task, "arguments": request.to_module_arguments(), "undo_directory": undo_directory}
+        message = {
+            "task": self._task,
+            "arguments": request.to_module_arguments(),
+            "undo_directory": undo_directory,
+            "status_pipe": self._status_pipe,
+        }
         command = [sys.executable, str(_WORKER), str(_COLLECTION)]
         with subprocess.Popen(
-            command, cwd=self._directory, env=self._environment, stdin=subprocess.PIPE, stdout=subprocess.PIPE
+            command,
+            cwd=self._directory,
+            env=self._environment,
+            stdin=subprocess.PIPE,
+            stdout=subprocess.PIPE,
+            pass_fds=[self._status_pipe],
         ) as worker:
             answer = _converse(worker, json.dumps(message))
+        send_status(self._status_pipe, "writing the result")
         if not answer:
             raise AnsibleActionFail(
                 f"the worker process exited with status {worker.returncode} and no result\n"

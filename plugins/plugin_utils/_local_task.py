@@ -17,11 +17,12 @@ import sys
 import threading
 
 from ..module_utils._engine.tasks import protocol
+from ._progress import keep_sending_status
 from ._rendering.output_directory import OutputDirectory
 
 
 def main() -> None:
-    """Read ``task``, ``arguments`` and ``undo_directory`` from the action plugin, and print the module's result."""
+    """Read ``task``, ``arguments``, ``undo_directory`` and ``status_pipe``, and print the module's result."""
     message = json.loads(sys.stdin.buffer.readline())
     threading.Thread(target=_watch_caller, daemon=True).start()
 
@@ -37,7 +38,9 @@ def main() -> None:
     if message["undo_directory"] is not None:
         undo_log = OutputDirectory(message["undo_directory"])
     request = protocol.Request.from_module_arguments(message["arguments"])
-    response = task_class(request, undo_log).run()
+    task = task_class(request, undo_log)
+    keep_sending_status(message["status_pipe"], task.journal.activity.describe)
+    response = task.run()
     print(json.dumps(response.to_module_result()), flush=True)
 
 

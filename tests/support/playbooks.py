@@ -107,5 +107,7 @@ def play(db: Database, directory: Path, playbook: str, *words: str) -> Played:
     connection = {"PGHOST": str(db.server.socket_directory), "PGPORT": str(db.server.port), "PGUSER": "postgres"}
     environment = {**_copy_environment(), **settings, **connection, "HOME": str(directory), "PWD": str(directory)}
     status, output = zygote.play((playbook, *words), directory, environment)
+    # On a busy machine, any task can take long enough to report its progress.
+    output = re.sub(r"(?m)^.* \(\d+ s elapsed\)\n", "", output)
     address = f"@{db.server.socket_directory}:{db.server.port}:"
     return Played(status, output.replace(address, f"@{ADDRESS}:").replace(db.name, SHOP))

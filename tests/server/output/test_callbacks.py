@@ -96,7 +96,7 @@ def test_unknown_callback_from_the_configuration_file_owns_stdout(db: Database, 
 
 @pytest.mark.slow(ci=False)
 def test_ad_hoc_command_follows_its_callback(db: Database, tmp_path: Path) -> None:
-    assert run(db, tmp_path, AD_HOC).stdout.startswith("Plan for")
+    assert "\nPlan for" in "\n" + run(db, tmp_path, AD_HOC).stdout
     assert len(run(db, tmp_path, f"{AD_HOC} --one-line").stdout.splitlines()) == 1
     settings = "ANSIBLE_LOAD_CALLBACK_PLUGINS=1 ANSIBLE_STDOUT_CALLBACK=ansible.posix.json"
     assert json.loads(run(db, tmp_path, f"{settings} {AD_HOC}").stdout)["stats"]["localhost"]["changed"] == 1

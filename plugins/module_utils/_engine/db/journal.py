@@ -11,6 +11,7 @@ from __future__ import annotations
 from ..common.problems import escape_invisible
 from ..common.redaction import Redactor
 from ..model.scripts import Script, UndoLog
+from .activity import Activity
 from .signals import Signals
 
 
@@ -24,6 +25,7 @@ class Journal:
     Attributes:
         redactor: As above.
         undo_log: As above.
+        activity: What the task is doing at this moment.
         signals: Decides when a signal may interrupt the task.
         warnings: The distinct warnings so far, with secrets masked.
         scripts: The plan scripts and undo scripts for ``output_dir``, in the order in which they were composed.
@@ -32,9 +34,14 @@ class Journal:
     def __init__(self, redactor: Redactor, undo_log: UndoLog) -> None:
         self.redactor = redactor
         self.undo_log = undo_log
+        self.activity = Activity()
         self.signals = Signals()
         self.warnings: list[str] = []
         self.scripts: list[Script] = []
+
+    def enter_database(self, name: str, phase: str) -> None:
+        """Name a database in progress reports, with secrets masked as in warnings."""
+        self.activity.enter_database(escape_invisible(self.redactor.mask_leaks(name)), phase)
 
     def warn(self, text: str) -> None:
         """Add a warning to the result, unless it is already there."""

@@ -73,8 +73,10 @@ def _describe_conflict(detail: str) -> str:
     return f"another session made a conflicting change: {detail}"
 
 
-def run_plan(connection: Connection, sql: Sequence[str], replaced: Mapping[str, str]) -> None:
-    """Run a plan's statements in one round trip. See ``send`` for ``replaced``.
+def run_plan(
+    connection: Connection, sql: Sequence[str], replaced: Mapping[str, str], on_done: Callable[[], None] | None = None
+) -> None:
+    """Run a plan's statements in one round trip. See ``send`` for ``replaced`` and ``on_done``.
 
     Raises:
         Failure: The server rejected a statement, or answered one with an unexpected warning.
@@ -93,7 +95,7 @@ def run_plan(connection: Connection, sql: Sequence[str], replaced: Mapping[str, 
             )
             warnings.append(warning)
 
-    send(connection, sql, plan=True, replaced=replaced, on_notice=record_warning)
+    send(connection, sql, plan=True, replaced=replaced, on_notice=record_warning, on_done=on_done)
     if warnings:
         raise _failure_from_warnings(warnings, sql)
 
@@ -135,6 +137,7 @@ def send(
     plan: bool = False,
     replaced: Mapping[str, str] | None = None,
     on_notice: Callable[[str, Any], None] = lambda _statement, _diagnostic: None,
+    on_done: Callable[[], None] | None = None,
 ) -> None:
     """Send statements in one round trip, and discard their results.
 
@@ -144,6 +147,7 @@ def send(
         plan: Whether they are a validated plan, for which more errors indicate a conflict with another session.
         replaced: The text to send instead of each statement whose secret is masked.
         on_notice: Called with the statement and the diagnostic for each notice or warning from the server.
+        on_done: Called as soon as each statement has succeeded.
 
     Raises:
         Failure: The server rejected a statement, and skipped the rest.
@@ -160,6 +164,8 @@ def send(
         first_error = first_error or error
         if first_error is None:
             completed += 1
+            if on_done is not None:
+                on_done()
 
     texts = _encode(sql, replaced or {})
     connection.add_notice_handler(forward_notice)
@@ -167,7 +173,7 @@ def send(
         if psycopg.Pipeline.is_supported():
             # If a signal ends the run, this cancels the running statement.
             with preserve_interruption():
-                connection.wait(_run_pipeline(connection, texts, record_result))
+                connection.wait(_run_pipeline(connection, texts, record_result, prompt=on_done is not None))
         else:
             for text in texts:
                 connection.cursor().execute(text)
@@ -191,7 +197,11 @@ def _encode(sql: Sequence[str], replaced: Mapping[str, str]) -> list[bytes]:
 
 
 def _run_pipeline(
-    connection: Connection, texts: Sequence[bytes], record_result: Callable[[psycopg.Error | None], None]
+    connection: Connection,
+    texts: Sequence[bytes],
+    record_result: Callable[[psycopg.Error | None], None],
+    *,
+    prompt: bool,
 ) -> Generator[Any, Any, None]:
     """Send statements in one round trip, as a generator for ``Connection.wait``.
 
@@ -202,6 +212,7 @@ def _run_pipeline(
         texts: The encoded statements.
         record_result: Called for each statement in turn, with its error or None. The statements that the server skips
             after an error get the same error.
+        prompt: Whether the server sends each result at once. Otherwise, it buffers hundreds of them.
 
     Raises:
         psycopg.Error: The connection was lost.
@@ -212,6 +223,8 @@ def _run_pipeline(
     pgconn.enter_pipeline_mode()
     for text in texts:
         pgconn.send_query_params(text, None)
+        if prompt:
+            pgconn.send_flush_request()
     pgconn.pipeline_sync()
     error: psycopg.Error | None = None
     done = False

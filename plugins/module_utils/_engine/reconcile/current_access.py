@@ -84,15 +84,17 @@ def read_current_access(
     Raises:
         Failure: The catalog could not be read, or a selected role or table does not exist.
     """
+    progress = Progress(db.journal.activity)
     store.probe()
     with db.read_only():
-        inspection = inspect_database(db, store, _CompareManifest(policy, cutoff), (), _OPTIONS, Progress())
+        inspection = inspect_database(db, store, _CompareManifest(policy, cutoff), (), _OPTIONS, progress)
         snapshot = add_unmanaged_objects(db.connection, inspection.snapshot, inspection.scope, ())
         db.journal.redactor.allow(lambda: list_names(snapshot))
         evidence = look_up_usage(db, store, inspection.records.status, inspection.snapshot)
     for warning in warn_about_unreadable_store(inspection.records.status, needed=False):
         db.warn(warning)
 
+    progress.start("explain")
     decision = _compare_with_manifest(db, inspection, snapshot)
     usage = UsageReport(evidence, snapshot)
     privileges: list[Explanation] = []

@@ -119,7 +119,7 @@ def _run_and_verify(
         raise concurrent_update("the dependencies of a retired role have changed")
 
     with watch_plan(other, current.server, all_changes):
-        run_plan(other.connection, sql, {})
+        run_plan(other.connection, sql, {}, other.journal.activity.count_statement)
     verify_reassigned_code(other.connection, changes, current)
     _check_nothing_remains(_read_dependencies(other, database, roles, policy), proposal.plan)
 

@@ -49,6 +49,7 @@ def reconcile(db: Database, store: Store, goal: Goal, options: Options, progress
     # Probing first means that a run without a store never has two open transactions, so one pooled connection suffices.
     store.probe()
     progress.start("begin")
+    progress.activity.expect_statements(0)
     db.journal.signals.resume()
 
     with db.transaction(read_only=options.mode is Mode.CHECK) as writable:

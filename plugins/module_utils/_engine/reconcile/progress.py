@@ -13,6 +13,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass, field
 
 from ..common.failure import Failure
+from ..db.activity import Activity
 from ..model.changes import Change
 from ..planner.diff.warnings import warn_about_drop_owned
 
@@ -22,6 +23,7 @@ class Progress:
     """The time spent so far, and the commits in other databases, which a retry does not undo.
 
     Attributes:
+        activity: Receives each phase, for progress reports.
         timings: The seconds spent in each finished phase.
         databases: The other databases in which REASSIGN OWNED and DROP OWNED are committed.
         changes: The changes committed there.
@@ -30,6 +32,7 @@ class Progress:
         planned_sql: The statements of the latest plan, preceded by ``sql``.
     """
 
+    activity: Activity = field(default_factory=Activity)
     timings: dict[str, float] = field(default_factory=dict)
     databases: list[str] = field(default_factory=list)
     changes: list[Change] = field(default_factory=list)
@@ -42,6 +45,7 @@ class Progress:
     def start(self, phase: str) -> None:
         """Finish the current phase and start another."""
         self.finish()
+        self.activity.phase = phase
         self._phase = phase
         self._phase_start = time.monotonic()
 

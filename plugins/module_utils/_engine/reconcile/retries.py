@@ -38,7 +38,7 @@ def reconcile_with_retries(db: Database, store: Store, goal: Goal, options: Opti
     Raises:
         Failure: The plan was rejected or failed. Nothing is committed, except as the failure itself reports.
     """
-    progress = Progress()
+    progress = Progress(db.journal.activity)
     try:
         outcome = _retry(db, store, goal, options, progress)
         _raise_if_rejected(outcome, options)
@@ -52,6 +52,7 @@ def reconcile_with_retries(db: Database, store: Store, goal: Goal, options: Opti
         # Even a bug must not hide the commits in other databases.
         raise progress.add_commits_to(internal_failure(bug, "")) from None
     progress.finish()
+    progress.activity.phase = "result"
     return replace(outcome, timings=progress.timings)
 
 
@@ -62,7 +63,7 @@ def preview_apply(db: Database, store: Store, goal: Goal, options: Options) -> O
         Failure: An apply would fail before its first statement.
     """
     options = replace(options, mode=Mode.CHECK, report=False)
-    outcome = _retry(db, store, goal, options, Progress())
+    outcome = _retry(db, store, goal, options, Progress(db.journal.activity))
     problems = outcome.findings.problems or tuple(check_primary(outcome) or check_approval(outcome, options))
     findings = replace(outcome.findings, errors=problems)
     _raise_if_rejected(replace(outcome, findings=findings), replace(options, mode=Mode.APPLY))

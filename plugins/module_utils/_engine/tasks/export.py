@@ -68,6 +68,7 @@ class ExportTask(Task):
 
         selection = Selection(params["schemas"], params["roles"], params["ignore_roles"] or ())
         _check_patterns(db, snapshot, selection)
+        self.journal.activity.phase = "export"
         exported = build_manifest(snapshot, extras, selection, redactor.leaks, records)
         verify_export(db.connection, exported.manifest)
 

@@ -109,7 +109,10 @@ class Task:
                 settings[name] = self.params[name]
         if self.params.get("standbys") is not None:
             settings["standbys"] = tuple(self.params["standbys"])
+        # Until it is accepted, login_db could be a connection string with a password.
+        self.journal.enter_database(database, "connect")
         db = Database.open(login, ConnectionSettings(self.request.check_mode, **settings), self.journal)
+        self.journal.enter_database(db.connection.info.dbname, "inspect")
         if self.params.get("plan_for") in (None, db.connection.info.user):
             return db
         return self._connect_as_reviewer(db)

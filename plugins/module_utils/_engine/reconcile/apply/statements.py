@@ -47,6 +47,7 @@ def apply_plan(db: Database, proposal: Proposal, outcome: Outcome, progress: Pro
     locks = count_locks(outcome.statements, changes, snapshot)
     lock_table = snapshot.server.lock_table
     progress.start("apply")
+    progress.activity.expect_statements(len(outcome.statements))
     password_statements = compose_password_statements(db.connection, proposal.plan, outcome.desired, snapshot)
 
     warnings = list(outcome.warnings)
@@ -64,7 +65,7 @@ def apply_plan(db: Database, proposal: Proposal, outcome: Outcome, progress: Pro
         stack.enter_context(explain_lock_exhaustion(locks, None, lock_table))
         stack.enter_context(explain_acl_overflow(changes, snapshot))
         stack.enter_context(watch_plan(db, snapshot.server, changes))
-        run_plan(db.connection, sql_by_database[None], password_statements)
+        run_plan(db.connection, sql_by_database[None], password_statements, progress.activity.count_statement)
     verify_reassigned_code(db.connection, changes, snapshot)
     return replace(outcome, warnings=tuple(warnings))
 

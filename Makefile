@@ -14,7 +14,7 @@ export BENCH_PG BENCH_SIZES BENCH_ROUNDS BENCH_TOOLS
 comma = ,
 
 .PHONY: help test test-all lint units sanity playbooks server-tests generate mutants faults load fuzz bench bench-usage docs build \
-	dev servers demo demo-server update-tools clean
+	dev servers demo demo-server screenshot update-tools clean
 
 help:
 	@echo "make test          run everything that CI runs, in about 20 minutes on two cores (JOBS=2)"
@@ -27,6 +27,7 @@ help:
 	@echo "make docs          build the documentation in .build/docs/html"
 	@echo "make demo          run the demo on a throwaway PostgreSQL 18 server"
 	@echo "make demo-server   start the demo database and leave it running"
+	@echo "make screenshot    generate docs/report.png from the demo"
 	@echo "make build         build the collection's archive in .build/dist"
 	@echo "make update-tools  update tools/locks to the newest releases"
 	@echo "make clean         remove .build"
@@ -90,6 +91,10 @@ update-tools:
 demo demo-server:
 	@$(NOX) -s demo
 	@PATH="$$(cd .build/venvs/demo/bin && pwd -P):$$PATH" demo/run $(if $(filter demo-server,$@),server)
+
+screenshot:
+	@$(NOX) -s demo
+	@.build/venvs/demo/bin/python -B tools/screenshot.py
 
 clean:
 	rm -rf .build/* .build

@@ -65,13 +65,13 @@ class Shop:
 
     def create(self) -> None:
         """Create the database and load database.sql into it."""
-        self._run_psql(f"CREATE DATABASE {DATABASE}", "--dbname=postgres")
+        self.run_psql(f"CREATE DATABASE {DATABASE}", "--dbname=postgres")
         script = (DEMO_DIR / "database.sql").read_text(encoding="utf-8")
-        self._run_psql(script)
+        self.run_psql(script)
 
     def fetch_privileges(self, role: str) -> set[str]:
         """Return the privileges granted directly to a role, such as "SELECT on orders.customers"."""
-        output = self._run_psql(PRIVILEGES_QUERY, f"--set=role={role}")
+        output = self.run_psql(PRIVILEGES_QUERY, f"--set=role={role}")
         return set(output.splitlines())
 
     def run_playbook(self, *arguments: str) -> PlaybookResult:
@@ -105,7 +105,7 @@ class Shop:
             raise DemoError(f"ansible-playbook exited with status {process.returncode}")
         return _parse_output(output)
 
-    def _run_psql(self, script: str, *options: str) -> str:
+    def run_psql(self, script: str, *options: str) -> str:
         """Run an SQL script, and return the rows that it prints."""
         command = [str(self.psql), *PSQL_OPTIONS, *options]
         process = subprocess.run(

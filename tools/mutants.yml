@@ -899,6 +899,34 @@ export/roles.py:
     with: ''
     tests: tests/unit/plugins/module_utils/_engine/export/test_export_manifest.py::test_comment_containing_a_verifier_is_omitted
 
+result/report/logins.py:
+  - fault: The review lists logins that cannot connect
+    in: find_connecting_logins
+    replace: ' & access.find_connecting()'
+    with: ''
+    tests: tests/server/output/test_review_files.py::test_review_of_an_ordinary_admin_lists_logins_that_connect_through_a_group
+
+result/report/review.py:
+  - fault: The review after an apply shows the memberships from before it
+    in: list_review_rows
+    replace: access = overview.after
+    with: access = overview.before
+    tests: tests/server/output/test_review_files.py::test_review_matches_the_server_before_and_after_an_apply
+
+explain/stock.py:
+  - fault: The review hides a grant to PUBLIC on a system catalog
+    in: StockFilter._is_stock
+    replace: return InitialPrivilege(catalog, item.oid, column, grantee, held.privilege) in self._initial
+    with: return True
+    tests: tests/server/output/test_review_files.py::test_only_differences_from_a_new_database_are_listed_for_built_in_objects
+
+plugin_utils/_rendering/html/search.py:
+  - fault: A name ends the script element that holds the report's data
+    in: format_search_data
+    replace: .translate(_ESCAPES)
+    with: ''
+    tests: tests/unit/plugins/plugin_utils/_rendering/test_html_report.py::test_names_are_never_interpreted_as_markup
+
 plugin_utils/_rendering/templating.py:
   - fault: A role name runs as a script in the HTML report
     in: _create_environment

@@ -29,8 +29,16 @@ def pages(tmp_path_factory: pytest.TempPathFactory) -> dict[str, Path]:
     """Write the report of each sample, and return their paths."""
     directory = tmp_path_factory.mktemp("pages")
     paths = {}
-    for sample in (reports.shop, reports.hostile, reports.large, reports.chain):
+    for sample in (reports.shop, reports.hostile, reports.medium, reports.chain):
         path = directory / f"{sample.__name__}.html"
-        path.write_text(render_html(sample()), encoding="utf-8")
+        path.write_text(render_html(sample(), "db1"), encoding="utf-8")
         paths[sample.__name__] = path
     return paths
+
+
+@pytest.fixture(scope="session")
+def large_page(tmp_path_factory: pytest.TempPathFactory) -> Path:
+    """Write a report with 5,000 logins, and return its path."""
+    path = tmp_path_factory.mktemp("pages") / "large.html"
+    path.write_text(render_html(reports.large(), "db1"), encoding="utf-8")
+    return path

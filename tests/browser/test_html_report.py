@@ -9,13 +9,15 @@ If ``SCREENSHOTS`` names a directory, the tests save screenshots there.
 
 from __future__ import annotations
 
-import json
 import os
+import re
 from pathlib import Path
 
 import pytest
 
 from tests.support.browser import Chromium, Tab
+from tests.support.report_page import expand, read_answer, read_text, search
+from tests.support.unit import reports
 
 NARROW, MIDDLE, WIDE = 360, 768, 1600
 
@@ -75,6 +77,7 @@ def test_report_fits_and_is_readable(
     chromium: Chromium, pages: dict[str, Path], name: str, width: int, dark: bool
 ) -> None:
     tab = Tab(chromium, pages[name], width=width, dark=dark, touch=width == NARROW)
+    assert search(tab, "sales.invoices" if name == "shop" else f"{reports.MARKUP}.{reports.MARKUP}")
     _save_screenshot(tab, f"{name}-{width}-{'dark' if dark else 'light'}")
     for _state in range(2):
         assert (
@@ -100,7 +103,7 @@ def _save_screenshot(tab: Tab, name: str) -> None:
 
 def test_hostile_names_cannot_run_scripts_or_send_requests(chromium: Chromium, pages: dict[str, Path]) -> None:
     tab = Tab(chromium, pages["hostile"])
-    assert tab.evaluate("document.scripts.length") == 1
+    assert tab.evaluate("[...document.scripts].map((item) => item.type)") == ["application/json", ""]
     assert tab.evaluate("document.querySelector('h1 bdi').textContent") == "<script>alert(1)</script>"
     # Even injected code could not run or send requests.
     assert tab.evaluate("fetch('https://example.com/').then(() => 'sent', () => 'refused')") == "refused"
@@ -109,131 +112,79 @@ def test_hostile_names_cannot_run_scripts_or_send_requests(chromium: Chromium, p
     assert not [url for url in tab.list_requests() if not url.startswith("file:")]
 
 
-def test_filter_shows_matching_roles(chromium: Chromium, pages: dict[str, Path]) -> None:
+def test_search_for_a_table_says_who_can_read_it_and_why(chromium: Chromium, pages: dict[str, Path]) -> None:
     tab = Tab(chromium, pages["shop"])
-    tab.evaluate("document.getElementById('filter').focus()")
-    tab.type("READER")
-    shown = "[...document.querySelectorAll('.role')].filter((item) => item.checkVisibility()).map((item) => item.dataset.name)"
-    assert tab.evaluate(shown) == ["audit_reader", "inventory_reader", "sales_reader"]
-    rows = "[...document.querySelectorAll('.matrix tbody tr')].filter((item) => item.checkVisibility()).length"
-    assert tab.evaluate(rows) == 3
-    assert tab.evaluate("document.getElementById('filtered').textContent") == "3 of 18 roles"
-    # A link to a hidden role shows it.
-    tab.evaluate("location.hash = document.querySelector('.role[data-name=anna]').id; 1")
-    tab.evaluate("new Promise((done) => setTimeout(done, 50))")
-    assert tab.evaluate("document.querySelector('.role[data-name=anna]').open") is True
-    assert len(tab.evaluate(shown)) == 19
+    rows = search(tab, "Invoices")
+    assert read_text(tab, "#answer h3") == "Table sales.invoices"
+    verdict = (
+        "4 logins can read it, and 3 can write to it. After the plan, 5 logins can read it, and 4 can write to it."
+    )
+    assert read_text(tab, ".verdict") == verdict
+    (anna,) = [row for row in rows if row.subject == "anna"]
+    assert anna.access == "ReadWrite+ will gain SELECT, INSERT, UPDATE, DELETE"
+    assert anna.why.startswith("Member of sales_team \u2192 sales_editor") and "profiles.editor.grants[1]" in anna.why
+    assert (anna.until, anna.usage) == ("No expiry", "Not granted yet")
+    sources = {(row.subject, row.why.partition(" Membership")[0].partition(" Grant:")[0]) for row in rows}
+    assert sources >= {
+        ("dashboard", "Member of pg_read_all_data, a predefined role"),
+        ("intern_2019", "Member of shop_owner, which owns it"),
+        ("pgloader_pg", "Granted directly"),
+        ("postgres", "Is a superuser"),
+    }
+    assert "carla" not in {row.subject for row in rows}
     assert tab.read_console() == []
 
 
-#: Types a string into the filter.
-FILTER = """
-((text) => {{
-  const box = document.getElementById("filter");
-  box.value = text;
-  box.dispatchEvent(new Event("input"));
-  return document.getElementById("filtered").textContent;
-}})({text})
-"""
+def test_links_lead_from_a_match_to_a_table_to_a_login(chromium: Chromium, pages: dict[str, Path]) -> None:
+    def click(scope: str, text: str) -> None:
+        link = f"[...document.querySelectorAll('{scope} a')].find((item) => item.textContent.startsWith('{text}'))"
+        changed = "addEventListener('hashchange', () => done(), {once: true})"
+        tab.evaluate(f"new Promise((done) => {{ {changed}; {link}.click(); }})")
+
+    tab = Tab(chromium, pages["shop"])
+    assert search(tab, "inventory.") == [] and read_text(tab, "#match-count") == "3 results"
+    click("#matches", "inventory.stock")
+    assert read_text(tab, "#answer h3") == "Table inventory.stock"
+    click("#answer", "ben")
+    assert read_text(tab, "#answer h3") == "Login ben"
+    writes = [row for row in read_answer(tab) if "inventory.stock" in row.subject and "Write" in row.access]
+    assert writes and all("After SET ROLE stock_team" in row.why for row in writes)
+    click(".matrix", "dashboard")
+    assert read_text(tab, "#answer h3") == "Login dashboard"
+    assert 0 <= tab.evaluate("document.getElementById('answer').getBoundingClientRect().top") < 300
 
 
-def filter_roles(tab: Tab, text: str) -> str:
-    count: str = tab.evaluate(FILTER.format(text=json.dumps(text)))
-    return count
-
-
-@pytest.mark.parametrize(
-    ("text", "matches"),
-    [(".*", 0), ("[a-z", 0), ("\\", 2), ("<SCRIPT>", 1), ("\"'`&amp;", 1), (" ", 9), ("\U0001f468", 1), ("\u05e7", 1)],
-)
-def test_filter_matches_text_literally(chromium: Chromium, pages: dict[str, Path], text: str, matches: int) -> None:
+@pytest.mark.parametrize("name", [name for name in reports.HOSTILE if name.isprintable()])
+def test_search_treats_hostile_names_as_text(chromium: Chromium, pages: dict[str, Path], name: str) -> None:
     tab = Tab(chromium, pages["hostile"])
-    roles = "[...document.querySelectorAll('.role:not([data-name=public])')].filter((item) => item.checkVisibility()).length"
-    total = tab.evaluate(roles)
-    count = filter_roles(tab, text)
-    assert tab.evaluate(roles) == (matches if text.strip() else total)
-    assert count == (f"{matches} of {total} roles" if text.strip() else "")
-    assert filter_roles(tab, "") == "" and tab.evaluate(roles) == total
+    rows = search(tab, f"{name[:60]}.{name}")
+    assert any(row.subject == f"{name} <b>{name}</b>" and row.why == "Owns it" for row in rows), rows
+    assert tab.evaluate("document.querySelectorAll('#answer :is(script, th b, style, title)').length") == 0
+    assert search(tab, ".*") == [] and read_text(tab, "#match-count") == "0 results"
     assert tab.read_console() == []
-
-
-def test_filter_applies_to_every_list(chromium: Chromium, pages: dict[str, Path]) -> None:
-    tab = Tab(chromium, pages["shop"])
-    tab.evaluate(OPEN_ALL)
-    filter_roles(tab, "anna")
-    seen = "[...document.querySelectorAll({0})].filter((item) => item.checkVisibility()).map((item) => item.querySelector('bdi').textContent)"
-    lines = "[...document.querySelectorAll('.changes li')].filter((item) => item.checkVisibility()).map((item) => item.textContent)"
-    shown = tab.evaluate(lines)
-    assert shown and all("anna" in line for line in shown), shown
-    assert tab.evaluate(seen.format("'[aria-label=\"Membership table\"] tbody tr'")) == ["anna"]
-    # Lists of other roles are hidden.
-    assert (
-        tab.evaluate("document.querySelector('[aria-label^=\"Undeclared privileges of pgloader\"]').checkVisibility()")
-        is False
-    )
-    tab.evaluate("document.getElementById('roles').scrollIntoView(); 1")
-    top = tab.evaluate("document.getElementById('filter').getBoundingClientRect().top")
-    assert 0 <= top < 40
-    assert tab.evaluate(
-        "document.getElementById('roles').getBoundingClientRect().top >= document.querySelector('.filter').getBoundingClientRect().bottom"
-    )
-    filter_roles(tab, "no such role")
-    assert tab.evaluate(lines) == [] and tab.evaluate("document.getElementById('filtered').textContent").startswith(
-        "0 of "
-    )
 
 
 LIT = """
 [...document.querySelectorAll(".graph [data-node]")].filter((item) => getComputedStyle(item).opacity === "1")
-  .map((item) => item.dataset.names)
+  .map((item) => item.querySelector("title").textContent)
 """
 
 
-def test_graph_highlights_the_memberships_of_the_filtered_role(chromium: Chromium, pages: dict[str, Path]) -> None:
+def test_graph_highlights_the_memberships_of_a_role(chromium: Chromium, pages: dict[str, Path]) -> None:
     tab = Tab(chromium, pages["shop"])
     all_roles = tab.evaluate(LIT)
     assert len(all_roles) == 13
-    filter_roles(tab, "stock_team")
-    # Its groups and members are highlighted, but not their other memberships.
-    assert sorted(tab.evaluate(LIT)) == ["ben", "carla", "inventory_editor", "stock_team"]
-    filter_roles(tab, "")
-    assert tab.evaluate(LIT) == all_roles
-    # Hover and keyboard focus have the same effect while they last.
-    box = "document.querySelector('.graph [data-names=anna]').getBoundingClientRect()"
+    node = "[...document.querySelectorAll('.graph a')].find((item) => item.querySelector('title').textContent == '{}')"
+    box = f"{node.format('anna')}.getBoundingClientRect()"
     tab.evaluate("document.querySelector('.graph').scrollIntoView({block: 'center'}); 1")
     x, y = (tab.evaluate(f"(({box}).{side} + 20)") for side in ("left", "top"))
     tab.call("Input.dispatchMouseEvent", type="mouseMoved", x=x, y=y)
     assert sorted(tab.evaluate(LIT)) == ["anna", "inventory_reader", "sales_editor", "sales_team"]
     tab.call("Input.dispatchMouseEvent", type="mouseMoved", x=2, y=2)
     assert tab.evaluate(LIT) == all_roles
-    tab.evaluate("document.querySelector('.graph a[data-names=carla]').focus(); 1")
-    assert sorted(tab.evaluate(LIT)) == ["carla", "inventory_editor", "stock_team"]
-
-
-def test_graph_scrolls_to_the_filtered_role(chromium: Chromium, pages: dict[str, Path]) -> None:
-    tab = Tab(chromium, pages["chain"], width=NARROW, height=500)
-    filter_roles(tab, "level_7")
-    inside = """
-    (() => {
-      const place = document.querySelector("[data-names=level_7]").getBoundingClientRect();
-      const around = document.querySelector("[aria-label='Membership graph']").getBoundingClientRect();
-      return place.left >= around.left && place.right <= around.right && place.bottom <= around.bottom;
-    })()
-    """
-    assert tab.evaluate(inside) is True
-    assert tab.evaluate("document.documentElement.scrollTop") == 0
-
-
-@pytest.mark.parametrize(("width", "grown"), [(WIDE, 100), (NARROW, 100), (NARROW, 200)])
-def test_link_target_is_not_behind_the_filter(
-    chromium: Chromium, pages: dict[str, Path], width: int, grown: int
-) -> None:
-    tab = Tab(chromium, pages["shop"], width=width)
-    tab.evaluate(f"document.documentElement.style.fontSize = '{grown}%'; 1")
-    filter_roles(tab, "anna")
-    tab.evaluate("document.querySelector('a[href=\"#roles\"]').click(); 1")
-    head = tab.evaluate("document.getElementById('roles').getBoundingClientRect().top")
-    assert head >= tab.evaluate("document.querySelector('.filter').getBoundingClientRect().bottom")
+    # Its groups and members are highlighted, but not their other memberships.
+    tab.evaluate(f"{node.format('stock_team')}.focus(); 1")
+    assert sorted(tab.evaluate(LIT)) == ["ben", "carla", "inventory_editor", "stock_team"]
 
 
 @pytest.mark.parametrize("name", ["shop", "hostile", "chain"])
@@ -263,7 +214,7 @@ def test_text_scales_with_the_browser_font_size(chromium: Chromium, pages: dict[
     tab = Tab(chromium, pages["shop"])
     tab.evaluate(OPEN_ALL)
     sizes = (
-        "Object.fromEntries(['body', '.small', 'h2', '.tiles b', 'td', 'code', '.tag'].map((name) =>"
+        "Object.fromEntries(['body', '.small', 'h2', '.facts dd', 'td', 'code', '.tag'].map((name) =>"
         " [name, parseFloat(getComputedStyle(document.querySelector(name)).fontSize)]))"
     )
     usual = tab.evaluate(sizes)
@@ -295,7 +246,7 @@ def test_graph_uses_only_system_colors_if_forced(chromium: Chromium, pages: dict
 def test_keyboard_reaches_everything(chromium: Chromium, pages: dict[str, Path]) -> None:
     tab = Tab(chromium, pages["shop"])
     seen = []
-    for _step in range(60):
+    for _step in range(120):
         tab.press("Tab", 9)
         seen.append(
             tab.evaluate(
@@ -304,7 +255,7 @@ def test_keyboard_reaches_everything(chromium: Chromium, pages: dict[str, Path])
         )
         if seen[-1] == "SUMMARY" and "scroll" in seen:
             break
-    assert seen[0] == "skip" and "filter" in seen and "scroll" in seen and seen[-1] == "SUMMARY"
+    assert seen[0] == "skip" and "query" in seen and "scroll" in seen and seen[-1] == "SUMMARY"
     outline = "getComputedStyle(document.activeElement).outlineStyle"
     assert tab.evaluate(outline) == "solid"
     tab.press("Enter", 13)
@@ -314,45 +265,76 @@ def test_keyboard_reaches_everything(chromium: Chromium, pages: dict[str, Path])
 
 def test_report_is_complete_without_scripts(chromium: Chromium, pages: dict[str, Path]) -> None:
     tab = Tab(chromium, pages["shop"], scripts=False)
-    # The filter needs scripts, so it is hidden. The browser still evaluates our expressions.
-    assert tab.evaluate("document.querySelector('.filter').checkVisibility()") is False
-    assert tab.evaluate("[...document.querySelectorAll('.role')].every((item) => item.checkVisibility())") is True
-    assert tab.evaluate("document.querySelectorAll('.role').length") == 19
+    # The search needs scripts, so it is hidden. The browser still evaluates our expressions.
+    assert tab.evaluate("document.getElementById('query').checkVisibility()") is False
+    assert "The search needs JavaScript" in read_text(tab, "section")
+    tab.evaluate(OPEN_ALL)
+    tab.evaluate("document.getElementById('privileges').scrollIntoView()")
+    tab.call("Page.captureScreenshot")  # Parts that are off the screen are laid out only when a frame is drawn.
+    assert "Logins: anna, app, ben" in read_text(tab, "[aria-labelledby=privileges]")
 
 
-def test_all_sections_are_expanded_in_print(chromium: Chromium, pages: dict[str, Path]) -> None:
-    tab = Tab(chromium, pages["shop"], dark=True)
-    assert tab.evaluate("document.querySelectorAll('details[open]').length") == 0
-    tab.evaluate(
-        "addEventListener('beforeprint', () => { window.opened = document.querySelectorAll('details[open]').length; }); 1"
-    )
-    assert tab.print_page().startswith(b"%PDF")
-    assert tab.evaluate("window.opened === document.querySelectorAll('details').length && window.opened > 19") is True
-    assert tab.evaluate("document.querySelectorAll('details[open]').length") == 0
+#: Counts the rows and list items that are hidden, and the elements that extend beyond the page or their container.
+UNPRINTED = """
+[...document.querySelectorAll("main :is(tr, li, td, code, bdi, .scroll)")].filter((item) => !item.closest("form")).filter((item) =>
+  !item.checkVisibility() || item.getBoundingClientRect().right > innerWidth + 0.5
+  || (item.matches("td, .scroll") && item.scrollWidth > item.clientWidth + 1)
+).map((item) => item.outerHTML.slice(0, 100))
+"""
+
+#: The printable width of A4 in portrait orientation, in CSS pixels.
+PAPER = 703
+
+
+@pytest.mark.parametrize("scripts", [True, False])
+@pytest.mark.parametrize("name", ["shop", "hostile", "medium"])
+def test_nothing_is_collapsed_or_clipped_on_paper(
+    chromium: Chromium, pages: dict[str, Path], name: str, scripts: bool
+) -> None:
+    tab = Tab(chromium, pages[name], width=PAPER, dark=True, scripts=scripts, scrollbars=False)
+    if scripts:
+        search(tab, {"shop": "ben", "hostile": reports.LONGEST, "medium": "schema_000.table_00"}[name])
+        tab.evaluate("dispatchEvent(new Event('beforeprint'))")
+    assert tab.evaluate(UNPRINTED) != [] or scripts
     tab.call("Emulation.setEmulatedMedia", media="print", features=[{"name": "prefers-color-scheme", "value": "dark"}])
+    assert tab.evaluate(UNPRINTED) == []
     assert tab.evaluate("getComputedStyle(document.body).backgroundColor") == "rgb(255, 255, 255)"
-    assert tab.evaluate("getComputedStyle(document.body).color") == "rgb(0, 0, 0)"
+    assert tab.evaluate(CONTRAST)["poor"] == []
+    # No name is squeezed into a column of single letters.
+    assert tab.evaluate("Math.min(...[...document.querySelectorAll('tbody th')].map((item) => item.offsetWidth))") > 100
+    if scripts and name == "medium":
+        assert len(read_answer(tab)) == 62
 
 
-def test_all_sections_are_expanded_in_print_without_scripts(chromium: Chromium, pages: dict[str, Path]) -> None:
-    tab = Tab(chromium, pages["shop"], width=1040, scripts=False)
-    height = "document.querySelector('.plan').closest('details').getBoundingClientRect().height"
-    assert tab.evaluate(height) < 100
-    tab.call("Emulation.setEmulatedMedia", media="print")
-    assert tab.evaluate(height) > 1000
-    for name in ("shop", "large"):
-        # A4 in landscape. Browsers scale down pages that are a little wider, and cut off much wider ones.
-        tab = Tab(chromium, pages[name], width=1040, scripts=False)
-        tab.call("Emulation.setEmulatedMedia", media="print")
-        widest = tab.evaluate(
-            "Math.max(...[...document.querySelectorAll('table')].map((item) => item.getBoundingClientRect().right))"
-        )
-        assert 900 < widest < 1300, name
-        # No name is squeezed into a column of single letters.
-        heads = tab.evaluate(
-            "Math.min(...[...document.querySelectorAll('tbody th')].map((item) => item.getBoundingClientRect().width))"
-        )
-        assert heads > 100, name
+def count_pages(pdf: bytes) -> int:
+    return len(re.findall(rb"/Type /Page\b", pdf))
+
+
+def test_pdf_has_the_whole_report_or_only_the_answer(chromium: Chromium, pages: dict[str, Path]) -> None:
+    tab = Tab(chromium, pages["shop"])
+    search(tab, "audit.log")
+    collapsed = "document.querySelectorAll('details:not([open])').length"
+    before = tab.evaluate(collapsed)
+    whole = count_pages(tab.print_page())
+    assert tab.evaluate(collapsed) == before > 0
+    tab.evaluate("window.print = () => {}; document.querySelector('.print-answer').click()")
+    assert count_pages(tab.print_page()) <= 2 < whole
+    tab.evaluate(OPEN_ALL)
+    assert count_pages(tab.print_page()) == whole
+
+
+def test_every_list_expands(chromium: Chromium, pages: dict[str, Path]) -> None:
+    tab = Tab(chromium, pages["medium"])
+    logins = "[...document.querySelectorAll('[aria-label=\"Login table\"] tbody tr')].filter((row) => row.checkVisibility()).length"
+    assert tab.evaluate(logins) == 25
+    assert len(search(tab, "schema_000.table_00")) == 25
+    expand(tab)
+    assert tab.evaluate(logins) == len(read_answer(tab)) == 62
+
+    (row, *_others) = search(tab, "legacy")
+    assert "table_11" not in row.subject and "Show all 12" in row.subject
+    expand(tab, "#answer")
+    assert all(f"schema_000.table_{number:02}" in read_answer(tab)[0].subject for number in range(12))
 
 
 def test_regions_and_controls_have_accessible_names(chromium: Chromium, pages: dict[str, Path]) -> None:
@@ -362,36 +344,32 @@ def test_regions_and_controls_have_accessible_names(chromium: Chromium, pages: d
     names = {(node["role"]["value"], node.get("name", {}).get("value")) for node in nodes if not node["ignored"]}
     assert ("region", "Membership graph") in names and ("region", "Access matrix") in names
     assert any(name == "Groups and their members" for _role, name in names)
-    assert ("searchbox", "Filter by role") in names
+    assert any(role == "searchbox" and name.startswith("Search for a table or a login") for role, name in names)
     heads = {name for role, name in names if role in ("columnheader", "rowheader")}
     assert {"anna", "sales"} <= heads
     nameless = [role for role, name in names if role in ("link", "button", "searchbox", "region") and not name]
     assert nameless == []
 
 
-def read_busy_seconds(tab: Tab) -> float:
-    """Return the page's CPU time in seconds."""
-    seconds: float = next(
-        item["value"] for item in tab.call("Performance.getMetrics")["metrics"] if item["name"] == "TaskDuration"
-    )
-    return seconds
-
-
 @pytest.mark.parametrize("width", [NARROW, WIDE])
-def test_large_report_stays_usable(chromium: Chromium, pages: dict[str, Path], width: int) -> None:
-    assert pages["large"].stat().st_size < 10_000_000
-    tab = Tab(chromium, pages["shop"], width=width)
-    # Measure the page's own CPU time, so that other load on the machine has no effect.
-    tab.call("Performance.enable", timeDomain="threadTicks")
-    before = read_busy_seconds(tab)
-    tab.visit(pages["large"])
-    assert tab.evaluate("document.querySelectorAll('.role').length") == 305
-    assert read_busy_seconds(tab) - before < 8
+def test_report_with_5000_logins_stays_usable(chromium: Chromium, large_page: Path, width: int) -> None:
+    """The browser's work is proportional to the file's size and to the number of elements that it must lay out."""
+    laid_out = "[...document.querySelectorAll('body *')].filter((item) => item.checkVisibility()).length"
+    assert large_page.stat().st_size < 8_000_000
+    tab = Tab(chromium, large_page, width=width)
+    assert tab.evaluate("document.querySelector('.graph')") is None
+    assert len(search(tab, "schema_000.table_03")) == 25
+    assert read_text(tab, ".verdict") == "5,002 logins can read it, and 2 can write to it."
+    assert tab.evaluate(laid_out) < 3_000
     _save_screenshot(tab, f"large-{width}")
     assert tab.evaluate("document.documentElement.scrollWidth") == width
-    before = read_busy_seconds(tab)
-    filter_roles(tab, "user_01")
-    tab.evaluate("document.body.offsetHeight")
-    assert read_busy_seconds(tab) - before < 2
-    assert tab.evaluate("document.getElementById('filtered').textContent") == "10 of 304 roles"
+
+    tab.evaluate("document.querySelector('#answer .filter').focus()")
+    tab.type("user_4999")
+    assert [row.subject for row in read_answer(tab)] == ["user_4999"]
+    assert {row.why.split()[2] for row in search(tab, "user_0207") if "Read" in row.access} == {
+        "employees",
+        "team_02",
+        "team_07",
+    }
     assert tab.read_console() == []

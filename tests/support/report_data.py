@@ -16,6 +16,7 @@ from typing import TYPE_CHECKING, Any
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.explain.items import build_items
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.explain.questions import explain_access
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.reconcile.validate import assessment
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.tasks import reconcile
 from ansible_collections.pg_access.reconcile.plugins.plugin_utils._rendering import reports
 
 from tests.support.output_files import OutputFiles
@@ -26,13 +27,29 @@ if TYPE_CHECKING:
 
 
 def _write_data_instead_of_html() -> None:
-    reports.render_html = json.dumps  # type: ignore[attr-defined, assignment]
+    reports.render_html = lambda report, _host: json.dumps(report)  # type: ignore[attr-defined, assignment]
+
+
+def _break_report(database: str) -> None:
+    build_report = reconcile.build_report  # type: ignore[attr-defined]
+
+    def build_or_fail(outcome: Any, *arguments: Any, **options: Any) -> Any:
+        if outcome.server.database == database:
+            raise KeyError(database)
+        return build_report(outcome, *arguments, **options)
+
+    reconcile.build_report = build_or_fail  # type: ignore[attr-defined, assignment]
+
+
+def break_report_of(database: str) -> Callable[[], None]:
+    """Return a patch that adds a bug to the collection of one database's report data."""
+    return partial(_break_report, database)
 
 
 def reconcile_with_report(
     db: Database, directory: Path, manifest: Any, **options: Any
 ) -> tuple[Result, dict[str, Any]]:
-    """Run the module with ``output_dir``, and return its result and the data for the HTML report."""
+    """Run the module with ``output_dir``, and return its result and the data for its reports."""
     result = db.reconcile(manifest, output_dir=str(directory), patch=_write_data_instead_of_html, **options)
     assert not result.failed, result
     return result, json.loads(OutputFiles(directory, db.name).get(".html").read_text(encoding="utf-8"))
@@ -41,13 +58,13 @@ def reconcile_with_report(
 def _write_explanations(roles: Sequence[str], path: Path) -> None:
     build_overview = assessment.build_overview  # type: ignore[attr-defined]
 
-    def write_and_build(desired: Any, access: Any, decision: Any, lookups: Any) -> Any:
+    def write_and_build(state: Any, access: Any, decision: Any, lookups: Any, initial: Any) -> Any:
         explanations = explain_access(roles, None, access.before.state, decision, lookups)
         items = build_items(explanations, brief=False)
         for item, explanation in zip(items, explanations, strict=True):
             item["plan"] = explanation.held.plan
         path.write_text(json.dumps(items), encoding="utf-8")
-        return build_overview(desired, access, decision, lookups)
+        return build_overview(state, access, decision, lookups, initial)
 
     assessment.build_overview = write_and_build  # type: ignore[attr-defined, assignment]
 
@@ -55,8 +72,8 @@ def _write_explanations(roles: Sequence[str], path: Path) -> None:
 def explain_plan(run: Callable[..., Result], roles: Sequence[str], *arguments: Any, **options: Any) -> Result:
     """Run pg_role_reconcile, and add the explanations behind its report to the result as ``privileges``.
 
-    The report shortens lists of objects, and leaves it to the reader to follow membership chains. These items are
-    complete, like those of pg_access_info, and also have the key ``plan``.
+    The report's data leaves it to the browser to follow membership chains. These items include
+    them, like those of pg_access_info, and also have the key ``plan``.
     """
     with tempfile.TemporaryDirectory() as directory:
         path = Path(directory, "explanations.json")

@@ -196,6 +196,8 @@ def test_error_codes() -> None:
         "no_policy",
         "all",
         "some",
+        "other",
+        "superuser",
         "set_role",
         "public",
         "pg_signal_backend",

@@ -23,7 +23,7 @@ from ...module_utils._engine.tasks.protocol import Output, ReportData, Request, 
 from ...module_utils._engine.tasks.specs.reconcile import RECONCILE_OPTIONS
 from .._loading.compile import compile_policies
 from .._rendering.output_directory import OutputDirectory
-from .._rendering.reports import write_reports
+from .._rendering.reports import WrittenReports, write_reports
 from .plans import number_name
 from .task import ControllerTask, Executor, join_summaries
 from .undo_handshake import apply_with_undo_scripts
@@ -97,19 +97,21 @@ class ReconcileController(ControllerTask):
                 directory.write_script(script)
         # The undo script of every plan that may have been committed is now on disk, so any other one is obsolete.
         directory.discard_provisional(output.scripts)
+        bugs = []
         for report in output.reports:
-            self._write_report(result, report, directory)
+            name = self._name_files(report.database, directory)
+            written = write_reports(directory.path, name, report.content, self.invocation.host)
+            self._announce(result, report, written)
+            bugs += written.bugs
+        if bugs:
+            raise bugs[0]
 
     def _name_files(self, database: str, directory: OutputDirectory) -> str:
         """Return the name of a database's files, with a number if another server's database has the same name."""
         number = self.invocation.number_server(os.path.join(directory.path, database), database)
         return number_name(database, number)
 
-    def _write_report(self, result: dict[str, Any], report: ReportData, directory: OutputDirectory) -> None:
-        content = dict(report.content)
-        if self.invocation.label:
-            content["access"] = {**content["access"], "address": self.invocation.label + content["access"]["address"]}
-        written = write_reports(directory.path, self._name_files(report.database, directory), content)
+    def _announce(self, result: dict[str, Any], report: ReportData, written: WrittenReports) -> None:
         for warning in written.warnings:
             self._warn_in(result, f"{report.address}: {warning}")
         lines = [self.redactor.mask_leaks(line) for line in written.summary]

@@ -90,4 +90,5 @@ def share_roles(policy: Policy, cluster: Declarations, *, with_passwords: bool) 
         retirements=cluster.retirements,
         named_roles=named_roles,
         line_numbers={**cluster.report.lines, **policy.line_numbers},
+        reasons={**cluster.reasons, **policy.reasons},
     )

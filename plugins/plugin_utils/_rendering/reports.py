@@ -9,11 +9,12 @@
 from __future__ import annotations
 
 import os
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
+from contextlib import contextmanager
 from dataclasses import dataclass, field
 from typing import Any
 
-from ...module_utils._engine.common.failure import Failure
+from ...module_utils._engine.common.failure import Failure, internal_failure
 from ...module_utils._engine.common.yaml_text import to_yaml
 from .files import escape_file_name, write
 from .html.document import render_html
@@ -29,40 +30,53 @@ class WrittenReports:
     Attributes:
         summary: Lines to append to the plan summary.
         warnings: Files that could not be written or read, without the database's address.
+        bugs: The internal errors that prevented a file from being generated.
     """
 
     summary: list[str] = field(default_factory=list)
     warnings: list[str] = field(default_factory=list)
+    bugs: list[Failure] = field(default_factory=list)
 
 
-def write_reports(directory: str, database: str, report: Mapping[str, Any]) -> WrittenReports:
+def write_reports(directory: str, database: str, report: Mapping[str, Any], host: str) -> WrittenReports:
     """Write the HTML report and the review files of one database.
 
-    The plan may already be committed, so a file that cannot be written or read causes only a warning. The remaining
-    files are then skipped.
+    The plan may already be committed, so this never raises, and a problem with one file does not affect the others.
 
     Args:
         directory: An existing directory.
         database: The name of the database, with which each file name starts.
         report: The return value of ``build_report``.
+        host: The inventory host.
     """
     prefix = os.path.join(directory, escape_file_name(database))
-    backlog_path = f"{prefix}-backlog.yml"
     written = WrittenReports()
-    try:
-        write("output_dir", f"{prefix}.html", render_html(report["access"]))
+    with _isolating_errors(written):
+        write("output_dir", f"{prefix}.html", render_html(report, host))
+    with _isolating_errors(written):
         if report["temporary_access"]:
             write("output_dir", f"{prefix}-temporary-access.csv", format_history(report["temporary_access"]))
+    with _isolating_errors(written):
+        backlog_path = f"{prefix}-backlog.yml"
         if report["backlog"] is None:
             written.warnings += _remove_stale_file(backlog_path)
         else:
             write("output_dir", backlog_path, _render_backlog(report["backlog"], report["review"]["usage_since"]))
+    with _isolating_errors(written):
         written.summary += update_review(prefix, report["review"])
+    return written
+
+
+@contextmanager
+def _isolating_errors(written: WrittenReports) -> Iterator[None]:
+    try:
+        yield
     except Failure as failure:
         written.warnings.append(failure.message)
     except UnreadableFileError as error:
         written.warnings.append(str(error))
-    return written
+    except Exception as bug:
+        written.bugs.append(internal_failure(bug, "A file in output_dir is missing or out of date. "))
 
 
 def _render_backlog(manifest: Mapping[str, Any], usage_since: str | None) -> str:

@@ -35,8 +35,8 @@ def render(template: str, **variables: Any) -> str:
 
 
 def read_asset(name: str) -> str:
-    """Return the content of ``report.css`` or ``report.js``."""
-    return (_DIRECTORY / name).read_text(encoding="utf-8")
+    """Return the content of a style sheet or script in ``assets/``."""
+    return (_DIRECTORY / "assets" / name).read_text(encoding="utf-8")
 
 
 def format_count(number: int, noun: str) -> str:
@@ -44,6 +44,13 @@ def format_count(number: int, noun: str) -> str:
     if number == 1:
         return f"1 {noun}"
     return f"{number:,} {noun}s"
+
+
+def format_time(timestamp: str) -> str:
+    """Return a value from ``format_timestamp`` to the minute, with its time zone. The results sort by time."""
+    if not timestamp.endswith("+00"):
+        return timestamp
+    return f"{timestamp[: len('2026-12-24 10:42')]} UTC"
 
 
 @functools.cache
@@ -58,7 +65,7 @@ def _create_environment() -> Environment:
         keep_trailing_newline=True,
     )
     environment.filters.update(counted=format_count, number="{:,}".format, words=_to_words, join_lines=_join_lines)
-    environment.filters["usage"] = format_usage
+    environment.filters.update(usage=format_usage, time=format_time)
     return environment
 
 

@@ -2,21 +2,27 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Compare the HTML report's access matrix and privilege sources with PostgreSQL, before and after a plan."""
+"""Compare the HTML report's access matrix and the answers of its search with PostgreSQL, before and after a plan."""
 
 from __future__ import annotations
 
 import random
+from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
+import companions
 import pytest
 from ansible_collections.pg_access.reconcile.plugins.plugin_utils._rendering.html.access import AccessReport
 from ansible_collections.pg_access.reconcile.plugins.plugin_utils._rendering.html.document import render_html
-from ansible_collections.pg_access.reconcile.plugins.plugin_utils._rendering.html.matrix import read_cells
+from ansible_collections.pg_access.reconcile.plugins.plugin_utils._rendering.html.matrix import Cells, read_cells
 
-from tests.support.harness import Database, Result
+from tests.support.browser import Chromium, Tab
+from tests.support.downloads import fetch_or_skip
+from tests.support.harness import Cluster, Database, Result, Runner, start_another_server
+from tests.support.output_files import OutputFiles
 from tests.support.report_data import reconcile_with_report
+from tests.support.report_page import expand, read_answer, read_text, search
 from tests.support.strategies import quote
 
 SCHEMAS, TABLES = ("s0", "s1", "Ärger & <b>"), ("t0", "t1", "t2")
@@ -33,6 +39,18 @@ REACHES = """
 SELECT m.rolname::text, g.rolname::text FROM pg_roles m, pg_roles g
 WHERE m.rolname = ANY (%s) AND g.rolname = ANY (%s) AND m.oid <> g.oid AND pg_has_role(m.oid, g.oid, %s)
 """
+SCHEMA_USERS = """
+SELECT rolname::text, nspname::text FROM pg_roles r, pg_namespace n
+WHERE rolname = ANY (%s) AND nspname = ANY (%s) AND has_schema_privilege(r.oid, n.oid, 'USAGE')
+"""
+
+LEVELS = {"read": {"SELECT"}, "write": {"INSERT", "UPDATE", "DELETE"}}
+
+
+@pytest.fixture(scope="module")
+def chromium() -> Iterator[Chromium]:
+    with Chromium(fetch_or_skip(companions.fetch_chromium)) as browser:
+        yield browser
 
 
 @pytest.fixture
@@ -94,7 +112,7 @@ def run_with_report(
     db: Database, directory: Path, manifest: dict[str, Any], **options: Any
 ) -> tuple[Result, AccessReport]:
     result, data = reconcile_with_report(db, directory, manifest, **options)
-    assert render_html(data).startswith("<!DOCTYPE html>")
+    (directory / "report.html").write_text(render_html(data, "db1"), encoding="utf-8")
     return result, AccessReport(data)
 
 
@@ -102,8 +120,8 @@ class ServerPrivileges:
     def __init__(self, db: Database) -> None:
         names = ["owner", *GROUPS, *LOGINS]
         self.privileges = set(db.query(PRIVILEGES, list(WORDS), names, list(SCHEMAS)))
-        self.inherits = set(db.query(REACHES, names, names, "USAGE"))
         self.sets = set(db.query(REACHES, names, names, "SET" if db.version >= 16 else "MEMBER"))
+        self.schema_users = set(db.query(SCHEMA_USERS, names, list(SCHEMAS)))
         public = db.query(
             "SELECT n.nspname::text, c.relname::text, a.privilege_type FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace"
             ", aclexplode(c.relacl) a WHERE a.grantee = 0 AND n.nspname = ANY (%s)",
@@ -118,74 +136,159 @@ def check_matrix(access: AccessReport, truth: ServerPrivileges, *, before: bool)
     checked = 0
     for role in ("owner", *GROUPS, *LOGINS):
         for schema in SCHEMAS:
-            words = cells.get(role, {}).get(schema, {}).get("table", {})
-            for word in WORDS:
-                granted = {table for table in TABLES if (role, schema, table, word) in truth.privileges}
-                held_alone = {table for table in granted if (schema, table, word) not in truth.public}
-                reach = words.get(word)
-                cell = (role, schema, word, reach, granted)
-                if reach == "all":
+            for level, words in LEVELS.items():
+                held = {item[2:] for item in truth.privileges if item[:2] == (role, schema) and item[3] in words}
+                granted = {table for table, _word in held}
+                held_alone = {table for table, word in held if (schema, table, word) not in truth.public}
+                extent = cells[schema].get(role, {}).get(level)
+                cell = (role, schema, level, extent, granted)
+                if extent == "all":
                     assert len(granted) == len(TABLES), cell
-                elif reach == "some":
-                    assert granted, cell
+                elif extent == "some":
+                    assert granted and len(held_alone) < len(TABLES), cell
                 else:
                     # PUBLIC has its own row. Privileges that need SET ROLE do not count as held.
                     assert not held_alone, cell
                 checked += 1
-    assert checked == 15 * len(SCHEMAS) * len(WORDS)
+    assert checked == 15 * len(SCHEMAS) * len(LEVELS)
 
 
-def check_reasons(access: AccessReport, truth: ServerPrivileges, *, before: bool) -> None:
-    """Check the rows for each role: its own privileges, those through groups and PUBLIC, and its memberships."""
-    never = "gained" if before else "lost"
-    for role in ("owner", *GROUPS, *LOGINS):
-        rows = [*access.get_own_rows(role), *access.get_own_rows("PUBLIC")]
-        rows += [
-            row for chain in access.chains[role] if chain.set_role is None for row in access.list_chain_rows(chain)
-        ]
-        shown = {
-            (role, schema, name, word)
-            for row in rows
-            if row.plan != never and row.item["object"]["type"] == "table" and not row.item["object"]["columns"]
-            for schema in row.schemas
-            for name in (row.item["objects"] or TABLES)
-            for word in row.item["privileges"]
-            if schema in SCHEMAS and word in WORDS
-        }
-        assert shown == {right for right in truth.privileges if right[0] == role}, role
-        for option, expected in (("INHERIT", truth.inherits), ("SET", truth.sets)):
-            groups = {
-                membership["objects"][0]
-                for membership in access.groups[role]
-                if option in membership["privileges"] and membership["plan"] != never
-            }
-            assert groups & {"owner", *GROUPS} == {group for member, group in expected if member == role}, (
-                role,
-                option,
-            )
+def check_answers(tab: Tab, truth: ServerPrivileges, *, before: bool) -> None:
+    """Search for each table, and check the privileges of each login with and without SET ROLE."""
+    other_side = "will gain" if before else "will lose"
+    for schema in SCHEMAS:
+        for table in TABLES:
+            search(tab, f"{schema}.{table}")
+            expand(tab, "#answer")
+            rows = [row for row in read_answer(tab) if other_side not in row.access]
+            on_table = {(role, word) for role, *name, word in truth.privileges if name == [schema, table]}
+            for login in LOGINS:
+                immediate: set[str] = set()
+                reachable: set[str] = set()
+                for row in rows:
+                    if row.subject == login:
+                        words = {word for word in WORDS if word in row.access or "all privileges" in row.access}
+                        reachable |= words
+                        immediate |= set() if "After SET ROLE" in row.why else words
+                acting = {login} | {group for member, group in truth.sets if member == login}
+                assert immediate == {word for role, word in on_table if role == login}, (schema, table, login)
+                assert reachable == {word for role, word in on_table if role in acting}, (schema, table, login)
+                if before and reachable:
+                    is_blocked = any(row.subject == login and "Blocked" in row.access for row in rows)
+                    assert is_blocked == all((role, schema) not in truth.schema_users for role in acting)
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("seed", range(3))
-def test_report_matches_the_server(roles_and_tables: Database, tmp_path: Path, seed: int) -> None:
+def test_report_matches_the_server(roles_and_tables: Database, chromium: Chromium, tmp_path: Path, seed: int) -> None:
     chance = random.Random(seed)  # noqa: S311
     add_undeclared_access(roles_and_tables, chance)
+    roles_and_tables.sql("GRANT USAGE ON SCHEMA s0 TO g0, u1")
     manifest = draw_manifest(roles_and_tables, chance)
     planned, access = run_with_report(roles_and_tables, tmp_path, manifest, check=True)
     assert len(planned.sql) > 10, planned
+    tab = Tab(chromium, tmp_path / "report.html")
     before = ServerPrivileges(roles_and_tables)
     check_matrix(access, before, before=True)
-    check_reasons(access, before, before=True)
+    check_answers(tab, before, before=True)
     roles_and_tables.converge(manifest, max_member_removals=100)
     after = ServerPrivileges(roles_and_tables)
     assert after.privileges != before.privileges
     check_matrix(access, after, before=False)
-    check_reasons(access, after, before=False)
+    check_answers(tab, after, before=False)
     # A run that changes nothing shows the same access without markers.
     result, again = run_with_report(roles_and_tables, tmp_path, manifest)
     assert not result.changed
     assert read_cells(again) == read_cells(again, before=True) == read_cells(access)
-    check_reasons(again, after, before=False)
+    tab.visit(tmp_path / "report.html")
+    check_answers(tab, after, before=True)
+
+
+@pytest.fixture
+def observed(server: Cluster, runner: Runner) -> Iterator[Database]:
+    with start_another_server(server.version, "shared_preload_libraries = 'pg_stat_statements'\n") as cluster:
+        database = Database(cluster, runner)
+        try:
+            database.sql("CREATE EXTENSION pg_stat_statements")
+            yield database
+        finally:
+            database.close()
+
+
+PAYROLL = """
+CREATE ROLE hr; CREATE ROLE audit; CREATE ROLE oncall; CREATE ROLE dba SUPERUSER; CREATE ROLE olga LOGIN IN ROLE dba;
+CREATE ROLE anna LOGIN; CREATE ROLE ben LOGIN VALID UNTIL '2098-05-01 12:00+00'; CREATE ROLE carl LOGIN;
+CREATE ROLE dora LOGIN; CREATE ROLE emil LOGIN; CREATE ROLE finn LOGIN; CREATE ROLE gina LOGIN;
+CREATE SCHEMA s; CREATE TABLE s.everything (id int) PARTITION BY LIST (id);
+CREATE TABLE s.pay (id int); CREATE TABLE s.part PARTITION OF s.everything DEFAULT
+"""
+
+PAY = {"type": "table", "schema": "s", "name": "pay"}
+
+PAYROLL_MANIFEST = {
+    "roles": [
+        {"name": "hr"},
+        {"name": "audit"},
+        {"name": "oncall", "temporary_access": {"eligible": ["emil"], "max_duration": "8h"}},
+        {"name": "dora", "login": True, "until": "2097-01-31"},
+    ],
+    "memberships": [
+        {"role": "hr", "members": ["anna", "ben", "dora", {"name": "carl", "until": "2099-03-31", "reason": "Audit"}]},
+        {"role": "audit", "members": "gina"},
+    ],
+    "grants": [
+        {"role": ["hr", "oncall", "audit"], "privileges": "SELECT", "object": PAY},
+        {"role": "finn", "privileges": "SELECT", "object": PAY, "until": "2096-06-30T18:00+02:00"},
+        {"role": "finn", "privileges": "SELECT", "object": {**PAY, "name": "everything"}},
+    ],
+}
+
+
+def test_answer_says_until_when_and_who_uses_a_table(observed: Database, chromium: Chromium, tmp_path: Path) -> None:
+    observed.sql(PAYROLL)
+    digest = observed.reconcile(PAYROLL_MANIFEST, check=True).plan_digest
+    applied = observed.reconcile(PAYROLL_MANIFEST, plan={observed.name: {"digest": digest}})
+    assert not applied.failed, applied.msg
+    granted = observed.temporary_access(PAYROLL_MANIFEST, group="oncall", member="emil", duration="2h", reason="INC-7")
+    observed.sql("SELECT pg_stat_statements_reset()")
+    observed.connect(user="anna").execute("SELECT * FROM s.pay").fetchall()
+    observed.connect(user="ben").execute("SELECT 1").fetchall()
+    observed.connect(user="gina").execute("SET ROLE audit; SELECT * FROM s.pay")
+    assert not observed.reconcile(PAYROLL_MANIFEST, check=True, output_dir=str(tmp_path)).failed
+
+    tab = Tab(chromium, OutputFiles(tmp_path, observed.name).get(".html"))
+    rows = {row.subject: row for row in search(tab, "s.pay")}
+    temporary_until = granted.temporary_access[0]["until"][:16]
+    assert {name: row.until for name, row in rows.items()} == {
+        **dict.fromkeys(("anna", "gina", "olga", "postgres"), "No expiry"),
+        "ben": "No expiry password valid until 2098-05-01 12:00 UTC",
+        "carl": "2099-04-01 00:00 UTC the membership expires",
+        "dora": "2097-02-01 00:00 UTC the login expires",
+        "emil": f"{temporary_until} UTC the membership expires",
+        "finn": "2096-06-30 16:00 UTC the grant expires",
+    }
+    assert "Audit" in rows["carl"].why and "INC-7" in rows["emil"].why and "After SET ROLE dba" in rows["olga"].why
+    assert rows["anna"].usage.startswith("Used")
+    for name in ("ben", "carl", "finn"):
+        assert rows[name].usage.startswith("Not seen") and "evidence, not proof" in rows[name].usage, name
+    # The server attributes her statement to the group.
+    assert not rows["gina"].usage.startswith("Not seen")
+
+    expiries = read_text(tab, "[aria-labelledby=expiries]")
+    assert all(text in expiries for text in (temporary_until, "2096-06-30", "2097-02-01", "2098-05-01", "2099-04-01"))
+    (finn,) = [row for row in search(tab, "s.part") if row.subject == "finn"]
+    assert "on its parent s.everything" in finn.access
+    assert "pg_catalog" not in read_text(tab, "[aria-labelledby=matrix]")
+
+
+def test_check_mode_says_that_expired_access_still_exists(db: Database, tmp_path: Path) -> None:
+    db.sql("CREATE ROLE team; CREATE ROLE anna LOGIN")
+    manifest = {"memberships": [{"role": "team", "members": [{"name": "anna", "until": "2099-01-01"}]}]}
+    assert not db.reconcile(manifest).failed
+    db.connect(dbname="postgres").execute("UPDATE role_reconcile.entry_expiry SET until = '2020-01-01'")
+    assert not db.reconcile({}, check=True, output_dir=str(tmp_path)).failed
+    report = OutputFiles(tmp_path, db.name).get(".html").read_text(encoding="utf-8")
+    assert "has expired, but has not been revoked yet" in report and "membership in team" in report
 
 
 def test_privileges_from_several_entries_can_cover_a_whole_schema(roles_and_tables: Database, tmp_path: Path) -> None:
@@ -214,9 +317,9 @@ def test_privileges_from_several_entries_can_cover_a_whole_schema(roles_and_tabl
             assert read_table_access(read_cells(access, before=True), "s0") == {"u0": "some", "u1": "some", "u2": "all"}
 
 
-def read_table_access(cells: dict[str, Any], schema: str) -> dict[str, str]:
+def read_table_access(cells: Cells, schema: str) -> dict[str, str]:
     """Return how many tables of a schema each login can read."""
-    by_role = {name: places.get(schema, {}).get("table", {}).get("SELECT") for name, places in cells.items()}
+    by_role = {name: levels.get("read") for name, levels in cells[schema].items()}
     return {name: reach for name, reach in by_role.items() if reach and name in LOGINS}
 
 

@@ -29,69 +29,46 @@ def inventory(db: Database) -> Database:
     return db
 
 
-def flatten(entries: list[dict[str, Any]]) -> set[tuple[Any, ...]]:
-    """Return one tuple for each privilege and membership, with the fields that both forms have."""
-    return {
-        (
-            entry["role"], name, privilege, entry["grant_option"], entry["grantor"],
-            tuple(entry["via"]), entry["set_role"], *_reason(entry), entry["plan"],
-        )
-        for entry in entries
-        for name in (entry["objects"] if entry["object"]["type"] == "role" else [json.dumps(entry["object"], sort_keys=True)])
-        for privilege in entry.get("privileges") or [entry["privilege"]]
-    }  # fmt: skip
+def list_own_privileges(data: dict[str, Any], role: str) -> set[tuple[Any, ...]]:
+    """Return the privileges that a role holds itself after the plan, one for each object."""
+    privileges = set()
+    for item in data["privileges"]:
+        if item["role"] == role and item["plan"] != "lost" and item["objects"] is not None:
+            for number in data["object_lists"][item["objects"]]:
+                _kind, schema, name = data["objects"][number]
+                details = (item["grant_option"], item["source"], item["status"], item["entry"])
+                privileges.update((schema, name, privilege, *details) for privilege in item["privileges"])
+    return privileges
 
 
-def _reason(entry: dict[str, Any]) -> tuple[Any, ...]:
-    """Return the reason. For a predefined role, pg_access_info has it in the entry for the membership."""
-    return ("predefined",) if entry["source"] == "predefined" else (entry["status"], entry["entry"])
-
-
-def combine_access(data: dict[str, Any], role: str) -> set[tuple[Any, ...]]:
-    """Return all of a role's access after the plan: direct, from PUBLIC and through groups."""
-    own = [entry for entry in data["privileges"] if entry["role"] == role]
-    paths = [
-        (chain["via"], chain["set_role"])
-        for chain in data["chains"]
-        if chain["role"] == role and chain["plan"] != "lost"
-    ]
-    if role != "PUBLIC":
-        paths.append((["PUBLIC"], None))
-    through = [
-        {**entry, "role": role, "via": via, "set_role": set_role}
-        for via, set_role in paths
-        for entry in data["privileges"]
-        if entry["role"] == via[-1] and entry["object"]["type"] not in ("role", "*")
-    ]
-    return flatten([entry for entry in own + through if entry["plan"] != "lost"])
-
-
-def test_report_contains_the_same_access_as_access_info(inventory: Database, tmp_path: Path) -> None:
+def test_report_contains_the_same_privileges_as_access_info(inventory: Database, tmp_path: Path) -> None:
+    """The browser follows the memberships, so test_html_report.py covers the inherited privileges."""
     inventory.sql("GRANT owner TO intern; GRANT pg_read_all_data TO legacy; GRANT intern TO legacy")
     for _run in range(2):
-        _result, data = reconcile_with_report(inventory, tmp_path, WITH_LEGACY)
-        names = [role["name"] for role in data["roles"]]
-        assert {"PUBLIC", "app", "inventory_editor", "intern", "legacy", "owner", "team"} <= set(names)
-        asked = [name for name in names if not name.startswith("pg_")]
+        _result, report = reconcile_with_report(inventory, tmp_path, WITH_LEGACY)
+        asked = ["app", "inventory_editor", "intern", "legacy", "owner", "team"]
+        assert {"PUBLIC", "pg_read_all_data", *asked} <= {role["name"] for role in report["access"]["roles"]}
         explained = inventory.access_info(WITH_LEGACY, roles=asked)
         assert not explained.get("truncated")
         for name in asked:
-            expected = [{**entry, "plan": "unchanged"} for entry in explained.privileges if entry["role"] == name]
-            # The plan has just been applied, so its grants are no longer new.
-            combined = {(*entry[:-1], "unchanged") for entry in combine_access(data, name)}
-            assert combined == flatten(expected), name
+            expected = set()
+            for item in explained.privileges:
+                if item["role"] == name and not item["via"] and item["object"]["type"] != "role":
+                    details = (item["grant_option"], item["source"], item["status"], item["entry"])
+                    schema = item["object"]["schema"]
+                    expected.update((schema, label, item["privilege"], *details) for label in item["objects"])
+            assert list_own_privileges(report["access"], name) == expected, name
 
+
+TIME = r"\d{4}-\d\d-\d\d \d\d:\d\d UTC"
 
 ALIKE = """
 CREATE ROLE g1; CREATE ROLE g2; CREATE ROLE g3; CREATE ROLE g4; CREATE ROLE m LOGIN; CREATE ROLE guest LOGIN;
 CREATE ROLE between; GRANT g1, g2, g3, g4 TO m, guest, between; GRANT pg_monitor, between TO m
 """
 
-#: Groups with their members. pg_database_owner has the owner of the database as a member, without a row.
-MEMBERSHIPS = """
-SELECT pg_get_userbyid(roleid)::text, pg_get_userbyid(member)::text FROM pg_auth_members
-UNION SELECT 'pg_database_owner', pg_get_userbyid(datdba)::text FROM pg_database WHERE datname = current_database()
-"""
+#: Groups with their members.
+MEMBERSHIPS = "SELECT pg_get_userbyid(roleid)::text, pg_get_userbyid(member)::text FROM pg_auth_members"
 
 
 @pytest.mark.slow
@@ -144,11 +121,13 @@ def read_memberships(html: str) -> dict[tuple[str, str], bool]:
 
 
 def test_report_contains_access_and_its_changes(inventory: Database, tmp_path: Path) -> None:
-    result, data = reconcile_with_report(inventory, tmp_path, WITH_LEGACY, check=True)
+    result, report = reconcile_with_report(inventory, tmp_path, WITH_LEGACY, check=True)
+    data = report["access"]
     roles = {role["name"]: role for role in data["roles"]}
     assert roles["inventory_editor"]["profile"] == "editor" and roles["inventory_editor"]["schema"] == "inventory"
-    assert roles["inventory_editor"]["plan"] == "gained" and roles["legacy"]["additive"] is True
-    assert {"role": "app", "via": ["team", "inventory_editor"], "set_role": None, "plan": "gained"} in data["chains"]
+    assert roles["inventory_editor"]["plan"] == "gained"
+    added = {(item["member"], item["group"]) for item in data["memberships"] if item["plan"] == "gained"}
+    assert {("app", "team"), ("team", "inventory_editor")} <= added
     assert data["backlog_counts"] == [["legacy", 2]] and data["check_mode"] is True
     assert [statement["sql"] for statement in data["statements"]] == result.sql
     assert any(
@@ -158,13 +137,14 @@ def test_report_contains_access_and_its_changes(inventory: Database, tmp_path: P
     assert [(entry["privileges"], entry["status"]) for entry in lost] == [(["SELECT"], "undeclared")]
 
 
-def test_report_is_private_and_reproducible(inventory: Database, tmp_path: Path) -> None:
+def test_report_is_private_and_differs_only_in_its_time(inventory: Database, tmp_path: Path) -> None:
     inventory.converge(WITH_LEGACY)
     path = OutputFiles(tmp_path, inventory.name).get(".html")
     first = inventory.reconcile(WITH_LEGACY, output_dir=str(tmp_path))
-    before = path.read_bytes()
+    before = re.sub(TIME, "", path.read_text(encoding="utf-8"))
     second = inventory.reconcile(WITH_LEGACY, output_dir=str(tmp_path))
-    assert not first.changed and not second.changed and path.read_bytes() == before
+    assert not first.changed and not second.changed
+    assert re.sub(TIME, "", path.read_text(encoding="utf-8")) == before
     assert first.plan_digest == inventory.reconcile(WITH_LEGACY).plan_digest
     assert stat.S_IMODE(path.stat().st_mode) == 0o600
 
@@ -174,7 +154,9 @@ def test_report_contains_no_password(inventory: Database, tmp_path: Path) -> Non
     manifest = WITH_LEGACY.replace("name: app, login: true", f"name: app, login: true, password: {secret}, comment: x")
     _result, data = reconcile_with_report(inventory, tmp_path, manifest, update_password="always")
     assert secret not in json.dumps(data)
-    assert any("PASSWORD" in statement["sql"] and "********" in statement["sql"] for statement in data["statements"])
+    assert any(
+        "PASSWORD" in statement["sql"] and "********" in statement["sql"] for statement in data["access"]["statements"]
+    )
     # The run does not expect the password in a comment from the catalog.
     inventory.sql(f"COMMENT ON ROLE legacy IS 'its password is {secret}'")
     inventory.reconcile(manifest, update_password="always", output_dir=str(tmp_path))

@@ -34,11 +34,27 @@ TURNING = "\u202egnp.exe"
 HEBREW = "\u05e7\u05d1\u05d5\u05e6\u05d4"
 EMOJI = "\U0001f468\u200d\U0001f4bb ops"
 LONGEST = "w" * 63
-HOSTILE = (MARKUP, QUOTES, TURNING, HEBREW, EMOJI, LONGEST, "{{ 7 * 7 }}", "two\nlines", "</title></style>")
+HOSTILE = (
+    MARKUP,
+    QUOTES,
+    TURNING,
+    HEBREW,
+    EMOJI,
+    LONGEST,
+    "{{ 7 * 7 }}",
+    "two\nlines",
+    "</title></style>",
+    "</script><!--",
+    "__proto__",
+)
 
 
 def report_of(
-    world: World, raw: dict[str, Any], *, database: str = "", leaks: Callable[[str], bool] = lambda _text: False
+    world: World,
+    raw: dict[str, Any],
+    *,
+    database: str = "",
+    leaks: Callable[[str], bool] = lambda _text: False,
 ) -> dict[str, Any]:
     """Return the result of ``build_report`` for a server and a manifest, in check mode."""
     policy = world.policy(raw)
@@ -57,7 +73,7 @@ def report_of(
         impact=assess_impact(
             outcome.plan.changes, (access.before, access.after), access.changes, losses.get_marks(), {}
         ),
-        overview=build_overview(policy, access, outcome, Lookups()),
+        overview=build_overview(state, access, outcome, Lookups(), frozenset()),
         statements=tuple(composed),
     )
     name = database or state.server.database
@@ -68,12 +84,6 @@ def report_of(
     )
     report["access"]["database"] = name
     return report
-
-
-def data_of(world: World, raw: dict[str, Any], *, database: str = "") -> dict[str, Any]:
-    """Return the data for the HTML report."""
-    data: dict[str, Any] = report_of(world, raw, database=database)["access"]
-    return data
 
 
 def shop() -> dict[str, Any]:
@@ -105,7 +115,7 @@ def shop() -> dict[str, Any]:
     every = {"type": "table", "name": "*"}
     reader: list[Any] = [{"privileges": "SELECT", "object": every}]
     editor = [*reader, {"privileges": ["INSERT", "UPDATE", "DELETE"], "object": every}]
-    return data_of(
+    return report_of(
         world,
         {
             "profiles": {"reader": {"grants": reader}, "editor": {"grants": editor}},
@@ -132,13 +142,14 @@ def shop() -> dict[str, Any]:
 def hostile() -> dict[str, Any]:
     """Return a report with markup in every name."""
     world = World()
+    world.database("app", "postgres", ("PUBLIC", "CONNECT", "postgres"))
     for name in HOSTILE:
         world.role(name, login=True, comment=f"<b>{name}</b>")
         world.schema(name[:60], name)
         world.table(name[:60], name, name, (MARKUP, "SELECT", name))
     world.member(QUOTES, MARKUP)
     world.member(LONGEST, MARKUP)
-    return data_of(
+    return report_of(
         world,
         {
             "roles": [*declared(*(name for name in HOSTILE if name != "two\nlines"), login=True)],
@@ -162,40 +173,33 @@ def chain() -> dict[str, Any]:
     for name in (*alike, *wide):
         world.member(name, "level_0")
         world.member("level_1", name)
-    return data_of(world, {"roles": declared("someone")}, database="chain")
+    return report_of(world, {"roles": declared("someone")}, database="chain")
 
 
-def large(roles: int = 300, schemas: int = 100, tables: int = 10) -> dict[str, Any]:
-    """Return the largest report to support: many schemas, profiles, logins and suppressed revokes."""
+def large(logins: int = 5_000, schemas: int = 100, tables: int = 20) -> dict[str, Any]:
+    """Return a report with many logins in different combinations of teams, which nest many more groups."""
     world = World()
-    world.role("owner")
+    world.database("app", "postgres", ("PUBLIC", "CONNECT", "postgres"))
     world.role("legacy", login=True)
     names = [f"schema_{number:03}" for number in range(schemas)]
-    for schema in names:
-        world.schema(schema, "owner", ("legacy", "USAGE", "owner"))
-        for number in range(tables):
-            world.table(
-                schema, f"table_{number}", "owner", ("legacy", "SELECT", "owner"), ("legacy", "UPDATE", "owner")
-            )
-    logins = [f"user_{number:03}" for number in range(roles - schemas)]
-    direct: list[Any] = [
-        rule(login, "SELECT INSERT UPDATE", "table", schema, "*") for login in logins[:10] for schema in names
-    ]
-    return data_of(
-        world,
-        {
-            "profiles": {"reader": {"grants": [{"privileges": "SELECT", "object": {"type": "table", "name": "*"}}]}},
-            "schemas": [{"name": names, "profiles": "reader"}],
-            "roles": [
-                *declared("owner", "employees"),
-                *declared(*logins, login=True),
-                {"name": "legacy", "login": True, "privilege_reconciliation": "additive"},
-            ],
-            "grants": direct,
-            "memberships": [
-                {"role": [f"{name}_reader" for name in names], "members": "employees"},
-                {"role": "employees", "members": logins},
-            ],
-        },
-        database="warehouse",
-    )
+    teams = [f"team_{number:02}" for number in range(50)]
+    for number, schema in enumerate(names):
+        reader = f"{schema}_reader"
+        world.schema(schema, "owner", ("legacy", "USAGE", "owner"), (reader, "USAGE", "owner"))
+        held = (("legacy", "SELECT", "owner"), ("legacy", "UPDATE", "owner"), (reader, "SELECT", "owner"))
+        world.objects("table", schema, [f"table_{table:02}" for table in range(tables)], "owner", *held)
+        world.member(teams[number % len(teams)] if number else "employees", reader)
+    for number in range(logins):
+        login = f"user_{number:04}"
+        world.role(login, login=True)
+        for group in {"employees", teams[number % 50], teams[number // 100 % 50]}:
+            world.member(login, group)
+    legacy = {"name": "legacy", "login": True, "privilege_reconciliation": "additive"}
+    grants = [rule(f"{name}_reader", "SELECT", "table", name, "*") for name in names]
+    manifest = {"schemas": [{"name": names}], "roles": [legacy], "grants": grants}
+    return report_of(world, manifest, database="warehouse")
+
+
+def medium() -> dict[str, Any]:
+    """Return a report that is just large enough for its lists to be collapsed and its matrix to be split."""
+    return large(logins=60, schemas=8, tables=12)

@@ -110,5 +110,8 @@ ERROR_CODES: Mapping[str, tuple[str, str]] = {
         "Check any event triggers named in `msg`. If there are none, please report a bug.",
     ),
     "server_error": ("The server rejected a statement.", "See `msg` and `statement`."),
-    "internal_error": ("This collection has a bug. Nothing was applied.", "Please report it."),
+    "internal_error": (
+        "This collection has a bug. Nothing was applied, unless the message says that only the reports are affected.",
+        "Please report it.",
+    ),
 }

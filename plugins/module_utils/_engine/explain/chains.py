@@ -8,8 +8,8 @@
 
 from __future__ import annotations
 
-from collections import Counter, defaultdict
-from collections.abc import Iterable, Iterator, Mapping
+from collections import defaultdict
+from collections.abc import Iterator, Mapping
 
 from ..common.privileges import PUBLIC_OID
 from ..model.memberships import MembershipChain, Memberships
@@ -95,37 +95,6 @@ class ChainFinder:
 
     def _is_superuser(self, role: int) -> bool:
         return role in self._state.roles and self._state.roles[role].superuser
-
-
-class ChainLimit:
-    """A limit on the length of the reported chains.
-
-    Attributes:
-        max_length: The maximum number of groups in a chain, or None for no limit.
-        omitted: The number of chains that ``admit`` has rejected.
-    """
-
-    def __init__(self, max_length: int | None = None) -> None:
-        self.max_length = max_length
-        self.omitted = 0
-
-    @classmethod
-    def fit(cls, chains: Iterable[MembershipChain], capacity: int) -> ChainLimit:
-        """Return the highest limit that admits at most ``capacity`` chains. Direct memberships are always admitted."""
-        counts = Counter(len(chain.path) for chain in chains)
-        total = 0
-        for length in sorted(counts):
-            total += counts[length]
-            if total > capacity:
-                return cls(max(length - 1, 1))
-        return cls(max(counts, default=1))
-
-    def admit(self, chain: MembershipChain) -> bool:
-        """Return whether a chain is short enough, and count it as omitted if it is not."""
-        if self.max_length is None or len(chain.path) <= self.max_length:
-            return True
-        self.omitted += 1
-        return False
 
 
 def compare_chains(

@@ -27,7 +27,7 @@ from ..planner.decision import Decision
 from ..planner.diff.privileges.bound_entries import Lookups
 from ..planner.diff.privileges.declarations import Declaration
 from ..planner.diff.roles.retirements import RetiringRoles
-from .chains import OPTIONS, ChainFinder, ChainLimit, Edge, compare_chains, get_last_edge, list_edges
+from .chains import OPTIONS, ChainFinder, Edge, compare_chains, get_last_edge, list_edges
 from .collector import ExplanationCollector
 from .compared_objects import ComparedObjects
 from .model import (
@@ -48,7 +48,6 @@ from .model import (
     Explanation,
     HeldPrivilege,
     MembershipOption,
-    RoleChain,
 )
 from .reasons import Reason, ReasonFinder
 
@@ -115,9 +114,6 @@ class Explainer:
         before: The snapshot before the plan, including the objects of all schemas.
         decision: The plan.
         lookups: The resolved names of the manifest's objects.
-
-    Attributes:
-        new_chains: Finds the membership chains after the plan.
     """
 
     def __init__(self, policy: DesiredState, before: Snapshot, decision: Decision, lookups: Lookups) -> None:
@@ -125,7 +121,7 @@ class Explainer:
         self._after = after
         self._reasons = ReasonFinder(policy, after, decision.plan, lookups)
         self._old_chains = ChainFinder(before, Authority(before))
-        self.new_chains = ChainFinder(after, Authority(after, decision.plan.changes))
+        self._new_chains = ChainFinder(after, Authority(after, decision.plan.changes))
         self._names = {PUBLIC_OID: PUBLIC_REF.name}
         for role in (*after.roles.values(), *before.roles.values()):
             self._names[role.oid] = role.name
@@ -135,35 +131,23 @@ class Explainer:
         subjects = []
         for role in roles:
             before = self._old_chains.find_holders(role.before)
-            after = self.new_chains.find_holders(role.after)
+            after = self._new_chains.find_holders(role.after)
             subjects.append(_Subject(role, before, after))
-        return self._explain(subjects, objects, ChainLimit())
 
-    def explain_direct(
-        self, roles: Iterable[ComparedRole], objects: Sequence[ComparedObjects], limit: ChainLimit
-    ) -> list[Explanation]:
-        """Return the memberships of roles within ``limit``, and only the privileges that they hold themselves."""
+        collector = ExplanationCollector()
+        for subject in subjects:
+            self._add_memberships(collector, subject.role)
+        return self._explain(collector, subjects, objects)
+
+    def explain_direct(self, roles: Iterable[ComparedRole], objects: Sequence[ComparedObjects]) -> list[Explanation]:
+        """Return the privileges that roles hold themselves, and their access as superusers."""
         subjects = [_Subject(role, _only_self(role.before), _only_self(role.after)) for role in roles]
-        return self._explain(subjects, objects, limit)
-
-    def list_chains(self, role: ComparedRole, limit: ChainLimit) -> list[RoleChain]:
-        """Return a role's chains to other roles except PUBLIC, inherited and short ones first."""
-        before = self._old_chains.find_holders(role.before)
-        after = self.new_chains.find_holders(role.after)
-        chains = []
-        for holder in {**before, **after}:
-            if holder in (PUBLIC_OID, role.before, role.after):
-                continue
-            for chain, plan in compare_chains(before.get(holder), after.get(holder)):
-                if limit.admit(chain):
-                    chains.append(RoleChain(role.name, self._list_names(chain), self._get_set_role(chain), plan))
-        chains.sort(key=lambda chain: (chain.set_role is not None, len(chain.via), chain.via, chain.plan))
-        return chains
+        return self._explain(ExplanationCollector(), subjects, objects)
 
     def list_membership_options(self, role: ComparedRole) -> Iterator[MembershipOption]:
         """Yield each option of a role's direct memberships, ordered by the name of the group."""
         before = self._old_chains.find_direct_options(role.before)
-        after = self.new_chains.find_direct_options(role.after)
+        after = self._new_chains.find_direct_options(role.after)
         for group in sorted(before.keys() | after.keys(), key=lambda oid: (self._get_name(oid), oid)):
             for option in OPTIONS:
                 existed = option in before.get(group, ())
@@ -175,15 +159,14 @@ class Explainer:
                     reason = self._reasons.explain_lost_membership([(group, role.before or PUBLIC_OID)])
                 else:
                     continue
-                yield MembershipOption(self._get_name(group), role.name, option, reason.status, reason.entry, plan)
+                name = self._get_name(group)
+                yield MembershipOption(name, role.name, option, reason.status, reason.entry, plan, reason.until)
 
     def _explain(
-        self, subjects: Sequence[_Subject], objects: Sequence[ComparedObjects], limit: ChainLimit
+        self, collector: ExplanationCollector, subjects: Sequence[_Subject], objects: Sequence[ComparedObjects]
     ) -> list[Explanation]:
-        collector = ExplanationCollector()
         for subject in subjects:
             self._add_superuser(collector, subject.role)
-            self._add_memberships(collector, subject.role, limit)
             self._add_predefined(collector, subject)
 
         index = _SubjectIndex(subjects)
@@ -199,19 +182,17 @@ class Explainer:
 
     def _add_superuser(self, collector: ExplanationCollector, role: ComparedRole) -> None:
         before = self._old_chains.find_superuser_chain(role.before)
-        after = self.new_chains.find_superuser_chain(role.after)
+        after = self._new_chains.find_superuser_chain(role.after)
         for path in _compare_paths(role, before, after):
             superuser = self._get_name(path.chain.path[-1]) if path.chain.path else role.name
             reason = self._reasons.explain_superuser(superuser)
             collector.add_global(self._describe(path, GroupKey(EVERYTHING), ALL, SUPERUSER, reason))
 
-    def _add_memberships(self, collector: ExplanationCollector, role: ComparedRole, limit: ChainLimit) -> None:
+    def _add_memberships(self, collector: ExplanationCollector, role: ComparedRole) -> None:
         before = self._old_chains.find_groups(role.before)
-        after = self.new_chains.find_groups(role.after)
+        after = self._new_chains.find_groups(role.after)
         for group, option in sorted(before.keys() | after.keys()):
             for path in _compare_paths(role, before.get((group, option)), after.get((group, option))):
-                if not limit.admit(path.chain):
-                    continue
                 source = GROUP if len(path.chain.path) > 1 else DIRECT
                 held = self._describe(path, GroupKey(ROLE), option, source, self._explain_chain(path))
                 # The group at the end of the chain is the object.
@@ -319,6 +300,7 @@ class Explainer:
             status=reason.status,
             entry=reason.entry,
             plan=path.plan,
+            until=reason.until,
         )
 
     def _get_name(self, oid: int) -> str:

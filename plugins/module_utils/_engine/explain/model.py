@@ -8,6 +8,7 @@
 
 from __future__ import annotations
 
+from datetime import datetime
 from typing import Any, NamedTuple
 
 from ..model.snapshot import Object
@@ -51,6 +52,17 @@ ROLE = "role"
 #: The object kind of a superuser's access.
 EVERYTHING = "*"
 
+#: The extents of a level in the access matrix: on all objects, on some of them, or only after SET ROLE.
+ALL_OBJECTS = "all"
+SOME_OBJECTS = "some"
+NEEDS_SET_ROLE = "set_role"
+
+#: The levels of access, in the order of display.
+SUPERUSER_LEVEL = "superuser"
+OWNER_LEVEL = "owner"
+OTHER_LEVEL = "other"
+LEVELS = (SUPERUSER_LEVEL, OWNER_LEVEL, "connect", "read", "write", "execute", "create", OTHER_LEVEL)
+
 
 class ComparedRole(NamedTuple):
     """A role on both sides of a plan.
@@ -83,6 +95,7 @@ class HeldPrivilege(NamedTuple):
         status: One of the statuses above.
         entry: The locations of the responsible manifest entries, or the reason for the status.
         plan: UNCHANGED, GAINED or LOST.
+        until: When the responsible entries expire, if all of them do.
     """
 
     role: str
@@ -98,6 +111,7 @@ class HeldPrivilege(NamedTuple):
     status: str
     entry: str | None
     plan: str
+    until: datetime | None = None
 
 
 class Unusable(NamedTuple):
@@ -129,24 +143,8 @@ class Explanation(NamedTuple):
     usage: dict[str, Any] | None = None
 
 
-class RoleChain(NamedTuple):
-    """A membership chain through which a role has another role's privileges.
-
-    Attributes:
-        role: The member's name.
-        via: The groups in the chain, ending with the other role.
-        set_role: The group to which a session must first SET ROLE, if any.
-        plan: UNCHANGED, GAINED or LOST.
-    """
-
-    role: str
-    via: tuple[str, ...]
-    set_role: str | None
-    plan: str
-
-
 class MembershipOption(NamedTuple):
-    """One option of a direct membership. ``status``, ``entry`` and ``plan`` are as in ``HeldPrivilege``."""
+    """One option of a direct membership. The fields after ``option`` are as in ``HeldPrivilege``."""
 
     group: str
     member: str
@@ -154,3 +152,4 @@ class MembershipOption(NamedTuple):
     status: str
     entry: str | None
     plan: str
+    until: datetime | None = None

@@ -8,97 +8,100 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterable, Sequence, Set
 from typing import NamedTuple
 
-from ..common.privileges import PUBLIC, is_predefined
-from ..model.desired_state import DesiredState
-from ..model.memberships import MembershipChain
+from ..access.effective import EffectiveAccess
+from ..common.grouping import group_by
+from ..common.privileges import BOOTSTRAP_OID, PUBLIC, is_predefined
+from ..model.memberships import DATABASE_OWNER
 from ..model.snapshot import Snapshot
+from ..model.stock import InitialPrivilege
 from ..planner.decision import Decision
 from ..planner.diff.privileges.bound_entries import Lookups
 from ..planner.projection.access import PlannedAccess
-from .chains import ChainFinder, ChainLimit
-from .compared_objects import compare_objects
+from .compared_objects import ComparedObjects, compare_objects
 from .explainer import Explainer, compare_roles
-from .matrix import MatrixCell, build_matrix
-from .model import PREDEFINED, ComparedRole, Explanation, MembershipOption, RoleChain
-
-#: The maximum number of indirect memberships, and of chains, in an overview. With nested groups, these grow with the
-#: number of members times the nesting depth.
-MAX_CHAINS = 60_000
+from .matrix import Matrix, build_matrix
+from .model import PREDEFINED, ComparedRole, Explanation, MembershipOption
+from .stock import StockFilter
 
 
 class AccessOverview(NamedTuple):
-    """The privileges that all roles hold themselves, and the membership chains between the roles.
+    """The privileges that all roles hold themselves, and their direct memberships.
 
-    It has the same information as an explanation of each role, but does not grow with the product of roles and
-    privileges.
+    It has the same information as an explanation of each role, but grows only with the number of grants, so nothing
+    has to be omitted. Stock privileges and stock memberships are not part of it.
 
     Attributes:
         roles: PUBLIC and all roles, except predefined roles without members or grants.
-        after: The snapshot with the roles as the plan leaves them.
-        privileges: Each role's memberships and its own privileges. Those of PUBLIC are listed once.
-        chains: Each role's chains to other roles, except to PUBLIC.
+        before: The effective access before the plan.
+        after: The effective access after the plan.
+        objects: The objects on both sides of the plan.
+        privileges: Each role's own privileges. Those of PUBLIC are listed once.
         memberships: The options of all direct memberships.
-        names: The role names by their bit position in ``matrix``.
-        matrix: The access by schema, kind and privilege.
-        omitted: The number of items that exceeded MAX_CHAINS, by list. The longest chains are omitted.
+        matrix: The levels of access by schema.
     """
 
     roles: tuple[ComparedRole, ...]
-    after: Snapshot
+    before: EffectiveAccess
+    after: EffectiveAccess
+    objects: tuple[ComparedObjects, ...]
     privileges: tuple[Explanation, ...]
-    chains: tuple[RoleChain, ...]
     memberships: tuple[MembershipOption, ...]
-    names: tuple[str, ...]
-    matrix: tuple[MatrixCell, ...]
-    omitted: Mapping[str, int] = {}
+    matrix: Matrix
 
 
-def build_overview(policy: DesiredState, access: PlannedAccess, decision: Decision, lookups: Lookups) -> AccessOverview:
-    """Return the access of all roles before and after a plan. This takes 0.3 s for 10,000 tables and 120 roles.
+def build_overview(
+    state: Snapshot, access: PlannedAccess, decision: Decision, lookups: Lookups, initial: Set[InitialPrivilege]
+) -> AccessOverview:
+    """Return the access of all roles before and after a plan.
 
     Args:
-        policy: The desired state.
-        access: The effective access around the plan, including the objects of all schemas.
+        state: The snapshot before the plan, including the objects in system schemas.
+        access: The effective access around the plan.
         decision: The plan.
         lookups: The resolved names of the manifest's objects.
+        initial: The contents of ``pg_init_privs``.
     """
-    before = access.before.state
-    names = {role.name for role in (*before.roles.values(), *decision.after.roles.values())}
-    roles = compare_roles([PUBLIC, *sorted(names)], before, decision)
-    explainer = Explainer(policy, before, decision, lookups)
+    names = {role.name for role in (*state.roles.values(), *decision.after.roles.values())}
+    roles = compare_roles([PUBLIC, *sorted(names)], state, decision)
+    explainer = Explainer(decision.desired, state, decision, lookups)
+    objects = compare_objects(state, decision)
+    privileges = StockFilter(state, initial).apply(explainer.explain_direct(roles, objects))
 
-    membership_limit = ChainLimit.fit(_list_group_chains(explainer.new_chains, roles), MAX_CHAINS)
-    privileges = explainer.explain_direct(roles, compare_objects(before, decision), membership_limit)
-    chain_limit = ChainLimit.fit(_list_holder_chains(explainer.new_chains, roles), MAX_CHAINS)
-    chains: list[RoleChain] = []
+    bootstrap = state.ref(BOOTSTRAP_OID).name
     memberships: list[MembershipOption] = []
     for role in roles:
-        chains.extend(explainer.list_chains(role, chain_limit))
-        memberships.extend(explainer.list_membership_options(role))
+        for option in explainer.list_membership_options(role):
+            if (option.group, option.member) != (DATABASE_OWNER, bootstrap):
+                memberships.append(option)
 
-    shown = {role.name for role in roles if not is_predefined(role.name)}
-    shown.update(item.held.role for item in privileges if item.held.source != PREDEFINED)
-    shown.update(chain.via[-1] for chain in chains)
+    shown = _find_shown_roles(names, privileges, memberships)
+    privileges = [item for item in privileges if item.held.role in shown]
     return AccessOverview(
         roles=tuple(role for role in roles if role.name in shown),
-        after=decision.after,
-        privileges=tuple(item for item in privileges if item.held.role in shown),
-        chains=tuple(chains),
-        memberships=tuple(memberships),
-        names=tuple(access.after.roles.names),
-        matrix=build_matrix(access),
-        omitted={"privileges": membership_limit.omitted, "chains": chain_limit.omitted},
+        before=access.before,
+        after=access.after,
+        objects=tuple(objects),
+        privileges=tuple(privileges),
+        memberships=tuple(option for option in memberships if option.member in shown),
+        matrix=build_matrix(access, privileges, shown),
     )
 
 
-def _list_group_chains(finder: ChainFinder, roles: Sequence[ComparedRole]) -> Iterator[MembershipChain]:
-    for role in roles:
-        yield from finder.find_groups(role.after).values()
+def _find_shown_roles(
+    names: Iterable[str], privileges: Iterable[Explanation], memberships: Sequence[MembershipOption]
+) -> set[str]:
+    """Return PUBLIC, the ordinary roles, and the predefined roles that have been granted or have received a grant."""
+    shown = {name for name in (*names, "PUBLIC") if not is_predefined(name)}
+    shown.update(item.held.role for item in privileges if item.held.source != PREDEFINED)
+    shown.update(option.member for option in memberships if not is_predefined(option.group))
 
-
-def _list_holder_chains(finder: ChainFinder, roles: Sequence[ComparedRole]) -> Iterator[MembershipChain]:
-    for role in roles:
-        yield from finder.find_holders(role.after).values()
+    options_by_member = group_by(memberships, lambda option: option.member)
+    pending = list(shown)
+    while pending:
+        groups = {option.group for option in options_by_member.get(pending.pop(), ())}
+        pending += groups - shown
+        shown |= groups
+    return shown

@@ -9,10 +9,10 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
+from datetime import datetime
 from typing import NamedTuple
 
 from ..common.grouping import select
-from ..common.problems import join_names
 from ..model.acl import Acl, Entry
 from ..model.changes import AlterOwner, AlterSchemaOwner, Change, DropRole, Plan, RemoveMember, Revoke
 from ..model.desired_state import DesiredState
@@ -41,15 +41,13 @@ from .model import (
 
 _NOTHING_WANTED = DesiredPrivileges()
 
-#: The maximum number of manifest entries that one reason names.
-_MAX_LOCATIONS = 3
-
 
 class Reason(NamedTuple):
-    """The ``status`` and ``entry`` of a ``HeldPrivilege``."""
+    """The ``status``, ``entry`` and ``until`` of a ``HeldPrivilege``."""
 
     status: str
     entry: str | None = None
+    until: datetime | None = None
 
 
 class ReasonFinder:
@@ -91,9 +89,9 @@ class ReasonFinder:
                 edge = (skipped.change.group.oid, skipped.change.member.oid)
                 self._skipped_removals.setdefault(edge, skipped.reason)
 
-        self._temporary: dict[tuple[str, str], str] = {}
+        self._temporary: dict[tuple[str, str], Reason] = {}
         for membership in policy.temporary_memberships.values():
-            self._temporary[membership.group, membership.member] = str(membership)
+            self._temporary[membership.group, membership.member] = Reason(TEMPORARY, str(membership), membership.until)
 
     def _add_pending(self, change: Change) -> None:
         if isinstance(change, DropRole):
@@ -121,7 +119,7 @@ class ReasonFinder:
         grantees = declared.named if compared.extension else declared.grantees
         wanted = grantees.get(entry.grantee, _NOTHING_WANTED)
         if entry.privilege in wanted.granted | wanted.implied:
-            return Reason(DECLARED, _join_locations(wanted.list_sources((entry.privilege,))))
+            return self._explain_declared(wanted.list_sources((entry.privilege,)))
         for omitted in compared.omitted_revokes:
             if _revokes(omitted.revoke, entry, column):
                 return self._explain_omitted_revoke(omitted)
@@ -180,6 +178,14 @@ class ReasonFinder:
             return Reason(RETIRED, self._retirements[compared.old_owner])
         return self.explain_ownership(compared)
 
+    def _explain_declared(self, locations: Sequence[str]) -> Reason:
+        """Return the reason for a privilege that lasts as long as any of these entries."""
+        expiries = self._policy.upcoming_expiries
+        until = None
+        if locations and all(location in expiries for location in locations):
+            until = max(expiries[location] for location in locations)
+        return Reason(DECLARED, _join_locations(locations), until)
+
     def _explain_omitted_revoke(self, omitted: OmittedRevoke) -> Reason:
         if omitted.reason == PENDING:
             return _explain_revoke(omitted.revoke)
@@ -221,9 +227,10 @@ class ReasonFinder:
             # The database's owner is an implicit member.
             return Reason(OWNER)
         if (group, member) in self._policy.memberships:
-            return Reason(DECLARED, self._policy.memberships[group, member].source)
+            declared = self._policy.memberships[group, member]
+            return Reason(DECLARED, declared.source, declared.until)
         if (group, member) in self._temporary:
-            return Reason(TEMPORARY, self._temporary[group, member])
+            return self._temporary[group, member]
         if edge in self._pending_removals:
             return Reason(UNDECLARED, self._pending_removals[edge])
         if edge in self._skipped_removals:
@@ -265,9 +272,9 @@ def _explain_revoke(revoke: Revoke) -> Reason:
 
 
 def _join_locations(locations: Iterable[str]) -> str | None:
-    """Return the first few distinct locations as one string, or None if there are none."""
+    """Return the distinct locations as one string, or None if there are none."""
     distinct = [location for location in dict.fromkeys(locations) if location]
-    return join_names(distinct, most=_MAX_LOCATIONS) or None
+    return ", ".join(distinct) or None
 
 
 def _revokes(revoke: Revoke, entry: Entry, column: str | None) -> bool:

@@ -86,7 +86,12 @@ class Builder:
         for section, add_entry in handlers.items():
             for entry in fields.elements(section):
                 add_entry(entry)
+                self._record_reason(entry)
         self._declared.ignore_roles += fields.elements("ignore_roles")
+
+    def _record_reason(self, fields: Fields) -> None:
+        if fields["reason"]:
+            self._declared.reasons[fields.path] = fields["reason"]
 
     def read_role_names(self, fields: Fields, key: str) -> tuple[str, ...]:
         """Return the roles under a key, and record the references to them."""
@@ -252,6 +257,7 @@ class Builder:
         if options["until"] is not None and options["inherit"] is False:
             message = "cannot be false with until, because an expiring member cannot SET ROLE and would gain nothing"
             self._report.add(options.path_of("inherit"), message, "Remove one of them.")
+        self._record_reason(options)
         return DesiredMembership(
             group=group,
             member=member,

@@ -107,6 +107,7 @@ class Declarations:
         self.clusters: list[ClusterReference] = []
         self.named_roles: list[SourcedValue] = []
         self.incomplete_sections: set[str] = set()
+        self.reasons: dict[str, str] = {}
         self._globals: dict[str, SourcedValue] = {}
         self._first_sources: dict[tuple[str, str | None, str], str] = {}
 

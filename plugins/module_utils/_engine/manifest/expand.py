@@ -83,6 +83,7 @@ def expand(declared: Declarations, passwords: Any = None) -> Policy:
         named_as_nonmember=frozenset(name for name, path in declared.named_roles if ".members" not in path),
         api_roles=_find_api_roles(grants, defaults),
         line_numbers=declared.report.lines,
+        reasons=declared.reasons,
         warnings=tuple(warnings),
     )
 

@@ -446,6 +446,7 @@ class Policy:
         named_as_nonmember: The roles that it also names as something other than a member.
         api_roles: The ``API_ROLES`` that an entry grants privileges to, even if it has expired or matches no object.
         line_numbers: The line number of each source location that is in a file.
+        reasons: The ``reason`` of each entry that has one, by source location. Only reports use it.
         warnings: Warnings about entries that have no effect.
     """
 
@@ -467,6 +468,7 @@ class Policy:
     named_as_nonmember: frozenset[str] = frozenset()
     api_roles: frozenset[str] = frozenset()
     line_numbers: Mapping[str, int] = field(default_factory=dict)
+    reasons: Mapping[str, str] = field(default_factory=dict, compare=False)
     warnings: tuple[str, ...] = ()
 
     @property

@@ -18,8 +18,11 @@ from ..model.changes import Change
 _MAX_ENTRIES = 3
 
 
-def list_reasons(changes: Iterable[Change]) -> tuple[str, ...]:
-    """Return the distinct reasons for some changes, each followed by the manifest entries that cause it."""
+def list_reasons(changes: Iterable[Change], *, brief: bool = True) -> tuple[str, ...]:
+    """Return the distinct reasons for some changes, each followed by the manifest entries that cause it.
+
+    With ``brief``, only the first few entries are named.
+    """
     paths_by_reason: dict[str, list[str]] = {}
     for change in changes:
         reason, sources = change.explain()
@@ -29,7 +32,8 @@ def list_reasons(changes: Iterable[Change]) -> tuple[str, ...]:
     for reason, paths in paths_by_reason.items():
         ordered = sorted(dict.fromkeys(paths), key=_pad_numbers)
         if ordered:
-            descriptions.append(reason + join_names(ordered, most=_MAX_ENTRIES))
+            most = _MAX_ENTRIES if brief else len(ordered)
+            descriptions.append(reason + join_names(ordered, most=most))
         else:
             descriptions.append(reason.rstrip(": "))
     return tuple(filter(None, descriptions))

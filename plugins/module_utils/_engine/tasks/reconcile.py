@@ -13,7 +13,7 @@ from contextlib import suppress
 from dataclasses import replace
 from typing import Any
 
-from ..common.failure import Failure, as_failure
+from ..common.failure import Failure, as_failure, internal_failure
 from ..common.grouping import select
 from ..common.problems import join_names
 from ..db.connection import is_private
@@ -46,6 +46,8 @@ class ReconcileTask(WritingTask):
 
     SPEC = RECONCILE_OPTIONS
 
+    _report_failure: Failure | None = None
+
     def make_changes(self) -> None:
         options = make_options(self.request, self.params)
         self.runs = [DatabaseRun(self, name, options) for name in self.request.policies]
@@ -66,6 +68,9 @@ class ReconcileTask(WritingTask):
             if stopped_by_guards and not self.request.check_mode:
                 self._disable_removed_users(first)
             raise
+        # Unlike an apply, check mode does not fail for the problems of its runs.
+        if self._report_failure is not None and self.request.check_mode:
+            raise self._report_failure
 
     def build_result(self) -> dict[str, Any]:
         results = [run.result for run in self.runs if run.result is not None]
@@ -227,7 +232,9 @@ class ReconcileTask(WritingTask):
         result.add_temporary_access()
         run.result = result.values
 
-        if options.report:
+        if not options.report:
+            return
+        try:
             content = build_report(
                 outcome,
                 run.policy,
@@ -237,7 +244,14 @@ class ReconcileTask(WritingTask):
                 leaks=self.journal.redactor.leaks,
                 summary_rows=result.list_all_rows(),
                 history=history,
+                has_expired_access=any(earlier.sql for earlier in run.preliminary),
             )
+        except Exception as bug:
+            failure = internal_failure(bug, "The reports in output_dir are missing or out of date. ")
+            # The other databases must not be left behind because of a report, so the task fails only at its end.
+            self._report_failure = failure
+            run.problems += failure.as_problems()
+        else:
             self.reports.append(ReportData(outcome.server.database, db.address, content))
 
     def _read_history(self, store: Store, run: DatabaseRun, outcome: Outcome) -> Sequence[Any]:

@@ -4,41 +4,24 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Index the report data by role: its own privileges, its memberships, and the privileges that those provide."""
+"""Prepare the roles, memberships and expiries that the HTML report lists."""
 
 from __future__ import annotations
 
-from collections import defaultdict
-from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import dataclass, replace
-from operator import itemgetter
-from typing import Any
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from dataclasses import dataclass
+from operator import attrgetter, itemgetter
+from typing import Any, NamedTuple
 
 from ....module_utils._engine.common.grouping import group_by
-from ....module_utils._engine.explain.model import EVERYTHING, GAINED, LOST, ROLE, UNCHANGED
+from ....module_utils._engine.explain.model import LOST, UNCHANGED
+from ....module_utils._engine.result.report.review_terms import SOURCE_LOGIN, SOURCE_MEMBER, ReviewRow
+from .wording import StatusWording
 
 PUBLIC = "PUBLIC"
 
 #: An item of one of the lists in the report data.
 Item = Mapping[str, Any]
-
-#: The properties that items must have in common, besides the lists and the object type, to share a row.
-_get_shared_properties = itemgetter("grant_option", "source", "status", "entry", "plan", "set_role")
-
-
-@dataclass(frozen=True)
-class Chain:
-    """A chain of memberships through which a role can use another role's privileges.
-
-    Attributes:
-        via: The groups in the chain. The last one holds the privileges.
-        set_role: The group to which the role must first switch with SET ROLE, if any.
-        plan: Whether the chain is GAINED, LOST or UNCHANGED.
-    """
-
-    via: tuple[str, ...]
-    set_role: str | None
-    plan: str
 
 
 @dataclass(frozen=True)
@@ -52,6 +35,7 @@ class Membership:
         plan: Whether the membership is GAINED, LOST or UNCHANGED.
         changed_options: Each option that is GAINED or LOST while the membership remains.
         reasons: The distinct statuses of the options, each with its manifest entry.
+        until: When it expires.
     """
 
     group: str
@@ -60,23 +44,15 @@ class Membership:
     plan: str
     changed_options: Mapping[str, str]
     reasons: tuple[tuple[str, str | None], ...]
+    until: str | None
 
 
-@dataclass(frozen=True)
-class PrivilegeRow:
-    """The same privileges on one or more objects.
+class Expiry(NamedTuple):
+    """The time at which the access in a review row ends or, with ``is_password``, a login's password expires."""
 
-    Attributes:
-        item: The first of the merged items.
-        schemas: The schemas of the objects. Empty for objects outside schemas.
-        count: The number of objects.
-        plan: Whether the privileges are GAINED, LOST or UNCHANGED for the role in question.
-    """
-
-    item: Item
-    schemas: tuple[str, ...]
-    count: int
-    plan: str
+    time: str
+    row: ReviewRow
+    is_password: bool = False
 
 
 class AccessReport:
@@ -84,65 +60,46 @@ class AccessReport:
 
     Attributes:
         data: The ``access`` part of ``build_report``'s data.
+        describe_status: See ``StatusWording.describe``.
         roles: The roles, including PUBLIC.
+        logins: The roles that can connect before or after the plan.
+        other_roles: The remaining roles.
         memberships: The direct memberships, sorted by group and member.
-        groups: Each role's direct and indirect memberships, as items of ``privileges``.
-        chains: Each role's membership chains that lead to a role with privileges.
+        memberships_by_member: The same memberships by the name of the member.
+        privilege_rows: The review's rows other than those of logins and memberships, by role.
+        expiries: The expiries in the review's rows, earliest first.
     """
 
-    def __init__(self, data: Mapping[str, Any]) -> None:
-        self.data = data
-        self.roles: Sequence[Item] = data["roles"]
-        self.memberships = _merge_memberships(data["memberships"])
+    def __init__(self, report: Mapping[str, Any]) -> None:
+        self.data = report["access"]
+        self.describe_status = StatusWording(dict(self.data["reasons"])).describe
+        self.roles: Sequence[Item] = self.data["roles"]
+        self.logins = [role for role in self.roles if any(role["connects"])]
+        self.other_roles = [role for role in self.roles if not any(role["connects"])]
+        self.memberships = _merge_memberships(self.data["memberships"])
+        self.memberships_by_member = group_by(self.memberships, attrgetter("member"))
 
-        self.groups: dict[str, list[Item]] = defaultdict(list)
-        privileges: dict[str, list[Item]] = defaultdict(list)
-        for item in data["privileges"]:
-            if item["object"]["type"] == ROLE:
-                self.groups[item["role"]].append(item)
-            else:
-                privileges[item["role"]].append(item)
-        self._rows = {role: _merge_privileges(items) for role, items in privileges.items()}
-
-        self.chains: dict[str, list[Chain]] = defaultdict(list)
-        for item in data["chains"]:
-            via = tuple(item["via"])
-            if via and via[-1] in self._rows:
-                self.chains[item["role"]].append(Chain(via, item["set_role"], item["plan"]))
-
-    def count_omitted(self, name: str) -> int:
-        """Return the number of items that were omitted from a list in the data."""
-        total: int = self.data["counts"][name]
-        return total - len(self.data[name])
-
-    def get_own_rows(self, role: str) -> list[PrivilegeRow]:
-        """Return the privileges that a role holds itself."""
-        return self._rows.get(role, [])
-
-    def list_chain_rows(self, chain: Chain) -> list[PrivilegeRow]:
-        """Return the privileges that a membership chain provides before or after the plan."""
-        rows = []
-        for row in self.get_own_rows(chain.via[-1]):
-            # SUPERUSER is a role attribute, and is not inherited.
-            if row.item["object"]["type"] == EVERYTHING:
-                continue
-            plan = combine_plans(chain.plan, row.plan)
-            if plan is not None:
-                rows.append(replace(row, plan=plan))
-        return rows
+        rows = report["review"]["rows"]
+        privileges = [row for row in _resolve_logins(rows) if row["source"] not in (SOURCE_LOGIN, SOURCE_MEMBER)]
+        self.privilege_rows = group_by(privileges, itemgetter("role"))
+        self.expiries = sorted(_list_expiries(rows), key=attrgetter("time"))
 
 
-def combine_plans(chain_plan: str, privilege_plan: str) -> str | None:
-    """Return the plan's effect on a privilege at the end of a chain, or None if the two never exist together."""
-    before = GAINED not in (chain_plan, privilege_plan)
-    after = LOST not in (chain_plan, privilege_plan)
-    if before and after:
-        return UNCHANGED
-    if after:
-        return GAINED
-    if before:
-        return LOST
-    return None
+def _resolve_logins(rows: Sequence[ReviewRow]) -> Iterator[ReviewRow]:
+    """Yield the rows, with the list of logins in place of a reference to it."""
+    for row in rows:
+        if row["logins"] is None:
+            yield {**row, "logins": rows[row["logins_as_in_row"] - 1]["logins"]}
+        else:
+            yield row
+
+
+def _list_expiries(rows: Iterable[ReviewRow]) -> Iterator[Expiry]:
+    for row in rows:
+        if row["until"]:
+            yield Expiry(row["until"], row)
+        if row.get("valid_until"):
+            yield Expiry(row["valid_until"], row, is_password=True)
 
 
 def _merge_memberships(options: Iterable[Item]) -> list[Membership]:
@@ -164,29 +121,8 @@ def _make_membership(group: str, member: str, options: Sequence[Item]) -> Member
     for option in options:
         if option["plan"] != LOST or plan == LOST:
             names.append(option["option"])
+            reasons.append((option["status"], option["entry"]))
         if option["plan"] != plan:
             changed[option["option"]] = option["plan"]
-        reasons.append((option["status"], option["entry"]))
-    return Membership(group, member, tuple(names), plan, changed, tuple(dict.fromkeys(reasons)))
-
-
-def _merge_privileges(items: Iterable[Item]) -> list[PrivilegeRow]:
-    """Return a row for each item, except that equivalent items about entire schemas share a row."""
-    groups: dict[object, list[Item]] = defaultdict(list)
-    for index, item in enumerate(items):
-        target = item["object"]
-        key: object = index
-        if target["schema"] is not None and target["name"] == "*":
-            key = (target["type"], tuple(item["privileges"]), tuple(item["via"]), _get_shared_properties(item))
-        groups[key].append(item)
-    return list(map(_make_row, groups.values()))
-
-
-def _make_row(items: Sequence[Item]) -> PrivilegeRow:
-    schemas = []
-    count = 0
-    for item in items:
-        count += item["count"]
-        if item["object"]["schema"] is not None:
-            schemas.append(item["object"]["schema"])
-    return PrivilegeRow(items[0], tuple(dict.fromkeys(schemas)), count, items[0]["plan"])
+    until = max(option["until"] or "" for option in options) or None
+    return Membership(group, member, tuple(names), plan, changed, tuple(dict.fromkeys(reasons)), until)

@@ -27,7 +27,7 @@ MAX_NODES = 100
 #: The space between a node's border and its text, in CSS pixels.
 _PADDING = 10
 
-# The font sizes in report.css, in CSS pixels.
+# The font sizes in assets/graph.css, in CSS pixels.
 _LABEL_FONT_SIZE = 13
 _CAPTION_FONT_SIZE = 11.5
 
@@ -89,17 +89,11 @@ class Graph:
         nodes: The boxes.
         edges: The lines.
         layout: The geometry of the nodes and edges, in the same order.
-        merged: Whether there were too many roles to give each a node.
-        omitted_roles: The number of roles that did not fit even after merging.
-        unconnected_roles: The number of roles that are neither a group nor a member.
     """
 
     nodes: Sequence[Node]
     edges: Sequence[Edge]
     layout: Layout
-    merged: bool
-    omitted_roles: int
-    unconnected_roles: int
 
     node_width = NODE_WIDTH
     node_height = NODE_HEIGHT
@@ -114,7 +108,7 @@ class _Cluster(NamedTuple):
 
 
 def build_graph(report: AccessReport) -> Graph | None:
-    """Return the membership graph of a report, or None if there are no memberships."""
+    """Return the membership graph of a report, or None if there are no memberships or too many to draw."""
     memberships = report.memberships
     if not memberships:
         return None
@@ -124,14 +118,13 @@ def build_graph(report: AccessReport) -> Graph | None:
         connected.update((membership.group, membership.member))
     names = sorted(connected)
 
-    merged = len(names) > MAX_NODES
-    if merged:
+    if len(names) > MAX_NODES:
         clusters = _merge_equivalent(_cluster_by_profile(names, roles), memberships)
     else:
         clusters = [_Cluster([name]) for name in names]
     nodes = [_make_node(cluster, roles) for cluster in clusters]
     if len(nodes) > MAX_NODES:
-        nodes = _select_most_relevant(nodes, memberships)
+        return None
 
     node_of = _index_roles(nodes)
     edges = _list_edges(memberships, node_of)
@@ -139,9 +132,6 @@ def build_graph(report: AccessReport) -> Graph | None:
         nodes=nodes,
         edges=edges,
         layout=lay_out(len(nodes), [(edge.group, edge.member) for edge in edges]),
-        merged=merged,
-        omitted_roles=len(names) - len(node_of),
-        unconnected_roles=len(report.roles) - len(names),
     )
 
 
@@ -196,7 +186,7 @@ def _make_node(cluster: _Cluster, roles: Mapping[str, Item]) -> Node:
     if cluster.profile is not None:
         return Node(names, f"profile {cluster.profile}", format_count(len(names), "role"))
     if len(names) > 1:
-        return Node(names, f"{first} and {len(names) - 1:,} more", format_count(len(names), "equivalent role"))
+        return Node(names, format_count(len(names), "equivalent role"), f"such as {first}")
     # The report does not list every predefined role that has a membership.
     role = roles.get(first, {})
     return Node(names, first, _describe_role(first, role), role.get("plan", UNCHANGED))
@@ -215,27 +205,12 @@ def _describe_role(name: str, role: Item) -> str:
     return "group"
 
 
-def _select_most_relevant(nodes: Sequence[Node], memberships: Iterable[Membership]) -> list[Node]:
-    """Return MAX_NODES nodes, preferring those that the plan affects, and then those with the most memberships."""
-    node_of = _index_roles(nodes)
-    degrees: Counter[int] = Counter()
-    affected = {index for index, node in enumerate(nodes) if node.plan != UNCHANGED}
-    for membership in memberships:
-        endpoints = (node_of[membership.group], node_of[membership.member])
-        degrees.update(endpoints)
-        if membership.plan != UNCHANGED:
-            affected.update(endpoints)
-
-    ranked = sorted(range(len(nodes)), key=lambda index: (index not in affected, -degrees[index]))
-    return [nodes[index] for index in sorted(ranked[:MAX_NODES])]
-
-
 def _list_edges(memberships: Iterable[Membership], node_of: Mapping[str, int]) -> list[Edge]:
     counts: Counter[Edge] = Counter()
     for membership in memberships:
-        group = node_of.get(membership.group)
-        member = node_of.get(membership.member)
-        if group is not None and member is not None and group != member:
+        group = node_of[membership.group]
+        member = node_of[membership.member]
+        if group != member:
             counts[Edge(group, member, _classify_access(membership), membership.plan, memberships=0)] += 1
     return [edge._replace(memberships=count) for edge, count in sorted(counts.items())]
 

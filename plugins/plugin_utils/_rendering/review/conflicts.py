@@ -12,7 +12,6 @@ from collections import defaultdict
 from collections.abc import Container, Iterable, Mapping
 from typing import NamedTuple
 
-from ....module_utils._engine.common.problems import join_names
 from ....module_utils._engine.explain.model import ROLE
 from ....module_utils._engine.result.report.review_terms import ReviewRow
 from .decisions import KEEP, Decision
@@ -133,7 +132,7 @@ class ConflictFinder:
             if held.role == "PUBLIC":
                 dependents = sorted(self._object_grantees[held.name] - self._usage_grantees[held.name])
                 if dependents:
-                    return f'{join_names(dependents)} can use schema "{held.name}" only through PUBLIC'
+                    return f'{", ".join(dependents)} can use schema "{held.name}" only through PUBLIC'
             if self._longest[_SchemaAccess(held.role, held.name)] > lifetime:
                 return f'role "{held.role}" needs USAGE on schema "{held.name}" for the privileges that it keeps there'
         if held.is_usage_on("sequence") and self._longest[_SchemaAccess(held.role, held.schema, "INSERT")] > lifetime:

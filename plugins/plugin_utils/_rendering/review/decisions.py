@@ -18,7 +18,7 @@ from dataclasses import dataclass
 from itertools import chain, repeat
 
 from ....module_utils._engine.common.text_checks import is_evaluated
-from .spreadsheet import KEY_COLUMNS, identify_cells
+from .spreadsheet import CONTINUED, KEY_COLUMNS, identify_cells
 
 KEEP = "keep"
 REVOKE = "revoke"
@@ -111,6 +111,8 @@ def _parse_decision(cells: Mapping[str, str], today: str) -> Decision | str:
     number = _ROW_NUMBER.fullmatch(cells["number"])
     if number is None:
         return "invalid row number"
+    if cells["id"] == CONTINUED:
+        return "a decision on a continuation line has no effect. Enter it on the first line of the row."
 
     action = cells["decision"].lower()
     until = None

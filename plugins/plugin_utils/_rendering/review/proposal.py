@@ -15,10 +15,9 @@ from typing import Any
 
 from ....module_utils._engine.common.grouping import group_by
 from ....module_utils._engine.common.names import is_valid_label
-from ....module_utils._engine.common.problems import join_names
 from ....module_utils._engine.common.yaml_text import Entry
 from ....module_utils._engine.explain.model import ABSENT, DECLARED, OWNER, ROLE, SUPPRESSED
-from ....module_utils._engine.result.report.review_terms import SOURCE_OWNER, ReviewRow
+from ....module_utils._engine.result.report.review_terms import SOURCE_LOGIN, SOURCE_OWNER, ReviewRow
 from ....module_utils._engine.usage.status import NOT_SEEN, UNKNOWN, USED
 from .conflicts import ConflictFinder
 from .decisions import KEEP, REVOKE, Decision
@@ -176,7 +175,7 @@ class _Messages:
 def _describe_privileges(privileges_by_target: Mapping[str, set[str]]) -> str:
     """Return a phrase such as ``SELECT, UPDATE on table s.t; USAGE on schema s``."""
     groups = group_by(privileges_by_target, lambda target: ", ".join(sorted(privileges_by_target[target])))
-    return "; ".join(f"{privileges} on {join_names(targets)}" for privileges, targets in groups.items())
+    return "; ".join(f"{privileges} on {', '.join(targets)}" for privileges, targets in groups.items())
 
 
 class _ProposalBuilder:
@@ -245,6 +244,8 @@ class _ProposalBuilder:
 
         if revokes and _may_have_been_used(reviewed["usage"], row["usage"]):
             self._outdated.add(f"{subject} may have used", held, " since the review")
+        elif row["source"] == SOURCE_LOGIN:
+            self._edits.append(_describe_login_edit(decision, row))
         elif status == OWNER:
             self._manual.add(f"{subject} has", held, f" (source: {SOURCE_OWNER})")
         elif held.type == ROLE:
@@ -281,6 +282,18 @@ class _ProposalBuilder:
             self._new_entries.add_membership(decision, held)
         else:
             self._manual.add(f"{subject} has", held, ", which involves a name that is not valid in a manifest")
+
+
+def _describe_login_edit(decision: Decision, row: ReviewRow) -> str:
+    """Return the instruction for a decision about a login itself."""
+    setting = "login: true"
+    if decision.action == REVOKE:
+        setting = "login: false"
+    elif decision.until:
+        setting = f"login: true and until: {decision.until}"
+    if row["entry"]:
+        return f"{row['entry']}: set {setting} for {row['role']}"
+    return f"roles: declare {row['role']} with {setting}, along with the access that it should keep"
 
 
 def _describe_membership_edit(decision: Decision, held: Privilege, row: ReviewRow) -> str:

@@ -105,7 +105,12 @@ def is_valid_row(row: Any) -> bool:
         return False
     if "usage" not in row or not _is_valid_usage(row["usage"]):
         return False
-    lists = (row.get("logins"), row.get("privileges"), row.get("columns", []), target.get("name"))
+    if "until" not in row or not all(_is_optional_string(row.get(key)) for key in ("until", "valid_until")):
+        return False
+    logins = row.get("logins")
+    if "logins" in row and logins is None and isinstance(row.get("logins_as_in_row"), int):
+        logins = []
+    lists = (logins, row.get("privileges"), row.get("columns", []), target.get("name"))
     return all(map(_is_string_list, lists))
 
 

@@ -13,16 +13,31 @@ import io
 import json
 import re
 from collections.abc import Iterable, Mapping, Sequence
+from itertools import zip_longest
 from zlib import crc32
 
-from ....module_utils._engine.common.problems import escape_invisible, join_names
+from ....module_utils._engine.common.problems import escape_invisible
 from ....module_utils._engine.result.report.review_terms import ReviewRow
+from ..templating import format_time
 from .rows import describe_target, describe_usage
 
 #: The reviewer fills in ``decision`` and ``reviewer``.
-COLUMNS = ("number", "role", "logins", "privileges", "object", "source", "entry", "usage", "decision", "reviewer", "id")
+COLUMNS = (
+    "number",
+    "role",
+    "logins",
+    "privileges",
+    "object",
+    "source",
+    "entry",
+    "until",
+    "usage",
+    "decision",
+    "reviewer",
+    "id",
+)
 
-#: The columns that identify a row. Long lists of names are abbreviated, so ``id`` tells such rows apart.
+#: The columns that identify a row. ``id`` also covers the names on its continuation lines.
 KEY_COLUMNS = ("role", "privileges", "object", "id")
 
 _HISTORY_COLUMNS = (
@@ -36,8 +51,11 @@ _HISTORY_COLUMNS = (
     "approved by",
 )
 
-#: The number of names in a cell. Any others are counted; the JSON file has all of them.
-_MAX_NAMES = 10
+#: The ``id`` of a line that continues the long cells of the row above it.
+CONTINUED = "continued"
+
+#: Excel cuts a cell off at 32,767 UTF-16 code units, and a character can take two of them.
+_MAX_CELL_LENGTH = 16_000
 
 #: Without a byte order mark, Excel does not recognize UTF-8.
 _BYTE_ORDER_MARK = "\ufeff"
@@ -53,8 +71,8 @@ def format_review(rows: Iterable[ReviewRow]) -> str:
     """Return the content of the review's CSV file."""
     records = []
     for row in rows:
-        cells = _make_cells(row)
-        records.append([cells[column] for column in COLUMNS])
+        for cells in _make_lines(row):
+            records.append([cells[column] for column in COLUMNS])
     return _format_csv(COLUMNS, records)
 
 
@@ -68,7 +86,7 @@ def format_history(memberships: Iterable[Sequence[str | None]]) -> str:
 
 def identify_row(row: ReviewRow) -> tuple[str, ...]:
     """Return the key by which a row is recognized in an edited file."""
-    return identify_cells(_make_cells(row))
+    return identify_cells(_make_lines(row)[0])
 
 
 def identify_cells(cells: Mapping[str, str]) -> tuple[str, ...]:
@@ -84,16 +102,40 @@ def _format_csv(header: Sequence[str], records: Iterable[Sequence[str]]) -> str:
     return _BYTE_ORDER_MARK + stream.getvalue()
 
 
+def _make_lines(row: ReviewRow) -> list[dict[str, str]]:
+    """Return the escaped cells of a row by column, followed by a line for each further part of its long cells."""
+    parts = {column: _split_cell(escape_invisible(text)) for column, text in _make_cells(row).items()}
+    lines = []
+    for texts in zip_longest(*parts.values(), fillvalue=""):
+        lines.append(dict(zip(parts, map(_escape_cell, texts))))
+    for line in lines[1:]:
+        line.update(number=lines[0]["number"], role=lines[0]["role"], id=CONTINUED)
+    return lines
+
+
+def _split_cell(text: str) -> list[str]:
+    """Split a text between names into parts that fit into a cell."""
+    parts = []
+    start = 0
+    while len(text) - start > _MAX_CELL_LENGTH:
+        end = text.rfind(", ", start, start + _MAX_CELL_LENGTH)
+        if end <= start:
+            end = start + _MAX_CELL_LENGTH
+        parts.append(text[start:end])
+        start = end + len(", ") if text.startswith(", ", end) else end
+    return [*parts, text[start:]]
+
+
 def _make_cells(row: ReviewRow) -> dict[str, str]:
-    """Return the escaped cells of a row by column."""
     cells = {
         "number": str(row["number"]),
         "role": row["role"],
-        "logins": join_names(row["logins"], most=_MAX_NAMES),
+        "logins": _describe_logins(row),
         "privileges": ", ".join(row["privileges"]),
         "object": _describe_objects(row),
         "source": row["source"],
         "entry": row["entry"] or row["status"].replace("_", " "),
+        "until": _describe_expiry(row),
         "usage": describe_usage(row),
         "decision": "",
         "reviewer": "",
@@ -103,24 +145,34 @@ def _make_cells(row: ReviewRow) -> dict[str, str]:
         cells["privileges"] += " WITH GRANT OPTION"
     if not row["effective"]:
         cells["usage"] = "no effect without USAGE on the schema"
-    return {column: _escape_cell(text) for column, text in cells.items()}
+    return cells
+
+
+def _describe_logins(row: ReviewRow) -> str:
+    if row["logins"] is None:
+        return f"the same logins as in row number {row['logins_as_in_row']}"
+    return ", ".join(row["logins"])
+
+
+def _describe_expiry(row: ReviewRow) -> str:
+    parts = []
+    if row["until"]:
+        parts.append(format_time(row["until"]))
+    if row.get("valid_until"):
+        parts.append(f"password valid until {format_time(row['valid_until'])}")
+    return ", ".join(parts)
 
 
 def _describe_objects(row: ReviewRow) -> str:
     target = row["object"]
-    count = len(target["name"])
-    if row["all"] and count > _MAX_NAMES:
-        names = f"* ({count})"
-    else:
-        names = join_names(target["name"], most=_MAX_NAMES)
-    description = describe_target(target["type"], target.get("schema"), names)
+    description = describe_target(target["type"], target.get("schema"), ", ".join(target["name"]))
     if row.get("columns"):
-        description += f" ({join_names(row['columns'], most=_MAX_NAMES)})"
+        description += f" ({', '.join(row['columns'])})"
     return description
 
 
 def _compute_id(row: ReviewRow) -> str:
-    """Return a checksum of the access that a row describes, including the names that its cells omit."""
+    """Return a checksum of the access that a row describes."""
     keys = ("role", "privileges", "object", "columns", "source", "with_grant_option")
     content = json.dumps(list(map(row.get, keys)), sort_keys=True)
     return f"{crc32(content.encode('ascii')):08x}".translate(_DIGITS_TO_LETTERS)

@@ -13,6 +13,7 @@ from dataclasses import dataclass, field, replace
 from typing import NamedTuple
 
 from ...assertions.findings import check_assertions
+from ...catalog.built_in import add_built_in_objects, read_initial_privileges
 from ...catalog.hba_rules import AuthenticationChange, find_authentication_changes, read_hba_rules
 from ...catalog.objects import read_role_usage
 from ...common.driver import Connection
@@ -96,8 +97,15 @@ def assess_plan(
     assessment = _assess_access(db.connection, access, plan, inspection.desired, options.planning)
     if options.report:
         progress.start("explain")
-        assessment.overview = build_overview(decision.desired, access, decision, inspection.lookups)
+        assessment.overview = _read_overview(db, access, decision, inspection)
     return assessment
+
+
+def _read_overview(db: Database, access: PlannedAccess, decision: Decision, inspection: Inspection) -> AccessOverview:
+    """Read the built-in objects only now, so that the summary and the digest are the same with and without reports."""
+    snapshot = add_built_in_objects(db.connection, access.before.state)
+    db.journal.redactor.allow(lambda: list_names(snapshot))
+    return build_overview(snapshot, access, decision, inspection.lookups, read_initial_privileges(db.connection))
 
 
 def _read_all_objects(db: Database, inspection: Inspection, plan: Plan, planning: Planning) -> Snapshot:

@@ -8,43 +8,28 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
+from operator import itemgetter
 from typing import Any
 
+from ...access.effective import EffectiveAccess
+from ...access.role_sets import list_bits
 from ...common.grouping import group_by
-from ...common.names import describe_object
 from ...common.nested import as_list
-from ...common.problems import join_names, truncate_text
-from ...explain.items import describe_source
-from ...explain.matrix import EXTENTS, NO_SCHEMA, MatrixCell
-from ...explain.model import EVERYTHING, GAINED, LOST, ROLE, UNCHANGED, ComparedRole, Explanation
-from ...explain.overview import MAX_CHAINS, AccessOverview
+from ...common.privileges import is_system_schema, sort_privileges
+from ...explain.model import GAINED, LOST, UNCHANGED, ComparedRole, Explanation
+from ...explain.overview import AccessOverview
+from ...model.changes import Grant, Revoke
 from ...model.policy import Policy
-from ...model.snapshot import Role, Snapshot
-from ...model.statement import SHOWN
+from ...model.snapshot import Role, RoleRef, Snapshot
+from ...planner.sql.order import format_sql
+from ...usage.status import Usage
 from ..counts import count_suppressed
 from ..outcome import Outcome
 from ..reasons import list_reasons
-from ..skipped_changes import list_skipped_changes
-
-#: The maximum length of each list in the data. The report says how many items were omitted.
-LIMITS = {
-    "privileges": MAX_CHAINS,
-    "chains": MAX_CHAINS,
-    "memberships": 60_000,
-    "statements": 5_000,
-    "backlog": 5_000,
-    "skipped_changes": 5_000,
-}
-
-#: The keys of a matrix cell that hold sets of roles.
-ROLE_SET_KEYS = ("role_sets_before", "role_sets_after")
-
-#: The maximum length of a statement, in characters. A single one can name 500 objects.
-_MAX_STATEMENT_LENGTH = 1_000
-
-#: The kinds of objects whose names are all listed.
-_FULLY_NAMED_KINDS = ("schema", "database")
+from .logins import describe_login_usage, find_connecting_logins, format_expiry, get_password_expiry, get_role_expiry
+from .objects import Numbering, ObjectIndex
+from .usage import UsageCollector
 
 _ATTRIBUTES = ("superuser", "createdb", "createrole", "replication", "bypassrls", "login")
 
@@ -52,51 +37,72 @@ Item = dict[str, Any]
 
 
 def collect_access(
-    outcome: Outcome, overview: AccessOverview, policy: Policy, backlog: Sequence[Mapping[str, Any]]
+    outcome: Outcome, overview: AccessOverview, policy: Policy, backlog: Sequence[Mapping[str, Any]], current: Snapshot
 ) -> dict[str, Any]:
-    """Return the data for the HTML report. It has a stable order and no timestamp, so the report is reproducible.
+    """Return the data for the HTML report as JSON data in a stable order. No list in it is shortened.
 
     Args:
         outcome: The main transaction.
         overview: The access of all roles before and after its plan.
         policy: The compiled manifest.
         backlog: The complete entries from ``list_backlog``.
-
-    Returns:
-        JSON data. For each list in ``LIMITS``, ``counts`` has its length before truncation.
+        current: The database as it is now, which is before or after the plan.
     """
-    privileges = _group_privileges(overview.privileges)
-    skipped = list_skipped_changes(outcome.plan.skipped, brief=True)
-    chains = list(overview.chains)
-    if len(chains) > LIMITS["chains"]:
-        chains.sort(key=lambda chain: len(chain.via))
+    index = ObjectIndex()
+    index.add_all(compared for compared in overview.objects if _is_user_object(compared.kind, compared.schema))
+    privileges = _list_privileges(overview.privileges, index)
 
+    usages: Numbering[Usage] = Numbering()
+    roles = _list_roles(outcome, overview, policy, current, usages)
+    privilege_usage = []
+    if outcome.usage is not None and outcome.usage.since is not None:
+        privilege_usage = UsageCollector(outcome.usage, overview, index).collect(usages)
+
+    memberships = [{**option._asdict(), "until": format_expiry(option.until)} for option in overview.memberships]
     return {
         "database": outcome.server.database,
         "version": outcome.server.full_version,
         "executor": outcome.snapshot.ref(outcome.server.current_user).name,
-        "roles": [_describe_role(role, outcome.snapshot, overview.after, policy) for role in overview.roles],
-        "privileges": list(map(_describe_privileges, privileges[: LIMITS["privileges"]])),
-        "chains": [chain._asdict() for chain in chains[: LIMITS["chains"]]],
-        "memberships": [option._asdict() for option in overview.memberships[: LIMITS["memberships"]]],
-        "matrix": list(map(_describe_cell, overview.matrix)),
-        "matrix_roles": list(overview.names),
+        "roles": roles,
+        "reasons": list(policy.reasons.items()),
+        "privileges": privileges,
+        "memberships": memberships,
+        "privilege_usage": privilege_usage,
+        "usages": [usage.to_data() for usage in usages.numbers],
+        **index.to_data(overview.before.state.code_use),
+        "matrix": [cell._asdict() for cell in overview.matrix.cells],
+        "matrix_has_members": overview.matrix.has_members,
         "statements": _list_statements(outcome),
-        "backlog": list(map(_describe_backlog_entry, backlog[: LIMITS["backlog"]])),
+        "backlog": list(map(_describe_backlog_entry, backlog)),
         "backlog_counts": list(count_suppressed(outcome.plan.suppressed).items()),
-        "skipped_changes": list(map(_describe_skipped_change, skipped.first(LIMITS["skipped_changes"]))),
-        "counts": {
-            "privileges": len(privileges) + overview.omitted["privileges"],
-            "chains": len(chains) + overview.omitted["chains"],
-            "memberships": len(overview.memberships),
-            "statements": len(outcome.sql),
-            "backlog": len(backlog),
-            "skipped_changes": len(skipped),
-        },
+        "skipped_changes": _list_skipped_changes(outcome),
     }
 
 
-def _describe_role(compared: ComparedRole, before: Snapshot, after: Snapshot, policy: Policy) -> Item:
+def _is_user_object(kind: str, schema: str | None) -> bool:
+    return kind != "schema" and schema is not None and not is_system_schema(schema)
+
+
+def _list_roles(
+    outcome: Outcome, overview: AccessOverview, policy: Policy, current: Snapshot, usages: Numbering[Usage]
+) -> list[Item]:
+    connecting_before = _list_connecting(overview.before)
+    connecting_after = _list_connecting(overview.after)
+    items = []
+    for role in overview.roles:
+        row = _find_role(role.name, (current, overview.after.state, overview.before.state))
+        item = _describe_role(role, row, policy)
+        item["connects"] = [role.name in connecting_before, role.name in connecting_after]
+        item["usage"] = usages.add(describe_login_usage(role.name, outcome.usage))
+        items.append(item)
+    return items
+
+
+def _list_connecting(access: EffectiveAccess) -> set[str]:
+    return {access.roles.names[number] for number in list_bits(find_connecting_logins(access))}
+
+
+def _describe_role(compared: ComparedRole, role: Role | None, policy: Policy) -> Item:
     item: Item = {
         "name": compared.name,
         "plan": UNCHANGED,
@@ -105,105 +111,72 @@ def _describe_role(compared: ComparedRole, before: Snapshot, after: Snapshot, po
         "entry": None,
         "profile": None,
         "schema": None,
-        "external": False,
-        "additive": False,
+        "until": format_expiry(get_role_expiry(compared.name, policy)),
+        "valid_until": None,
     }
     if compared.after is None:
         item["plan"] = LOST
     elif compared.before is None:
         item["plan"] = GAINED
 
-    role = _find_role(compared, before, after)
     if role is not None:
         item["attributes"] = [name.upper() for name in _ATTRIBUTES if getattr(role, name)]
         item["comment"] = role.comment
+        item["valid_until"] = format_expiry(get_password_expiry(role))
 
     declared = policy.roles.get(compared.name)
     if declared is not None:
         item.update(entry=declared.source, profile=declared.profile, schema=declared.schema)
-        item.update(external=declared.external, additive=declared.additive)
     return item
 
 
-def _find_role(compared: ComparedRole, before: Snapshot, after: Snapshot) -> Role | None:
-    """Return a role as the plan leaves it, or as it was if the plan drops it. PUBLIC has no such row."""
-    if compared.after is not None and compared.after in after.roles:
-        return after.roles[compared.after]
-    if compared.before is not None:
-        return before.roles.get(compared.before)
+def _find_role(name: str, states: Iterable[Snapshot]) -> Role | None:
+    """Return a role from the first snapshot that has it. PUBLIC is in none."""
+    for state in states:
+        oid = state.role_oid(name)
+        if oid is not None and oid in state.roles:
+            return state.roles[oid]
     return None
 
 
-def _group_privileges(explanations: Iterable[Explanation]) -> list[list[Explanation]]:
-    """Group the explanations that differ only in the privilege.
-
-    If there are too many groups, the most indirect memberships come last, so that they are omitted first.
-    """
-    groups = list(group_by(_split_memberships(explanations), _without_privilege).values())
-    if len(groups) > LIMITS["privileges"]:
-        groups.sort(key=lambda group: _measure_indirection(group[0]))
-    return groups
-
-
-def _split_memberships(explanations: Iterable[Explanation]) -> Iterator[Explanation]:
-    """Yield the explanations, with a separate one for each group that a role is a member of."""
-    for explanation in explanations:
-        if explanation.held.kind != ROLE:
-            yield explanation
-            continue
-        for group in explanation.objects:
-            yield explanation._replace(objects=(group,))
+def _list_privileges(explanations: Iterable[Explanation], index: ObjectIndex) -> list[Item]:
+    """Return an item for each group of explanations that differ only in the privilege."""
+    # A chain that leads to a superuser follows from the memberships.
+    own = [explanation for explanation in explanations if not explanation.held.via]
+    items = []
+    for first, group in group_by(own, _without_privilege).items():
+        held = first.held
+        objects = None
+        if first.objects:
+            objects = index.add_list(held.kind, held.schema, first.objects)
+        item = {
+            "role": held.role,
+            "kind": held.kind,
+            "objects": objects,
+            "columns": first.columns,
+            "privileges": [explanation.held.privilege for explanation in group],
+            "grant_option": held.grant_option,
+            "source": held.source,
+            "status": held.status,
+            "entry": held.entry,
+            "until": format_expiry(held.until),
+            "plan": held.plan,
+        }
+        items.append(item)
+    return items
 
 
 def _without_privilege(explanation: Explanation) -> Explanation:
     return explanation._replace(held=explanation.held._replace(privilege=""))
 
 
-def _measure_indirection(explanation: Explanation) -> int:
-    if explanation.held.kind == ROLE:
-        return len(explanation.held.via)
-    return -1
-
-
-def _describe_privileges(group: Sequence[Explanation]) -> Item:
-    """Describe explanations that differ only in the privilege."""
-    first = group[0]
-    held = first.held
-    names = [item.label for item in first.objects]
-    label = join_names(names, most=SHOWN)
-    if first.whole or held.kind == EVERYTHING:
-        label = "*"
-        names = []
-    elif held.kind not in _FULLY_NAMED_KINDS:
-        names = names[:SHOWN]
-    return {
-        "role": held.role,
-        "object": describe_object(held.kind, held.schema, label, first.columns),
-        "objects": names,
-        "count": len(first.objects),
-        "privileges": [explanation.held.privilege for explanation in group],
-        **describe_source(held),
-        "plan": held.plan,
-    }
-
-
-def _describe_cell(cell: MatrixCell) -> Item:
-    """Describe a cell of the access matrix. Each set of roles is a hexadecimal bitmap over ``matrix_roles``."""
-    item: Item = {"schema": None, "kind": cell.kind, "privilege": cell.privilege}
-    if cell.schema != NO_SCHEMA:
-        item["schema"] = cell.schema
-    for key, role_sets in zip(ROLE_SET_KEYS, (cell.before, cell.after)):
-        item[key] = dict(zip(EXTENTS, map(hex, role_sets)))
-    return item
-
-
 def _list_statements(outcome: Outcome) -> list[Item]:
     # Statements that an earlier attempt committed in another database have no changes here.
     changes_by_sql = {statement.text: statement.changes for statement in outcome.statements}
     statements = []
-    for sql in outcome.sql[: LIMITS["statements"]]:
-        reasons = list_reasons(changes_by_sql.get(sql, ()))
-        statements.append({"sql": truncate_text(sql, _MAX_STATEMENT_LENGTH), "reasons": list(reasons)})
+    for sql in outcome.sql:
+        reasons = list_reasons(changes_by_sql.get(sql, ()), brief=False)
+        statements.append({"sql": sql, "reasons": list(reasons)})
     return statements
 
 
@@ -224,24 +197,41 @@ def _describe_backlog_entry(entry: Mapping[str, Any]) -> Item:
     }
 
 
-def _describe_skipped_change(item: Mapping[str, Any]) -> Item:
-    return {
-        "reason": item["reason"],
-        "role": item["role"],
-        "change": item["change"],
-        "target": _describe_target(item["object"]),
-        "privileges": item["privileges"],
-        "sql": truncate_text(item["sql"], _MAX_STATEMENT_LENGTH),
-    }
+def _list_skipped_changes(outcome: Outcome) -> list[Item]:
+    """Return an item for each skipped change, with all of its objects."""
+    items = []
+    for skipped in outcome.plan.skipped:
+        change = skipped.change
+        if isinstance(change, (Grant, Revoke)):
+            role: RoleRef | None = change.grantee
+            kind = change.target.kind
+            names = [item.label for item in change.target.objects]
+            target: Item = {
+                "type": kind,
+                "schema": change.target.schema,
+                "name": names,
+                "columns": [*change.target.columns],
+            }
+        else:
+            role, kind, schema, name = change.get_subject()
+            target = {"type": kind, "schema": schema, "name": name}
+        item = {
+            "reason": skipped.reason,
+            "role": role.name if role else "",
+            "change": change.result_name,
+            "target": _describe_target(target),
+            "privileges": sort_privileges(change.privileges, kind),
+            "sql": format_sql(change),
+        }
+        items.append(item)
+    return sorted(items, key=itemgetter("role", "sql"))
 
 
 def _describe_target(target: Mapping[str, Any]) -> Item:
     """Describe objects with lists throughout. Future objects have no names."""
-    names = as_list(target.get("name"))
     return {
         "type": target["type"],
         "schemas": as_list(target.get("schema")),
-        "names": names[:SHOWN],
-        "count": len(names),
+        "names": as_list(target.get("name")),
         "columns": as_list(target.get("columns")),
     }

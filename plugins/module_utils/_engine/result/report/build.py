@@ -21,7 +21,7 @@ from ...planner.diff.filters import is_ignored
 from ...summary.output import Row
 from ..backlog import build_backlog_manifest, list_backlog
 from ..outcome import Outcome
-from .access import ROLE_SET_KEYS, collect_access
+from .access import collect_access
 from .review import list_review_rows, make_schema_check
 
 
@@ -35,6 +35,7 @@ def build_report(
     leaks: Callable[[str], bool],
     summary_rows: Sequence[Row],
     history: Sequence[Sequence[str | None]] = (),
+    has_expired_access: bool = False,
 ) -> dict[str, Any]:
     """Return the report of one database, for ``write_reports`` on the controller.
 
@@ -47,6 +48,7 @@ def build_report(
         leaks: Returns whether a string contains a secret. Such strings are masked.
         summary_rows: The complete plan summary, without its header.
         history: The temporary memberships from ``Store.read_history``.
+        has_expired_access: Whether earlier transactions of the task revoke expired access, which ``outcome`` lacks.
 
     Returns:
         JSON data with these keys:
@@ -64,17 +66,19 @@ def build_report(
         raise ValueError("the run has no access overview")
     backlog = list_backlog(outcome.plan.suppressed, outcome.after or outcome.snapshot, outcome.usage, brief=False)
 
+    # A review is about the database as it is, so it includes the plan's effect only after an apply.
+    current = overview.before.state if check_mode else overview.after.state
     access = {
         "address": address,
+        "time": format_timestamp(outcome.server.clock),
         "mode": mode,
         "check_mode": check_mode,
+        "has_expired_access": has_expired_access,
         "warnings": list(outcome.warnings),
         "summary": [{"sign": row.sign, "text": row.text} for row in summary_rows],
-        **collect_access(outcome, overview, policy, backlog),
+        **collect_access(outcome, overview, policy, backlog, current),
     }
 
-    # A review is about the database as it is, so it includes the plan's effect only after an apply.
-    current = outcome.snapshot if check_mode else overview.after
     report = {
         "access": access,
         "review": _collect_review(outcome, overview, policy, current, applied=not check_mode),
@@ -83,7 +87,7 @@ def build_report(
     }
     if backlog:
         report["backlog"] = build_backlog_manifest(backlog, make_schema_check(current))
-    return _mask_mapping(report, leaks)
+    return {key: _mask(value, leaks) for key, value in report.items()}
 
 
 def _collect_review(
@@ -99,23 +103,12 @@ def _collect_review(
         "system_identifier": server.system_identifier,
         "time": format_timestamp(server.clock),
         "usage_since": outcome.usage.since if outcome.usage else None,
-        "rows": list_review_rows(overview, outcome.usage, current, outcome.plan.changes, applied=applied),
+        "rows": list_review_rows(overview, outcome.usage, policy, outcome.plan.changes, applied=applied),
         "last_days": last_days,
         "line_numbers": policy.line_numbers,
         "additive_roles": [name for name, role in policy.roles.items() if role.additive],
         "ignored_roles": [role.name for role in current.roles.values() if is_ignored(role.name, policy)],
     }
-
-
-def _mask_mapping(data: Mapping[str, Any], leaks: Callable[[str], bool]) -> dict[str, Any]:
-    masked = {}
-    for key, value in data.items():
-        if key in ROLE_SET_KEYS:
-            # These are bitmaps, which would contain a password such as 10000000 by coincidence.
-            masked[key] = value
-        else:
-            masked[_mask(key, leaks)] = _mask(value, leaks)
-    return masked
 
 
 def _mask(value: Any, leaks: Callable[[str], bool]) -> Any:
@@ -125,5 +118,5 @@ def _mask(value: Any, leaks: Callable[[str], bool]) -> Any:
     if isinstance(value, (list, tuple)):
         return [_mask(item, leaks) for item in value]
     if isinstance(value, Mapping):
-        return _mask_mapping(value, leaks)
+        return {_mask(key, leaks): _mask(item, leaks) for key, item in value.items()}
     return value

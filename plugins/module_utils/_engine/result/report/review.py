@@ -10,23 +10,28 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
+from datetime import datetime
 from typing import Any, Callable, NamedTuple, Optional
 
-from ...access.role_sets import RoleGraph, list_bits
+from ...access.effective import EffectiveAccess
+from ...access.role_sets import IMMEDIATE, RoleSet, list_bits
 from ...common.grouping import group_by, select
-from ...common.privileges import KINDS, PUBLIC_OID, is_predefined, is_system_schema
+from ...common.privileges import KINDS, PUBLIC_OID, is_predefined
 from ...explain.model import (
     BY_PUBLIC,
+    DECLARED,
     DIRECT,
     GAINED,
     LOST,
     OWNER,
     OWNS,
     PREDEFINED,
+    RETIRED,
     ROLE,
     SUPERUSER,
     TEMPORARY,
     UNDECLARED,
+    UNMANAGED,
     Explanation,
     HeldPrivilege,
     MembershipOption,
@@ -34,12 +39,14 @@ from ...explain.model import (
 from ...explain.overview import AccessOverview
 from ...model.acl import Acl
 from ...model.changes import Change, RevokeDefault
+from ...model.policy import Policy
 from ...model.snapshot import Snapshot
 from ...planner.checks.permissions.authority import Authority
 from ...usage.report import UsageReport
 from ...usage.status import Usage
 from ..grant_entries import MANIFEST_TYPES, order_privileges
 from . import review_terms as terms
+from .logins import describe_login_usage, find_connecting_logins, format_expiry, get_password_expiry, get_role_expiry
 from .review_terms import ReviewRow
 
 #: Takes the names of a role and a schema, and returns whether the role has USAGE on the schema.
@@ -52,6 +59,10 @@ _SOURCES = {
     SUPERUSER: terms.SOURCE_SUPERUSER,
     PREDEFINED: terms.SOURCE_PREDEFINED_ROLE,
 }
+
+#: A longer list of logins appears once, and later rows refer to it. With thousands of logins in a group that has
+#: privileges in thousands of schemas, the files would otherwise be too large to open.
+MAX_REPEATED_LOGINS = 500
 
 _REVIEWED_ATTRIBUTES = ("createrole", "createdb", "replication", "bypassrls")
 
@@ -68,39 +79,71 @@ class _RowKey(NamedTuple):
     status: str
     entry: str | None
     usage: Usage | None
+    until: datetime | None
+
+
+class _LoginLists:
+    """Lists the logins that can connect and use a role's privileges. A superuser is listed only for itself."""
+
+    def __init__(self, access: EffectiveAccess) -> None:
+        self._access = access
+        self._connecting = find_connecting_logins(access)
+        self._first_rows: dict[RoleSet, int] = {}
+
+    def find(self, name: str) -> RoleSet:
+        graph = self._access.roles
+        role = graph.bits[self._access.state.role_oid(name) or PUBLIC_OID]
+        members = graph.find_members(role) & ~graph.superusers[IMMEDIATE]
+        return (members | role) & self._connecting
+
+    def describe(self, name: str, number: int) -> dict[str, Any]:
+        """Return the keys with which the row with this number lists the logins of a role."""
+        logins = self.find(name)
+        if logins in self._first_rows:
+            return {"logins": None, "logins_as_in_row": self._first_rows[logins]}
+        names = sorted(self._access.roles.names[position] for position in list_bits(logins))
+        if len(names) > MAX_REPEATED_LOGINS:
+            self._first_rows[logins] = number
+        return {"logins": names}
 
 
 def list_review_rows(
-    overview: AccessOverview, usage: UsageReport | None, state: Snapshot, changes: Sequence[Change], *, applied: bool
+    overview: AccessOverview, usage: UsageReport | None, policy: Policy, changes: Sequence[Change], *, applied: bool
 ) -> list[ReviewRow]:
     """Return the numbered rows of a review. A privilege that members inherit is listed once, for the group.
 
     Args:
         overview: The access of all roles before and after the plan.
         usage: The privileges that statements have used, if known.
-        state: The database as it is now.
+        policy: The compiled manifest.
         changes: The plan's changes.
-        applied: Whether ``state`` already includes these changes.
+        applied: Whether these changes have been made.
     """
     if applied:
+        access = overview.after
         not_current = LOST
         pending: Sequence[Change] = ()
     else:
+        access = overview.before
         not_current = GAINED
         pending = changes
-    privileges = [explanation for explanation in overview.privileges if explanation.held.plan != not_current]
+    logins = _LoginLists(access)
+    privileges = []
+    for explanation in overview.privileges:
+        if explanation.held.plan != not_current and _needs_privilege_row(explanation.held, logins):
+            privileges.append(explanation)
     memberships = [option for option in overview.memberships if option.plan != not_current]
 
-    rows = _list_privilege_rows(privileges, usage, state)
-    rows += _list_attribute_rows(state, overview.after)
-    rows += _list_default_privilege_rows(state, pending)
+    rows = list(_list_login_rows(access, usage, policy, overview.after.state))
+    rows += _list_privilege_rows(privileges, usage, access.state)
+    rows += _list_attribute_rows(access.state, overview.after.state)
+    rows += _list_default_privilege_rows(access.state, pending)
     rows += _list_membership_rows(memberships)
     rows.sort(key=_rank_row)
 
-    logins = _find_logins(state)
     numbered = []
     for number, row in enumerate(rows, 1):
-        numbered.append({"number": number, **row, "logins": logins.get(row["role"], [])})
+        numbered.append({"number": number, **row, **logins.describe(row["role"], number)})
     return numbered
 
 
@@ -114,9 +157,9 @@ def make_schema_check(state: Snapshot) -> SchemaCheck:
     return can_use_schema
 
 
-def _rank_row(row: ReviewRow) -> tuple[bool, str, bool]:
-    """Sort by role, with PUBLIC first, and start each role with its memberships."""
-    return row["role"] != "PUBLIC", row["role"], row["object"]["type"] != ROLE
+def _rank_row(row: ReviewRow) -> tuple[bool, str, bool, bool]:
+    """Sort by role, with PUBLIC first, and start each role with its login and its memberships."""
+    return row["role"] != "PUBLIC", row["role"], row["source"] != terms.SOURCE_LOGIN, row["object"]["type"] != ROLE
 
 
 def _make_row(role: str, privileges: Iterable[str], target: dict[str, Any], source: str, status: str) -> ReviewRow:
@@ -129,6 +172,7 @@ def _make_row(role: str, privileges: Iterable[str], target: dict[str, Any], sour
         "status": status,
         "entry": None,
         "usage": None,
+        "until": None,
         "effective": True,
     }
 
@@ -146,8 +190,6 @@ def _list_privilege_rows(
     schema_totals: dict[tuple[str, str | None], int] = {}
     for explanation in explanations:
         held = explanation.held
-        if not _needs_privilege_row(held):
-            continue
         names = _list_object_names(explanation)
         if explanation.whole:
             schema_totals[held.kind, held.schema] = len(names)
@@ -166,27 +208,24 @@ def _list_privilege_rows(
     return rows
 
 
-def _needs_privilege_row(held: HeldPrivilege) -> bool:
-    if held.kind == ROLE or is_predefined(held.role):
+def _needs_privilege_row(held: HeldPrivilege, logins: _LoginLists) -> bool:
+    if is_predefined(held.role) and held.source != DIRECT and not logins.find(held.role):
         return False
     # The row about ownership stands for all of the owner's privileges.
     return held.source != OWNER or held.privilege == OWNS
 
 
 def _list_object_names(explanation: Explanation) -> list[str]:
-    if not explanation.objects:
-        return ["*"]
-    names = []
-    for item in explanation.objects:
-        if explanation.held.kind != "schema" or not is_system_schema(item.name):
-            names.append(item.label)
-    return names
+    return [item.label for item in explanation.objects] or ["*"]
 
 
 def _describe_usage(
     held: HeldPrivilege, names: Sequence[str], usage: UsageReport | None, state: Snapshot
 ) -> Mapping[str, Usage | None]:
     """Return the usage of a privilege by object name. It is None unless the privilege is granted directly."""
+    if held.plan == GAINED:
+        # It has had no chance to be used, so "not seen" would be misleading.
+        return dict.fromkeys(names)
     role = state.role_oid(held.role)
     if usage is None or role is None or held.source != DIRECT or held.kind not in KINDS:
         return dict.fromkeys(names)
@@ -205,6 +244,7 @@ def _make_key(explanation: Explanation, usage: Usage | None) -> _RowKey:
         status=held.status,
         entry=held.entry,
         usage=usage,
+        until=held.until,
     )
 
 
@@ -223,11 +263,34 @@ def _make_privilege_row(key: _RowKey, names: list[str], privileges: frozenset[st
     row["entry"] = key.entry
     if key.usage is not None:
         row["usage"] = key.usage.to_data()
+    row["until"] = format_expiry(key.until)
     if key.columns:
         row["columns"] = list(key.columns)
     if key.grant_option:
         row["with_grant_option"] = True
     return row
+
+
+def _list_login_rows(
+    access: EffectiveAccess, usage: UsageReport | None, policy: Policy, after: Snapshot
+) -> Iterator[ReviewRow]:
+    """Yield a row for each login that can connect, whatever the source of its CONNECT privilege."""
+    connecting = find_connecting_logins(access)
+    target = _make_target("database", None, [access.state.server.database])
+    for role in access.state.roles.values():
+        if not access.roles.bits[role.oid] & connecting:
+            continue
+        row = _make_row(role.name, ["LOGIN"], target, terms.SOURCE_LOGIN, UNMANAGED)
+        if role.name in policy.roles:
+            row.update(status=DECLARED, entry=policy.roles[role.name].source)
+        if role.oid not in after.roles:
+            row["status"] = RETIRED
+        elif not after.roles[role.oid].login:
+            row["status"] = UNDECLARED
+        row["usage"] = describe_login_usage(role.name, usage).to_data()
+        row["until"] = format_expiry(get_role_expiry(role.name, policy))
+        row["valid_until"] = format_expiry(get_password_expiry(role))
+        yield row
 
 
 def _list_attribute_rows(state: Snapshot, after: Snapshot) -> Iterator[ReviewRow]:
@@ -281,23 +344,12 @@ def _group_by_grantee(acl: Acl) -> dict[tuple[int, bool], set[str]]:
 def _list_membership_rows(options: Iterable[MembershipOption]) -> Iterator[ReviewRow]:
     memberships = group_by(options, lambda option: (option.member, option.group))
     for (member, group), held in memberships.items():
-        if is_predefined(member):
+        if is_predefined(member) and is_predefined(group):
             continue
         first = held[0]
         names = [option.option for option in held]
         row = _make_row(member, names, _make_target(ROLE, None, [group]), terms.SOURCE_MEMBER, first.status)
-        row["entry"] = first.entry
+        row.update(entry=first.entry, until=format_expiry(first.until))
         if first.status == TEMPORARY:
             row["entry"] = f"temporary {first.entry}"
         yield row
-
-
-def _find_logins(state: Snapshot) -> dict[str, list[str]]:
-    """Return the logins that can use each role's privileges, apart from superusers."""
-    graph = RoleGraph(state)
-    ordinary_logins = graph.logins & ~graph.superusers[0]
-    logins = {}
-    for role in state.roles.values():
-        members = graph.find_members(graph.bits[role.oid]) & ordinary_logins
-        logins[role.name] = [graph.names[number] for number in list_bits(members)]
-    return logins

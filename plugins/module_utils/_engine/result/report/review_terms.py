@@ -20,6 +20,7 @@ SOURCE_PUBLIC: Final = "PUBLIC"
 SOURCE_SUPERUSER: Final = "superuser"
 SOURCE_PREDEFINED_ROLE: Final = "predefined role"
 SOURCE_MEMBER: Final = "member"
+SOURCE_LOGIN: Final = "login"
 SOURCE_ATTRIBUTE: Final = "attribute"
 SOURCE_DEFAULT_PRIVILEGE: Final = "default privilege"
 

@@ -98,6 +98,7 @@ def make_item(number: int, usage: Usage | None = None, **changes: Any) -> dict[s
         "source": "granted",
         "status": SUPPRESSED,
         "entry": None,
+        "until": None,
         "usage": usage.to_data() if usage else None,
         "effective": True,
         **changes,
@@ -222,3 +223,19 @@ def test_names_that_ansible_would_evaluate_are_omitted() -> None:
     items = [make_item(1, columns=["{{ lookup('pipe', 'id') }}"])]
     decided = review(items, items, "keep")
     assert not decided.new_entries and decided.manual
+
+
+@pytest.mark.parametrize(
+    ("entry", "word", "edits"),
+    [
+        ("roles[0]", "keep", []),
+        ("roles[0]", "revoke", ["roles[0]: set login: false for app"]),
+        ("roles[0]", "2027-03-31", ["roles[0]: set login: true and until: 2027-03-31 for app"]),
+        (None, "revoke", ["roles: declare app with login: false, along with the access that it should keep"]),
+    ],
+)
+def test_decision_about_a_login(entry: str | None, word: str, edits: list[str]) -> None:
+    login = {"privileges": ["LOGIN"], "object": {"type": "database", "name": ["shop"]}, "source": "login"}
+    items = [{**make_item(1), **login, "entry": entry, "status": DECLARED if entry else "unmanaged"}]
+    proposal = review(items, items, word)
+    assert proposal.edits == edits and not (proposal.new_entries or proposal.manual or proposal.unresolved)

@@ -9,6 +9,7 @@ from __future__ import annotations
 import base64
 import copy
 import hashlib
+import json
 import os
 import re
 import subprocess
@@ -21,12 +22,12 @@ from xml.etree import ElementTree
 
 import pytest
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.problems import escape_invisible
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.result.report.access import LIMITS
-from ansible_collections.pg_access.reconcile.plugins.plugin_utils._rendering.html.access import (
-    AccessReport,
-    combine_plans,
+from ansible_collections.pg_access.reconcile.plugins.plugin_utils._rendering.html.access import AccessReport
+from ansible_collections.pg_access.reconcile.plugins.plugin_utils._rendering.html.document import (
+    SCRIPTS,
+    STYLES,
+    render_html,
 )
-from ansible_collections.pg_access.reconcile.plugins.plugin_utils._rendering.html.document import render_html
 from ansible_collections.pg_access.reconcile.plugins.plugin_utils._rendering.html.graph import (
     MAX_NODES,
     Graph,
@@ -40,9 +41,7 @@ from ansible_collections.pg_access.reconcile.tests.support.unit.world import Wor
 
 pytest.importorskip("psycopg")
 
-ENGINE = "ansible_collections.pg_access.reconcile.plugins.module_utils._engine."
-
-STYLE, SCRIPT = read_asset("report.css"), read_asset("report.js")
+STYLE, SCRIPT = "\n".join(map(read_asset, STYLES)), "\n".join(map(read_asset, SCRIPTS))
 
 VOID = {"meta", "input", "br"}
 
@@ -86,20 +85,14 @@ class Document(HTMLParser):
 
 def render_flat(data: dict[str, Any]) -> str:
     """Render a report on a single line, without the templates' indentation."""
-    return re.sub(r"\s*\n\s*", " ", re.sub(r">\s*\n\s*<", "><", render_html(data)))
-
-
-def read_roles(data: dict[str, Any]) -> str:
-    """Return the text of the section about each role."""
-    text = render_html(data)
-    return Document(text[text.index('<h2 id="roles">') : text.rindex("</section>")]).text
+    return re.sub(r"\s*\n\s*", " ", re.sub(r">\s*\n\s*<", "><", render_html(data, "db1")))
 
 
 def draw(data: Mapping[str, Any]) -> tuple[Graph, str]:
     """Return the membership graph and its SVG markup."""
     graph = build_graph(AccessReport(data))
     assert graph is not None
-    text = render_html(data)
+    text = render_html(data, "db1")
     return graph, text[text.index("<svg") : text.rindex("</svg>")] + "</svg>"
 
 
@@ -124,12 +117,14 @@ def hostile() -> dict[str, Any]:
 
 
 def test_names_are_never_interpreted_as_markup(hostile: dict[str, Any]) -> None:
-    document = Document(render_html(hostile))
+    document = Document(render_html(hostile, "db1"))
     assert document.open == []
-    assert document.get_text("script") == SCRIPT and document.get_text("style") == STYLE
+    data, script = (text for tag, text in document.texts if tag == "script")
+    assert script == SCRIPT and document.get_text("style") == STYLE
+    assert "<" not in data and reports.MARKUP in [role["name"] for role in json.loads(data)["roles"]]
     tags = Counter(tag for tag, _attributes in document.elements)
     assert (
-        tags["script"] == 1 and tags["style"] == 1 and tags["title"] == 1 + len(re.findall("<title", draw(hostile)[1]))
+        tags["script"] == 2 and tags["style"] == 1 and tags["title"] == 1 + len(re.findall("<title", draw(hostile)[1]))
     )
     for tag, attributes in document.elements:
         assert not {name for name in attributes if name.startswith("on")} | attributes.keys() & {"style", "src"}, tag
@@ -182,8 +177,8 @@ def test_invisible_characters_are_escaped(text: str, shown: str) -> None:
 
 
 def test_quotes_do_not_end_an_attribute(hostile: dict[str, Any]) -> None:
-    document = Document(render_html(hostile))
-    assert reports.QUOTES in {attributes.get("data-name") for _tag, attributes in document.elements}
+    document = Document(render_html(hostile, "db1"))
+    assert f"Privileges of {reports.QUOTES}" in {attributes.get("aria-label") for _tag, attributes in document.elements}
 
 
 @pytest.mark.parametrize(
@@ -209,8 +204,8 @@ def test_long_label_is_shortened_in_the_middle(name: str, shown: str) -> None:
 PROGRAM = """
 import hashlib, sys
 from {package}.tests.support.unit import reports
-from {package}.plugins.plugin_utils._rendering.html.document import render_html
-text = render_html(reports.shop()) + render_html(reports.hostile())
+from {package}.plugins.plugin_utils._rendering.html.document import SCRIPTS, STYLES, render_html
+text = render_html(reports.shop(), "db1") + render_html(reports.hostile(), "db1")
 print(hashlib.sha256(text.encode()).hexdigest())
 """
 
@@ -229,38 +224,38 @@ def test_report_does_not_depend_on_the_hash_seed(shop: dict[str, Any], hostile: 
     }
     assert len(digests) == 1
     for data in (shop, hostile):
-        assert render_html(data) == render_html(copy.deepcopy(data))
+        assert render_html(data, "db1") == render_html(copy.deepcopy(data), "db1")
 
 
 # Content
 
 
-def test_privileges_are_traced_to_groups_and_entries(shop: dict[str, Any]) -> None:
-    text = read_roles(shop)
-    anna = text[text.index(" anna ") : text.index(" app ", text.index(" anna "))]
-    assert "Through sales_team → sales_editor" in anna
-    assert "all 2 tables in sales" in anna and "declared in profiles.editor.grants[1] for sales_editor" in anna
-    assert "memberships[3].members[0]" in anna
-    # The report names the role that requires SET ROLE, and the privileges that each override keeps.
-    ben = text[text.index(" ben ") : text.index(" carla ", text.index(" ben "))]
-    assert "Through stock_team → inventory_editor , after SET ROLE stock_team" in ben
-    assert "undeclared, revoke suppressed by roles[8].privilege_reconciliation: additive" in text
-    assert "undeclared, managed by" in text and "membership revoked by memberships[5]" in text
+def test_header_says_when_and_where_the_report_was_generated(shop: dict[str, Any]) -> None:
+    def read_header(**changes: Any) -> str:
+        text = render_html({**shop, "access": {**shop["access"], "time": "2026-12-26 09:30:12.5+00", **changes}}, "db1")
+        return Document(text[text.index("<header>") : text.index("<nav")]).text
+
+    assert read_header().startswith(
+        "Access report for database shop Generated 2026-12-26 09:30 UTC Inventory host db1 Server db.example.com:5432"
+        " PostgreSQL 17.1 Admin login postgres"
+    )
+    assert "planned changes" in read_header() and "has not been applied" in read_header()
+    assert "after the plan was applied" in read_header(check_mode=False)
 
 
 def test_report_includes_the_plan_and_the_backlog(shop: dict[str, Any]) -> None:
-    document = Document(render_html(shop))
+    document = Document(render_html(shop, "db1"))
     statements = document.get_text("code")
-    for statement in shop["statements"]:
+    for statement in shop["access"]["statements"]:
         assert statement["sql"] in statements
     assert "pgloader_pg keeps 15 undeclared privileges" in document.text
-    assert f"{len(shop['statements'])} statements" in document.text and "losses of access" in document.text
+    assert f"{len(shop['access']['statements'])} statements" in document.text
 
 
 def read_changes(text: str) -> list[str]:
     """Return the lines that describe losses and gains of access."""
     part = text[text.index('class="changes"') :].partition("</ul>")[0]
-    return [Document(row).text for row in re.findall(r"<li data-name=.*?</li>", part)]
+    return [Document(row).text for row in re.findall(r"<li>.*?</li>", part)]
 
 
 def test_losses_are_listed_first(shop: dict[str, Any]) -> None:
@@ -272,84 +267,56 @@ def test_losses_are_listed_first(shop: dict[str, Any]) -> None:
         line.endswith("gain SELECT, INSERT, UPDATE, DELETE on sales.customers, sales.invoices") for line in lines
     )
     assert any("sales_editor" in line and line.endswith(" will be created") for line in lines)
-    assert (
-        text.index('id="summary"')
-        < text.index('id="statements"')
-        < text.index('id="memberships"')
-        < text.index('id="matrix"')
-    )
+    assert text.index('id="search"') < text.index('id="summary"') < text.index('id="matrix"')
 
 
 def test_changed_role_attribute_is_listed() -> None:
     world = World()
     world.role("app", login=True)
     raw = {"roles": [{"name": "app", "login": True, "connection_limit": 5}]}
-    text = render_flat(reports.data_of(world, raw))
+    text = render_flat(reports.report_of(world, raw))
     assert read_changes(text) == ["~ app: CONNECTION LIMIT will change from -1 to 5"]
-    assert "0 gains of access" in Document(text).text
 
 
 def test_a_plan_that_changes_nothing_says_so() -> None:
     world = World()
     world.role("app", login=True)
-    text = render_flat(reports.data_of(world, {"roles": declared("app", login=True)}))
+    text = render_flat(reports.report_of(world, {"roles": declared("app", login=True)}))
     assert "The plan changes no access." in text and "<ins" not in text and "<del" not in text
 
 
-def test_matrix_marks_gains_and_losses(shop: dict[str, Any]) -> None:
-    text = render_flat(shop)
-    table = text[text.index('aria-label="Access matrix"') :].partition("</table>")[0]
-    rows = dict(re.findall(r'<tr data-name="([^"]*)">(.*?)</tr>', table))
-    assert 'table <span class="letters"><ins>rawd</ins></span>' in rows["anna"]
-    assert 'table <span class="letters"><del>rawdDxtm</del></span>' in rows["intern_2019"]
-    assert "<ins" not in rows["pgloader_pg"] and "<del" not in rows["pgloader_pg"]
-    assert "The plan adds underlined privileges" in text
-    # System schemas are listed after user schemas.
+def read_matrix(report: dict[str, Any]) -> dict[str, dict[str, list[str]]]:
+    """Return the labels in the first table of the matrix, by role and column."""
+    table = render_flat(report).partition('<table class="matrix">')[2].partition("</table>")[0]
+    head, *rows = (re.findall(r"<t[hd](?: [^>]*)?>(.*?)</t[hd]>", row) for row in table.split("</tr>")[:-1])
+    columns = [Document(cell).text for cell in head[1:]]
+    matrix = {}
+    for role, *cells in rows:
+        labels = [[text for _tag, text in Document(cell).texts] for cell in cells]
+        matrix[Document(role).text] = dict(zip(columns, labels))
+    return matrix
+
+
+def test_matrix_names_levels_and_marks_gains_and_losses(shop: dict[str, Any]) -> None:
+    matrix = read_matrix(shop)
+    assert matrix["anna"] == {"Database": [], "audit": [], "inventory": ["+ Read"], "sales": ["+ Read", "+ Write"]}
+    assert matrix["ben"]["inventory"] == ["+ Read", "+ Write (SET ROLE)"]
+    assert matrix["intern_2019"]["sales"] == ["\u2212 Owner"]
+    assert matrix["pgloader_pg"]["audit"] == ["Read", "Write"]
+    # The privileges of PUBLIC are not repeated in every row.
+    assert matrix["PUBLIC"] == {"Database": ["Connect"], "audit": [], "inventory": [], "sales": ["Execute"]}
+    assert matrix["postgres"]["Database"] == ["Superuser"]
+    assert "Write INSERT, UPDATE, DELETE or TRUNCATE" in Document(render_flat(shop)).text
+
+
+def test_matrix_shows_a_system_schema_only_if_it_was_changed() -> None:
     world = World()
-    for name in ("pg_catalog", "information_schema", "zoo", "app"):
-        world.schema(name, "postgres", ("PUBLIC", "USAGE", "postgres"))
-    text = render_flat(reports.data_of(world, {"roles": declared("someone")}))
-    head = text[text.index('class="matrix"') :].partition("</thead>")[0]
-    heads = re.findall(r"<bdi>(.*?)</bdi>", head)
-    assert heads == ["app", "zoo", "information_schema", "pg_catalog"]
-
-
-def test_matrix_shows_the_extent_of_each_privilege(shop: dict[str, Any]) -> None:
-    cells = read_cells(AccessReport(shop))
-    assert cells["anna"]["sales"]["table"] == dict.fromkeys(("SELECT", "INSERT", "UPDATE", "DELETE"), "all")
-    assert cells["ben"]["inventory"]["table"] == {
-        "SELECT": "all", "INSERT": "set_role", "UPDATE": "set_role", "DELETE": "set_role",
-    }  # fmt: skip
-    # A privilege on a schema's only table counts as one on all its tables.
-    assert cells["audit_reader"]["audit"]["table"] == {"SELECT": "all"}
-    # The same applies to the database, because only one is inspected.
-    world = World()
-    world.role("app", login=True)
-    world.database("app", "postgres", ("app", "CONNECT", "postgres"))
-    data = reports.data_of(world, {"roles": declared("app", login=True)})
-    assert read_cells(AccessReport(data))["app"][None]["database"] == {"CONNECT": "all"}
-    # Privileges that the plan revokes are omitted, and those of PUBLIC are not repeated in every row.
-    assert "intern_2019" not in cells and "function" not in cells["anna"]["sales"]
-    assert cells["PUBLIC"]["sales"]["function"] == {"EXECUTE": "all"}
-    assert "raw d".replace(" ", "") in render_flat(shop)
-
-
-@pytest.mark.parametrize(
-    ("chain", "held", "plan"),
-    [
-        ("unchanged", "unchanged", "unchanged"),
-        ("unchanged", "gained", "gained"),
-        ("gained", "unchanged", "gained"),
-        ("lost", "unchanged", "lost"),
-        ("unchanged", "lost", "lost"),
-        ("gained", "gained", "gained"),
-        ("lost", "lost", "lost"),
-        ("gained", "lost", None),
-        ("lost", "gained", None),
-    ],
-)
-def test_planned_changes_to_chain_and_privilege_are_combined(chain: str, held: str, plan: str | None) -> None:
-    assert combine_plans(chain, held) == plan
+    for name in ("pg_catalog", "information_schema", "zoo", "pg_toast"):
+        world.schema(name, "postgres", *([] if name == "pg_toast" else [("PUBLIC", "USAGE", "postgres")]))
+    assert list(read_matrix(reports.report_of(world, {"roles": declared("bi")}))["PUBLIC"]) == ["Database", "zoo"]
+    world.table("pg_catalog", "pg_authid", "postgres", ("bi", "SELECT", "postgres"))
+    matrix = read_matrix(reports.report_of(world, {"roles": declared("bi")}))
+    assert matrix["bi"] == {"Database": [], "zoo": [], "pg_catalog": ["Read (some)"]}
 
 
 def test_superuser_is_not_inherited() -> None:
@@ -357,10 +324,8 @@ def test_superuser_is_not_inherited() -> None:
     world.role("dba", superuser=True)
     world.role("app", login=True)
     world.member("app", "dba", inherit=True, set=False)
-    access = AccessReport(reports.data_of(world, {"roles": declared("app", login=True), "memberships": []}))
-    assert "app" not in read_cells(access)
-    assert read_cells(access)["dba"][None]["*"] == {"ALL": "all"}
-    assert [row for chain in access.chains["app"] for row in access.list_chain_rows(chain)] == []
+    matrix = read_matrix(reports.report_of(world, {"roles": declared("app", login=True), "memberships": []}))
+    assert "app" not in matrix and matrix["dba"] == {"Database": ["Superuser"]}
 
 
 # The graph
@@ -386,13 +351,13 @@ def count_disjoint_boxes(svg: str) -> int:
     return len(found)
 
 
-def chart(edges: list[tuple[str, str]]) -> AccessReport:
+def chart(edges: list[tuple[str, str]]) -> dict[str, Any]:
     """Return a database that has only these memberships, each given as (member, group)."""
     world = World()
     for member, group in edges:
         world.ref(member), world.ref(group)
         world.member(member, group)
-    return AccessReport(reports.data_of(world, {"roles": declared("someone")}))
+    return reports.report_of(world, {"roles": declared("someone")})
 
 
 def test_boxes_do_not_overlap_and_groups_are_left_of_their_members(
@@ -409,33 +374,33 @@ def test_boxes_do_not_overlap_and_groups_are_left_of_their_members(
 def test_long_chains_and_multicolumn_edges_do_not_overlap() -> None:
     edges = [(f"r{number + 1}", f"r{number}") for number in range(9)]
     edges += [(f"r{number}", "r0") for number in range(2, 10)] + [(f"x{number}", "r4") for number in range(30)]
-    drawn, svg = draw(chart(edges).data)
-    assert count_disjoint_boxes(svg) == len(drawn.nodes) == 40 and drawn.omitted_roles == 0
+    drawn, svg = draw(chart(edges))
+    assert count_disjoint_boxes(svg) == len(drawn.nodes) == 40
 
 
 def test_equivalent_roles_share_a_node_in_a_large_graph() -> None:
     edges = [(f"user{number}", f"team{number % 5}") for number in range(200)]
-    drawn, svg = draw(chart(edges).data)
+    drawn, svg = draw(chart(edges))
     assert len(drawn.nodes) == 10 and count_disjoint_boxes(svg) == 10
     assert sorted(name for node in drawn.nodes for name in node.roles) == sorted(
         {name for edge in edges for name in edge}
     )
     assert sum(edge.memberships for edge in drawn.edges) == 200
     # An edge between shared nodes is labeled as such.
-    assert "user0 and 39 more inherits from team0 (40 memberships)" in svg
+    assert "40 equivalent roles inherits from team0 (40 memberships)" in svg
+    assert "user195" in made_of(edges).partition("such as user0:")[2].partition("</div>")[0]
 
 
-def test_roles_omitted_from_the_graph_are_counted() -> None:
+def test_graph_that_would_be_too_large_is_replaced_by_the_table() -> None:
     # No two roles are equivalent.
-    edges = [(f"r{number + 1:03}", f"r{number:03}") for number in range(150)]
-    drawn, svg = draw(chart(edges).data)
-    assert len(drawn.nodes) == MAX_NODES and count_disjoint_boxes(svg) == MAX_NODES
-    assert drawn.omitted_roles == 151 - MAX_NODES
-    assert f"{151 - MAX_NODES} more roles not shown in the graph" in made_of(edges)
+    edges = [(f"r{number + 1:03}", f"r{number:03}") for number in range(MAX_NODES)]
+    text = made_of(edges)
+    assert "<svg" not in text and "too many roles to draw" in text
+    assert [row[:2] for row in read_memberships(text)] == edges
 
 
 def made_of(edges: list[tuple[str, str]]) -> str:
-    return render_flat(dict(chart(edges).data))
+    return render_flat(chart(edges))
 
 
 def read_memberships(text: str) -> list[tuple[str, str, str]]:
@@ -448,19 +413,12 @@ def read_memberships(text: str) -> list[tuple[str, str, str]]:
 def test_equivalent_groups_are_separate_memberships() -> None:
     """An explanation merges them into one item that names three of the five."""
     edges = [("m", f"g{number}") for number in range(5)] + [("other", "g0"), ("other", "g4")]
-    access = chart(edges)
+    access = AccessReport(chart(edges))
     assert [(edge.member, edge.group) for edge in access.memberships] == sorted(edges, key=lambda edge: edge[::-1])
-    assert sorted(list_edges(draw(access.data)[0])) == sorted(edges)
+    assert sorted(list_edges(draw(chart(edges))[0])) == sorted(edges)
     text = made_of(edges)
     assert sorted(row[:2] for row in read_memberships(text)) == sorted(edges)
-    assert "7 memberships as a table" in text and "0 roles with no membership" not in text
-    shown = read_roles(dict(access.data))
-    member = shown[shown.index(" m ") : shown.index(" other ", shown.index(" m "))]
-    assert "5 groups" in member
-    for number in range(5):
-        assert f" g{number} " in member[member.index("Member of") :].partition(" through ")[0]
-    alone = len(access.roles) - len({name for edge in edges for name in edge})
-    assert f"{alone} role{'s' * (alone != 1)} with no membership" in text
+    assert "7 memberships as a table" in text
 
 
 def test_memberships_with_the_same_status_are_each_listed() -> None:
@@ -470,7 +428,7 @@ def test_memberships_with_the_same_status_are_each_listed() -> None:
         for member in ("goes", "stays"):
             world.member(member, name)
     raw = {"roles": [{"name": "goes", "external": True, "member_of": []}, {"name": "stays", "external": True}]}
-    access = AccessReport(reports.data_of(world, raw))
+    access = AccessReport(reports.report_of(world, raw))
     plans = {(edge.member, edge.group): edge.plan for edge in access.memberships}
     assert plans == {
         (member, f"g{number}"): plan
@@ -484,7 +442,7 @@ def test_revoked_option_follows_the_remaining_ones() -> None:
     world.role("g")
     world.member("m", "g", admin=True)
     raw = {"roles": declared("g", "m"), "memberships": [{"role": "g", "members": [{"name": "m"}]}]}
-    text = render_flat(reports.data_of(world, raw))
+    text = render_flat(reports.report_of(world, raw))
     ((member, group, words),) = read_memberships(text)
     assert (member, group) == ("m", "g")
     assert "ADMIN" in words and "removed" in words and words.index("INHERIT") < words.index("ADMIN"), words
@@ -494,10 +452,9 @@ def test_admin_option_alone_is_shown_as_such() -> None:
     world = World(16)
     world.role("g")
     world.member("m", "g", admin=True, inherit=False, set=False)
-    access = AccessReport(reports.data_of(world, {"roles": declared("someone")}))
+    access = AccessReport(reports.report_of(world, {"roles": declared("someone")}))
     (edge,) = access.memberships
-    (item,) = access.groups["m"]
-    assert list(edge.options) == item["privileges"] == ["ADMIN"]
+    assert list(edge.options) == ["ADMIN"]
 
 
 @pytest.mark.parametrize("direct", [{}, {"inherit": False, "set": False}])
@@ -519,11 +476,12 @@ def test_membership_is_listed_even_if_another_chain_remains(direct: dict[str, bo
             *({"name": name, "external": True} for name in ("g", "between")),
         ]
     }
-    access = AccessReport(reports.data_of(world, raw))
+    report = reports.report_of(world, raw)
+    access = AccessReport(report)
     plans = {(edge.member, edge.group): edge.plan for edge in access.memberships if edge.member != "between"}
     beside = {(name, "between"): "unchanged" for name in ("goes", "stays", "new")}
     assert plans == {("goes", "g"): "lost", ("stays", "g"): "unchanged", ("new", "g"): "gained", **beside}
-    assert list_edges(draw(access.data)[0])["stays", "g"] == ("none" if direct else "inherit")
+    assert list_edges(draw(report)[0])["stays", "g"] == ("none" if direct else "inherit")
 
 
 def test_connected_database_is_complete_despite_equivalent_others() -> None:
@@ -533,62 +491,39 @@ def test_connected_database_is_complete_despite_equivalent_others() -> None:
     for name in (*names, world.state.server.database):
         world.database(name, "postgres", ("app", "CONNECT", "postgres"))
     grants = [rule("other", "CONNECT", "database", name=name) for name in names]
-    data = reports.data_of(world, {"roles": declared("other"), "grants": grants})
-    assert read_cells(AccessReport(data))["app"][None]["database"] == {"CONNECT": "all"}
+    data = reports.report_of(world, {"roles": declared("other"), "grants": grants})
+    assert read_cells(AccessReport(data))[None]["app"] == {"connect": "all"}
 
 
 def test_no_graph_without_memberships() -> None:
     world = World()
     world.role("alone")
-    assert "No role is a member of another role." in render_flat(reports.data_of(world, {"roles": declared("alone")}))
+    assert "No role is a member of another role." in render_flat(reports.report_of(world, {"roles": declared("alone")}))
 
 
 # Large reports
 
 
-def test_large_report_is_bounded_and_counts_its_omissions() -> None:
-    data = reports.large(60, 30, 3)
-    data["counts"]["statements"] = 30_000
-    data["statements"] = [{"sql": "REVOKE ALL ON TABLE t FROM r", "reasons": ["grants[0]"]}] * 5_000
-    text = render_flat(data)
-    document = Document(text)
-    assert "29,500 more statements not shown. The SQL script next to this report is complete." in document.text
-    assert text.count("<li><span") == 500
-    assert re.search(r"\d+ more membership chains not shown", document.text)
-    assert len(render_html(data)) < 2_000_000
-
-
-@pytest.mark.parametrize("most", [0, 20, 40, 100])
-def test_longest_chains_are_omitted_before_any_privilege(most: int, monkeypatch: pytest.MonkeyPatch) -> None:
-    """Each role in a chain belongs to every group before it, so the number of paths is quadratic."""
-    world = World(18)
-    names = [f"r{number:02}" for number in range(15)]
-    for name in names:
-        world.role(name)
-    for member, group in zip(names, names[1:]):
-        world.member(member, group)
-    world.table("s", "t", "o", *((name, "SELECT", "o") for name in names))
-    whole = reports.data_of(world, {"roles": [{"name": "new"}]})
-    if most:
-        monkeypatch.setattr(ENGINE + "explain.overview.MAX_CHAINS", most)
-        for name in ("privileges", "chains"):
-            monkeypatch.setitem(LIMITS, name, most)
-    found = reports.data_of(world, {"roles": [{"name": "new"}]})
-    # Every privilege and direct membership is listed, along with each role's shortest chains.
-    privileges = [item for item in whole["privileges"] if item["object"]["type"] != "role"]
-    assert [item for item in found["privileges"] if item["object"]["type"] != "role"] == privileges[: most or None]
-    direct = [item for item in whole["privileges"] if item["object"]["type"] == "role" and not item["via"]]
-    if most >= len(privileges) + len(direct):
-        assert all(item in found["privileges"] for item in direct)
-    longest = max(len(chain["via"]) for chain in found["chains"])
-    assert len(found["chains"]) == sum(len(chain["via"]) <= longest for chain in whole["chains"])
-    assert found["counts"]["chains"] == whole["counts"]["chains"] and found["memberships"] == whole["memberships"]
-    assert most or found == whole
-    assert "<!DOCTYPE" in render_html(found)
+def test_no_list_is_cut() -> None:
+    report = reports.large(logins=600, schemas=3, tables=70)
+    statements = [{"sql": f"REVOKE ALL ON {'t, ' * 200}t FROM r{number}", "reasons": []} for number in range(600)]
+    warnings = [f"warning {number}" for number in range(30)]
+    report["access"].update(statements=statements, warnings=warnings)
+    text = render_flat(report)
+    assert not re.search(r"\d more|not shown", text)
+    assert "FROM r599" in text and "warning 29" in text
+    assert len(read_memberships(text)) == len(AccessReport(report).memberships) > 1_500
+    privileges = text[text.index('id="privileges"') : text.index('id="backlog"')]
+    assert "user_0599" in privileges and "table_69" in privileges
+    # A long list is printed once, and every reference to it leads there.
+    references = re.findall(r'href="#(list-\d+)">the same', text)
+    assert references and all(f'id="{anchor}"' in text for anchor in references)
+    # The matrix does not repeat a group's access for hundreds of members.
+    assert {"schema_000_reader", "legacy"} <= read_matrix(report).keys() and "user_0000" not in read_matrix(report)
 
 
 def test_warnings_come_before_the_sections(shop: dict[str, Any]) -> None:
-    text = render_flat({**shop, "warnings": ["billing: <b>no</b>"]})
+    text = render_flat({**shop, "access": {**shop["access"], "warnings": ["billing: <b>no</b>"]}})
     assert '<ul class="warnings" aria-label="Warnings"><li>billing: &lt;b&gt;no&lt;/b&gt;</li>' in text
     assert text.index('aria-label="Warnings"') < text.index("<main>")
-    assert 'aria-label="Warnings"' not in render_flat({**shop, "warnings": []})
+    assert 'aria-label="Warnings"' not in render_flat({**shop, "access": {**shop["access"], "warnings": []}})

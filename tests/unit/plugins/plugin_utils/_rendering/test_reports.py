@@ -6,6 +6,8 @@
 
 from __future__ import annotations
 
+import csv
+import io
 import json
 import os
 import re
@@ -54,15 +56,15 @@ def test_report_is_plain_json(report: dict[str, Any]) -> None:
 
 
 def test_file_names_start_with_the_escaped_database(report: dict[str, Any], tmp_path: Path) -> None:
-    assert write_reports(str(tmp_path), "../x", report) == WrittenReports()
+    assert write_reports(str(tmp_path), "../x", report, "db1") == WrittenReports()
     suffixes = ["-backlog.yml", "-review.csv", "-review.json", ".html"]
     assert sorted(os.listdir(tmp_path)) == [f"..%2Fx{suffix}" for suffix in suffixes]
 
 
 def test_backlog_names_every_object_and_is_removed_when_empty(report: dict[str, Any], tmp_path: Path) -> None:
-    write_reports(str(tmp_path), "db", report)
+    write_reports(str(tmp_path), "db", report, "db1")
     assert "name: [t1, t2, t3, t4, t5]" in (tmp_path / "db-backlog.yml").read_text(encoding="utf-8")
-    write_reports(str(tmp_path), "db", {**report, "backlog": None})
+    write_reports(str(tmp_path), "db", {**report, "backlog": None}, "db1")
     assert not (tmp_path / "db-backlog.yml").exists()
 
 
@@ -79,16 +81,56 @@ def test_backlog_declares_privileges_only_in_usable_schemas(world: World) -> Non
 
 def test_masking_does_not_break_the_report(world: World, tmp_path: Path) -> None:
     report = report_of(world, MANIFEST, leaks=lambda text: text == "t2" or "0" in text)
-    assert write_reports(str(tmp_path), "db", report) == WrittenReports()
+    assert write_reports(str(tmp_path), "db", report, "db1") == WrittenReports()
     for path in tmp_path.iterdir():
         assert "t1" in path.read_text(encoding="utf-8") and not re.search(r"\bt2\b", path.read_text(encoding="utf-8"))
 
 
 def test_unwritable_file_is_a_warning(report: dict[str, Any], tmp_path: Path) -> None:
     (tmp_path / "db.html").mkdir()
-    assert write_reports(str(tmp_path), "db", report).warnings == [
+    assert write_reports(str(tmp_path), "db", report, "db1").warnings == [
         f'could not write file "{tmp_path}/db.html": Is a directory'
     ]
+    assert (tmp_path / "db-review.csv").exists()
+
+
+def test_bug_in_one_file_does_not_prevent_the_others(report: dict[str, Any], tmp_path: Path) -> None:
+    del report["access"]["matrix"]
+    (bug,) = write_reports(str(tmp_path), "db", report, "db1").bugs
+    assert "KeyError" in bug.message
+    assert sorted(os.listdir(tmp_path)) == ["db-backlog.yml", "db-review.csv", "db-review.json"]
+
+
+def test_review_names_every_login_in_cells_that_a_spreadsheet_can_hold(world: World, tmp_path: Path) -> None:
+    logins = [f"={'x' * 50}{number:04}" for number in range(700)]
+    for name in logins:
+        world.role(name, login=True)
+    world.database("app", "postgres", ("PUBLIC", "CONNECT", "postgres"))
+    world.table("s", "tokens", "postgres", ("PUBLIC", "SELECT", "postgres"))
+    write_reports(str(tmp_path), "db", report_of(world, MANIFEST), "db1")
+    text = (tmp_path / "db-review.csv").read_text(encoding="utf-8-sig")
+    lines = list(csv.DictReader(io.StringIO(text)))
+    cells = [cell for line in lines for cell in line.values()]
+    assert max(map(len, cells)) < 32_767 and not any(cell.startswith("=") for cell in cells)
+
+    first = [line for line in lines if line["number"] == "1"]
+    assert [line["id"] for line in first[1:]] == ["continued", "continued"]
+    assert ", ".join(line["logins"].lstrip("'") for line in first) == ", ".join(logins)
+    (tokens,) = [line for line in lines if line["object"] == "table s.tokens"]
+    assert tokens["logins"] == "the same logins as in row number 1"
+    assert {line["role"].lstrip("'") for line in lines if line["source"] == "login"} == {*logins, "postgres"}
+
+    # The first line of the row takes the decision.
+    for line in first[:2]:
+        line.update(decision="revoke", reviewer="anna")
+    with (tmp_path / "db-review.csv").open("w", encoding="utf-8", newline="") as file:
+        writer = csv.DictWriter(file, lines[0])
+        writer.writeheader()
+        writer.writerows(lines)
+    (summary,) = write_reports(str(tmp_path), "db", report_of(world, MANIFEST), "db1").summary
+    assert "has 1 decision and 1 problem" in summary
+    decisions = (tmp_path / "db-decisions.yml").read_text(encoding="utf-8")
+    assert "CONNECT" in decisions and "continuation line" in decisions
 
 
 @pytest.mark.parametrize(
@@ -105,19 +147,19 @@ def test_unwritable_file_is_a_warning(report: dict[str, Any], tmp_path: Path) ->
 def test_damaged_json_file_is_a_warning(
     report: dict[str, Any], tmp_path: Path, old: str, new: str, reason: str
 ) -> None:
-    write_reports(str(tmp_path), "db", report)
+    write_reports(str(tmp_path), "db", report, "db1")
     edited = revoke_everything(tmp_path)
     path = tmp_path / "db-review.json"
     path.write_text(path.read_text(encoding="utf-8").replace(old, new), encoding="utf-8")
-    assert write_reports(str(tmp_path), "db", report).warnings == [f'could not read file "{path}": {reason}']
+    assert write_reports(str(tmp_path), "db", report, "db1").warnings == [f'could not read file "{path}": {reason}']
     assert (tmp_path / "db-review.csv").read_text(encoding="utf-8") == edited
 
 
 def test_edited_review_needs_its_json_file(report: dict[str, Any], tmp_path: Path) -> None:
-    write_reports(str(tmp_path), "db", report)
+    write_reports(str(tmp_path), "db", report, "db1")
     revoke_everything(tmp_path)
     (tmp_path / "db-review.json").unlink()
-    (line,) = write_reports(str(tmp_path), "db", report).summary
+    (line,) = write_reports(str(tmp_path), "db", report, "db1").summary
     assert line == "  db-review.csv was not processed: db-review.json is missing or is for another database"
 
 

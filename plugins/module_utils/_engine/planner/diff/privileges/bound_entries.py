@@ -58,7 +58,7 @@ class DesiredPrivileges:
         tolerated: The privileges that it may keep but does not receive, because an entry grants them on a parent table.
         tolerated_option: The ``tolerated`` privileges whose grant option it may keep too.
         excepted: The privileges that ``except`` withholds on this table or on a parent, and that no entry grants.
-        withheld: The privileges that the entries for a parent table rule out, even if default privileges allow them.
+        ruled_out: The privileges that the entries for a parent table rule out, even if default privileges allow them.
         sources: The source locations of the entries for each privilege.
     """
 
@@ -72,7 +72,7 @@ class DesiredPrivileges:
     tolerated: set[str] = field(default_factory=set)
     tolerated_option: set[str] = field(default_factory=set)
     excepted: set[str] = field(default_factory=set)
-    withheld: set[str] = field(default_factory=set)
+    ruled_out: set[str] = field(default_factory=set)
     sources: dict[str, list[str]] = field(default_factory=dict, compare=False)
 
     def list_sources(self, privileges: Iterable[str]) -> tuple[str, ...]:

@@ -135,7 +135,7 @@ def _describe_future_access(
         if opened and grantee != family.parent.owner:
             privileges = ", ".join(sort_privileges(frozenset(opened), "table"))
             yield (
-                f'default privileges give role "{snapshot.ref(grantee).name}" {privileges} on new partitions or '
+                f'default privileges grant role "{snapshot.ref(grantee).name}" {privileges} on new partitions or '
                 f'children of {family.parent.table} in schema "{family.schema}" until the next run. '
                 "Set future: false on its entries for that schema, or create them in another schema."
             )

@@ -6,7 +6,7 @@
 
 """Extend the privileges that a manifest declares on a table to its partitions and inheritance children.
 
-PostgreSQL checks only the table that a query names, so a child's own ACL can expose the rows of a closed parent.
+PostgreSQL checks only the table that a query names, so a child's own ACL can expose the rows that its parent hides.
 Whatever revokes a privilege on the parent therefore revokes it on the children. A grant does not extend to them,
 because queries through the parent do not need it, but it tolerates the copies that pg_partman and TimescaleDB make.
 """
@@ -72,7 +72,7 @@ def _combine(own: DesiredPrivileges, parents: Sequence[DesiredPrivileges], close
         without_option=set(own.without_option),
         tolerated=set(own.tolerated),
         excepted=set(own.excepted),
-        withheld=set(closed),
+        ruled_out=set(closed),
     )
     for parent in parents:
         wanted.absent |= (parent.absent - parent.expired) & closed

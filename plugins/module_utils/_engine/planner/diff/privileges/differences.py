@@ -142,8 +142,8 @@ class _ExcessFinder:
         self._permitted_options = wanted.option | wanted.tolerated_option
         for layer in allowed:
             if grantee in layer:
-                self._permitted |= layer[grantee].granted - wanted.absent - wanted.withheld
-                self._permitted_options |= layer[grantee].option - wanted.absent - wanted.withheld
+                self._permitted |= layer[grantee].granted - wanted.absent - wanted.ruled_out
+                self._permitted_options |= layer[grantee].option - wanted.absent - wanted.ruled_out
 
     def find(self, held: _HeldPrivileges, managed: bool, spared: Set[str] | None) -> list[Difference]:
         """Return the revocations that entries request and, on a managed object, those of undeclared privileges."""

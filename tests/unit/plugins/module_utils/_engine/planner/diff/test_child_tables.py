@@ -190,7 +190,7 @@ def test_bypass_of_row_security_is_reported_only_if_it_is_usable() -> None:
 @pytest.mark.parametrize("future", [True, False])
 def test_default_privileges_on_future_partitions_of_an_excepted_table_are_reported(future: bool) -> None:
     plan = build_tree().plan({"schemas": MANAGED, "grants": [select("app", "*", excepted="cards", future=future)]})
-    expected = 'default privileges give role "bi" SELECT on new partitions or children of app.cards in schema "app"'
+    expected = 'default privileges grant role "bi" SELECT on new partitions or children of app.cards in schema "app"'
     assert any(text.startswith(expected) for text in plan.warnings) is future
 
 

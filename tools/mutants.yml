@@ -268,7 +268,7 @@ planner/diff/privileges/bound_entries.py:
 planner/diff/privileges/future_objects.py:
   - fault: Readers get no privileges on tables created by members of the owner
     in: CreatorFinder
-    replace: members = find_inheriting(snapshot, creators)
+    replace: members = find_inheriting(self._inheriting, creators)
     with: members = creators
     tests: tests/server/manifest/test_semantics.py::test_wildcard_covers_future_objects_of_every_role_that_can_create_them
   - fault: Another tool cannot drop its short-lived logins, because they have default privileges

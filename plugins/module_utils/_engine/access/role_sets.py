@@ -7,6 +7,9 @@
 """Compute which roles have the privileges of other roles, immediately or after SET ROLE.
 
 A set of roles is an integer with one bit per role, so that no result grows with the product of roles and objects.
+
+Python hashes an integer modulo 2**61 - 1, so all single roles share 61 hash values. A dictionary with a key for each
+role or schema must therefore use OIDs, bit positions or ``to_key`` rather than role sets.
 """
 
 from __future__ import annotations
@@ -80,6 +83,15 @@ def split_roles(roles: RoleSet) -> Iterator[RoleSet]:
         yield 1 << position
 
 
+def to_key(roles: RoleSet) -> bytes:
+    """Return a dictionary key for a set of roles, whose hash depends on every bit position."""
+    return roles.to_bytes(roles.bit_length() // 8 + 1, "little")
+
+
+def _get_position(role: RoleSet) -> int:
+    return role.bit_length() - 1
+
+
 class RoleGraph:
     """The transitive closure of a cluster's memberships.
 
@@ -110,19 +122,19 @@ class RoleGraph:
         self.unreported: RoleSet = 0
         self.superusers: list[RoleSet] = [0] * len(LEVELS)
 
-        # By level and role: the roles that have its privileges, and the roles that can SET ROLE to it.
-        self._reaching: list[dict[RoleSet, RoleSet]] = [defaultdict(int) for _level in LEVELS]
-        self._becoming: list[dict[RoleSet, RoleSet]] = [defaultdict(int) for _level in LEVELS]
+        # By level and a role's bit position: the roles that have its privileges, and the roles that can SET ROLE to it.
+        self._reaching: list[dict[int, RoleSet]] = [defaultdict(int) for _level in LEVELS]
+        self._becoming: list[dict[int, RoleSet]] = [defaultdict(int) for _level in LEVELS]
         for role in state.roles.values():
             self._add_role(role)
         for members in self._group_by_memberships():
             self._add_memberships(members[0], self.collect(members))
-        self._reaching[IMMEDIATE][PUBLIC_BIT] = self.all
+        self._reaching[IMMEDIATE][_get_position(PUBLIC_BIT)] = self.all
         self._include_lower_levels()
-        self.settable: RoleSet = sum(self._becoming[AFTER_SET_ROLE].keys())
+        self.settable: RoleSet = sum(1 << position for position in self._becoming[AFTER_SET_ROLE])
 
-        self._reach_cache: dict[tuple[int, RoleSet], RoleSet] = {}
-        self._acting_cache: dict[RoleSet, RoleSet] = {}
+        self._reach_cache: dict[tuple[int, bytes], RoleSet] = {}
+        self._acting_cache: dict[bytes, RoleSet] = {}
 
     def collect(self, oids: Iterable[int]) -> RoleSet:
         """Return the set of the roles with these OIDs. OIDs of dropped roles are ignored."""
@@ -133,16 +145,17 @@ class RoleGraph:
 
     def get_name(self, role: RoleSet) -> str:
         """Return the name of the only role in a set."""
-        return self.names[role.bit_length() - 1]
+        return self.names[_get_position(role)]
 
     def reach(self, level: int, holders: RoleSet) -> RoleSet:
         """Return the roles that have the privileges of any of ``holders`` at a level, including superusers."""
-        if (level, holders) not in self._reach_cache:
+        key = (level, to_key(holders))
+        if key not in self._reach_cache:
             roles = self.superusers[level]
-            for holder in split_roles(holders):
-                roles |= self._reaching[level][holder]
-            self._reach_cache[level, holders] = roles
-        return self._reach_cache[level, holders]
+            for position in list_bits(holders):
+                roles |= self._reaching[level][position]
+            self._reach_cache[key] = roles
+        return self._reach_cache[key]
 
     def find_users(self, holders: RoleSet) -> Users:
         """Return the roles that have the privileges of any of ``holders``, immediately and after SET ROLE."""
@@ -150,29 +163,29 @@ class RoleGraph:
 
     def find_members(self, role: RoleSet) -> RoleSet:
         """Return a role and the members that have its privileges, with or without SET ROLE."""
-        return self._reaching[AFTER_SET_ROLE][role]
+        return self.find_reaching(AFTER_SET_ROLE, role)
 
     def find_reaching(self, level: int, role: RoleSet) -> RoleSet:
         """Return a role and the roles that get its privileges through memberships, rather than as superusers."""
-        return self._reaching[level].get(role, 0)
+        return self._reaching[level].get(_get_position(role), 0)
 
     def find_setting(self, level: int, role: RoleSet) -> RoleSet:
         """Return a role and the roles that can SET ROLE to it through memberships, rather than as superusers."""
-        return role | self._becoming[level].get(role, 0)
+        return role | self._becoming[level].get(_get_position(role), 0)
 
     def find_becoming(self, level: int, oid: int) -> RoleSet:
         """Return the role with this OID and the roles that can SET ROLE to it at a level, including superusers."""
-        role = self.bits[oid]
-        return role | self._becoming[level][role] | self.superusers[level]
+        return self.find_setting(level, self.bits[oid]) | self.superusers[level]
 
     def find_acting(self, roles: RoleSet) -> RoleSet:
         """Return ``roles`` and the members that can SET ROLE to one of them."""
-        if roles not in self._acting_cache:
+        key = to_key(roles)
+        if key not in self._acting_cache:
             acting = roles
-            for role in split_roles(roles & self.settable):
-                acting |= self._becoming[AFTER_SET_ROLE][role]
-            self._acting_cache[roles] = acting
-        return self._acting_cache[roles]
+            for position in list_bits(roles & self.settable):
+                acting |= self._becoming[AFTER_SET_ROLE][position]
+            self._acting_cache[key] = acting
+        return self._acting_cache[key]
 
     def find_regrouped(self, other: RoleGraph) -> RoleSet:
         """Return the roles whose effective members differ in another graph with the same ``names``.
@@ -185,9 +198,9 @@ class RoleGraph:
                 return EVERY_ROLE
             members = self._reaching[level]
             other_members = other._reaching[level]
-            for role in members.keys() | other_members.keys():
-                if members.get(role) != other_members.get(role):
-                    regrouped |= role
+            for position in members.keys() | other_members.keys():
+                if members.get(position) != other_members.get(position):
+                    regrouped |= 1 << position
         return regrouped
 
     def _assign_bits(self) -> dict[int, RoleSet]:
@@ -206,7 +219,7 @@ class RoleGraph:
     def _add_role(self, role: Role) -> None:
         bit = self.bits[role.oid]
         self.all |= bit
-        self._reaching[IMMEDIATE][bit] |= bit
+        self._reaching[IMMEDIATE][_get_position(bit)] |= bit
         if role.superuser:
             self.superusers[IMMEDIATE] |= bit
         # CONNECTION LIMIT is not enforced for superusers.
@@ -247,12 +260,12 @@ class RoleGraph:
                 self._add_becoming(AFTER_SELF_GRANT, group, members)
 
     def _add_reaching(self, level: int, group: int, members: RoleSet) -> None:
-        self._reaching[level][self.bits[group]] |= members
+        self._reaching[level][_get_position(self.bits[group])] |= members
         if self._state.roles[group].name in AS_GOOD_AS_SUPERUSERS:
             self.superusers[AFTER_SELF_GRANT] |= members
 
     def _add_becoming(self, level: int, group: int, members: RoleSet) -> None:
-        self._becoming[level][self.bits[group]] |= members
+        self._becoming[level][_get_position(self.bits[group])] |= members
         if self._state.roles[group].superuser:
             self.superusers[level] |= members
 
@@ -260,5 +273,5 @@ class RoleGraph:
         for level in (AFTER_SET_ROLE, AFTER_SELF_GRANT):
             self.superusers[level] |= self.superusers[level - 1]
             for closure in (self._reaching, self._becoming):
-                for role, members in closure[level - 1].items():
-                    closure[level][role] |= members
+                for position, members in closure[level - 1].items():
+                    closure[level][position] |= members

@@ -13,7 +13,7 @@ functions here make no exception for superusers, so callers must check that attr
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Collection, Set
+from collections.abc import Collection, Mapping, Set
 from typing import NamedTuple
 
 from ..common.privileges import BOOTSTRAP_OID
@@ -191,8 +191,8 @@ class Memberships:
         return reached
 
 
-def find_inheriting(snapshot: Snapshot, groups: Set[int]) -> set[int]:
-    """Return the given roles and all roles that inherit their privileges, directly or indirectly."""
+def index_inheriting(snapshot: Snapshot) -> dict[int, list[int]]:
+    """Return the direct members that inherit each group's privileges."""
     members: dict[int, list[int]] = defaultdict(list)
     for row in snapshot.memberships:
         member = snapshot.roles.get(row.member)
@@ -203,11 +203,20 @@ def find_inheriting(snapshot: Snapshot, groups: Set[int]) -> set[int]:
             inherits = member.inherit
         if inherits:
             members[row.group].append(row.member)
+    return members
 
+
+def find_inheriting(members: Mapping[int, Collection[int]], groups: Set[int]) -> set[int]:
+    """Return the given roles and all roles that inherit their privileges, directly or indirectly.
+
+    Args:
+        members: The result of ``index_inheriting``.
+        groups: The roles to start from.
+    """
     found = set(groups)
     pending = list(groups)
     while pending:
-        new = set(members[pending.pop()]) - found
+        new = set(members.get(pending.pop(), ())) - found
         found |= new
         pending += new
     return found

@@ -14,7 +14,7 @@ from dataclasses import replace
 
 from ....common.privileges import ALL, KINDS, PUBLIC, PUBLIC_OID, is_system_schema
 from ....model.desired_state import DesiredState
-from ....model.memberships import DATABASE_OWNER, find_inheriting
+from ....model.memberships import DATABASE_OWNER, find_inheriting, index_inheriting
 from ....model.policy import DefaultPrivilegeEntry, GrantEntry, Policy
 from ....model.snapshot import Snapshot
 from ..filters import is_specifically_ignored
@@ -122,6 +122,7 @@ class CreatorFinder:
         self._retiring = retiring
         self._cache: dict[str, Sequence[str]] = {}
         self._ignored = {role.oid for role in snapshot.roles.values() if is_specifically_ignored(role.name, policy)}
+        self._inheriting = index_inheriting(snapshot)
         self._owners = find_owners(snapshot.groups, snapshot, retiring)
         self._with_create: dict[str, set[int]] = defaultdict(set)
         for schema in snapshot.schemas.values():
@@ -157,7 +158,7 @@ class CreatorFinder:
 
         owners = self._resolve_database_owner(self._owners[schema])
         creators = owners | self._resolve_database_owner(self._with_create[schema])
-        members = find_inheriting(snapshot, creators)
+        members = find_inheriting(self._inheriting, creators)
         return owners | (members - self._ignored)
 
     def _resolve_database_owner(self, roles: Set[int]) -> set[int]:

@@ -8,7 +8,6 @@
 
 from __future__ import annotations
 
-import gc
 import importlib
 import json
 import os
@@ -16,6 +15,7 @@ import signal
 import sys
 import threading
 
+from ..module_utils._engine.common.garbage import tune_garbage_collector
 from ..module_utils._engine.tasks import protocol
 from ._progress import keep_sending_status
 from ._rendering.output_directory import OutputDirectory
@@ -30,9 +30,7 @@ def main() -> None:
     module_name, class_name = message["task"].split(".")
     task_module = importlib.import_module(f"{protocol.__package__}.{module_name}")
     task_class = getattr(task_module, class_name)
-    # Imported objects live until the process exits, so the garbage collector need not scan them.
-    gc.freeze()
-    gc.enable()
+    tune_garbage_collector()
 
     undo_log = None
     if message["undo_directory"] is not None:

@@ -8,7 +8,6 @@
 
 from __future__ import annotations
 
-import gc
 import json
 import os
 import sys
@@ -17,6 +16,7 @@ from typing import Any, NoReturn
 
 from ansible.module_utils.basic import AnsibleModule
 
+from ..common.garbage import tune_garbage_collector
 from ..validation.options import to_argument_spec
 from .protocol import REQUEST_ARGUMENT, Request
 from .task import Task
@@ -59,8 +59,7 @@ def _fail(message: str) -> NoReturn:
 
 def run_module(task_class: type[Task]) -> None:
     """Execute the request from the action plugin, print the result, and exit."""
-    # Imported objects live until the process exits, so the garbage collector need not scan them.
-    gc.freeze()
+    tune_garbage_collector()
     if not os.access(".", os.R_OK):
         # After become, this is often the SSH user's home. AnsibleModule would create a directory instead, and warn.
         os.chdir("/")

@@ -31,6 +31,11 @@ class Redactor:
         self._get_manifest = get_manifest
         self._allowed: list[Callable[[], Iterable[str]]] = []
 
+    @property
+    def has_secrets(self) -> bool:
+        """Whether there is anything to search for."""
+        return bool(self._secrets.texts())
+
     def allow(self, list_texts: Callable[[], Iterable[str]]) -> None:
         """Exempt the secrets that occur in some public texts, such as the names of roles and tables.
 
@@ -53,7 +58,7 @@ class Redactor:
 
     def mask_result(self, result: dict[str, Any]) -> dict[str, Any]:
         """Mask the leaked secrets in a result's keys and values. There is no warning, which would confirm a guess."""
-        if not self._secrets.texts():
+        if not self.has_secrets:
             return result
         leaked = self._find_leaks("\0".join(iter_leaves(result, keys=True)))
         if not leaked:

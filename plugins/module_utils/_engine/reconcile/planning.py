@@ -8,7 +8,6 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
 from dataclasses import replace
 
 from ..catalog.superuser_code import read_risky_users
@@ -18,7 +17,6 @@ from ..db.database import Database
 from ..model.changes import Plan
 from ..model.options import Mode, Options, Selection
 from ..model.snapshot import Snapshot
-from ..model.statement import Statement
 from ..planner.checks.permissions.expiries import check_expiry_permissions
 from ..planner.checks.store import check_store_use
 from ..planner.decision import Decision
@@ -27,8 +25,7 @@ from ..planner.diff.superuser_code import find_granted_relations, find_superuser
 from ..planner.diff.temporary_access import list_active_memberships
 from ..planner.plan import make_plan
 from ..planner.sql.digest import compute_digest
-from ..planner.sql.order import compose_statements
-from ..planner.sql.privileges import count_inventory
+from ..planner.sql.object_naming import ComposedPlan, compose_plan
 from ..result.outcome import Outcome
 from ..store.store import Store
 from ..usage.lookup import look_up_usage
@@ -123,7 +120,7 @@ def compose_outcome(
     """Compose the plan's statements and digest, and return an outcome that has not been validated yet."""
     inspection = proposal.inspection
     snapshot = inspection.snapshot
-    statements = _compose_statements(proposal, db.settings.plan_session_role)
+    statements, locks = _compose_statements(proposal, db.settings.plan_session_role)
 
     # The commits of earlier attempts in other databases belong to the plan too.
     plan = replace(proposal.plan, changes=(*progress.changes, *proposal.plan.changes))
@@ -142,6 +139,7 @@ def compose_outcome(
         plan=plan,
         sql=tuple(sql),
         statements=tuple(statements),
+        locks=locks,
         digest=digest,
         impact=impact,
         desired=inspection.desired,
@@ -155,17 +153,14 @@ def compose_outcome(
     )
 
 
-def _compose_statements(proposal: Proposal, session_role: str | None) -> Sequence[Statement]:
+def _compose_statements(proposal: Proposal, session_role: str | None) -> ComposedPlan:
     changes = proposal.plan.changes
     if not changes:
-        return []
-    snapshot = proposal.inspection.snapshot
+        return ComposedPlan([], {})
     try:
-        return compose_statements(
-            changes, count_inventory(snapshot), snapshot.server.version, session_role=session_role
-        )
+        return compose_plan(changes, proposal.inspection.snapshot, session_role)
     except UnicodeEncodeError:
         # The planner reports names that are not valid UTF-8, and that report is more useful than this error.
         if not proposal.decision.problems:
             raise
-        return []
+        return ComposedPlan([], {})

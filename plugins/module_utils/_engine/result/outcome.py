@@ -18,6 +18,7 @@ from ..model.desired_state import DesiredState, TemporaryMembership
 from ..model.records import Records
 from ..model.snapshot import Server, Snapshot
 from ..model.statement import Statement
+from ..planner.sql.locks import Locks
 from ..summary.impact import Impact
 from ..summary.lines import EventLine
 from ..usage.report import UsageReport
@@ -67,6 +68,7 @@ class Outcome:
         unrevoked: Why some access may remain although the plan is committed. This fails the task afterward.
         warnings: Warnings for the result, without the database's address.
         timings: The seconds spent in each phase.
+        locks: The locks that ``statements`` take, by database. None stands for the connected database.
     """
 
     snapshot: Snapshot
@@ -85,6 +87,7 @@ class Outcome:
     unrevoked: tuple[Problem, ...] = ()
     warnings: tuple[str, ...] = ()
     timings: Mapping[str, float] = field(default_factory=dict)
+    locks: Mapping[str | None, Locks] = field(default_factory=dict)
 
     @property
     def server(self) -> Server:

@@ -186,6 +186,11 @@ def _count_dependent_locks(role: int, role_dependencies: RoleDependencies, datab
     return count
 
 
+def is_harmless(locks: Locks, table: LockTable) -> bool:
+    """Return whether a transaction leaves at least half of the lock table to other sessions."""
+    return 2 * locks.total <= table.locks
+
+
 def find_lock_problems(counts: Mapping[str | None, Locks], table: LockTable) -> list[Problem]:
     """Return a problem for each transaction whose locks cannot fit in the lock table."""
     problems = []
@@ -201,7 +206,7 @@ def find_lock_warnings(counts: Mapping[str | None, Locks], table: LockTable) -> 
     """Return a warning for each transaction that fits in the lock table but fills more than half of it."""
     warnings = []
     for database, locks in counts.items():
-        if table.locks < 2 * locks.total and locks.total <= table.capacity:
+        if not is_harmless(locks, table) and locks.total <= table.capacity:
             warnings.append(
                 f"{_describe_usage(database, locks, table)}. This run or other sessions may run out of shared memory "
                 f"unless you set max_locks_per_transaction to {_suggest_setting(counts, table)} or more and restart "

@@ -17,7 +17,7 @@ from ...common.failure import Failure
 from ...db.database import Database
 from ...db.send import run_plan
 from ...planner.checks.acl_size import explain_acl_overflow
-from ...planner.sql.locks import count_locks, explain_lock_exhaustion
+from ...planner.sql.locks import explain_lock_exhaustion
 from ...result.outcome import Outcome
 from ..other_databases import clean_up_database
 from ..progress import Progress
@@ -44,7 +44,6 @@ def apply_plan(db: Database, proposal: Proposal, outcome: Outcome, progress: Pro
 
     snapshot = outcome.snapshot
     changes = proposal.plan.changes
-    locks = count_locks(outcome.statements, changes, snapshot)
     lock_table = snapshot.server.lock_table
     progress.start("apply")
     progress.activity.expect_statements(len(outcome.statements))
@@ -54,7 +53,7 @@ def apply_plan(db: Database, proposal: Proposal, outcome: Outcome, progress: Pro
     for database, sql in sql_by_database.items():
         if database is not None:
             progress.start("other_databases")
-            with explain_lock_exhaustion(locks, database, lock_table):
+            with explain_lock_exhaustion(outcome.locks, database, lock_table):
                 warnings += clean_up_database(db, database, sql, proposal, progress)
             db.journal.signals.resume()
 
@@ -62,7 +61,7 @@ def apply_plan(db: Database, proposal: Proposal, outcome: Outcome, progress: Pro
     with ExitStack() as stack:
         # Each of these adds its diagnosis to a failed statement's error.
         stack.enter_context(_naming_event_triggers(db))
-        stack.enter_context(explain_lock_exhaustion(locks, None, lock_table))
+        stack.enter_context(explain_lock_exhaustion(outcome.locks, None, lock_table))
         stack.enter_context(explain_acl_overflow(changes, snapshot))
         stack.enter_context(watch_plan(db, snapshot.server, changes))
         run_plan(db.connection, sql_by_database[None], password_statements, progress.activity.count_statement)

@@ -8,7 +8,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from dataclasses import replace
 
 from ...catalog.temporary_access import read_used_roles
@@ -33,7 +33,7 @@ from ...planner.checks.permissions.privileges import check_argument_types
 from ...planner.checks.permissions.runners import add_runners
 from ...planner.checks.store import find_publication_guards
 from ...planner.diff.warnings import limit_warnings
-from ...planner.sql.locks import Locks, count_locks, find_lock_problems, find_lock_warnings
+from ...planner.sql.locks import find_lock_problems, find_lock_warnings
 from ...result.difftext import format_diff
 from ...result.outcome import Findings, Outcome
 from ...summary.events import WOULD_FAIL, list_findings
@@ -63,8 +63,7 @@ def validate_plan(
     if outcome.changed or options.report:
         _check_for_secrets(outcome, db.journal.redactor)
 
-    locks = count_locks(outcome.statements, proposal.plan.changes, outcome.snapshot)
-    problems = _find_problems(db.connection, proposal, assessment, outcome, locks, options)
+    problems = _find_problems(db.connection, proposal, assessment, outcome, options)
     if options.mode is Mode.APPLY:
         problems = problems or check_primary(outcome) or check_approval(outcome, options)
         errors = problems
@@ -76,7 +75,7 @@ def validate_plan(
 
     progress.start("guard")
     warnings = list(outcome.warnings)
-    warnings += find_lock_warnings(locks, outcome.server.lock_table)
+    warnings += find_lock_warnings(outcome.locks, outcome.server.lock_table)
     warnings += warn_about_plan(db.connection, outcome)
     guards, overridden = _evaluate_guards(db.connection, assessment, outcome, options)
     outcome = replace(outcome, findings=replace(findings, guards=tuple(guards)), warnings=tuple(warnings))
@@ -99,6 +98,8 @@ def _check_for_secrets(outcome: Outcome, redactor: Redactor) -> None:
     The mask would hide that part from whoever approves the plan, and a password can be chosen to equal a statement.
     The failure does confirm a correct guess: see "Password guesses" in docs/security.md.
     """
+    if not redactor.has_secrets:
+        return
     texts = list(outcome.sql)
     for side in format_diff(outcome.plan, outcome.server.database, redactor.leaks, outcome.snapshot):
         texts += side.values()
@@ -113,7 +114,6 @@ def _find_problems(
     proposal: Proposal,
     assessment: Assessment,
     outcome: Outcome,
-    locks: Mapping[str | None, Locks],
     options: Options,
 ) -> list[Problem]:
     """Return everything that makes the plan invalid or would make one of its statements fail."""
@@ -122,7 +122,7 @@ def _find_problems(
     problems = [*decision.problems, *assessment.problems]
     if options.mode is Mode.TRIAL_APPLY:
         problems += check_trial_apply(outcome.statements)
-    problems += find_lock_problems(locks, snapshot.server.lock_table)
+    problems += find_lock_problems(outcome.locks, snapshot.server.lock_table)
     if decision.authority is not None:
         problems += check_argument_types(outcome.statements, snapshot, decision.authority)
     encoding_problems = check_encoding(connection, outcome.statements)

@@ -69,7 +69,7 @@ def compare_access(before: EffectiveAccess, after: EffectiveAccess) -> list[Acce
                 changes.extend(_split_by_policy(after, change, pair.after))
             changes.extend(_compare_grant_options(before, after, pair))
             changes.extend(_compare_row_visibility(before, after, pair))
-    changes.extend(compare_defaults(before, after))
+    changes.extend(compare_defaults(before, after, regrouped, unchanged_schemas))
     return changes
 
 
@@ -148,6 +148,8 @@ def _find_transition(before: EffectiveAccess, after: EffectiveAccess, pair: Grou
     if pair.key.kind == "type" and privilege != OWNS:
         # PUBLIC has USAGE on nearly all types, which would repeat each change of USAGE on a schema.
         return indirect
+    if direct == working == indirect:
+        return direct
     fallback = _prefer_changed(working, _prefer_changed(indirect, direct))
     return _prefer_changed(direct, fallback)
 

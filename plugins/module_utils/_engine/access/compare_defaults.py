@@ -8,7 +8,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping, Set
 from typing import NamedTuple
 
 from ..common.privileges import KINDS
@@ -16,7 +16,7 @@ from ..model.acl import Acl, default_acl
 from .changes import NO_TRANSITION, AccessChange, ChangeCollector, Transition, find_ignored
 from .effective import EffectiveAccess
 from .grants import GroupKey
-from .role_sets import AFTER_SET_ROLE, IMMEDIATE, Users
+from .role_sets import AFTER_SET_ROLE, IMMEDIATE, RoleSet, Users
 
 #: An OID that no role has.
 _NO_ROLE = 1
@@ -30,17 +30,33 @@ class _Scope(NamedTuple):
     kind: str
 
 
-def compare_defaults(before: EffectiveAccess, after: EffectiveAccess) -> Iterator[AccessChange]:
-    """Yield the gains and losses on future objects, except for objects that a dropped role would have created."""
+def compare_defaults(
+    before: EffectiveAccess, after: EffectiveAccess, regrouped: RoleSet, unchanged_schemas: Set[str]
+) -> Iterator[AccessChange]:
+    """Yield the gains and losses on future objects, except for objects that a dropped role would have created.
+
+    Args:
+        before: The access before the plan.
+        after: The access after the plan.
+        regrouped: The roles whose effective members change. See ``RoleGraph.find_regrouped``.
+        unchanged_schemas: The schemas on which all roles keep their privileges.
+    """
     old = _DefaultPrivileges(before)
     new = _DefaultPrivileges(after)
     for scope in sorted(old.acls.keys() | new.acls.keys(), key=str):
         if scope.kind not in KINDS or after.state.role_oid(scope.creator) is None:
             continue
+        holders = old.find_holders(scope)
+        has_same_members = not any(roles & regrouped for roles in holders.values())
+        if scope.schema in unchanged_schemas and holders == new.find_holders(scope) and has_same_members:
+            continue
+
         global_scope = scope._replace(schema=None)
         collector = ChangeCollector()
         for privilege in KINDS[scope.kind].privileges:
             users = Transition(old.find_users(scope, privilege), new.find_users(scope, privilege))
+            if not users.changed:
+                continue
             # A change to global default privileges is reported once, not for each schema.
             broader = NO_TRANSITION
             if scope.schema:
@@ -55,6 +71,7 @@ class _DefaultPrivileges:
     def __init__(self, access: EffectiveAccess) -> None:
         self._access = access
         self.acls: dict[_Scope, Acl] = {}
+        self._holders: dict[_Scope, Mapping[str, RoleSet]] = {}
         state = access.state
         for row in state.default_acls:
             if row.schema is None:
@@ -65,14 +82,19 @@ class _DefaultPrivileges:
                 continue
             self.acls[_Scope(state.ref(row.owner).name, schema, row.kind)] = row.acl
 
+    def find_holders(self, scope: _Scope) -> Mapping[str, RoleSet]:
+        """Return, by privilege, its grantees and the predefined roles that have it."""
+        if scope not in self._holders:
+            holders = dict(self._access.predefined[scope.kind])
+            for grantee, privilege, _grantor in self._get_acl(scope).entries:
+                holders[privilege] = holders.get(privilege, 0) | self._access.roles.bits.get(grantee, 0)
+            self._holders[scope] = holders
+        return self._holders[scope]
+
     def find_users(self, scope: _Scope, privilege: str) -> Users:
         """Return the roles that will be able to use a privilege on future objects."""
         access = self._access
-        holders = access.predefined[scope.kind].get(privilege, 0)
-        for entry in self._get_acl(scope).entries:
-            if entry.privilege == privilege:
-                holders |= access.roles.bits.get(entry.grantee, 0)
-        users = access.roles.find_users(holders)
+        users = access.roles.find_users(self.find_holders(scope).get(privilege, 0))
         if scope.schema is None:
             return users
         immediate = access.find_schema_users(IMMEDIATE, scope.schema)

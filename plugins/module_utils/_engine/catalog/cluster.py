@@ -199,7 +199,8 @@ def _read_restricted(
     if server.can_read_identifier:
         queries["identifier"] = (SYSTEM_IDENTIFIER, ())
     # Query by OID, because a name in the manifest may not be representable in the database's encoding.
-    logins = [role.oid for role in roles.values() if role.name in verifiers_of]
+    wanted = set(verifiers_of)
+    logins = [role.oid for role in roles.values() if role.name in wanted]
     if logins and server.can_read_verifiers:
         queries["verifiers"] = (_VERIFIERS, (logins,))
 

@@ -260,8 +260,8 @@ model/change_kinds/memberships.py:
 
 planner/diff/privileges/bound_entries.py:
   - fault: An entry with state absent no longer takes precedence over grants
-    in: combine_entries
-    replace: "wanted.granted -= wanted.absent\n        wanted.option -= wanted.absent\n        wanted.implied -= wanted.absent"
+    in: _combine_for_grantee
+    replace: "wanted.granted -= wanted.absent\n    wanted.option -= wanted.absent\n    wanted.implied -= wanted.absent"
     with: pass
     tests: tests/server/manifest/test_semantics.py::test_absent_overrides_all_other_entries
 

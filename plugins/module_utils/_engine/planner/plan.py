@@ -41,7 +41,7 @@ from .diff.privileges.acl_changes import apply_change
 from .diff.privileges.binding import bind_entries
 from .diff.privileges.bound_entries import Lookups
 from .diff.privileges.columns import merge_columns
-from .diff.privileges.defaults import compare_default_privileges
+from .diff.privileges.defaults import bind_defaults, compare_default_privileges
 from .diff.privileges.future_objects import CreatorFinder, add_implied_defaults, list_future_entries
 from .diff.privileges.objects import ObjectSet, compare_privileges
 from .diff.privileges.unmanaged import find_unmanaged_privileges
@@ -268,25 +268,26 @@ class _PrivilegePlanner:
         """Compare privileges and default privileges, and filter the resulting changes."""
         after = self._after
         entries, missing = bind_entries(desired, after, self._lookups)
+        defaults, default_problems = bind_defaults(desired, after)
         objects = compare_privileges(
-            desired, after, self._scope, entries, self._lookups, self._retiring, additive=self._additive
+            desired, after, self._scope, entries, defaults, self._lookups, self._retiring, additive=self._additive
         )
-        defaults, default_problems = compare_default_privileges(desired, after, self._scope)
+        differences = [*objects.changes, *compare_default_privileges(desired, after, self._scope, defaults)]
 
         # An object may be missing only because this plan drops it, which calls for a different message.
         if missing and self._retiring.destroyed:
             _entries, missing_anyway = bind_entries(desired, self._before_drop_owned, self._lookups)
             missing = explain_missing(missing, missing_anyway, after, self._retiring)
         if default_problems and self._retiring.destroyed:
-            _changes, missing_anyway = compare_default_privileges(desired, self._before_drop_owned, self._scope)
+            _defaults, missing_anyway = bind_defaults(desired, self._before_drop_owned)
             default_problems = explain_missing(default_problems, missing_anyway, after, self._retiring)
 
-        changes, filtered = apply_filters([*objects.changes, *defaults], FilterContext(desired, after, self._options))
+        changes, filtered = apply_filters(differences, FilterContext(desired, after, self._options))
         skipped = _exclude_retired(filtered, self._retiring)
         changes, waiting = wait_for_owner(changes, skipped_schemas)
         skipped += waiting
         skipped += [SkippedChange(change, OBJECT_MISSING) for change in entries.skipped]
-        skipped += find_unmanaged_privileges(desired, after, self._scope, entries, self._retiring)
+        skipped += find_unmanaged_privileges(desired, after, self._scope, entries, defaults, self._retiring)
         changes, suppressed = suppress_revokes(changes, desired)
         warnings = limit_warnings(objects.owner_warnings, "entries cannot revoke privileges from an owner")
         warnings += limit_warnings(objects.child_warnings, "tables are accessible through their partitions or children")
@@ -305,11 +306,13 @@ class _PrivilegePlanner:
         schema_grants = tuple(entry for entry in desired.grants if entry.kind == "schema")
         reduced = replace(desired, grants=schema_grants, default_privileges=())
         entries, _missing = bind_entries(reduced, snapshot, self._lookups)
+        no_defaults, _problems = bind_defaults(reduced, snapshot)
         comparison = compare_privileges(
             reduced,
             snapshot,
             self._scope,
             entries,
+            no_defaults,
             self._lookups,
             self._retiring,
             additive=self._additive,

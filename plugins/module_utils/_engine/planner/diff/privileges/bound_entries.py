@@ -10,6 +10,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence, Set
 from dataclasses import dataclass, field
+from functools import lru_cache
 from typing import NamedTuple, Optional, Union
 
 from ....model.changes import SkippedEntry
@@ -121,30 +122,56 @@ class BoundEntry(NamedTuple):
 def combine_entries(entries: Sequence[BoundEntry], table_entries: Sequence[BoundEntry] = ()) -> Grantees:
     """Return the privileges that several entries for the same object declare together.
 
-    A revocation takes precedence over a grant, and a grant with the grant option over one without it.
+    A revocation takes precedence over a grant, and a grant with the grant option over one without it. Callers must
+    not modify the values of the result, which are shared.
 
     Args:
         entries: The entries for the object.
         table_entries: For a column, the entries for its table, since a REVOKE on a table covers its columns.
     """
-    table_revokes = [entry for entry in table_entries if not entry.present and not entry.recorded]
-    grantees: dict[int, DesiredPrivileges] = {}
-    for entry in (*entries, *table_revokes):
+    on_object = _index_by_grantee(entries)
+    on_table = _index_by_grantee(entry for entry in table_entries if _affects_columns(entry))
+    grantees = {}
+    for grantee in (*on_object, *on_table):
+        grantees[grantee] = _combine_for_grantee(tuple(on_object.get(grantee, ())), tuple(on_table.get(grantee, ())))
+    return grantees
+
+
+def _affects_columns(entry: BoundEntry) -> bool:
+    """Return whether an entry for a table revokes privileges or grant options on its columns too."""
+    if entry.present:
+        return entry.option is False
+    return not entry.recorded
+
+
+def _index_by_grantee(entries: Iterable[BoundEntry]) -> dict[int, list[BoundEntry]]:
+    """Return the entries for each grantee. They omit the grantees, so that those of different roles can be equal."""
+    by_grantee: dict[int, list[BoundEntry]] = {}
+    for entry in entries:
+        anonymous = entry._replace(grantees=())
         for grantee in entry.grantees:
-            _add_entry(grantees.setdefault(grantee, DesiredPrivileges()), entry)
+            by_grantee.setdefault(grantee, []).append(anonymous)
+    return by_grantee
+
+
+@lru_cache(maxsize=10_000)  # The results take several kilobytes each, and most objects and roles can share them.
+def _combine_for_grantee(entries: tuple[BoundEntry, ...], table_entries: tuple[BoundEntry, ...]) -> DesiredPrivileges:
+    wanted = DesiredPrivileges()
+    table_revokes = [entry for entry in table_entries if not entry.present]
+    for entry in (*entries, *table_revokes):
+        _add_entry(wanted, entry)
     for entry in (*entries, *table_entries):
         if entry.present and entry.option is False:
-            _deny_option(grantees, entry)
+            _deny_option(wanted, entry)
 
-    for wanted in grantees.values():
-        # An expired entry has no effect on a privilege that another entry covers.
-        wanted.expired -= wanted.granted | wanted.implied | wanted.absent
-        wanted.absent |= wanted.expired
-        wanted.canceled = wanted.implied & wanted.absent
-        wanted.granted -= wanted.absent
-        wanted.option -= wanted.absent
-        wanted.implied -= wanted.absent
-    return grantees
+    # An expired entry has no effect on a privilege that another entry covers.
+    wanted.expired -= wanted.granted | wanted.implied | wanted.absent
+    wanted.absent |= wanted.expired
+    wanted.canceled = wanted.implied & wanted.absent
+    wanted.granted -= wanted.absent
+    wanted.option -= wanted.absent
+    wanted.implied -= wanted.absent
+    return wanted
 
 
 def _add_entry(wanted: DesiredPrivileges, entry: BoundEntry) -> None:
@@ -164,13 +191,11 @@ def _add_entry(wanted: DesiredPrivileges, entry: BoundEntry) -> None:
         wanted.sources.setdefault(privilege, []).append(entry.source)
 
 
-def _deny_option(grantees: dict[int, DesiredPrivileges], entry: BoundEntry) -> None:
-    """Record that an entry's grantees must not have the grant option, unless another entry grants it."""
-    for grantee in entry.grantees:
-        wanted = grantees.setdefault(grantee, DesiredPrivileges())
-        for privilege in entry.privileges - wanted.option:
-            wanted.without_option.add(privilege)
-            wanted.sources.setdefault(privilege, [entry.source])
+def _deny_option(wanted: DesiredPrivileges, entry: BoundEntry) -> None:
+    """Record that the grantee must not have the grant option, unless another entry grants it."""
+    for privilege in entry.privileges - wanted.option:
+        wanted.without_option.add(privilege)
+        wanted.sources.setdefault(privilege, [entry.source])
 
 
 @dataclass(frozen=True)

@@ -14,7 +14,7 @@ from collections.abc import Iterator, Mapping, Set
 from ....common.privileges import PUBLIC_OID, sort_privileges
 from ....common.problems import join_names
 from ....model.inheritance import Family, TableName
-from ....model.memberships import find_inheriting
+from ....model.memberships import find_inheriting, index_inheriting
 from ....model.snapshot import ObjectGroup, Snapshot
 from ..scope import Scope
 from .bound_entries import NO_PRIVILEGES
@@ -46,11 +46,12 @@ def warn_about_row_security(snapshot: Snapshot, declarations: Declarations) -> l
                 grantees[parent, schema] |= holders
 
     warnings = []
+    inheriting = index_inheriting(snapshot)
     users: dict[tuple[str, frozenset[int]], list[str]] = {}
     for (parent, schema), oids in sorted(grantees.items()):
         key = (schema, frozenset(oids))
         if key not in users:
-            users[key] = _name_schema_users(oids, schema, snapshot, declarations)
+            users[key] = _name_schema_users(oids, schema, snapshot, declarations, inheriting)
         if users[key]:
             warnings.append(
                 f'row security on {parent} does not apply to its partitions or children in schema "{schema}", which '
@@ -82,7 +83,9 @@ def _list_unnamed_holders(group: ObjectGroup, declared: Declaration) -> Iterator
             yield grantee
 
 
-def _name_schema_users(grantees: Set[int], name: str, snapshot: Snapshot, declarations: Declarations) -> list[str]:
+def _name_schema_users(
+    grantees: Set[int], name: str, snapshot: Snapshot, declarations: Declarations, inheriting: Mapping[int, list[int]]
+) -> list[str]:
     """Return the quoted names of the grantees that are subject to row security and can use a schema."""
     schema = snapshot.schema_named(name)
     if schema is None or not grantees:
@@ -93,7 +96,7 @@ def _name_schema_users(grantees: Set[int], name: str, snapshot: Snapshot, declar
             with_usage.discard(grantee)
         elif "USAGE" in wanted.granted | wanted.implied:
             with_usage.add(grantee)
-    users = find_inheriting(snapshot, with_usage)
+    users = find_inheriting(inheriting, with_usage)
 
     names = []
     for grantee in grantees:
@@ -104,7 +107,7 @@ def _name_schema_users(grantees: Set[int], name: str, snapshot: Snapshot, declar
         role = snapshot.roles[grantee]
         if role.superuser or role.bypassrls:
             continue
-        if PUBLIC_OID in users or users & find_inheriting(snapshot, {grantee}):
+        if PUBLIC_OID in users or users & find_inheriting(inheriting, {grantee}):
             names.append(f'"{role.name}"')
     return sorted(names)
 

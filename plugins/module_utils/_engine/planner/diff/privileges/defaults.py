@@ -175,17 +175,14 @@ def find_allowed(
 
 
 def compare_default_privileges(
-    policy: Policy, snapshot: Snapshot, scope: Scope
-) -> tuple[list[DefaultChange], list[Problem]]:
+    policy: Policy, snapshot: Snapshot, scope: Scope, defaults: BoundDefaults
+) -> list[DefaultChange]:
     """Compare pg_default_acl with the manifest.
 
     Returns:
-        All differences, and a problem for each entry that cannot be applied. Revocations with ``claimed=False`` are
-        unmanaged, and are only reported.
+        All differences. Revocations with ``claimed=False`` are unmanaged, and are only reported.
     """
-    defaults, problems = bind_defaults(policy, snapshot)
-    comparer = _LayerComparer(policy, snapshot, scope, defaults)
-    return comparer.compare_all(), problems
+    return _LayerComparer(policy, snapshot, scope, defaults).compare_all()
 
 
 class _LayerComparer:

@@ -27,7 +27,7 @@ from ..scope import Scope
 from .bound_entries import NO_PRIVILEGES, BoundEntries, DesiredPrivileges, Grantees, Lookups
 from .child_warnings import warn_about_future_children, warn_about_row_security
 from .declarations import Ancestry, Declarations, Subset
-from .defaults import bind_defaults, find_allowed
+from .defaults import BoundDefaults, find_allowed
 from .differences import Difference, SparedPrivileges, compare_acl
 from .entry_warnings import EntryWarnings
 
@@ -72,6 +72,7 @@ def compare_privileges(
     snapshot: Snapshot,
     scope: Scope,
     entries: BoundEntries,
+    defaults: BoundDefaults,
     lookups: Lookups,
     retiring: RetiringRoles,
     *,
@@ -85,6 +86,7 @@ def compare_privileges(
         snapshot: The snapshot after the plan's role and schema changes.
         scope: The objects on which undeclared privileges are revoked.
         entries: The manifest's grant entries, bound to this snapshot.
+        defaults: The manifest's default privileges, bound to this snapshot.
         lookups: The resolved names of the manifest's objects.
         retiring: The roles that the plan drops. Reassigned objects are compared as those of their new owner.
         additive: Whether the run is in additive mode, in which PUBLIC keeps its undeclared privileges.
@@ -95,7 +97,7 @@ def compare_privileges(
     else:
         groups = [*list_shared_groups(snapshot), *snapshot.groups]
         groups += find_columns_without_acl(snapshot, entries, lookups)
-    comparer = _Comparer(policy, snapshot, scope, entries, retiring, additive)
+    comparer = _Comparer(policy, snapshot, scope, entries, defaults, retiring, additive)
     for group in groups:
         comparer.compare_group(group)
     if only_schemas:
@@ -184,6 +186,7 @@ class _Comparer:
         snapshot: Snapshot,
         scope: Scope,
         entries: BoundEntries,
+        defaults: BoundDefaults,
         retiring: RetiringRoles,
         additive: bool,
     ) -> None:
@@ -193,7 +196,7 @@ class _Comparer:
         self._declarations = Declarations(entries, snapshot.inheritance)
         self._retiring = retiring
         self._additive = additive
-        self._defaults, _problems = bind_defaults(policy, snapshot)
+        self._defaults = defaults
         self._acls = AclLookup(snapshot)
         #: The owners of the objects in each schema. They need USAGE on it, or foreign key checks fail for all roles.
         self._object_owners = find_owners(snapshot.groups, snapshot, retiring)

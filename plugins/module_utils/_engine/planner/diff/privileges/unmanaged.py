@@ -20,13 +20,18 @@ from ..roles.retirements import RetiringRoles, find_owners
 from ..scope import Scope
 from .bound_entries import BoundEntries, Grantees
 from .declarations import Declarations
-from .defaults import BoundDefaults, bind_defaults, find_allowed
+from .defaults import BoundDefaults, find_allowed
 from .differences import compare_acl
 from .objects import find_claims, get_schema_name, make_target
 
 
 def find_unmanaged_privileges(
-    policy: Policy, snapshot: Snapshot, scope: Scope, entries: BoundEntries, retiring: RetiringRoles
+    policy: Policy,
+    snapshot: Snapshot,
+    scope: Scope,
+    entries: BoundEntries,
+    defaults: BoundDefaults,
+    retiring: RetiringRoles,
 ) -> list[SkippedChange]:
     """Return the additional revocations from declared roles that the plan would contain if all objects were managed.
 
@@ -35,7 +40,6 @@ def find_unmanaged_privileges(
     if snapshot.uninspected is None:
         return []
     declared = find_declared_roles(policy, snapshot)
-    defaults, _problems = bind_defaults(policy, snapshot)
     owners = _find_object_owners(snapshot, snapshot.uninspected, retiring)
     declarations = Declarations(entries, snapshot.inheritance)
     skipped = []

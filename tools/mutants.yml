@@ -589,6 +589,13 @@ db/sealed.py:
     with: while quote == first
     tests: tests/unit/plugins/module_utils/_engine/db/test_sealed.py::test_role_name_cannot_terminate_the_block
 
+planner/sql/object_naming.py:
+  - fault: A plan for many schemas names every table, and no longer fits the lock table
+    in: compose_plan
+    replace: 'if is_harmless(with_names.locks[None], state.server.lock_table):'
+    with: 'if True:'
+    tests: tests/unit/plugins/module_utils/_engine/planner/sql/test_locks.py::test_plan_for_many_schemas_names_objects_if_the_locks_allow_it
+
 planner/sql/locks.py:
   - fault: A plan that exceeds the server's lock table fails partway
     in: find_lock_problems

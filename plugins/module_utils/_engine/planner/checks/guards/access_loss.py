@@ -252,8 +252,10 @@ class _IntendedLosses:
 
     def __init__(self, access: EffectiveAccess, plan: Plan) -> None:
         self._access = access
-        # The object names, by group key, role and privilege. A role attribute has the empty string as its object.
-        self._objects: dict[GroupKey, dict[RoleSet, dict[str, set[str]]]] = {}
+        # The object names, by group key, a role's bit position and privilege. A role attribute has an empty name.
+        self._objects: dict[tuple[GroupKey, int, str], set[str]] = defaultdict(set)
+        self._roles: dict[GroupKey, RoleSet] = defaultdict(int)
+        self._without_usage: dict[str | None, RoleSet] = defaultdict(int)
         for change in plan.changes:
             if change.entry_expired:
                 continue  # A date can be mistyped, so an expiry does not prove that the loss is intended.
@@ -268,6 +270,9 @@ class _IntendedLosses:
         for column in target.columns or (None,):
             for privilege in change.privileges:
                 self._add(GroupKey(target.kind, target.schema, column), change.grantee.oid, privilege, labels)
+        if target.kind == "schema" and "USAGE" in change.privileges:
+            for schema in labels:
+                self._without_usage[schema] |= _to_role_set(self._access, [change.grantee.oid])
 
     def _add_attributes(self, change: AlterRole) -> None:
         explicit = change.attributes.keys() - change.omitted
@@ -278,23 +283,20 @@ class _IntendedLosses:
             self._add(ATTRIBUTES, change.role.oid, attribute, [""])
 
     def _add(self, key: GroupKey, role: int, privilege: str, labels: Iterable[str]) -> None:
-        by_role = self._objects.setdefault(key, {})
-        by_privilege = by_role.setdefault(_to_role_set(self._access, [role]), defaultdict(set))
-        by_privilege[privilege].update(labels)
+        for position in list_bits(_to_role_set(self._access, [role])):
+            self._roles[key] |= 1 << position
+            self._objects[key, position, privilege].update(labels)
 
     def find_roles(self, change: AccessChange) -> RoleSet:
-        """Return the roles from which the manifest explicitly removes all of this access."""
+        """Return those of a change's roles from which the manifest explicitly removes all of this access."""
         kind, schema, column = change.key
-        roles: RoleSet = 0
+        # Revoking USAGE on a schema includes the access to its objects.
+        roles = self._without_usage[schema] & change.roles
         # Revoking a privilege on a table includes its columns.
         for key in {GroupKey(kind, schema, column), GroupKey(kind, schema)}:
-            for role, by_privilege in self._objects.get(key, {}).items():
-                if all(_covers(by_privilege[privilege], change) for privilege in change.privileges):
-                    roles |= role
-        # Revoking USAGE on a schema includes the access to its objects.
-        for role, by_privilege in self._objects.get(GroupKey("schema"), {}).items():
-            if schema in by_privilege["USAGE"]:
-                roles |= role
+            for position in list_bits(self._roles[key] & change.roles):
+                if all(_covers(self._objects[key, position, privilege], change) for privilege in change.privileges):
+                    roles |= 1 << position
         return roles
 
 

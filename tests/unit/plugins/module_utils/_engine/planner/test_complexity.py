@@ -9,9 +9,13 @@ from __future__ import annotations
 import sys
 from collections.abc import Sequence
 from dataclasses import replace
+from types import SimpleNamespace
 from typing import Any, Callable
 
 import pytest
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.access import compare_defaults
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.access.role_sets import IMMEDIATE, RoleGraph
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.catalog.cluster import _read_restricted
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.changes import (
     Change,
     Grant,
@@ -30,13 +34,18 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planne
     FilterContext,
     apply_filters,
 )
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.diff.privileges.bound_entries import (
+    BoundEntry,
+    combine_entries,
+)
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.projection.access import PlannedAccess
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.sql.order import compose_statements
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.result.outcome import Outcome
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.result.return_values import (
     build_return_values,
 )
 from ansible_collections.pg_access.reconcile.tests.support.unit.arguments import read_policy
-from ansible_collections.pg_access.reconcile.tests.support.unit.world import World
+from ansible_collections.pg_access.reconcile.tests.support.unit.world import World, declared, rule
 
 pytest.importorskip("psycopg")
 
@@ -142,3 +151,98 @@ def exportable_names(number: int) -> Callable[[], object]:
 )
 def test_cost_per_additional_item_is_low(work: Any, most: int) -> None:
     assert calls_per_item(work) <= most
+
+
+# Growth with the number of tenants
+
+
+def build_tenants(number: int) -> World:
+    """Create a schema, a group and a login for each tenant. The group can read present and future tables."""
+    world = World()
+    for at in range(number):
+        schema, group = f"s{at}", f"s{at}_ro"
+        world.role(f"s{at}_app", login=True)
+        world.member(f"s{at}_app", group)
+        world.schema(schema, "owner", (group, "USAGE", "owner"))
+        world.table(schema, "t", "owner", (group, "SELECT", "owner"))
+        world.default("owner", schema, "table", (group, "SELECT", "owner"))
+    return world
+
+
+def describe_tenants(number: int) -> dict[str, Any]:
+    roles = []
+    entries = []
+    for at in range(number):
+        roles += declared(f"s{at}_ro") + declared(f"s{at}_app", login=True, member_of=f"s{at}_ro")
+        entries.append(rule(f"s{at}_ro", "SELECT", "table", f"s{at}", "*", future=True))
+    return {"roles": roles, "grants": entries}
+
+
+def planning(number: int) -> Callable[[], object]:
+    world = build_tenants(number)
+    return lambda: world.plan(describe_tenants(number))
+
+
+def guarding(number: int) -> Callable[[], object]:
+    manifest = describe_tenants(number)
+    manifest["grants"] = [rule(f"s{at}_ro", "USAGE", "schema", None, f"s{at}", state="absent") for at in range(number)]
+    return build_tenants(number).losses(manifest).find_guards
+
+
+@pytest.mark.parametrize("work", [planning, guarding])
+def test_work_grows_linearly_with_the_tenants(work: Callable[[int], Callable[[], object]]) -> None:
+    assert calls(work(200)) <= 5.2 * calls(work(40))
+
+
+def test_one_change_does_not_compare_the_default_privileges_of_other_tenants(monkeypatch: pytest.MonkeyPatch) -> None:
+    world = build_tenants(20)
+    manifest = describe_tenants(20)
+    manifest["grants"].append(rule("s7_ro", "UPDATE", "table", "s7", "*", future=True))
+    compared = set()
+    find_users = compare_defaults._DefaultPrivileges.find_users
+
+    def record(self: Any, scope: Any, privilege: str) -> Any:
+        compared.add(scope.schema)
+        return find_users(self, scope, privilege)
+
+    monkeypatch.setattr(compare_defaults._DefaultPrivileges, "find_users", record)
+    access = PlannedAccess(world.state, world.outcome(manifest))
+    assert [change.key.schema for change in access.changes if change.creator] == ["s7"]
+    assert compared == {"s7", None}
+
+
+def test_keys_in_the_role_graph_do_not_collide() -> None:
+    """Each collision costs a comparison in every lookup, and single roles have only 61 distinct hash values."""
+    graph = RoleGraph(build_tenants(100).state)
+    for role in graph.bits.values():
+        graph.reach(IMMEDIATE, role)
+        graph.find_acting(role)
+    tables: list[Any] = [*graph._reaching, *graph._becoming, graph._reach_cache, graph._acting_cache]
+    for table in tables:
+        assert len(set(map(hash, table))) == len(table)
+
+
+def test_equal_entries_share_their_combined_privileges() -> None:
+    common = BoundEntry((1, 2), frozenset({"SELECT"}), "grants[0]")
+    on_first = combine_entries([common])
+    on_second = combine_entries([common, BoundEntry((2,), frozenset({"UPDATE"}), "grants[1]")])
+    assert on_first[1] is on_first[2] is on_second[1]
+    assert on_second[2].granted == {"SELECT", "UPDATE"}
+    assert on_first[2].granted == {"SELECT"}
+
+
+class CountedName(str):
+    """A name whose comparisons count as function calls."""
+
+    __slots__ = ()
+    __hash__ = str.__hash__
+
+    def __eq__(self, other: object) -> bool:
+        return super().__eq__(other)
+
+
+def test_selecting_the_verifiers_compares_each_login_once() -> None:
+    roles = build_tenants(100).state.roles
+    logins = [CountedName(role.name) for role in roles.values() if role.login]
+    unused: Any = SimpleNamespace(can_read_identifier=False, can_read_verifiers=False)
+    assert calls(lambda: _read_restricted(unused, unused, roles, logins)) < 3 * len(logins)

@@ -6,6 +6,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Mapping
 from dataclasses import replace
 from typing import Any
@@ -50,6 +51,10 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planne
     explain_lock_exhaustion,
     find_lock_problems,
     find_lock_warnings,
+)
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.sql.object_naming import (
+    ComposedPlan,
+    compose_plan,
 )
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.sql.order import compose_statements
 from ansible_collections.pg_access.reconcile.tests.support.unit.world import World
@@ -244,3 +249,42 @@ def test_lock_table_error_from_the_server_is_explained() -> None:
     # Running out of process memory is unrelated to locks, as are other errors.
     assert refused("too_many_locks", "", found).hint == ""
     assert refused("server_error", own, found).hint == own
+
+
+# Choosing between locks and scans of the catalog
+
+
+def compose_for_schemas(sizes: list[int], table: LockTable) -> ComposedPlan:
+    """Grant SELECT on all tables in schemas with these numbers of tables."""
+    world = World(18)
+    changes = []
+    for number, size in enumerate(sizes):
+        tables = world.objects("table", f"s{number}", [f"t{at}" for at in range(size)], "o")
+        changes.append(world.grant(world.target("table", f"s{number}", tables, "o"), "a", "SELECT"))
+    state = world.state
+    return compose_plan(changes, replace(state, server=replace(state.server, lock_table=table)))
+
+
+def list_scanned_schemas(plan: ComposedPlan) -> list[str]:
+    texts = [statement.text for statement in plan.statements if statement.all_in_schema]
+    return re.findall(r'"(s\d+)"', " ".join(texts))
+
+
+@pytest.mark.parametrize(
+    ("sizes", "table", "scanned", "named"),
+    [
+        pytest.param([5] * 100, LockTable(), 100, 0, id="few schemas"),
+        pytest.param([5] * 101, LockTable(), 0, 505, id="many schemas"),
+        pytest.param([5] * 101, LockTable(11, 92), 0, 505, id="exactly half of the lock table"),
+        pytest.param([5] * 101, LockTable(10, 101), 101, 0, id="more than half of the lock table"),
+        pytest.param([5] * 2000, LockTable(), 2000, 0, id="more than the lock table"),
+        pytest.param([7000] + [5] * 200, LockTable(), 1, 1000, id="one large schema"),
+    ],
+)
+def test_plan_for_many_schemas_names_objects_if_the_locks_allow_it(
+    sizes: list[int], table: LockTable, scanned: int, named: int
+) -> None:
+    plan = compose_for_schemas(sizes, table)
+    assert len(list_scanned_schemas(plan)) == scanned
+    assert plan.locks == {None: Locks(named=named, others=1)}
+    assert not find_lock_warnings(plan.locks, table)

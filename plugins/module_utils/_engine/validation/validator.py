@@ -272,6 +272,9 @@ class Validator:
         # YAML parses an unquoted date or timestamp.
         if check in ("timestamp", "expiry") and isinstance(raw, datetime.date):
             raw = raw.isoformat()
+        # Quoting a number would not help, because it lacks a unit.
+        if check == "duration" and isinstance(raw, (int, float)):
+            raw = str(raw)
         text = check_string(raw, secret=bool(option.get("no_log")))
         if "choices" in option:
             self._check_choice(text, option)

@@ -96,6 +96,17 @@ OUTSIDE = ("language", "foreign_data_wrapper", "foreign_server", "tablespace", "
 
 # Each case has the input, the expected path and the expected message.
 RULES: list[tuple[dict[str, Any], str, str]] = [
+    # a duration needs a unit, not quotes
+    (
+        role(temporary_access={"eligible": "oncall", "max_duration": 30}),
+        "roles[0].temporary_access.max_duration",
+        "must be a duration with a unit, such as 30m, 2h or 7d",
+    ),
+    (
+        role(temporary_access={"eligible": "oncall", "max_duration": 1.5}),
+        "roles[0].temporary_access.max_duration",
+        "must be a duration with a unit, such as 30m, 2h or 7d",
+    ),
     # names must be strings
     (
         role(name=123),

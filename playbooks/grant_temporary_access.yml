@@ -35,6 +35,9 @@
              else member | mandatory('The member variable is required. Add -e member=LOGIN.') }}
         duration: "{{ duration | mandatory('The duration variable is required. Add -e duration=2h, for example.') }}"
         renew: true
-        reason: "{{ reason | default('', true) | string }}"
+        # Ansible reads the survey answer 0123 as 83. For a reason that is not a string, the module asks the AWX API.
+        reason: >-
+          {{ reason if awx_job_id is defined and reason is defined and reason is not string
+             else reason | default('', true) | string }}
         requested_by: "{{ requested_by | default(lookup('ansible.builtin.env', 'USER')) }}"
         approved_by: "{{ approved_by | default(omit) }}"

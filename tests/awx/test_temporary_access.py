@@ -20,6 +20,7 @@ from tests.support.awx.controller import Controller, serving
 from tests.support.awx.playbooks import Playbooks, Run
 
 GRANT = "grant_temporary_access.yml"
+GRANT_WITH_COLLECTION = "import_grant.yml"
 REVOKE = "revoke_temporary_access.yml"
 REVOKE_EXPIRED = "revoke_expired.yml"
 
@@ -73,6 +74,8 @@ def launch(
         example = re.search(rf"^```yaml\n(# {name}\n.*?)^```", page, re.M | re.S)
         assert example
         (directory / name).write_text(example[1], encoding="utf-8")
+    imported = [{"import_playbook": "pg_access.reconcile.grant_temporary_access"}]
+    (directory / GRANT_WITH_COLLECTION).write_text(json.dumps(imported), encoding="utf-8")
     controller = Controller()
     controller.jobs["9"] = job
     controller.approvals = {"7": approver} if approver else {}
@@ -82,6 +85,18 @@ def launch(
     login = {"PGHOST": server.socket_directory, "PGPORT": str(server.port), "PGUSER": "postgres", "JOB_ID": "9"}
     with serving(controller) as address:
         return playbooks.run(directory / playbook, "-e", json.dumps(variables), address=address, variables=login)
+
+
+def test_collections_playbook_keeps_a_reason_that_looks_like_a_number(
+    playbooks: Playbooks, server: servers.Server, tmp_path: Path
+) -> None:
+    answers: dict[str, Any] = {"manifest": str(tmp_path / "access" / "shop.yml")}
+    run = launch(playbooks, server, tmp_path, "bob", playbook=GRANT_WITH_COLLECTION, **answers)
+    assert run.code == 0, run.output
+    with psycopg.connect(**_address(server), autocommit=True) as connection:
+        reasons = connection.execute("DELETE FROM role_reconcile.temporary_access RETURNING reason").fetchall()
+        connection.execute("REVOKE shop_editor FROM alice")
+    assert reasons == [("0123",)]
 
 
 def test_requester_gets_the_access(playbooks: Playbooks, server: servers.Server, tmp_path: Path) -> None:

@@ -11,9 +11,9 @@ import re
 import signal
 import threading
 import time
-from collections import Counter, defaultdict
+from collections import defaultdict
 from collections.abc import Callable
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 from typing import Any
 
 import psycopg
@@ -34,29 +34,20 @@ LOST_ANSWER = "the connection was lost during COMMIT, but the server confirmed t
 class Tally:
     """Results for the table in the documentation."""
 
-    before: int = 0
-    planned: int = 0
+    rolled_back: int = 0
+    committed: int = 0
     #: Trials that ended in an incorrect state. These also fail the test.
-    lost: int = 0
+    inconsistent: int = 0
     #: Faults injected while a statement was running.
     inside: int = 0
     #: Seconds until the last session exited.
     longest: float = 0.0
-    positions: set[Stop] = field(default_factory=set)
-    versions: Counter[int] = field(default_factory=Counter)
 
-    def add_failure(self, version: int, stop: Stop) -> None:
-        self.lost += 1
-        self.positions.add(stop)
-        self.versions[version] += 1
-
-    def add(self, committed: bool, version: int, stop: Stop) -> None:
+    def add(self, committed: bool) -> None:
         if committed:
-            self.planned += 1
+            self.committed += 1
         else:
-            self.before += 1
-        self.positions.add(stop)
-        self.versions[version] += 1
+            self.rolled_back += 1
 
 
 #: Results by the name of the fault.
@@ -68,18 +59,14 @@ def format_table() -> list[str]:
     if not TALLIES:
         return []
     lines = [
-        "| what happens | PostgreSQL | positions | runs | then as before | then as planned | session gone within | between, lost |",
-        "|---|---|---|---|---|---|---|---|",
+        "| Fault | Runs | Rolled back | Committed | Session exited within | Inconsistent |",
+        "|---|---|---|---|---|---|",
     ]
     for name, tally in TALLIES.items():
-        versions = sorted(tally.versions)
-        shown = ", ".join(map(str, versions))
-        if len(versions) > 2 and versions == list(range(versions[0], versions[-1] + 1)):
-            shown = f"{versions[0]} to {versions[-1]}"
-        lines.append(
-            f"| {name}{f' (inside: {tally.inside})' if tally.inside else ''} | {shown} | {len(tally.positions)} "
-            f"| {sum(tally.versions.values())} | {tally.before} | {tally.planned} | {tally.longest:.1f} s | {tally.lost} |"
-        )
+        label = f"{name} (inside: {tally.inside})" if tally.inside else name
+        runs = tally.rolled_back + tally.committed + tally.inconsistent
+        cells = [label, runs, tally.rolled_back, tally.committed, f"{tally.longest:.1f} s", tally.inconsistent]
+        lines.append(f"| {' | '.join(map(str, cells))} |")
     return lines
 
 
@@ -434,9 +421,9 @@ class Trial:
             if converge or committed:
                 self.converge(committed)
                 self.reset()
-            TALLIES[fault.name].add(committed, self.db.version, stop)
+            TALLIES[fault.name].add(committed)
         except Exception as error:
-            TALLIES[fault.name].add_failure(self.db.version, stop)
+            TALLIES[fault.name].inconsistent += 1
             error.add_note(note)  # type: ignore[attr-defined]
             raise
         finally:
@@ -467,10 +454,10 @@ class Trial:
                     self.check_passwords()
             self.converge(committed)
             self.reset()
-            TALLIES[fault.name].add(committed, self.db.version, Stop(len(wire.texts), "around"))
+            TALLIES[fault.name].add(committed)
             return result
         except Exception as error:
-            TALLIES[fault.name].add_failure(self.db.version, Stop(-1, "around"))
+            TALLIES[fault.name].inconsistent += 1
             error.add_note(f"{fault.name}, {delay} s after the start")  # type: ignore[attr-defined]
             raise
 

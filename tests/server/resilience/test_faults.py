@@ -38,6 +38,7 @@ from tests.support.faults import AtMoment, Fault, Trial
 from tests.support.harness import Cluster, Database, Runner, start_another_server
 from tests.support.interference import ACQUIRE_RUN_LOCK, APP, holder, through_proxy
 from tests.support.passwords import KEY
+from tests.support.paths import CHECKOUT
 from tests.support.unit.arguments import as_arguments
 from tests.support.wire import Stop
 
@@ -51,11 +52,11 @@ ADMIN_LOGINS = ["superuser", "owner"]
 FAULTS: dict[str, type[Fault]] = {
     "backend terminated": faults.TerminateBackend,
     "module killed (SIGKILL)": faults.KillModule,
-    "module killed, what it had sent arrives": faults.KillModuleAfterSend,
-    "connection broken, the last answer lost": faults.DropConnection,
+    "module killed, pending data delivered": faults.KillModuleAfterSend,
+    "connection dropped, last response lost": faults.DropConnection,
     "backend terminated while a statement runs": faults.TerminateDuringStatement,
     "module killed while a statement runs": faults.KillDuringStatement,
-    "module asked to end (SIGTERM)": faults.SendSigterm,
+    "module terminated (SIGTERM)": faults.SendSigterm,
     "module interrupted (SIGINT)": faults.SendSigint,
 }
 #: The two faults alternate between versions and are injected at every statement of the plan. The long run injects every
@@ -110,7 +111,7 @@ def test_fault_at_any_moment_applies_all_or_nothing(trial: Trial, name: str) -> 
 
 def test_server_crash_applies_all_or_nothing(server: Cluster, runner: Runner) -> None:
     """The whole server restarts after a killed backend. It must keep a finished COMMIT."""
-    name = "server crashes"
+    name = "server crashed"
     with start_another_server(server.version, "synchronous_commit = on") as cluster:
         db = Database(cluster, runner)
         trial = Trial(FaultPlan(db))
@@ -140,9 +141,9 @@ def test_fault_during_commit_applies_all_or_nothing(server: Cluster, runner: Run
         db.sql("ALTER DATABASE postgres SET synchronous_commit = local")
         trial = Trial(FaultPlan(db))
         for name, number in (
-            ("backend terminated inside the COMMIT", None),
-            ("module killed inside the COMMIT", signal.SIGKILL),
-            ("module asked to end inside the COMMIT", signal.SIGTERM),
+            ("backend terminated during COMMIT", None),
+            ("module killed during COMMIT", signal.SIGKILL),
+            ("module terminated during COMMIT", signal.SIGTERM),
         ):
             for _time in range(20 if LONG else 1):
                 fault = faults.DuringCommit(name, trial.plan, number)
@@ -210,6 +211,16 @@ def test_plan_contains_every_change(db: Database) -> None:
     assert contains("RemoveMember", option="admin")
     assert contains("RemoveMember", option=None, early=True)
     assert contains("RemoveMember", option=None, early=False)
+
+
+def test_printed_table_has_the_documented_labels(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(faults, "TALLIES", {name: faults.Tally() for name in FAULTS})
+    header, rule, *rows = faults.format_table()
+    page = (CHECKOUT / "docs" / "contributing" / "testing.md").read_text(encoding="utf-8")
+    assert f"{header}\n{rule}\n" in page
+    for row in rows:
+        assert f"\n|{row.split('|')[1]}" in page
+        assert row.count("|") == header.count("|")
 
 
 def test_plan_converges_for_each_admin_login(db: Database) -> None:

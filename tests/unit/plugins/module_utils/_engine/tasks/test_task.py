@@ -11,6 +11,7 @@ import os
 from collections.abc import Callable
 from operator import attrgetter
 from typing import Any
+from unittest.mock import MagicMock
 
 import pytest
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.failure import Failure
@@ -22,6 +23,7 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.tasks.
     read_params,
     remove_unset,
 )
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.tasks.database_run import DatabaseRun
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.tasks.options import (
     find_approved_plans,
     make_options,
@@ -34,6 +36,7 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.tasks.
 )
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.tasks.reconcile import ReconcileTask
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.tasks.task import Task
+from ansible_collections.pg_access.reconcile.plugins.plugin_utils._loading.compile import compile_policy
 
 SECRET = "hush-hush"
 
@@ -140,6 +143,37 @@ def test_only_the_plans_for_the_database_are_approved(plan: dict[str, Any], appr
 def test_fingerprint_key_from_the_environment(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setenv(KEY_VARIABLE, "e" * 16)
     assert get_options({"fingerprint_key": ""}).planning.passwords.key == b"e" * 16
+
+
+def test_missing_fingerprint_key_fails_before_connecting(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.delenv(KEY_VARIABLE, raising=False)
+    connect = MagicMock()
+    monkeypatch.setattr(Task, "connect", connect)
+    policy = compile_policy({"manifest": {"roles": [{"name": "app", "login": True}]}, "passwords": {"app": SECRET}})
+    result = ReconcileTask(Request({"update_password": "on_change"}, policies={"": policy})).run().result
+    assert result["error_code"] == "fingerprint_key_missing"
+    connect.assert_not_called()
+
+
+@pytest.mark.parametrize(
+    ("host", "allow_cleartext", "allowed"),
+    [
+        ("/run/postgresql", False, True),
+        ("127.0.0.1", False, True),
+        ("192.0.2.1", False, False),
+        ("192.0.2.1", True, True),
+    ],
+)
+def test_cleartext_is_allowed_on_private_connections(host: str, allow_cleartext: bool, allowed: bool) -> None:
+    arguments = {"allow_cleartext": allow_cleartext}
+    task = ReconcileTask(Request(arguments, policies={"": compile_policy({"manifest": {}})}))
+    task.params = get_params(arguments)
+    db = MagicMock()
+    db.settings.plan_for = None
+    db.connection.pgconn.ssl_in_use = False
+    db.connection.info = MagicMock(host=host, hostaddr="")
+    options = task._complete_options(db, DatabaseRun(task, "", get_options(arguments)))
+    assert options.planning.passwords.cleartext is allowed
 
 
 @pytest.mark.parametrize("secret", ["it's-x", 'quo"te-x', "back\\slash-x", 'it\'s \\ "x"-x'])

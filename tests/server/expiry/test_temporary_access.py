@@ -123,6 +123,21 @@ def test_renewal_counts_from_the_first_grant(shop: Database) -> None:
     assert grant(shop, "3h").changed
 
 
+def test_renewal_is_described_as_a_renewal(shop: Database) -> None:
+    assert "renew" not in "\n".join(grant(shop, "2h").summary)
+    assert "will renew temporary membership in shop_editor for alice until 2" in grant(shop, check=True).summary[1]
+    assert "renewed temporary membership in shop_editor for alice until 2" in grant(shop, "3h").summary[1]
+
+
+@pytest.mark.parametrize("connected", [False, True])
+def test_revocation_reports_terminated_sessions_only_if_there_were_any(shop: Database, connected: bool) -> None:
+    grant(shop)
+    if connected:
+        shop.connect("alice", autocommit=False).execute("SELECT 1")
+    assert "will be terminated" in "\n".join(revoke(shop, check=True).summary)
+    assert ("were terminated" in "\n".join(revoke(shop).summary)) is connected
+
+
 def test_access_can_be_revoked_early(shop: Database) -> None:
     assert not revoke(shop).changed
     grant(shop)

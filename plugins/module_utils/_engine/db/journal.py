@@ -28,6 +28,7 @@ class Journal:
         activity: What the task is doing at this moment.
         signals: Decides when a signal may interrupt the task.
         warnings: The distinct warnings so far, with secrets masked.
+        terminated_roles: The OIDs of the roles of which a session has been terminated.
         scripts: The plan scripts and undo scripts for ``output_dir``, in the order in which they were composed.
     """
 
@@ -37,6 +38,7 @@ class Journal:
         self.activity = Activity()
         self.signals = Signals()
         self.warnings: list[str] = []
+        self.terminated_roles: set[int] = set()
         self.scripts: list[Script] = []
 
     def enter_database(self, name: str, phase: str) -> None:

@@ -89,5 +89,6 @@ def terminate_sessions(db: Database, reasons: Mapping[Session, str]) -> list[Ses
             continue
         if rows == [(True,)]:
             db.warn(f"terminated {session.description}, because {reason}")
+            db.journal.terminated_roles.add(session.role_oid)
             signaled.append(session)
     return signaled

@@ -111,7 +111,8 @@ class OpenTemporaryAccess(StateChange):
     """Record a new or renewed temporary membership.
 
     Attributes:
-        replaces: The IDs of the rows that it supersedes. See ``TemporaryAccess`` for the other attributes.
+        replaces: The IDs of the rows that it supersedes.
+        renews: Whether the membership is still active. See ``TemporaryAccess`` for the other attributes.
     """
 
     group: str
@@ -122,6 +123,7 @@ class OpenTemporaryAccess(StateChange):
     requested_by: str | None
     approved_by: str | None
     replaces: tuple[str, ...] = ()
+    renews: bool = False
 
 
 @dataclass(frozen=True)

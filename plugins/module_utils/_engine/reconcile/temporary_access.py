@@ -83,6 +83,7 @@ class GrantTemporaryAccess(Goal):
             requested_by=request.requested_by,
             approved_by=request.approved_by,
             replaces=tuple(superseded),
+            renews=any(map(_is_active, history)),
         )
         return replace(decision.plan, state_changes=(change,))
 

@@ -20,7 +20,7 @@ from ..model.snapshot import Server, Snapshot
 from ..model.statement import Statement
 from ..planner.sql.locks import Locks
 from ..summary.impact import Impact
-from ..summary.lines import EventLine
+from ..summary.lines import Action, EventLine, PlanLine
 from ..usage.report import UsageReport
 
 
@@ -66,6 +66,7 @@ class Outcome:
         usage: The usage evidence, if a backlog or a report needs it.
         overview: The access of all roles, if a report is requested.
         unrevoked: Why some access may remain although the plan is committed. This fails the task afterward.
+        unterminated_roles: After the commit, the roles with a planned termination that affected no session.
         warnings: Warnings for the result, without the database's address.
         timings: The seconds spent in each phase.
         locks: The locks that ``statements`` take, by database. None stands for the connected database.
@@ -85,6 +86,7 @@ class Outcome:
     usage: UsageReport | None = None
     overview: AccessOverview | None = None
     unrevoked: tuple[Problem, ...] = ()
+    unterminated_roles: frozenset[str] = frozenset()
     warnings: tuple[str, ...] = ()
     timings: Mapping[str, float] = field(default_factory=dict)
     locks: Mapping[str | None, Locks] = field(default_factory=dict)
@@ -98,3 +100,7 @@ class Outcome:
     def changed(self) -> bool:
         """Whether the plan has statements or state changes."""
         return bool(self.sql or self.plan.state_changes)
+
+    def should_report(self, line: PlanLine) -> bool:
+        """Return False for a line that announced terminations, if the apply then terminated none of those sessions."""
+        return line.action is not Action.TERMINATE or not self.unterminated_roles.issuperset(line.roles)

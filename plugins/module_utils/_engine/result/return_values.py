@@ -132,7 +132,7 @@ def _describe_changes(outcomes: Sequence[Outcome], lines: Sequence[PlanLine], *,
     other_losses = []
     for outcome in outcomes:
         changes += outcome.plan.changes
-        for line in list_other_losses(outcome.plan.changes, outcome.snapshot):
+        for line in filter(outcome.should_report, list_other_losses(outcome.plan.changes, outcome.snapshot)):
             other_losses.append(describe(line, applied=applied))
     main = outcomes[-1]
     expiring = find_expiring_roles(main.plan.changes, main.desired.upcoming_expiries)

@@ -43,6 +43,7 @@ _TENSES = {
     "extend": Tenses("will extend", "extended"),
     "make": Tenses("will make", "made"),
     "record": Tenses("will record", "recorded"),
+    "renew": Tenses("will renew", "renewed"),
     "shorten": Tenses("will shorten", "shortened"),
 }
 
@@ -226,8 +227,10 @@ def _name_temporary_membership(group: str, member: str) -> str:
 
 def _describe_temporary_grant(change: OpenTemporaryAccess) -> _Description:
     membership = _name_temporary_membership(change.group, change.member)
-    text = f"{membership} at {format_timestamp(change.until)} ({change.reason})"
-    return _Description("temporary_access", [change.member], "expire", text)
+    expiry = f"{format_timestamp(change.until)} ({change.reason})"
+    if change.renews:
+        return _Description("temporary_access", [change.member], "renew", f"{membership} until {expiry}")
+    return _Description("temporary_access", [change.member], "expire", f"{membership} at {expiry}")
 
 
 def _describe_temporary_update(change: ShortenTemporaryAccess | CloseTemporaryAccess) -> _Description:

@@ -32,7 +32,7 @@ def collect_lines(outcomes: Sequence[Outcome], failures: Iterable[Problem] = ())
     """
     lines: list[PlanLine] = []
     for outcome in outcomes:
-        lines += list_plan_lines(outcome.plan.changes, outcome.snapshot, outcome.impact)
+        lines += filter(outcome.should_report, list_plan_lines(outcome.plan.changes, outcome.snapshot, outcome.impact))
         lines += list_state_lines(outcome.plan.state_changes)
         lines += outcome.findings.lines
     return sort_lines([*lines, *list_findings(Action.FAILURE, WOULD_FAIL, failures)])

@@ -79,7 +79,13 @@ def commit_plan(
             store.confirm(write)
         except Failure as failure:
             problems += failure.as_problems()
-    return replace(outcome, warnings=(*outcome.warnings, *warnings), unrevoked=(*outcome.unrevoked, *problems))
+    unterminated = [terminations[oid].role.name for oid in terminations.keys() - db.journal.terminated_roles]
+    return replace(
+        outcome,
+        warnings=(*outcome.warnings, *warnings),
+        unrevoked=(*outcome.unrevoked, *problems),
+        unterminated_roles=frozenset(unterminated),
+    )
 
 
 def _commit(db: Database, plan: Plan) -> list[str]:

@@ -193,7 +193,9 @@ def test_blocking_prepared_transaction_is_reported(server: Cluster, runner: Runn
         db.sql("ROLLBACK PREPARED 'a'")
 
 
+@pytest.mark.each_version
 def test_session_that_the_login_cannot_terminate_is_reported(db: Database) -> None:
+    """Before PostgreSQL 16, the server would allow it, but a plan that only sets NOLOGIN terminates no session."""
     db.sql("CREATE ROLE bob LOGIN")
     options = db.create_admin("bob")
     other = holder(db, "ALTER ROLE bob PASSWORD 'keeps the row'", user="bob")
@@ -202,11 +204,9 @@ def test_session_that_the_login_cannot_terminate_is_reported(db: Database) -> No
         "GRANT bob TO adm WITH ADMIN OPTION" + (", INHERIT FALSE, SET FALSE" if db.version >= 16 else ""),
     )
     result = db.reconcile({"roles": [{"name": "bob", "login": False}]}, **options)
-    if db.version >= 16:
-        assert result.error_code == "lock_timeout", result
-        assert f"SELECT pg_terminate_backend({other.info.backend_pid})" in result.hint
-    else:
-        assert result.changed, result
+    assert result.error_code == "lock_timeout", result
+    assert f"SELECT pg_terminate_backend({other.info.backend_pid})" in result.hint
+    other.execute("SELECT 1")
 
 
 @pytest.mark.versions(min=18)

@@ -737,6 +737,13 @@ summary/impact.py:
     with: keys
     tests: tests/server/output/test_summary_attacks.py::test_pattern_added_after_the_approval_makes_the_plan_stale
 
+summary/effective.py:
+  - fault: The summary of a large plan omits the members of a shared group
+    in: _separate_shared_roles
+    replace: (change.roles & shared, change.roles & ~shared)
+    with: (change.roles & ~shared,)
+    tests: tests/unit/plugins/module_utils/_engine/planner/test_complexity.py::test_members_of_a_shared_group_are_not_repeated_for_each_tenant
+
 summary/grouping.py:
   - fault: The summary says "all tables" although some are missing
     in: Inventory.find_exceptions

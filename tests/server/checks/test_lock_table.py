@@ -374,6 +374,25 @@ grants:
         ]
 
 
+@pytest.mark.versions(min=18)
+def test_plan_for_many_schemas_names_tables_only_if_the_locks_fit(
+    db: Database, server: Cluster, runner: Runner
+) -> None:
+    manifest = """
+roles: [{name: r}]
+schemas: [{name: "s*"}]
+grants: [{role: r, privileges: SELECT, object: {type: table, schema: "s*", name: "*"}, future: false}]
+"""
+    with start_small_server(server.version, runner, each=3 * EACH) as small:
+        for database, names_tables in ((db, True), (small, False)):
+            for number in range(101):
+                database.sql(f"CREATE SCHEMA s{number} CREATE TABLE t () CREATE TABLE u ()")
+            result = database.converge(manifest)
+            assert not get_lock_warnings(result)
+            assert bool(result.find_statements("ON ALL TABLES IN SCHEMA")) is not names_tables
+            assert database.acl("s100.u") == {f"postgres={database.full}/postgres", "r=r/postgres"}
+
+
 R = "roles: [{name: r}]\nschemas: [{name: s}]\n"
 
 

@@ -99,8 +99,8 @@ def _compare_memberships(
             members = Transition(before.roles.find_users(bit), after.roles.find_users(bit))
             yield from _list_membership_changes(MEMBER, role, members, ignored | bit)
 
-        had_admin = old_admins.get(bit, 0)
-        has_admin = new_admins.get(bit, 0)
+        had_admin = old_admins.get(role.name, 0)
+        has_admin = new_admins.get(role.name, 0)
         if had_admin != has_admin or had_admin & regrouped:
             admins = Transition(before.roles.find_users(had_admin), after.roles.find_users(has_admin))
             yield from _list_membership_changes(ADMIN, role, admins, ignored | bit)
@@ -121,13 +121,13 @@ def _compare_set_role(before: RoleGraph, after: RoleGraph, role: Role, ignored: 
     yield from _list_membership_changes(SET_ROLE, role, users, ignored | ~inheriting)
 
 
-def _find_admins(access: EffectiveAccess) -> dict[RoleSet, RoleSet]:
-    """Return, by role, its direct members that have ADMIN OPTION."""
+def _find_admins(access: EffectiveAccess) -> dict[str, RoleSet]:
+    """Return, by role name, its direct members that have ADMIN OPTION."""
     bits = access.roles.bits
-    admins: dict[RoleSet, RoleSet] = defaultdict(int)
+    admins: dict[str, RoleSet] = defaultdict(int)
     for membership in access.state.memberships:
         if membership.admin:
-            admins[bits[membership.group]] |= bits[membership.member]
+            admins[access.state.roles[membership.group].name] |= bits[membership.member]
     return admins
 
 

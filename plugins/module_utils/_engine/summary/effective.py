@@ -10,16 +10,18 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence
-from functools import cache
 
 from ..access.changes import BY_NAME, INDIRECT, ROW_VISIBILITY, AccessChange
 from ..access.grants import OWNS
-from ..access.role_sets import IMMEDIATE, PUBLIC_BIT, RoleGraph, RoleSet, list_bits
+from ..access.role_sets import EVERY_ROLE, IMMEDIATE, PUBLIC_BIT, RoleGraph, RoleSet, list_bits, to_key
 from ..common.privileges import PUBLIC
 from .grouping import Fact
 from .lines import MEMBERSHIP, Action, Form
 
 _QUALIFIED = (ROW_VISIBILITY, INDIRECT, BY_NAME)
+
+#: If more than this many roles would each be repeated on more than this many lines, they get lines of their own.
+_MAX_REPETITIONS = 50
 
 
 def list_role_names(roles: RoleGraph, members: RoleSet) -> list[str]:
@@ -27,7 +29,7 @@ def list_role_names(roles: RoleGraph, members: RoleSet) -> list[str]:
     return [roles.names[number] if number else PUBLIC for number in list_bits(members)]
 
 
-def list_effective_facts(changes: Iterable[AccessChange], roles: RoleGraph, undeclared: RoleSet = 0) -> list[Fact]:
+def list_effective_facts(changes: Sequence[AccessChange], roles: RoleGraph, undeclared: RoleSet = 0) -> list[Fact]:
     """Return the facts for changes in effective access.
 
     Args:
@@ -35,13 +37,16 @@ def list_effective_facts(changes: Iterable[AccessChange], roles: RoleGraph, unde
         roles: The roles of the snapshot after the plan.
         undeclared: The roles whose losses are marked, because the manifest does not declare them.
     """
+    names_by_key: dict[bytes, frozenset[str]] = {}
 
-    @cache
     def get_names(members: RoleSet) -> frozenset[str]:
-        return frozenset(list_role_names(roles, members))
+        key = to_key(members)
+        if key not in names_by_key:
+            names_by_key[key] = frozenset(list_role_names(roles, members))
+        return names_by_key[key]
 
     facts = []
-    for change in changes:
+    for change in _separate_shared_roles(changes):
         kind, schema, column = change.key
         action = Action.LOSE if change.lost else Action.GAIN
         form = Form(action, kind, change.qualifier, change.creator is not None, change.grant_option, change.no_policy)
@@ -58,6 +63,34 @@ def list_effective_facts(changes: Iterable[AccessChange], roles: RoleGraph, unde
                 for privileges in _split_privileges(change):
                     facts.append(Fact(part_form, get_names(members), privileges, schema or "", names, qualifier))
     return facts
+
+
+def _separate_shared_roles(changes: Sequence[AccessChange]) -> Sequence[AccessChange]:
+    """Split the changes between the roles that take part in many of them and the other roles.
+
+    If a large group can read the schema of every tenant, its members would otherwise be listed with each tenant's own
+    roles. Separately, their changes merge into a few lines.
+    """
+    shared = _find_repeated_roles(change.roles for change in changes)
+    if len(list(list_bits(shared))) <= _MAX_REPETITIONS:
+        return changes
+    separated = []
+    for change in changes:
+        for roles in (change.roles & shared, change.roles & ~shared):
+            if roles:
+                separated.append(change._replace(roles=roles))
+    return separated
+
+
+def _find_repeated_roles(role_sets: Iterable[RoleSet]) -> RoleSet:
+    """Return the roles that are in more than ``_MAX_REPETITIONS`` distinct sets."""
+    distinct = {to_key(roles): roles for roles in role_sets}
+    # Item n holds the roles that are in at least n of the sets so far.
+    in_at_least = [EVERY_ROLE] + [0] * (_MAX_REPETITIONS + 1)
+    for roles in distinct.values():
+        for count in reversed(range(1, len(in_at_least))):
+            in_at_least[count] |= in_at_least[count - 1] & roles
+    return in_at_least[-1]
 
 
 def _split_privileges(change: AccessChange) -> list[frozenset[str]]:

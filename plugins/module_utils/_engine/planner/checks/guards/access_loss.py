@@ -94,7 +94,8 @@ class AccessLossGuard:
         self._set_role_logins = _find_set_role_logins(access, self._exempt)
         self._possibly_in_use = self._in_use | self._connected_here
         self._set_by_sessions: RoleSet = 0
-        for role, logins in self._set_role_logins.items():
+        for oid, logins in self._set_role_logins.items():
+            role = before.roles.bits[oid]
             self._possibly_in_use |= role
             if logins & self._connected_here:
                 self._set_by_sessions |= role
@@ -228,8 +229,8 @@ class AccessLossGuard:
                     yield f"foreign key checks on the tables of {role} need USAGE on schema {quote_name(schema)}"
             if oid in self._code:
                 yield f"{self._code[oid]} runs with the privileges of {role}"
-            if bit in self._set_role_logins:
-                logins = sorted(list_role_names(before.roles, self._set_role_logins[bit]))
+            if oid in self._set_role_logins:
+                logins = sorted(list_role_names(before.roles, self._set_role_logins[oid]))
                 yield f"{join_names([quote_role(login) for login in logins], most=3)} can SET ROLE to {role}"
 
     def _write_hint(self, line: PrivilegeLine) -> str:
@@ -403,8 +404,8 @@ def _find_privileged_roles(access: EffectiveAccess) -> RoleSet:
     return access.roles.reach(AFTER_SET_ROLE, holders & ~PUBLIC_BIT)
 
 
-def _find_set_role_logins(access: PlannedAccess, excluded: RoleSet) -> dict[RoleSet, RoleSet]:
-    """Return the logins that can SET ROLE to each role, both before and after the plan. Superusers do not count."""
+def _find_set_role_logins(access: PlannedAccess, excluded: RoleSet) -> dict[int, RoleSet]:
+    """Return, by OID, the logins that can SET ROLE to a role before and after the plan. Superusers do not count."""
     before = access.before
     after = access.after
     candidates = before.roles.logins & before.find_connecting()
@@ -417,7 +418,7 @@ def _find_set_role_logins(access: PlannedAccess, excluded: RoleSet) -> dict[Role
         able = before.roles.find_becoming(AFTER_SET_ROLE, oid) & after.roles.find_becoming(AFTER_SET_ROLE, oid)
         logins = able & candidates & ~role
         if logins:
-            logins_by_role[role] = logins
+            logins_by_role[oid] = logins
     return logins_by_role
 
 

@@ -44,6 +44,8 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.result
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.result.return_values import (
     build_return_values,
 )
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.summary.impact import RoleMarks, assess_impact
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.summary.lines import PrivilegeLine
 from ansible_collections.pg_access.reconcile.tests.support.unit.arguments import read_policy
 from ansible_collections.pg_access.reconcile.tests.support.unit.world import World, declared, rule
 
@@ -209,6 +211,27 @@ def test_one_change_does_not_compare_the_default_privileges_of_other_tenants(mon
     access = PlannedAccess(world.state, world.outcome(manifest))
     assert [change.key.schema for change in access.changes if change.creator] == ["s7"]
     assert compared == {"s7", None}
+
+
+def test_members_of_a_shared_group_are_not_repeated_for_each_tenant() -> None:
+    world = World()
+    schemas = [f"s{at}" for at in range(60)]
+    analysts = [f"u{at}" for at in range(60)]
+    roles = declared("readers") + declared(*analysts, member_of="readers")
+    entries = []
+    expected = set()
+    for schema in schemas:
+        world.table(schema, "t", "owner")
+        roles += declared(f"{schema}_ro")
+        entries += [rule(group, "SELECT", "table", schema, "t") for group in ("readers", f"{schema}_ro")]
+        expected |= {(role, schema) for role in ("readers", f"{schema}_ro", *analysts)}
+    decision = world.outcome({"roles": roles, "grants": entries})
+    access = PlannedAccess(world.state, decision)
+    impact = assess_impact(decision.plan.changes, (access.before, access.after), access.changes, RoleMarks(), {})
+
+    lines = [line for line in impact.lines if isinstance(line, PrivilegeLine) and line.form.kind == "table"]
+    assert {(role, item.schema) for line in lines for role in line.roles for item in line.objects} == expected
+    assert sum(len(line.roles) for line in lines) == 1 + len(analysts) + len(schemas)
 
 
 def test_keys_in_the_role_graph_do_not_collide() -> None:

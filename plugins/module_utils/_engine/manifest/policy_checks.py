@@ -8,6 +8,7 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 
 from ..common.formatting import show_value
@@ -125,8 +126,8 @@ def check_schema_patterns(report: Report, grants: Iterable[GrantEntry], schemas:
 
 def find_overridden_grants(grants: Sequence[GrantEntry]) -> dict[str, str]:
     """Return the paths of entries that ``state: absent`` cancels completely, each with the path of such an entry."""
-    revokes_by_role = _group_revokes(grants)
-    if not revokes_by_role:
+    index = _RevokeIndex(grants)
+    if not index.revokes:
         return {}
     overridden: dict[str, str] = {}
     effective = set()
@@ -134,7 +135,7 @@ def find_overridden_grants(grants: Sequence[GrantEntry]) -> dict[str, str]:
         if not grant.present:
             continue
         for role in grant.roles:
-            revoke = _find_overriding_revoke(grant, revokes_by_role.get(role, ()))
+            revoke = _find_overriding_revoke(grant, index.find(role, grant.schema))
             if revoke is None:
                 effective.add(grant.source)
             else:
@@ -161,13 +162,13 @@ def _find_overriding_revoke(grant: GrantEntry, revokes: Iterable[GrantEntry]) ->
 
 def check_future(report: Report, grants: Sequence[GrantEntry]) -> None:
     """Report entries that must set ``future``, because another entry revokes privileges on some of their objects."""
-    revokes_by_role = _group_revokes(grant for grant in grants if not grant.without_implied)
-    if not revokes_by_role:
+    index = _RevokeIndex(grant for grant in grants if not grant.without_implied)
+    if not index.revokes:
         return
     for grant in grants:
         if not grant.present or not grant.covers_future or grant.future is not None:
             continue
-        revoke = _find_partial_revoke(grant, revokes_by_role)
+        revoke = _find_partial_revoke(grant, index)
         if revoke is not None:
             # The source of a generated record is "<entry in the profile> for <role>".
             entry_path = grant.source.partition(" for ")[0]
@@ -175,23 +176,38 @@ def check_future(report: Report, grants: Sequence[GrantEntry]) -> None:
             report.add(f"{entry_path}.future", message, suggest_future(grant.kind))
 
 
-def _find_partial_revoke(grant: GrantEntry, revokes_by_role: Mapping[str, list[GrantEntry]]) -> GrantEntry | None:
+def _find_partial_revoke(grant: GrantEntry, index: _RevokeIndex) -> GrantEntry | None:
     for role in grant.roles:
-        for revoke in revokes_by_role.get(role, ()):
+        for revoke in index.find(role, grant.schema):
             if _overlaps(revoke, grant) and not _covers(revoke, grant):
                 return revoke
     return None
 
 
-def _group_revokes(grants: Iterable[GrantEntry]) -> dict[str, list[GrantEntry]]:
-    """Return the records with ``state: absent``, by role."""
-    revokes_by_role: dict[str, list[GrantEntry]] = {}
-    for grant in grants:
-        if grant.present:
-            continue
-        for role in grant.roles:
-            revokes_by_role.setdefault(role, []).append(grant)
-    return revokes_by_role
+class _RevokeIndex:
+    """The records with ``state: absent``, by role and schema."""
+
+    def __init__(self, grants: Iterable[GrantEntry]) -> None:
+        self.revokes = [grant for grant in grants if not grant.present]
+        # Positions in ``revokes``.
+        self._by_role: dict[str, list[int]] = defaultdict(list)
+        self._by_schema: dict[tuple[str, str | None], list[int]] = defaultdict(list)
+        self._with_pattern: dict[str, list[int]] = defaultdict(list)
+        for position, revoke in enumerate(self.revokes):
+            for role in revoke.roles:
+                self._by_role[role].append(position)
+                if is_pattern(revoke.schema):
+                    self._with_pattern[role].append(position)
+                else:
+                    self._by_schema[role, revoke.schema].append(position)
+
+    def find(self, role: str, schema: str | None) -> list[GrantEntry]:
+        """Return the revokes from a role that may apply to a schema or schema pattern, in their original order."""
+        if is_pattern(schema):
+            positions = self._by_role[role]
+        else:
+            positions = sorted(self._by_schema[role, schema] + self._with_pattern[role])
+        return [self.revokes[position] for position in positions]
 
 
 def _overlaps(revoke: GrantEntry, grant: GrantEntry) -> bool:

@@ -191,7 +191,18 @@ def guarding(number: int) -> Callable[[], object]:
     return build_tenants(number).losses(manifest).find_guards
 
 
-@pytest.mark.parametrize("work", [planning, guarding])
+def compiling(number: int) -> Callable[[], object]:
+    """Compile a manifest in which one role has a grant and a revoke in the schema of each tenant."""
+    entries = []
+    for at in range(number):
+        entries.append(
+            {"role": "a", "privileges": "SELECT", "object": {"type": "table", "schema": f"s{at}", "name": "*"}}
+        )
+        entries.append(rule("a", "UPDATE", "table", f"s{at}", "t", state="absent"))
+    return lambda: read_policy({"roles": declared("a"), "grants": entries})
+
+
+@pytest.mark.parametrize("work", [compiling, planning, guarding])
 def test_work_grows_linearly_with_the_tenants(work: Callable[[int], Callable[[], object]]) -> None:
     assert calls(work(200)) <= 5.2 * calls(work(40))
 

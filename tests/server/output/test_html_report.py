@@ -21,7 +21,7 @@ from tests.support.browser import Chromium, Tab
 from tests.support.downloads import fetch_or_skip
 from tests.support.harness import Cluster, Database, Result, Runner, start_another_server
 from tests.support.output_files import OutputFiles
-from tests.support.report_data import reconcile_with_report
+from tests.support.report_data import forbid_member_lookups, reconcile_with_report
 from tests.support.report_page import expand, read_answer, read_text, search
 from tests.support.strategies import quote
 
@@ -279,6 +279,19 @@ def test_answer_says_until_when_and_who_uses_a_table(observed: Database, chromiu
     (finn,) = [row for row in search(tab, "s.part") if row.subject == "finn"]
     assert "on its parent s.everything" in finn.access
     assert "pg_catalog" not in read_text(tab, "[aria-labelledby=matrix]")
+
+    # The recorded expiries still apply if their entries are missing from the manifest.
+    observed.reconcile({}, check=True, output_dir=str(tmp_path))
+    tab.visit(OutputFiles(tmp_path, observed.name).get(".html"))
+    times = {row.subject: row.until[:16] for row in search(tab, "s.pay")}
+    assert times == {name: row.until[:16] for name, row in rows.items()}
+    assert "2096-06-30" in OutputFiles(tmp_path, observed.name).get("-review.csv").read_text(encoding="utf-8")
+
+    # A login that was not looked up must not appear to be idle.
+    observed.reconcile(PAYROLL_MANIFEST, check=True, output_dir=str(tmp_path), patch=forbid_member_lookups)
+    tab.visit(OutputFiles(tmp_path, observed.name).get(".html"))
+    (anna,) = [row for row in search(tab, "s.pay") if row.subject == "anna"]
+    assert anna.usage == "Unknown hr or one of its members uses it"
 
 
 def test_check_mode_says_that_expired_access_still_exists(db: Database, tmp_path: Path) -> None:

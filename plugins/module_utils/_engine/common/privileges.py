@@ -6,7 +6,7 @@
 
 """The object kinds and their privileges, and the roles and schemas that PostgreSQL and cloud services reserve.
 
-To support a new privilege, add it to ``_RELATION`` or ``_KINDS``, and add its letter to ``LETTERS``.
+To support a new privilege, add it to ``_RELATION`` or ``_KINDS``.
 """
 
 from __future__ import annotations
@@ -131,13 +131,6 @@ _KINDS = (
 )
 
 KINDS: Mapping[str, Kind] = {kind.name: kind for kind in _KINDS}
-
-#: The abbreviation of each privilege in an ``aclitem``, as psql's ``\dp`` shows it.
-LETTERS: Mapping[str, str] = {
-    "SELECT": "r", "INSERT": "a", "UPDATE": "w", "DELETE": "d", "TRUNCATE": "D", "REFERENCES": "x", "TRIGGER": "t",
-    "MAINTAIN": "m", "EXECUTE": "X", "USAGE": "U", "CREATE": "C", "CONNECT": "c", "TEMPORARY": "T", "SET": "s",
-    "ALTER SYSTEM": "A",
-}  # fmt: skip
 
 #: The kinds that each type in a manifest covers. ``table`` covers what ALL TABLES IN SCHEMA covers.
 COVERS: Mapping[str, tuple[str, ...]] = {

@@ -14,14 +14,14 @@ from typing import Any
 from ..common.names import describe_object
 from ..common.problems import join_names
 from ..model.statement import SHOWN
-from .model import EVERYTHING, Explanation, HeldPrivilege
+from .model import EVERYTHING, Explanation
 
 
 def build_items(explanations: Iterable[Explanation], *, brief: bool) -> list[dict[str, Any]]:
     """Return the items of ``privileges``. With ``brief``, each item lists only its first few objects."""
     items = []
     for explanation in explanations:
-        item = describe_privilege(explanation, brief=brief)
+        item = _describe_privilege(explanation, brief=brief)
         item["usage"] = explanation.usage
         item["unusable"] = [reason._asdict() for reason in explanation.unusable]
         item["parent_of"] = explanation.child
@@ -29,8 +29,8 @@ def build_items(explanations: Iterable[Explanation], *, brief: bool) -> list[dic
     return items
 
 
-def describe_privilege(explanation: Explanation, *, brief: bool) -> dict[str, Any]:
-    """Return the keys that the module's result and the HTML report share. See ``build_items`` for ``brief``."""
+def _describe_privilege(explanation: Explanation, *, brief: bool) -> dict[str, Any]:
+    """Return the keys that describe a privilege and its source. See ``build_items`` for ``brief``."""
     held = explanation.held
     labels = [item.label for item in explanation.objects]
     name = "*"
@@ -48,13 +48,6 @@ def describe_privilege(explanation: Explanation, *, brief: bool) -> dict[str, An
         "objects": listed,
         "count": len(labels),
         "privilege": held.privilege,
-        **describe_source(held),
-    }
-
-
-def describe_source(held: HeldPrivilege) -> dict[str, Any]:
-    """Return how a role holds a privilege, with the keys that ``privileges`` and the HTML report share."""
-    return {
         "grant_option": held.grant_option,
         "grantor": held.grantor,
         "source": held.source,

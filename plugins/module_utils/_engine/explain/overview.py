@@ -8,7 +8,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence, Set
+from collections.abc import Iterable, Mapping, Sequence, Set
+from datetime import datetime
 from typing import NamedTuple
 
 from ..access.effective import EffectiveAccess
@@ -41,6 +42,7 @@ class AccessOverview(NamedTuple):
         privileges: Each role's own privileges. Those of PUBLIC are listed once.
         memberships: The options of all direct memberships.
         matrix: The levels of access by schema.
+        role_expiries: When roles expire, by name. This is filled in with the reports.
     """
 
     roles: tuple[ComparedRole, ...]
@@ -50,6 +52,7 @@ class AccessOverview(NamedTuple):
     privileges: tuple[Explanation, ...]
     memberships: tuple[MembershipOption, ...]
     matrix: Matrix
+    role_expiries: Mapping[str, datetime] = {}
 
 
 def build_overview(

@@ -57,6 +57,8 @@ def build_matrix(report: AccessReport) -> list[MatrixTable]:
     before = read_cells(report, before=True)
     after = read_cells(report)
     schemas = sorted(before.keys() | after.keys(), key=_rank_schema)
+    _repeat_superusers(before, schemas)
+    _repeat_superusers(after, schemas)
     tables = []
     for start in range(0, len(schemas), _MAX_COLUMNS):
         tables.append(_build_table(schemas[start : start + _MAX_COLUMNS], before, after))
@@ -72,6 +74,14 @@ def read_cells(report: AccessReport, *, before: bool = False) -> Cells:
             for role in roles:
                 cells[item["schema"]][role][item["level"]] = extent
     return cells
+
+
+def _repeat_superusers(cells: Cells, schemas: Sequence[str | None]) -> None:
+    """Label the superusers in every column, where an empty cell would suggest that they have no access."""
+    for role, extents in list(cells[None].items()):
+        if SUPERUSER_LEVEL in extents:
+            for schema in schemas:
+                cells[schema][role][SUPERUSER_LEVEL] = extents[SUPERUSER_LEVEL]
 
 
 def _rank_schema(name: str | None) -> tuple[int, str]:

@@ -27,7 +27,7 @@ from ...usage.status import Usage
 from ..counts import count_suppressed
 from ..outcome import Outcome
 from ..reasons import list_reasons
-from .logins import describe_login_usage, find_connecting_logins, format_expiry, get_password_expiry, get_role_expiry
+from .logins import describe_login_usage, find_connecting_logins, format_expiry, get_password_expiry
 from .objects import Numbering, ObjectIndex
 from .usage import UsageCollector
 
@@ -55,7 +55,8 @@ def collect_access(
     usages: Numbering[Usage] = Numbering()
     roles = _list_roles(outcome, overview, policy, current, usages)
     privilege_usage = []
-    if outcome.usage is not None and outcome.usage.since is not None:
+    has_usage = any(usage.reason not in ("unavailable", "new_role") for usage in usages.numbers)
+    if outcome.usage is not None and has_usage:
         privilege_usage = UsageCollector(outcome.usage, overview, index).collect(usages)
 
     memberships = [{**option._asdict(), "until": format_expiry(option.until)} for option in overview.memberships]
@@ -67,6 +68,7 @@ def collect_access(
         "reasons": list(policy.reasons.items()),
         "privileges": privileges,
         "memberships": memberships,
+        "has_usage": has_usage,
         "privilege_usage": privilege_usage,
         "usages": [usage.to_data() for usage in usages.numbers],
         **index.to_data(overview.before.state.code_use),
@@ -92,6 +94,7 @@ def _list_roles(
     for role in overview.roles:
         row = _find_role(role.name, (current, overview.after.state, overview.before.state))
         item = _describe_role(role, row, policy)
+        item["until"] = format_expiry(overview.role_expiries.get(role.name))
         item["connects"] = [role.name in connecting_before, role.name in connecting_after]
         item["usage"] = usages.add(describe_login_usage(role.name, outcome.usage))
         items.append(item)
@@ -111,7 +114,6 @@ def _describe_role(compared: ComparedRole, role: Role | None, policy: Policy) ->
         "entry": None,
         "profile": None,
         "schema": None,
-        "until": format_expiry(get_role_expiry(compared.name, policy)),
         "valid_until": None,
     }
     if compared.after is None:

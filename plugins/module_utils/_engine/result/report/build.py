@@ -22,6 +22,7 @@ from ...summary.output import Row
 from ..backlog import build_backlog_manifest, list_backlog
 from ..outcome import Outcome
 from .access import collect_access
+from .expiries import complete_expiries
 from .review import list_review_rows, make_schema_check
 
 
@@ -61,9 +62,9 @@ def build_report(
     Raises:
         ValueError: The outcome has no overview.
     """
-    overview = outcome.overview
-    if overview is None:
+    if outcome.overview is None:
         raise ValueError("the run has no access overview")
+    overview = complete_expiries(outcome.overview, outcome, policy)
     backlog = list_backlog(outcome.plan.suppressed, outcome.after or outcome.snapshot, outcome.usage, brief=False)
 
     # A review is about the database as it is, so it includes the plan's effect only after an apply.

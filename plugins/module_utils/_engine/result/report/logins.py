@@ -8,12 +8,9 @@
 
 from __future__ import annotations
 
-from datetime import datetime
-
 from ...access.effective import EffectiveAccess
 from ...access.role_sets import RoleSet
 from ...common.timestamps import INFINITY, Timestamp, format_timestamp
-from ...model.policy import Policy
 from ...model.snapshot import Role
 from ...usage.report import UsageReport
 from ...usage.status import Usage
@@ -29,13 +26,6 @@ def describe_login_usage(name: str, usage: UsageReport | None) -> Usage:
     if usage is None:
         return Usage("unavailable")
     return usage.describe_login(name)
-
-
-def get_role_expiry(name: str, policy: Policy) -> datetime | None:
-    """Return the ``until`` of a role's manifest entry, if any."""
-    if name not in policy.roles:
-        return None
-    return policy.roles[name].until
 
 
 def get_password_expiry(role: Role) -> Timestamp | None:

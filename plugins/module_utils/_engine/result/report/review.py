@@ -46,7 +46,7 @@ from ...usage.report import UsageReport
 from ...usage.status import Usage
 from ..grant_entries import MANIFEST_TYPES, order_privileges
 from . import review_terms as terms
-from .logins import describe_login_usage, find_connecting_logins, format_expiry, get_password_expiry, get_role_expiry
+from .logins import describe_login_usage, find_connecting_logins, format_expiry, get_password_expiry
 from .review_terms import ReviewRow
 
 #: Takes the names of a role and a schema, and returns whether the role has USAGE on the schema.
@@ -134,7 +134,7 @@ def list_review_rows(
             privileges.append(explanation)
     memberships = [option for option in overview.memberships if option.plan != not_current]
 
-    rows = list(_list_login_rows(access, usage, policy, overview.after.state))
+    rows = list(_list_login_rows(access, usage, policy, overview))
     rows += _list_privilege_rows(privileges, usage, access.state)
     rows += _list_attribute_rows(access.state, overview.after.state)
     rows += _list_default_privilege_rows(access.state, pending)
@@ -272,10 +272,11 @@ def _make_privilege_row(key: _RowKey, names: list[str], privileges: frozenset[st
 
 
 def _list_login_rows(
-    access: EffectiveAccess, usage: UsageReport | None, policy: Policy, after: Snapshot
+    access: EffectiveAccess, usage: UsageReport | None, policy: Policy, overview: AccessOverview
 ) -> Iterator[ReviewRow]:
     """Yield a row for each login that can connect, whatever the source of its CONNECT privilege."""
     connecting = find_connecting_logins(access)
+    after = overview.after.state
     target = _make_target("database", None, [access.state.server.database])
     for role in access.state.roles.values():
         if not access.roles.bits[role.oid] & connecting:
@@ -288,7 +289,7 @@ def _list_login_rows(
         elif not after.roles[role.oid].login:
             row["status"] = UNDECLARED
         row["usage"] = describe_login_usage(role.name, usage).to_data()
-        row["until"] = format_expiry(get_role_expiry(role.name, policy))
+        row["until"] = format_expiry(overview.role_expiries.get(role.name))
         row["valid_until"] = format_expiry(get_password_expiry(role))
         yield row
 

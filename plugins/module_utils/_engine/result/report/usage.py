@@ -26,6 +26,10 @@ from .objects import Numbering, ObjectIndex
 #: roles. Looking up all of them would multiply the work for no benefit.
 _MAIN_PRIVILEGES = ("SELECT", "INSERT", "UPDATE", "DELETE", "EXECUTE")
 
+#: The number of times that a member's use of a group's privilege on an object is looked up, which takes a few seconds.
+#: Beyond that, the report says only that the group's members use the privilege.
+MAX_MEMBER_LOOKUPS = 500_000
+
 
 class _Question(NamedTuple):
     """A privilege on objects whose usage is to be looked up."""
@@ -51,6 +55,7 @@ class UsageCollector:
         self._state = overview.before.state
         # By role, privilege and the number of a list of objects.
         self._found: dict[tuple[str, str, int], Usage] = {}
+        self._remaining_lookups = MAX_MEMBER_LOOKUPS
         self._seen: RoleSet = 0
         for role in self._state.roles.values():
             if role.login and report.describe_login(role.name).status == USED:
@@ -67,13 +72,16 @@ class UsageCollector:
     def _add_explanation(self, explanation: Explanation) -> None:
         grantee = explanation.held.role
         grantee_bit = self._roles.bits[self._get_oid(grantee)]
-        members = self._roles.find_members(grantee_bit) & self._seen & ~grantee_bit
+        seen = self._roles.find_members(grantee_bit) & self._seen & ~grantee_bit
+        members = list(map(self._roles.get_name, split_roles(seen)))
         for question in self._list_questions(explanation):
             used = self._ask(grantee, question)
-            if not used:
+            lookups = len(used) * len(members)
+            if not 0 < lookups <= self._remaining_lookups:
                 continue
-            for member in split_roles(members):
-                self._ask(self._roles.get_name(member), question._replace(objects=used))
+            self._remaining_lookups -= lookups
+            for member in members:
+                self._ask(member, question._replace(objects=used))
 
     def _list_questions(self, explanation: Explanation) -> Iterator[_Question]:
         held = explanation.held

@@ -305,7 +305,7 @@ def test_matrix_names_levels_and_marks_gains_and_losses(shop: dict[str, Any]) ->
     assert matrix["pgloader_pg"]["audit"] == ["Read", "Write"]
     # The privileges of PUBLIC are not repeated in every row.
     assert matrix["PUBLIC"] == {"Database": ["Connect"], "audit": [], "inventory": [], "sales": ["Execute"]}
-    assert matrix["postgres"]["Database"] == ["Superuser"]
+    assert matrix["postgres"]["Database"] == matrix["postgres"]["sales"] == ["Superuser"]
     assert "Write INSERT, UPDATE, DELETE or TRUNCATE" in Document(render_flat(shop)).text
 
 

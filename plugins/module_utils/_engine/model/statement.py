@@ -76,11 +76,14 @@ def sort_roles(roles: Iterable[RoleRef]) -> tuple[RoleRef, ...]:
 
 
 def sort_by_role(sections: Iterable[Section]) -> list[Section]:
-    """Return sections in an order that switches to each role only once, starting with the admin login."""
+    """Return sections in an order that switches to each role only once: the admin login, then the others by name.
 
-    def sort_key(section: Section) -> tuple[int, ...]:
+    OIDs must not determine the order, because a role that a plan creates gets its OID only when the plan is applied.
+    """
+
+    def sort_key(section: Section) -> str:
         if section.run_as is None:
-            return ()
-        return (section.run_as.oid,)
+            return ""
+        return section.run_as.name
 
     return sorted(sections, key=sort_key)

@@ -38,7 +38,7 @@ class _Form(NamedTuple):
 
 def compose_defaults(changes: Iterable[DefaultChange]) -> Iterator[Section]:
     """Yield the statements that grant and revoke default privileges, one per section."""
-    for form, similar in group_by(changes, _get_form).items():
+    for form, similar in group_by(sorted(changes, key=_rank_change), _get_form).items():
         by_schema = group_by(similar, lambda change: change.schema)
         schemas_by_grantees: dict[tuple[RoleRef, ...], list[str | None]] = {}
         for schema, in_schema in by_schema.items():
@@ -50,6 +50,11 @@ def compose_defaults(changes: Iterable[DefaultChange]) -> Iterator[Section]:
             for schema in schemas:
                 covered += by_schema[schema]
             yield Section(form.run_as, [_compose_statement(form, schemas, grantees, covered)])
+
+
+def _rank_change(change: DefaultChange) -> tuple[str, ...]:
+    """Return a sort key that uses the names of the roles, because new roles have no OIDs yet."""
+    return change.owner.name, change.schema or "", change.kind, change.grantee.name
 
 
 def _get_form(change: DefaultChange) -> _Form:

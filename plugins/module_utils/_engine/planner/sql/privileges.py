@@ -175,6 +175,14 @@ def _rank_section(section: _SortableSection, dependents_first: bool) -> tuple[An
     return rank, role_name, section.position
 
 
+def _rank_assignments(assignments: _Assignments) -> list[tuple[_Privileges, list[str]]]:
+    """Return a sort key that uses the names of the grantees, because new roles have no OIDs yet."""
+    ranks = []
+    for privileges, grantees in assignments:
+        ranks.append((privileges, [grantee.name for grantee in grantees]))
+    return ranks
+
+
 def _get_form(change: PrivilegeChange) -> _Form:
     keyword = KINDS[change.target.kind].keyword
     columns = change.target.columns
@@ -245,7 +253,7 @@ def _compose_schema_wide(changes: Mapping[_SchemaWideKey, Mapping[str, _Changes]
         objects = f"ALL {_PLURALS[form.keyword]} IN SCHEMA {to_text(quote(schemas))}"
         statement = Statement(_write_statement(form, privileges, objects, grantees), covered, all_in_schema=True)
         # The leading 0 sorts before every OID, and so before the statements that name objects.
-        position = (0, schemas, form.grant_option, form.cascade, ((privileges, grantees),))
+        position = (0, schemas, form.grant_option, form.cascade, _rank_assignments(((privileges, grantees),)))
         yield _SortableSection(form, position, Section(form.run_as, [statement], frozenset(schemas)))
 
 
@@ -259,7 +267,7 @@ def _compose_named(changes: _Changes) -> Iterator[_SortableSection]:
             statements += _compose_batch(form, assignments, objects[start : start + BATCH])
 
         schemas = frozenset(named.schema for named in objects if named.schema is not None)
-        position = (objects[0].item.oid, form.columns, form.grant_option, form.cascade, assignments)
+        position = (objects[0].item.oid, form.columns, form.grant_option, form.cascade, _rank_assignments(assignments))
         yield _SortableSection(form, position, Section(form.run_as, statements, schemas))
 
 

@@ -83,9 +83,12 @@ def _compare_rows(
     members = {(row.group, row.member) for row in applied.memberships}
     keys = (wanted.keys() | current_rows.keys()) - ignored
 
+    def list_names(key: MembershipKey) -> list[str]:
+        return [after.ref(oid).name for oid in key if oid is not None]
+
     additions = []
     removals = []
-    for key in sorted(keys, key=lambda key: (key[0], key[1], key[2] or 0)):
+    for key in sorted(keys, key=list_names):
         original = wanted.get(key)
         current = current_rows.get(key)
         if original is None:

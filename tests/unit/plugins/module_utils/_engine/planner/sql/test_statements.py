@@ -72,6 +72,26 @@ def revoke(target: Target, grantee: RoleRef = A, *privileges: str, grantor: Role
 # Statement order
 
 
+@pytest.mark.parametrize("inventory", [{}, {("TABLES", "s"): 2}], ids=["named", "schema-wide"])
+def test_order_does_not_depend_on_the_oids_of_roles(inventory: dict[tuple[str, str], int]) -> None:
+    """A role that a plan creates has a different OID in the next plan. The planner lists changes in OID order."""
+
+    def write(*roles: RoleRef) -> list[str]:
+        changes: list[Change] = []
+        for role in sorted(roles):
+            own_table = table(role.name, schema="other", first=ord(role.name))
+            changes.append(grant(own_table, O, run_as=role))
+            changes.append(grant(table("t", "u"), role, with_grant_option=role.name == "a"))
+            changes.append(CreateSchema(role.name, role, "", run_as=role))
+            changes.append(GrantDefault(role, None, "table", O, SELECT))
+            changes.append(RevokeDefault(O, "s", "table", role, SELECT if role.name == "a" else frozenset(["UPDATE"])))
+            # These overlap in their first table, so that only the grantees determine their order.
+            changes.append(revoke(table("t", role.name, schema="v", first=200), role))
+        return written(*changes, version=18, inventory=inventory)
+
+    assert write(RoleRef(1, "a"), RoleRef(2, "b")) == write(RoleRef(1, "a"), RoleRef(-1, "b"))
+
+
 def test_statements_follow_the_documented_order() -> None:
     new = RoleRef(-1, "n")
     schema = Target("schema", None, (Object(50, "s"),), O)
@@ -392,8 +412,8 @@ def test_equivalent_default_privileges_are_merged_except_global_ones() -> None:
     ]
     head = 'ALTER DEFAULT PRIVILEGES FOR ROLE "o"'
     assert written(*changes) == [
-        f'{head} IN SCHEMA "s", "t" GRANT EXECUTE ON ROUTINES TO "a", "b"',
         f'{head} GRANT EXECUTE ON ROUTINES TO "a", "b"',
+        f'{head} IN SCHEMA "s", "t" GRANT EXECUTE ON ROUTINES TO "a", "b"',
     ]
 
 

@@ -13,6 +13,7 @@ from collections.abc import Iterator, Sequence, Set
 from dataclasses import replace
 
 from ....common.privileges import ALL, KINDS, PUBLIC, PUBLIC_OID, is_system_schema
+from ....model.acl import change_owner
 from ....model.desired_state import DesiredState
 from ....model.memberships import DATABASE_OWNER, find_inheriting, index_inheriting
 from ....model.policy import DefaultPrivilegeEntry, GrantEntry, Policy
@@ -126,8 +127,9 @@ class CreatorFinder:
         self._owners = find_owners(snapshot.groups, snapshot, retiring)
         self._with_create: dict[str, set[int]] = defaultdict(set)
         for schema in snapshot.schemas.values():
-            self._owners[schema.name].add(schema.owner)
-            for entry in schema.acl.entries:
+            owner = retiring.get_final_owner(schema.owner)
+            self._owners[schema.name].add(owner)
+            for entry in change_owner(schema.acl.entries, schema.owner, owner):
                 if entry.privilege == "CREATE" and entry.grantee in snapshot.roles:
                     self._with_create[schema.name].add(entry.grantee)
         self._with_defaults: dict[str, set[int]] = defaultdict(set)

@@ -265,7 +265,33 @@ planner/diff/privileges/bound_entries.py:
     with: pass
     tests: tests/server/manifest/test_semantics.py::test_absent_overrides_all_other_entries
 
+model/statement.py:
+  - fault: The plan of a later database is stale, because its order depends on the OIDs of new roles
+    in: sort_by_role
+    replace: section.run_as.name
+    with: str(section.run_as.oid)
+    tests: tests/unit/plugins/module_utils/_engine/planner/sql/test_statements.py::test_order_does_not_depend_on_the_oids_of_roles
+
+planner/projection/retirements.py:
+  - fault: The undo script of a later database names a role that the first database drops
+    in: substitute_new_owner
+    replace: new_owners.get(change.before.oid, change.before)
+    with: change.before
+    tests: tests/server/output/test_undo_before_commit.py::test_each_of_several_databases_has_its_script
+
+plugin_utils/_action.py:
+  - fault: A task with no_log reports its progress
+    in: CollectionAction.run
+    replace: ' and not self._task.no_log'
+    with: ''
+    tests: tests/server/output/test_progress.py::test_lock_wait_is_reported_repeatedly_except_under_no_log
+
 planner/diff/privileges/future_objects.py:
+  - fault: Retiring the owner of a managed schema fails, because its new owner gets no default privileges
+    in: CreatorFinder.__init__
+    replace: retiring.get_final_owner(schema.owner)
+    with: schema.owner
+    tests: tests/server/output/test_undo_before_commit.py::test_each_of_several_databases_has_its_script
   - fault: Readers get no privileges on tables created by members of the owner
     in: CreatorFinder
     replace: members = find_inheriting(self._inheriting, creators)

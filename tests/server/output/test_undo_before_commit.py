@@ -140,17 +140,42 @@ SHARED_CHANGES: dict[str, dict[str, Any]] = {
             {"owner": "owner", "grant": [{"role": "app", "privileges": ["SELECT"], "on_type": "table"}]}
         ],
     },
+    "old and new roles": {
+        "roles": [{"name": "x"}, {"name": "zed", "database_config": {"work_mem": "1MB"}}, {"name": "app"}],
+        "schemas": [{"name": "s"}, {"name": "fresh", "owner": "zed"}],
+        "grants": [{"role": "zed", **READS}, {"role": "app", **READS, "privileges": "INSERT"}],
+        "default_privileges": [
+            {"owner": owner, "grant": [{"role": role, "privileges": [privilege], "on_type": "table"}]}
+            for owner in ("x", "zed", "app")
+            for role, privilege in (("new_owner", "DELETE"), ("zed", "SELECT"), ("app", "INSERT"))
+            if role != owner
+        ],
+    },
+    "retirement and owner": {
+        "roles": [{"name": "app"}, {"name": "new_owner"}],
+        "schemas": [{"name": "s", "owner": "app"}],
+        "retirements": [RETIRE],
+    },
     "retirement": {**READER, "roles": [{"name": "app"}, {"name": "new_owner"}], "retirements": [RETIRE]},
 }
 RETIRED_OBJECTS = {
     "grants": "GRANT SELECT, INSERT ON s.t TO old; GRANT UPDATE ON s.t TO x",
     "tables": "CREATE TABLE s.u (a int); ALTER TABLE s.u OWNER TO old; GRANT UPDATE ON s.u TO x",
+    "schema": "ALTER SCHEMA s OWNER TO old; GRANT USAGE ON SCHEMA s TO x",
 }
 
 
 @EACH_EXECUTOR
 @pytest.mark.parametrize(
-    ("change", "objects"), [("new roles", "grants"), ("retirement", "grants"), ("retirement", "tables")]
+    ("change", "objects"),
+    [
+        ("new roles", "grants"),
+        ("old and new roles", "grants"),
+        ("retirement", "grants"),
+        ("retirement", "tables"),
+        ("retirement", "schema"),
+        ("retirement and owner", "schema"),
+    ],
 )
 def test_each_of_several_databases_has_its_script(
     table: Database, tmp_path: Path, change: str, objects: str, local: bool
@@ -174,10 +199,11 @@ def test_each_of_several_databases_has_its_script(
     for database in (table.name, second):
         predicted = read_statements(OutputFiles(tmp_path / "check", database).undo)
         assert read_statements(OutputFiles(tmp_path / "apply", database).undo) == predicted
+        assert result["databases"][database]["sql"] == checked["databases"][database]["sql"]
 
 
 def read_statements(script: Path) -> list[str]:
-    return sorted(line for line in script.read_text().splitlines() if not line.startswith("--"))
+    return [line for line in script.read_text().splitlines() if not line.startswith("--")]
 
 
 def test_later_database_is_not_applied_without_its_script(table: Database, output: OutputFiles) -> None:

@@ -128,15 +128,12 @@ class Guards:
         max_revokes: The maximum number of revoked privileges and memberships, or None for no limit.
         max_member_removals: The maximum number of removed directory users, or None for the default.
         expected_system_identifier: The system identifier that the cluster must have, or None for any.
-        requires_exact_undo: Whether the saved undo script must have exactly the statements that this transaction
-            composes. Otherwise, it only has to belong to the same plan.
     """
 
     approved_plans: tuple[Mapping[str, Any], ...] | None = None
     max_revokes: int | None = None
     max_member_removals: int | None = None
     expected_system_identifier: str | None = None
-    requires_exact_undo: bool = True
 
     @property
     def requires_approval(self) -> bool:

@@ -25,7 +25,10 @@ from ..model.changes import (
     SkippedChange,
 )
 from ..model.options import Planning, Selection
+from ..model.snapshot import Snapshot
 from ..planner.decision import Decision
+from ..planner.diff.roles.retirements import RetiringRoles
+from ..planner.projection.retirements import assume_retired, substitute_new_owner
 from ..usage.model import UsageEvidence
 from .inspect.objects import Inspection
 
@@ -67,6 +70,29 @@ def anticipate_first_database(decision: Decision, planning: Planning) -> Decisio
         else:
             changes.append(change)
     return replace(decision, plan=replace(decision.plan, changes=tuple(changes), skipped=tuple(skipped)))
+
+
+def anticipate_shared_roles(proposal: Proposal, selection: Selection) -> tuple[Plan, Snapshot, Snapshot]:
+    """Return the plan, the snapshot before it and ``Decision.after``, as the apply will have them.
+
+    A later database is applied after the first one has created and retired the shared roles. Its undo script must
+    restore that state, and not the one that check mode has inspected.
+    """
+    before = proposal.inspection.snapshot
+    after = proposal.decision.after
+    if selection is Selection.ALL:
+        return proposal.plan, before, after
+
+    retiring = RetiringRoles.from_changes(proposal.decision.plan.changes)
+    changes: list[Change] = []
+    for change in proposal.plan.changes:
+        if isinstance(change, SetConfig):
+            # This database's undo script does not drop a new role, so it has to reset the setting.
+            changes.append(replace(change, created=False))
+        else:
+            changes.append(substitute_new_owner(change, retiring))
+    plan = replace(proposal.plan, changes=tuple(changes))
+    return plan, assume_retired(before, retiring), assume_retired(after, retiring)
 
 
 def _check_late_transfers(changes: Sequence[Change]) -> Iterator[Problem]:

@@ -17,10 +17,10 @@ from ..model.options import Mode, Options
 from ..model.scripts import Script
 from ..planner.undo.compose import compose_undo
 from ..result.outcome import Outcome
-from ..result.scripts import ScriptContext, compute_checksum, make_plan_script, make_undo_script
+from ..result.scripts import ScriptContext, make_plan_script, make_undo_script
 from ..result.state_changes import describe_state_changes
 from .progress import Progress
-from .proposal import Proposal
+from .proposal import Proposal, anticipate_shared_roles
 
 
 def record_scripts(db: Database, proposal: Proposal, outcome: Outcome, options: Options, progress: Progress) -> None:
@@ -59,17 +59,13 @@ def saving_undo_script(db: Database, proposal: Proposal, outcome: Outcome, optio
 def _compose_undo_script(db: Database, proposal: Proposal, outcome: Outcome, options: Options) -> Script:
     decision = proposal.decision
     session_role = db.settings.plan_session_role
-    undo = compose_undo(proposal.plan, outcome.snapshot, decision.after, decision.authority, session_role=session_role)
+    plan, before, after = anticipate_shared_roles(proposal, options.planning.selection)
+    undo = compose_undo(plan, before, after, decision.authority, session_role=session_role)
     limitations = list(undo.limitations)
     for description in describe_state_changes(outcome.plan.state_changes):
         limitations.append(f"state change not reverted: {description}")
     undo = replace(undo, limitations=tuple(limitations))
-    script = make_undo_script(_make_context(db, outcome, options), undo, db.journal.redactor.leaks)
-    if options.guards.requires_exact_undo:
-        return script
-    # Check mode cannot know the OIDs of the roles that the task's first database creates, and they determine the order
-    # of some statements. So for the other databases, a script that was saved for the same statements suffices.
-    return replace(script, undo_checksum=compute_checksum(script.database, sorted(outcome.sql)))
+    return make_undo_script(_make_context(db, outcome, options), undo, db.journal.redactor.leaks)
 
 
 def _make_context(db: Database, outcome: Outcome, options: Options) -> ScriptContext:

@@ -152,10 +152,10 @@ def make_undo_script(context: ScriptContext, undo: Undo, leaks: Callable[[str], 
     database = context.snapshot.server.database
     # Each plan has its own file, so that check mode cannot overwrite the undo script of an earlier apply.
     short_digest = context.digest.partition(":")[2][:12]
-    return Script(database, f"-undo-{short_digest}.sql", _join_lines(lines), compute_checksum(database, body))
+    return Script(database, f"-undo-{short_digest}.sql", _join_lines(lines), _compute_checksum(database, body))
 
 
-def compute_checksum(database: str, statements: Iterable[str]) -> str:
+def _compute_checksum(database: str, statements: Iterable[str]) -> str:
     """Return the hash by which the module recognizes an undo script that the controller has saved."""
     return hashlib.sha256(json.dumps([database, *statements]).encode()).hexdigest()
 

@@ -130,7 +130,7 @@ class ReconcileTask(WritingTask):
         outcome = run.run_main(db, store, goal, options.with_planning(selection=Selection.ALL))
 
         is_first = run.options.planning.selection is Selection.ALL
-        as_previewed = sorted(list_to_approve(outcome.sql, outcome.statements)) == sorted(previewed["sql"])
+        as_previewed = list_to_approve(outcome.sql, outcome.statements) == previewed["sql"]
         if is_first or not as_previewed:
             return outcome
         # Only the preview shows how the changes to the shared roles affect this database.
@@ -155,7 +155,6 @@ class ReconcileTask(WritingTask):
             if first is not None:
                 run.cutoff = first.cutoff
                 run.options = run.options.with_planning(selection=Selection.DATABASE_ONLY)
-                run.options = run.options.with_guards(requires_exact_undo=False)
             if first is not None and self.request.check_mode:
                 run.options = run.options.assuming(_assume_cluster_wide(first.preliminary))
             try:

@@ -68,7 +68,7 @@ def _matches_any(outcome: Outcome, approved: Sequence[Mapping[str, Any]], policy
         )
         content = describe_for_approval(outcome, state_changes)
         for saved in approved:
-            if saved.get("digest") == digest or _has_same_content(saved, content):
+            if saved.get("digest") == digest or saved == content:
                 return True
     return _matches_review(outcome, approved, policy)
 
@@ -85,13 +85,6 @@ def _matches_review(outcome: Outcome, approved: Sequence[Mapping[str, Any]], pol
     others = [change for change in planned if not isinstance(change, CreateStore)]
     digest = compute_digest(outcome.server, policy, outcome.sql, outcome.statements, outcome.impact.digest, others)
     return any(saved.get("reviewer") and saved.get("digest") == digest for saved in approved)
-
-
-def _has_same_content(saved: Mapping[str, Any], content: Mapping[str, list[str]]) -> bool:
-    """Compare results of ``describe_for_approval``. New roles can reorder statements once they have their OIDs."""
-    if saved.keys() != content.keys():
-        return False
-    return all(sorted(saved[key]) == sorted(content[key]) for key in content)
 
 
 def _describe_stale_plan(outcome: Outcome, approved: Sequence[Mapping[str, Any]]) -> Problem:

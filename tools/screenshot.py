@@ -2,6 +2,9 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
+# The demo and the test support are found only at run time.
+# mypy: disable-error-code="import-not-found, no-any-return"
+
 """Generate docs/report.png from the demo. Run it with ``make screenshot``.
 
 It starts the demo's database with usage tracking, runs a few statements as its logins, checks the demo's manifest, and

@@ -31,7 +31,7 @@ def inventory(db: Database) -> Database:
 
 def list_own_privileges(data: dict[str, Any], role: str) -> set[tuple[Any, ...]]:
     """Return the privileges that a role holds itself after the plan, one for each object."""
-    privileges = set()
+    privileges: set[tuple[Any, ...]] = set()
     for item in data["privileges"]:
         if item["role"] == role and item["plan"] != "lost" and item["objects"] is not None:
             for number in data["object_lists"][item["objects"]]:
@@ -51,7 +51,7 @@ def test_report_contains_the_same_privileges_as_access_info(inventory: Database,
         explained = inventory.access_info(WITH_LEGACY, roles=asked)
         assert not explained.get("truncated")
         for name in asked:
-            expected = set()
+            expected: set[tuple[Any, ...]] = set()
             for item in explained.privileges:
                 if item["role"] == name and not item["via"] and item["object"]["type"] != "role":
                     details = (item["grant_option"], item["source"], item["status"], item["entry"])

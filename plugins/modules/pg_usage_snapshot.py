@@ -12,7 +12,8 @@ version_added: 1.0.0
 description:
   - Reads the statement statistics of a database, and records in the state store which privileges each role has used.
   - C(pg_stat_statements) discards its entries when it is reset or full. Regular snapshots preserve the evidence, so that a
-    privilege that is used only occasionally is not reported as unused.
+    privilege that is used only occasionally is not reported as unused. They also keep the periods in which no
+    statement was lost. See C(docs/unused-privileges.md) in the collection.
   - M(pg_access.reconcile.pg_role_reconcile) and M(pg_access.reconcile.pg_access_info) include the snapshots when they report
     usage.
 author:

@@ -334,6 +334,19 @@ def test_own_statements_are_not_usage(observed: Database) -> None:
     assert len(kept) == 2 and {line["usage"]["status"] for line in kept} == {"not_seen"}, kept
 
 
+def test_use_is_certain_only_if_the_name_is_unambiguous(observed: Database) -> None:
+    observed.sql(TABLES, "CREATE TABLE public.t (); ALTER ROLE app SET search_path = shop")
+    use(observed, "SELECT * FROM t, u")
+    reasons = get_reasons(observed)
+    assert (reasons["SELECT t"], reasons["SELECT u"]) == ("possible_use", "statement")
+    (schema,) = [
+        line
+        for line in assess_usage(observed).suppressed_revokes
+        if line["usage"]["status"] == "used" and line["object"]["type"] == "schema"
+    ]
+    assert schema["role"] == "app"
+
+
 def test_backlog_entries_can_be_pasted_into_a_manifest(observed: Database) -> None:
     observed.sql(TABLES)
     use(observed, "SELECT * FROM shop.t")

@@ -10,9 +10,10 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Mapping
+from datetime import datetime
 
 from ..access.grants import TABLE_KINDS
-from ..access.role_sets import IMMEDIATE, RoleGraph, RoleSet, list_bits
+from ..access.role_sets import AFTER_SET_ROLE, IMMEDIATE, RoleGraph, RoleSet, list_bits
 from ..common.privileges import PUBLIC_OID
 from ..model.snapshot import ObjectGroup, Snapshot
 from .activity import TableActivity
@@ -20,6 +21,7 @@ from .code_index import DYNAMIC, WRITE_PRIVILEGES, CodeIndex, Context
 from .model import BlindSpot
 from .statement_text import Reference
 from .traces import ANY_ROLE, Trace
+from .transactions import UNCOMMITTED
 
 #: The predefined role that has each privilege on all tables.
 _ALL_DATA_ROLES = {
@@ -39,6 +41,11 @@ class Attribution:
         self._oids = {bit.bit_length() - 1: oid for oid, bit in self._roles.bits.items()}
         self._traced = self._roles.collect(traces)
         self._combined: dict[int, Trace] = {}
+        self._uses = {oid: self._resolve(trace) for oid, trace in traces.items()}
+        self._switching: RoleSet = 0
+        for oid, trace in traces.items():
+            if trace.switched_to and oid in state.roles:
+                self._switching |= self._roles.find_becoming(AFTER_SET_ROLE, oid)
 
         # Nothing records the groups to which dropped roles and former members belonged.
         self._former_members = Trace()
@@ -50,7 +57,10 @@ class Attribution:
             self._former_members.add_doubts(traces[oid])
 
     def combine(self, grantee: int) -> Trace:
-        """Return the combined trace of a grantee and its members. Superusers need no other role's privileges."""
+        """Return the combined trace of a grantee and its members. Superusers need no other role's privileges.
+
+        Each use in the result has a schema, except for USAGE on a schema itself.
+        """
         if grantee in self._combined:
             return self._combined[grantee]
         roles = self._roles
@@ -61,10 +71,10 @@ class Attribution:
         combined = Trace()
         combined.add_doubts(self._traces.get(ANY_ROLE, Trace()))
         for position in list_bits(members & self._traced):
-            trace = self._traces[self._oids[position]]
-            combined.add_doubts(trace)
+            oid = self._oids[position]
+            combined.add_doubts(self._traces[oid])
             if inheriting >> position & 1:
-                combined.add_uses(trace.used)
+                combined.add_uses(self._uses[oid])
         self._combined[grantee] = combined
         return combined
 
@@ -80,44 +90,46 @@ class Attribution:
         role = self._state.roles[login]
         if "role" in role.config or "role" in role.database_config:
             return True
-        bit = self._roles.bits[login]
-        for oid, trace in self._traces.items():
-            if trace.switched_to and oid in self._state.roles:
-                if role.superuser or self._roles.find_members(self._roles.bits[oid]) & bit:
-                    return True
-        return False
+        return bool(self._switching & self._roles.bits[login])
+
+    def _resolve(self, trace: Trace) -> dict[Reference, datetime]:
+        """Return the uses that identify an object, with their schemas filled in."""
+        uses: dict[Reference, datetime] = {}
+        for reference, last_seen in trace.used.items():
+            schema = self._code.find_schema(reference)
+            if schema is not None:
+                for key in (reference._replace(schema=schema), Reference("USAGE", None, schema)):
+                    uses[key] = max(last_seen, uses.get(key, last_seen))
+        return uses
 
     def _find_roles_that_lost_privileges(self) -> set[int]:
         """Return the roles that certainly used a privilege that they no longer have, as after temporary access."""
-        users: dict[str, dict[Reference, RoleSet]] = defaultdict(lambda: defaultdict(int))
-        for oid, trace in self._traces.items():
-            for reference in trace.used:
-                users[reference.name][reference] |= self._roles.bits.get(oid, 0)
+        users: dict[tuple[str | None, str], dict[str, RoleSet]] = defaultdict(lambda: defaultdict(int))
+        for oid, uses in self._uses.items():
+            for reference in uses:
+                users[reference.schema, reference.name][reference.privilege] |= self._roles.bits.get(oid, 0)
 
         holders: dict[Reference, RoleSet] = defaultdict(int)
+        used_schemas = {schema for schema, _name in users}
         for group in (*self._state.groups, *self._state.named):
-            if group.kind in (*TABLE_KINDS, "function") and users:
-                self._add_holders(group, users, holders)
+            schema = self._state.schemas.get(group.schema or 0)
+            if schema is None or schema.name.casefold() not in used_schemas:
+                continue
+            for item in group.members.objects():
+                key = (schema.name.casefold(), item.name.casefold())
+                for privilege in users.get(key, ()):
+                    if group.kind in (("function",) if privilege == "EXECUTE" else TABLE_KINDS):
+                        holders[Reference(privilege, *key)] |= self._find_holders(group, privilege)
 
         lost: RoleSet = 0
         for reference, roles in holders.items():
-            lost |= users[reference.name][reference] & ~roles
+            lost |= users[reference.schema, reference.name][reference.privilege] & ~roles
         return {self._oids[position] for position in list_bits(lost)}
 
-    def _add_holders(
-        self, group: ObjectGroup, users: Mapping[str, Mapping[Reference, RoleSet]], holders: dict[Reference, RoleSet]
-    ) -> None:
-        if group.schema is None or group.schema not in self._state.schemas:
-            return
-        schema = self._state.schemas[group.schema].name.casefold()
-        for item in group.members.objects():
-            for reference in users.get(item.name.casefold(), ()):
-                matches_kind = (reference.privilege == "EXECUTE") == (group.kind == "function")
-                if matches_kind and self._code.identifies(reference, schema):
-                    grantees = [entry.grantee for entry in group.acl.entries if entry.privilege == reference.privilege]
-                    all_data = self._state.role_oid(_ALL_DATA_ROLES.get(reference.privilege, ""))
-                    grantees += [group.owner, all_data or group.owner]
-                    holders[reference] |= self._roles.reach(IMMEDIATE, self._roles.collect(grantees))
+    def _find_holders(self, group: ObjectGroup, privilege: str) -> RoleSet:
+        grantees = [entry.grantee for entry in group.acl.entries if entry.privilege == privilege]
+        all_data = self._state.role_oid(_ALL_DATA_ROLES.get(privilege, ""))
+        return self._roles.reach(IMMEDIATE, self._roles.collect([*grantees, group.owner, all_data or group.owner]))
 
 
 def add_code_in_blind_spots(traces: dict[int, Trace], code: CodeIndex, activity: TableActivity) -> None:
@@ -140,7 +152,8 @@ def add_code_in_blind_spots(traces: dict[int, Trace], code: CodeIndex, activity:
 
 
 def _find_code(keywords: set[str], code: CodeIndex, spot: BlindSpot) -> dict[Context, set[str]]:
-    writes = spot.privilege in WRITE_PRIVILEGES
+    # A lost query needs UPDATE only to lock rows, which runs no triggers or defaults.
+    writes = spot.privilege in WRITE_PRIVILEGES and spot.reason != UNCOMMITTED
     reached: dict[Context, set[str]] = defaultdict(set)
     for keyword in keywords:
         for context, words in code.find_reached(keyword).items():

@@ -123,7 +123,7 @@ class CodeIndex:
         lookup_functions: The keywords of the functions and casts that find an object by a constant.
         reading_functions: The keywords of the functions that find a table by a constant and may read it.
         schemas: The keywords of the schemas.
-        schemas_by_name: For each case-folded name, the case-folded schema of every object that has it.
+        schemas_by_name: For each case-folded name, the number of objects that have it, by case-folded schema.
     """
 
     def __init__(self, usage: UsageEvidence) -> None:
@@ -143,17 +143,19 @@ class CodeIndex:
                 self.reading_functions.add(get_keyword(name))
 
         self.schemas = set(map(get_keyword, usage.names_by_schema))
-        self.schemas_by_name: dict[str, list[str]] = {}
+        self.schemas_by_name: dict[str, dict[str, int]] = {}
         for schema, names in usage.names_by_schema.items():
             for name in filter(None, names):
-                self.schemas_by_name.setdefault(name.casefold(), []).append(schema.casefold())
+                counts = self.schemas_by_name.setdefault(name.casefold(), {})
+                counts[schema.casefold()] = counts.get(schema.casefold(), 0) + 1
 
-    def identifies(self, reference: Reference, schema: str | None) -> bool:
-        """Return whether a reference can only mean one object, and that is in the schema with this case-folded name."""
-        schemas = self.schemas_by_name.get(reference.name, [])
-        if reference.schema is None:
-            return schemas == [schema]
-        return reference.schema == schema and schemas.count(reference.schema) == 1
+    def find_schema(self, reference: Reference) -> str | None:
+        """Return the case-folded schema of the only object that a reference can mean, or None if it is ambiguous."""
+        schemas = self.schemas_by_name.get(reference.name, {})
+        schema = reference.schema
+        if schema is None and len(schemas) == 1:
+            (schema,) = schemas
+        return schema if schemas.get(schema or "") == 1 else None
 
     def find_reached(self, keyword: str) -> Mapping[Context, set[str]]:
         """Return the words in all code that using an object can run, directly or indirectly, by context."""

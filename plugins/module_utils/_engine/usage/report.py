@@ -150,7 +150,9 @@ class UsageReport:
         return unexplained
 
     def _assess(self, trace: Trace, former_members: Trace, target: _Target) -> Usage:
-        last_seen = self._find_use(trace, target)
+        last_seen = trace.used.get(
+            Reference(target.privilege, target.schema.casefold() or None, target.name.casefold())
+        )
         if last_seen is not None:
             return _describe_use("statement", last_seen)
         if self._usage.limit is not None:
@@ -171,20 +173,6 @@ class UsageReport:
             return Usage("evicted")
         since, until = coverage.closed[-1]
         return Usage("no_activity", since=since, until=until, earlier_periods=coverage.closed[:-1])
-
-    def _find_use(self, trace: Trace, target: _Target) -> datetime | None:
-        """Return when a privilege was last seen in use, EPOCH if that is unknown, or None if no use is certain."""
-        if target.kind == "schema":
-            schema = target.name.casefold()
-            references = list(trace.used)
-        else:
-            schema = target.schema.casefold()
-            references = [Reference(target.privilege, named, target.name.casefold()) for named in (schema, None)]
-        times = []
-        for reference in references:
-            if reference in trace.used and self._code.identifies(reference, schema):
-                times.append(trace.used[reference])
-        return max(times, default=None)
 
     def _find_doubt(self, trace: Trace, target: _Target) -> str | None:
         """Return why a privilege may have been used although no statement certainly used it, or None."""

@@ -208,6 +208,9 @@ def find_merged_statements(text: str, *, always_finds_rows: bool) -> set[BlindSp
     spots: set[BlindSpot] = set()
     for table in tables:
         if table.name.startswith("pg_") or table.schema == "information_schema":
+            # Only the simplest of the catalog queries that drivers run can have the shape of another query.
+            if len(tables) == 1 and " where " not in keywords:
+                spots.add(BlindSpot("SELECT", READ, "merged_statements"))
             continue
         privileges = _list_privileges(table, text)
         if not only_inserts or table.privilege != "INSERT":

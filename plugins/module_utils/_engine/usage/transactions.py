@@ -29,13 +29,15 @@ FAILED_WRITES = frozenset(
     ]
 )
 
-_UNCOMMITTED = "uncommitted_transactions"
+UNCOMMITTED = "uncommitted_transactions"
 
-#: A query can lock rows, which requires UPDATE, and call functions.
-_LOST_QUERIES = frozenset(BlindSpot(privilege, READ, _UNCOMMITTED) for privilege in ("SELECT", "UPDATE", "EXECUTE"))
+#: A query can lock rows, which requires UPDATE, and call functions, including those that use a sequence.
+_LOST_QUERIES = frozenset(
+    BlindSpot(privilege, READ, UNCOMMITTED) for privilege in ("SELECT", "UPDATE", "EXECUTE", "USAGE")
+)
 
-#: The last query of a session may have scanned nothing, as with LIMIT 0, or have called nextval().
-_LOST_LAST_QUERIES = frozenset([BlindSpot("SELECT", PLANNED, _UNCOMMITTED), BlindSpot("USAGE", READ, _UNCOMMITTED)])
+#: The last query of a session may have scanned nothing, as with LIMIT 0.
+_LOST_LAST_QUERIES = frozenset([BlindSpot("SELECT", PLANNED, UNCOMMITTED)])
 
 
 @dataclass

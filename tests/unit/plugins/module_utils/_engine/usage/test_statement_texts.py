@@ -81,7 +81,8 @@ def test_tables_that_a_statement_names(text: str, expected: set[object]) -> None
     [
         ("SELECT a AS b, c d FROM orders WHERE a = $1 ORDER BY a DESC, b", {"SELECT": "read"}),
         ("GRANT SELECT, UPDATE ON orders TO app", {}),
-        ("SELECT c.relname FROM pg_class c", {}),
+        ("SELECT c.relname FROM pg_class c WHERE c.oid = $1", {}),
+        ("SELECT count(*) FROM pg_class c", {"SELECT": "read"}),
         ("SELECT x.a FROM orders x WHERE x.a = $1", {"SELECT": "read"}),
         ('SELECT "x"."a" FROM "orders" "x"', {"SELECT": "read"}),
         ("SELECT x.a FROM orders /* where */ x", {"SELECT": "read"}),

@@ -347,6 +347,15 @@ def test_use_is_certain_only_if_the_name_is_unambiguous(observed: Database) -> N
     assert schema["role"] == "app"
 
 
+def test_foreign_key_check_uses_the_schema_as_the_tables_owner(observed: Database) -> None:
+    track(observed, "top")
+    observed.sql(TABLES, "ALTER TABLE shop.t OWNER TO mid; ALTER TABLE shop.u ADD FOREIGN KEY (id) REFERENCES shop.t")
+    reset(observed)
+    use(observed, "fails: INSERT INTO shop.u VALUES (1)")
+    items = observed.access_info(roles="mid").privileges
+    assert [item["usage"]["reason"] for item in items if item["source"] == "direct"] == ["possible_use"]
+
+
 def test_backlog_entries_can_be_pasted_into_a_manifest(observed: Database) -> None:
     observed.sql(TABLES)
     use(observed, "SELECT * FROM shop.t")

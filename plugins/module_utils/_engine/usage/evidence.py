@@ -155,7 +155,7 @@ GROUP BY n.nspname
 # Returns TableLink rows. A statement on a parent runs its children's triggers, defaults and checks, and a foreign key
 # check reads both tables.
 _TABLE_LINKS = """
-SELECT n.nspname, t.relname, m.nspname, o.relname, l.inherits
+SELECT n.nspname, t.relname, t.relowner::int8, m.nspname, o.relname, o.relowner::int8, l.inherits
 FROM (
     SELECT inhparent AS oid, inhrelid AS other, true AS inherits FROM pg_inherits
     UNION SELECT conrelid, confrelid, false FROM pg_constraint WHERE contype = 'f'

@@ -218,8 +218,10 @@ class TableLink(NamedTuple):
 
     schema: str
     table: str
+    owner: int
     other_schema: str
     other: str
+    other_owner: int
     is_inheritance: bool
 
 

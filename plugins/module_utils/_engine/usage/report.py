@@ -64,6 +64,7 @@ class UsageReport:
         self._traces, self._activity = trace_all(usage, state, self._code)
         self._unexplained_functions = self._find_unexplained_functions()
         self._add_blind_spots()
+        self._add_foreign_key_checks()
         self._attribution = Attribution(self._traces, state, self._code)
 
     @property
@@ -138,6 +139,13 @@ class UsageReport:
                 for role in self._traces.keys() & server.unflushed_roles:
                     self._traces[role].blind_spots |= widen_blind_spots(self._traces[role].blind_spots)
         add_code_in_blind_spots(self._traces, self._code, self._activity)
+
+    def _add_foreign_key_checks(self) -> None:
+        """Note the schemas that foreign key checks use. They query each table by name, as its owner (ri_triggers.c)."""
+        for link in self._usage.table_links:
+            if not link.is_inheritance:
+                for owner, schema in ((link.owner, link.schema), (link.other_owner, link.other_schema)):
+                    self._traces.setdefault(owner, Trace()).add_words((), {get_keyword(schema)})
 
     def _find_unexplained_functions(self) -> set[tuple[str, str]]:
         """Return the functions that were called, according to ``track_functions``, although no statement does so."""

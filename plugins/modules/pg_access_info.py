@@ -323,7 +323,8 @@ temporary_access:
       type: str
       sample: bob
 usage_since:
-  description: The start of the tracking period for privilege usage. Null if usage could not be determined.
+  description: The start of the tracking period for privilege usage. Null if the statistics are unavailable, or
+    statements have been evicted since the last usage snapshot.
   returned: success
   type: str
   sample: "2026-10-03 02:00:00+00"

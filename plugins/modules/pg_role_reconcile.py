@@ -409,7 +409,8 @@ unneeded_overrides:
   sample: [batch]
 usage_since:
   description:
-    - The start of the tracking period for privilege usage. Null if usage could not be determined, or was not needed.
+    - The start of the tracking period for privilege usage. Null if the statistics are unavailable or were not needed,
+      or if statements have been evicted since the last usage snapshot.
   returned: success
   type: str
   sample: "2026-10-03 02:00:00+00"

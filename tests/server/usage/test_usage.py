@@ -350,8 +350,9 @@ def test_use_is_certain_only_if_the_name_is_unambiguous(observed: Database) -> N
 def test_foreign_key_check_uses_the_schema_as_the_tables_owner(observed: Database) -> None:
     track(observed, "top")
     observed.sql(TABLES, "ALTER TABLE shop.t OWNER TO mid; ALTER TABLE shop.u ADD FOREIGN KEY (id) REFERENCES shop.t")
+    observed.sql("INSERT INTO shop.t VALUES (1)")
     reset(observed)
-    use(observed, "fails: INSERT INTO shop.u VALUES (1)")
+    use(observed, "INSERT INTO shop.u VALUES (1)")
     items = observed.access_info(roles="mid").privileges
     assert [item["usage"]["reason"] for item in items if item["source"] == "direct"] == ["possible_use"]
 

@@ -42,10 +42,12 @@ class Attribution:
         self._traced = self._roles.collect(traces)
         self._combined: dict[int, Trace] = {}
         self._uses = {oid: self._resolve(trace) for oid, trace in traces.items()}
-        self._switching: RoleSet = 0
+        self._switched: dict[RoleSet, Trace] = {}
+        self._switch_targets: dict[int, RoleSet] = defaultdict(int)
         for oid, trace in traces.items():
             if trace.switched_to and oid in state.roles:
-                self._switching |= self._roles.find_becoming(AFTER_SET_ROLE, oid)
+                for position in list_bits(self._roles.find_becoming(AFTER_SET_ROLE, oid)):
+                    self._switch_targets[self._oids[position]] |= self._roles.bits[oid]
 
         # Nothing records the groups to which dropped roles and former members belonged.
         self._former_members = Trace()
@@ -85,12 +87,28 @@ class Attribution:
         bit = self._roles.bits[grantee]
         return self._former_members if self._roles.find_members(bit) & ~bit else Trace()
 
+    def combine_switched_to(self, grantee: int) -> Trace:
+        """Return the trace of the roles for which a login's statements may have been recorded after SET ROLE."""
+        targets = self._find_switched_to(grantee)
+        if targets not in self._switched:
+            self._switched[targets] = Trace()
+            for position in list_bits(targets & self._traced):
+                self._switched[targets].add_doubts(self._traces[self._oids[position]])
+        return self._switched[targets]
+
     def may_have_switched(self, login: int) -> bool:
         """Return whether a login's statements may have been recorded for another role."""
-        role = self._state.roles[login]
-        if "role" in role.config or "role" in role.database_config:
-            return True
-        return bool(self._switching & self._roles.bits[login])
+        return bool(self._find_switched_to(login))
+
+    def _find_switched_to(self, login: int) -> RoleSet:
+        role = self._state.roles.get(login)
+        if role is None or not role.login:
+            return 0
+        configured = self._state.role_oid(role.database_config.get("role") or role.config.get("role") or "")
+        targets = self._switch_targets.get(login, 0)
+        if configured is not None:
+            targets |= self._roles.bits[configured]
+        return targets & ~self._roles.bits[login]
 
     def _resolve(self, trace: Trace) -> dict[Reference, datetime]:
         """Return the uses that identify an object, with their schemas filled in."""

@@ -98,11 +98,14 @@ class UsageReport:
             return dict.fromkeys(names, Usage("new_role"))
 
         trace = self._attribution.combine(grantee)
-        former_members = self._attribution.get_former_members(grantee)
+        others = {
+            "former_member": self._attribution.get_former_members(grantee),
+            "set_role": self._attribution.combine_switched_to(grantee),
+        }
         usage_by_name = {}
         for name in names:
             bare_name = name.partition("(")[0] if kind == "function" else name
-            usage_by_name[name] = self._assess(trace, former_members, _Target(kind, schema or "", bare_name, privilege))
+            usage_by_name[name] = self._assess(trace, others, _Target(kind, schema or "", bare_name, privilege))
         return usage_by_name
 
     def describe_login(self, name: str) -> Usage:
@@ -157,7 +160,8 @@ class UsageReport:
             )
         return unexplained
 
-    def _assess(self, trace: Trace, former_members: Trace, target: _Target) -> Usage:
+    def _assess(self, trace: Trace, others: Mapping[str, Trace], target: _Target) -> Usage:
+        """Return the usage in a grantee's trace. ``others`` has the traces that may concern it too, by reason."""
         last_seen = trace.used.get(
             Reference(target.privilege, target.schema.casefold() or None, target.name.casefold())
         )
@@ -166,8 +170,9 @@ class UsageReport:
         if self._usage.limit is not None:
             return self._usage.limit
         reason = self._find_doubt(trace, target)
-        if reason is None and self._find_doubt(former_members, target) is not None:
-            reason = "former_member"
+        for other_reason, other in others.items():
+            if reason is None and not other.is_empty and self._find_doubt(other, target) is not None:
+                reason = other_reason
         if reason is None and self._usage.has_unqueried_standbys and target.privilege in _USABLE_ON_STANDBY:
             reason = "standby"
         return self._describe_not_seen(trace) if reason is None else Usage(reason)

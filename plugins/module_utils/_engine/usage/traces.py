@@ -71,6 +71,11 @@ class Trace:
         self.seen_at: datetime | None = None
         self.switched_to = False
 
+    @property
+    def is_empty(self) -> bool:
+        """Whether the trace casts no doubt on any privilege."""
+        return not (self.blind_spots or self.problem or any(self.words.values()))
+
     def add_doubts(self, other: Trace) -> None:
         """Add the possible uses of another trace."""
         for privilege, words in other.words.items():

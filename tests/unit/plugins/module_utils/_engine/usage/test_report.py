@@ -65,6 +65,14 @@ def test_whether_a_login_was_seen(evidence: UsageEvidence, reason: str) -> None:
     assert UsageReport(evidence, STATE).describe_login("app").reason == reason
 
 
+def test_login_may_have_used_a_privilege_after_set_role() -> None:
+    statements = [Statement("SET ROLE team", GROUP, 1), Statement("DELETE FROM s.t", GROUP, 1)]
+    usage = UsageReport(replace(EVIDENCE, statements=statements), STATE).describe(
+        APP, "table", "s", ["t", "u"], "DELETE"
+    )
+    assert (usage["t"].reason, usage["u"].reason) == ("set_role", "no_activity")
+
+
 def test_role_that_the_plan_creates_has_unknown_usage() -> None:
     report = UsageReport(EVIDENCE, STATE)
     assert report.describe_login("new").reason == "new_role"

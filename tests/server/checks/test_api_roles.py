@@ -88,6 +88,15 @@ def test_superuser_also_revokes_the_default_privileges_of_the_provider(project: 
     assert "service_role=" in str(project.defaults())
 
 
+def test_privileges_outside_managed_schemas_are_reported_as_for_a_declared_role(project: Database) -> None:
+    result = project.reconcile({"grants": [{"role": "anon", **READ_PRODUCTS}]}, **AS_DBA)
+    assert not result.changed
+    statements = [item["sql"] for item in result.find_skipped(reason="unmanaged_privilege")]
+    assert any("DELETE" in text and '"products"' in text for text in statements)
+    assert any('"storage"."objects"' in text for text in statements)
+    assert all(text.endswith('FROM "anon"') for text in statements)
+
+
 def test_summary_names_the_role_whose_last_grant_was_deleted(project: Database) -> None:
     project.converge({**PUBLIC_SCHEMA, "grants": [{"role": "anon", **READ_PRODUCTS}]}, approve=True, **AS_DBA)
     result = project.changes_nothing(PUBLIC_SCHEMA, **AS_DBA)

@@ -73,9 +73,12 @@ def is_external(declared: DesiredRole, oid: int | None) -> bool:
 
 
 def find_declared_roles(policy: Policy, snapshot: Snapshot) -> set[int]:
-    """Return the OIDs of the declared roles that exist, including external roles but excluding PostgreSQL's own."""
+    """Return the OIDs of the declared roles that exist, excluding PostgreSQL's own.
+
+    External roles count, and so do the API roles that an entry grants privileges to.
+    """
     oids = set()
-    for name in policy.roles:
+    for name in (*policy.roles, *policy.api_roles):
         oid = snapshot.role_oid(name)
         if oid is not None and oid != BOOTSTRAP_OID and not is_predefined(name):
             oids.add(oid)

@@ -421,6 +421,16 @@ planner/checks/new_owners.py:
     replace: if group.elevates
     with: if not group.elevates
     tests: tests/server/checks/test_owner_code.py::test_code_that_others_can_run_is_not_transferred_to_a_superuser
+  - fault: A table calls its previous owner's function as the new owner, because an earlier run transferred the function
+    in: _substitute_owner
+    replace: code.rows | {(code.role, "EXECUTE", 0)}
+    with: code.rows
+    tests: tests/server/checks/test_transferred_code.py::test_table_does_not_call_code_that_its_previous_owner_chose
+  - fault: The owner of a schema receives the function of an event trigger without approval
+    in: find_transfer_guards
+    replace: if change.shared_functions
+    with: if False
+    tests: tests/server/checks/test_transferred_code.py::test_new_owner_does_not_receive_functions_that_run_as_other_roles
   - fault: enforce_owner gives another role's SECURITY DEFINER function to the schema's owner without approval
     in: find_transfer_guards
     replace: not change.acts_as_owner

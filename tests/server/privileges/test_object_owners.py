@@ -266,6 +266,31 @@ def test_transfer_precedes_a_retirement(db: Database) -> None:
     assert [get_owner(db, name) for name in ("public.p", "s.t", "s.u", "s.kept")] == ["archive", "app", "app", "app"]
 
 
+def test_partitions_that_keep_another_owner_are_reported(db: Database) -> None:
+    db.sql(ROLES, "CREATE SCHEMA parts AUTHORIZATION old")
+    create_as_old(db, "CREATE TABLE s.p (a int) PARTITION BY LIST (a); CREATE TABLE parts.p1 PARTITION OF s.p DEFAULT")
+    line = "  = app cannot alter s.p, because old owns partitions or children in schema parts"
+    both = declare()
+    both["schemas"].append({"name": "parts", "owner": "app", "enforce_owner": True})
+    assert line not in db.reconcile(both, check=True).summary
+    assert line in db.reconcile(declare()).summary
+    assert line in db.reconcile(declare()).summary
+    db.sql("GRANT old TO app")
+    assert line not in db.reconcile(declare(), check=True).summary
+
+
+def test_guards_ignore_the_code_and_keys_that_the_previous_owner_gives_up(db: Database) -> None:
+    db.sql(ROLES)
+    create_as_old(
+        db,
+        f"""{DEFINER}; REVOKE ALL ON FUNCTION s.run() FROM PUBLIC;
+        CREATE TABLE s.t (a int PRIMARY KEY, b int REFERENCES s.t); CREATE TABLE s.u (a int);
+        CREATE RULE r AS ON DELETE TO s.u DO ALSO DELETE FROM s.t""",
+    )
+    result = db.reconcile(declare())
+    assert result.changed, result
+
+
 def test_reader_such_as_pg_dump_delays_only_a_transfer(db: Database) -> None:
     db.sql(ROLES, "REVOKE ALL ON SCHEMA s FROM old; CREATE TABLE s.a (); CREATE TABLE s.b ()")
     reader = holder(db, "LOCK s.b IN ACCESS SHARE MODE")

@@ -230,22 +230,30 @@ GROUP BY usesysid
 """
 
 # SECURITY DEFINER routines and rules run with their owner's privileges. code_use.py covers the queries of views.
-_DEFINER_ROUTINES = """
-SELECT DISTINCT ON (1) proowner::int8, oid::regprocedure::text FROM pg_proc WHERE prosecdef AND oid >= 16384
+# The objects of one catalog that the plan transfers, with their new owners.
+_TRANSFERS = "LEFT JOIN unnest(%s::oid[], %s::int8[]) AS transfer(object, owner)"
+
+_DEFINER_ROUTINES = f"""
+SELECT DISTINCT ON (1) coalesce(transfer.owner, proowner::int8), oid::regprocedure::text
+FROM pg_proc {_TRANSFERS} ON transfer.object = oid
+WHERE prosecdef AND oid >= 16384
 ORDER BY 1, 2
 """
 
-_RULE_TABLES = """
-SELECT DISTINCT ON (1) relowner::int8, oid::regclass::text FROM pg_class
+_RULE_TABLES = f"""
+SELECT DISTINCT ON (1) coalesce(transfer.owner, relowner::int8), oid::regclass::text
+FROM pg_class {_TRANSFERS} ON transfer.object = oid
 WHERE oid >= 16384 AND oid IN (SELECT ev_class FROM pg_rewrite WHERE ev_type <> '1')
 ORDER BY 1, 2
 """
 
 # The server checks a foreign key by querying each table as its owner, who therefore needs USAGE on the schema.
-_KEY_OWNERS = """
-SELECT DISTINCT c.relowner::int8, n.nspname FROM pg_constraint AS f
+_KEY_OWNERS = f"""
+SELECT DISTINCT coalesce(transfer.owner, c.relowner::int8), n.nspname FROM pg_constraint AS f
 CROSS JOIN unnest(ARRAY[f.conrelid, f.confrelid]) AS t(oid)
-JOIN pg_class AS c ON c.oid = t.oid JOIN pg_namespace AS n ON n.oid = c.relnamespace WHERE f.contype = 'f'
+JOIN pg_class AS c ON c.oid = t.oid JOIN pg_namespace AS n ON n.oid = c.relnamespace
+{_TRANSFERS} ON transfer.object = c.oid
+WHERE f.contype = 'f'
 """
 
 _HAS_USER_OBJECTS = """
@@ -501,9 +509,23 @@ def has_user_objects(connection: Connection) -> bool:
     return bool(rows[0][0])
 
 
-def read_role_usage(connection: Connection) -> RoleUsage:
-    """Return the sessions, code and foreign keys that rely on the privileges of roles, in one round trip."""
+def read_role_usage(connection: Connection, new_owners: Mapping[tuple[str, int], int]) -> RoleUsage:
+    """Return the sessions, code and foreign keys that rely on the privileges of roles, in one round trip.
+
+    Args:
+        connection: A connection with an open transaction.
+        new_owners: The new owner of each object that the plan transfers, by system catalog and OID.
+    """
+    functions = _list_transfers(new_owners, "pg_proc")
+    relations = _list_transfers(new_owners, "pg_class")
     sessions, routines, key_owners, rule_tables = fetch(
-        connection, [(_SESSIONS, ()), (_DEFINER_ROUTINES, ()), (_KEY_OWNERS, ()), (_RULE_TABLES, ())]
+        connection,
+        [(_SESSIONS, ()), (_DEFINER_ROUTINES, functions), (_KEY_OWNERS, relations), (_RULE_TABLES, relations)],
     )
     return RoleUsage(dict(sessions), dict(routines), key_owners, dict(rule_tables))
+
+
+def _list_transfers(new_owners: Mapping[tuple[str, int], int], catalog: str) -> tuple[list[int], list[int]]:
+    """Return the parameters of ``_TRANSFERS``."""
+    oids = [oid for its_catalog, oid in new_owners if its_catalog == catalog]
+    return oids, [new_owners[catalog, oid] for oid in oids]

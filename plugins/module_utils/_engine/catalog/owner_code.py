@@ -39,6 +39,10 @@ _MAINTAINED = """EXISTS (
     SELECT FROM aclexplode(c.relacl) AS e WHERE e.privilege_type = 'MAINTAIN' AND e.grantee <> c.relowner
 )"""
 
+# Whether a built-in function can run a query or has another side effect, as query_to_xml() and lo_export() do.
+_POWERFUL = """((p.provolatile = 'v' OR p.proparallel <> 's')
+    AND p.proname NOT IN ('clock_timestamp', 'gen_random_uuid', 'nextval', 'random', 'uuidv4', 'uuidv7'))"""
+
 # The following run with their owner's privileges: SECURITY DEFINER routines, the access of views and rules to other
 # relations, functions that PostgreSQL calls implicitly as a table's owner, and subscriptions. Functions that only the
 # owner's own statements call are reported under the name of their table.
@@ -52,9 +56,11 @@ _MAINTAINED = """EXISTS (
 #   produce a false match. Nested views with the same owner are followed. A foreign table is accessed with the owner's
 #   user mapping, and a superuser's mapping needs no password.
 # - A foreign key action writes to the referencing table as its owner, which fires triggers (tgtype: 4 INSERT, 8 DELETE,
-#   16 UPDATE) and rules, and checks domains. Keys are compared as the owner of either table, which can call a cast. A
-#   logical replication worker fires the triggers that are enabled for replicas. TRIGGER on such a table is therefore
-#   enough to inject code, and so is REFERENCES on any table for a login that can create tables.
+#   16 UPDATE) and rules, checks domains and evaluates partition keys. Keys are compared as the owner of either table,
+#   which can call a cast. A logical replication worker fires the triggers that are enabled for replicas. TRIGGER on
+#   such a table is therefore enough to inject code, and so is REFERENCES on any table for a login that can create
+#   tables.
+# - pg_depend omits built-in functions, so they are taken from the parse trees of all but immutable expressions.
 # - Autovacuum evaluates index expressions, extended statistics and the difference functions of range types. So does an
 #   index that the owner of a partitioned table creates. A function's owner can replace it, and a domain's owner can add
 #   a check constraint.
@@ -131,21 +137,23 @@ _CODE = f"""{{owned}}, relations AS MATERIALIZED (
     CROSS JOIN LATERAL ({_EVENTS}) AS k
     CROSS JOIN LATERAL (SELECT EXISTS (SELECT FROM pg_subscription_rel WHERE srrelid = c.oid) AS replicated) AS s
     CROSS JOIN LATERAL (
-        SELECT d.refclassid AS classid, d.refobjid AS oid
+        SELECT d.classid, d.oid
         FROM (
-            SELECT 'pg_class'::regclass AS classid, indexrelid AS oid FROM pg_index WHERE indrelid = c.oid
-            UNION ALL SELECT 'pg_statistic_ext'::regclass, oid FROM pg_statistic_ext WHERE stxrelid = c.oid
+            SELECT 'pg_class'::regclass AS classid, indexrelid AS oid, NULL::pg_node_tree AS tree
+            FROM pg_index WHERE indrelid = c.oid
+            UNION ALL SELECT 'pg_statistic_ext'::regclass, oid, NULL FROM pg_statistic_ext WHERE stxrelid = c.oid
+            UNION ALL SELECT 'pg_class'::regclass, c.oid, NULL WHERE c.relkind = 'p' AND (events <> 0 OR replicated)
             UNION ALL
-            SELECT 'pg_trigger'::regclass, oid FROM pg_trigger
+            SELECT 'pg_trigger'::regclass, oid, tgqual FROM pg_trigger
             WHERE tgrelid = c.oid AND NOT tgisinternal
               -- an update can move a row to another partition
               AND (tgtype & CASE WHEN c.relispartition AND events & 16 <> 0 THEN 28 ELSE events END <> 0
                    AND tgenabled <> 'D' OR replicated AND tgenabled IN ('R', 'A'))
             UNION ALL
-            SELECT 'pg_constraint'::regclass, oid FROM pg_constraint
+            SELECT 'pg_constraint'::regclass, oid, conbin FROM pg_constraint
             WHERE conrelid = c.oid AND contype = 'c' AND (events & 16 <> 0 OR replicated)
             UNION ALL
-            SELECT 'pg_attrdef'::regclass, f.oid
+            SELECT 'pg_attrdef'::regclass, f.oid, f.adbin
             FROM pg_attrdef AS f
             JOIN pg_attribute AS a ON a.attrelid = f.adrelid AND a.attnum = f.adnum
             WHERE f.adrelid = c.oid
@@ -154,10 +162,15 @@ _CODE = f"""{{owned}}, relations AS MATERIALIZED (
                               WHERE conrelid = c.oid AND contype = 'f' AND f.adnum = ANY(conkey)
                                 AND 'd' IN (confdeltype, confupdtype)))
             UNION ALL
-            SELECT 'pg_rewrite'::regclass, oid FROM pg_rewrite
+            SELECT 'pg_rewrite'::regclass, oid, ev_action FROM pg_rewrite
             WHERE ev_class = c.oid AND c.relkind = 'm' AND {_MAINTAINED}
         ) AS part
-        JOIN pg_depend AS d ON d.classid = part.classid AND d.objid = part.oid AND d.deptype = 'n'
+        CROSS JOIN LATERAL (
+            SELECT refclassid AS classid, refobjid AS oid FROM pg_depend
+            WHERE classid = part.classid AND objid = part.oid AND objsubid = 0 AND deptype = 'n'
+            UNION ALL
+            SELECT 'pg_proc'::regclass, found[1]::oid FROM regexp_matches(tree::text, 'funcid ([0-9]+) ', 'g') AS found
+        ) AS d
         UNION ALL
         SELECT 'pg_type'::regclass, a.atttypid
         FROM pg_constraint AS f
@@ -188,13 +201,14 @@ _CODE = f"""{{owned}}, relations AS MATERIALIZED (
         WHERE p.oid = CASE d.classid WHEN 'pg_proc'::regclass THEN d.oid
                                      WHEN 'pg_operator'::regclass
                                      THEN (SELECT oprcode FROM pg_operator AS o WHERE o.oid = d.oid) END
+          AND (p.oid >= 16384 OR {_POWERFUL})
         UNION ALL
         SELECT 'automatically checked domain', t.oid, t.typowner, t.oid::regtype::text,
                (SELECT string_agg(conbin::text, '' ORDER BY oid) FROM pg_constraint WHERE contypid = t.oid)
         FROM pg_type AS t
-        WHERE d.classid = 'pg_type'::regclass AND t.oid = d.oid AND t.typtype = 'd'
+        WHERE d.classid = 'pg_type'::regclass AND t.oid = d.oid AND t.typtype = 'd' AND t.oid >= 16384
     ) AS f
-    WHERE c.relkind IN ('r', 'p', 'm') AND f.oid >= 16384
+    WHERE c.relkind IN ('r', 'p', 'm')
     UNION ALL
     SELECT role, 'table', c.relnamespace, ARRAY['TRIGGER', 'REFERENCES'], c.oid, c.oid::regclass::text, '', u.users
     FROM relations AS c

@@ -20,7 +20,7 @@ from ..common.grouping import group_by
 from ..common.owned_kinds import OWNED_KINDS
 from ..db.queries import Query, fetch
 from ..model.dependencies import OwnedCode
-from ..model.snapshot import Object, StrayObjects
+from ..model.snapshot import Caller, Object, StrayObjects
 from .owner_code import compose_code_query, decode_code
 
 
@@ -161,6 +161,26 @@ WITH RECURSIVE owned AS (
     FROM unnest(%s::oid[], %s::text[], %s::oid[]) AS o(role, catalog, objid)
 )"""
 
+# A function that a table calls runs as the roles that write to the table, and as its owner during maintenance.
+_CALLERS = """
+SELECT DISTINCT p.pronamespace::int8, p.proowner::int8, p.oid::regprocedure::text,
+       coalesce('event trigger ' || quote_ident(e.evtname), c.oid::regclass::text), c.oid::int8,
+       coalesce(e.evtowner, c.relowner)::int8
+FROM pg_proc AS p
+JOIN pg_depend AS d ON d.refclassid = 'pg_proc'::regclass AND d.refobjid = p.oid AND d.deptype = 'n'
+LEFT JOIN pg_event_trigger AS e ON d.classid = 'pg_event_trigger'::regclass AND e.oid = d.objid
+LEFT JOIN pg_class AS c ON c.relkind <> 'v' AND c.oid = CASE d.classid
+    WHEN 'pg_class'::regclass THEN coalesce((SELECT indrelid FROM pg_index WHERE indexrelid = d.objid), d.objid)
+    WHEN 'pg_attrdef'::regclass THEN (SELECT adrelid FROM pg_attrdef WHERE oid = d.objid)
+    WHEN 'pg_constraint'::regclass THEN (SELECT conrelid FROM pg_constraint WHERE oid = d.objid)
+    WHEN 'pg_policy'::regclass THEN (SELECT polrelid FROM pg_policy WHERE oid = d.objid)
+    WHEN 'pg_rewrite'::regclass THEN (SELECT ev_class FROM pg_rewrite WHERE oid = d.objid)
+    WHEN 'pg_statistic_ext'::regclass THEN (SELECT stxrelid FROM pg_statistic_ext WHERE oid = d.objid)
+    WHEN 'pg_trigger'::regclass THEN (SELECT tgrelid FROM pg_trigger WHERE oid = d.objid)
+END
+WHERE p.oid IN (SELECT unnest(%s::oid[])) AND (e.oid IS NOT NULL OR c.oid IS NOT NULL)
+"""
+
 
 class _Row(NamedTuple):
     """The columns of ``_STRAY_OBJECTS``."""
@@ -178,7 +198,7 @@ def read_stray_objects(
 ) -> tuple[StrayObjects, ...]:
     """Return the objects that have another owner than expected, by schema and owner.
 
-    This takes one round trip, and a second one if objects can be transferred.
+    This takes one round trip, and up to two more if objects can be transferred.
 
     Args:
         connection: A connection with an open transaction.
@@ -191,9 +211,15 @@ def read_stray_objects(
     found = [_decode_objects(by_schema_and_owner[key]) for key in sorted(by_schema_and_owner)]
 
     enforced = {item.schema for item in expected if item.enforced}
-    code = _read_code(connection, [stray for stray in found if stray.schema in enforced], superusers)
+    transferable = [stray for stray in found if stray.schema in enforced]
+    code = _read_code(connection, transferable, superusers)
+    callers = _read_callers(connection, transferable)
     quoted_names = {row.schema: row.quoted_schema for row in rows}
-    return tuple(stray._replace(code=tuple(code[stray.owner, quoted_names[stray.schema]])) for stray in found)
+    strays = []
+    for stray in found:
+        its_code = tuple(code[stray.owner, quoted_names[stray.schema]])
+        strays.append(stray._replace(code=its_code, callers=tuple(callers[stray.schema, stray.owner])))
+    return tuple(strays)
 
 
 def _decode_objects(rows: Sequence[_Row]) -> StrayObjects:
@@ -210,6 +236,19 @@ def _decode_objects(rows: Sequence[_Row]) -> StrayObjects:
         row_security=by_kind.get(_ROW_SECURITY, ()),
         locks=sum(row.locks for row in rows),
     )
+
+
+def _read_callers(connection: Connection, strays: Iterable[StrayObjects]) -> Mapping[tuple[int, int], list[Caller]]:
+    """Return the callers of the functions among the objects by schema and owner. Other keys map to an empty list."""
+    functions: list[int] = []
+    for stray in strays:
+        functions += [item.oid for item in stray.objects.get("function", ())]
+    callers: dict[tuple[int, int], list[Caller]] = defaultdict(list)
+    if functions:
+        (rows,) = fetch(connection, [(_CALLERS, (functions,))])
+        for schema, owner, *values in rows:
+            callers[schema, owner].append(Caller(*values))
+    return callers
 
 
 def _read_code(

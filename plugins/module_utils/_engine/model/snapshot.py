@@ -186,6 +186,22 @@ class ObjectGroup:
     column: str | None = None
 
 
+class Caller(NamedTuple):
+    """A table or an event trigger that calls a function.
+
+    Attributes:
+        function: The function's signature.
+        name: The caller, as messages name it.
+        table: The table's OID, or None for an event trigger, which runs as any role that executes DDL.
+        owner: The OID of the caller's owner.
+    """
+
+    function: str
+    name: str
+    table: int | None
+    owner: int
+
+
 class StrayObjects(NamedTuple):
     """The objects of one role in a schema for which the manifest declares another owner.
 
@@ -199,6 +215,7 @@ class StrayObjects(NamedTuple):
         row_security: The tables whose row security does not apply to their owner.
         locks: The number of locks that a transfer takes.
         code: The objects that run code as their owner.
+        callers: The tables and event triggers that call functions among the objects.
     """
 
     schema: int
@@ -208,6 +225,7 @@ class StrayObjects(NamedTuple):
     row_security: tuple[Object, ...] = ()
     locks: int = 0
     code: tuple[OwnedCode, ...] = ()
+    callers: tuple[Caller, ...] = ()
 
 
 @dataclass(frozen=True)

@@ -54,6 +54,7 @@ from .diff.roles.settings import check_settings
 from .diff.schemas import apply_schema_changes, find_schema_changes
 from .diff.scope import Scope
 from .diff.warnings import collect_plan_warnings, limit_warnings, may_have_large_acl, note_expired_passwords
+from .stray_children import describe_stray_children
 
 
 def make_plan(
@@ -88,6 +89,7 @@ def make_plan(
     warnings += limit_warnings(differences.desired.warnings, "entries have no effect")
     skipped = (*differences.skipped, *checked.skipped)
     notes = describe_provider_privileges(skipped, scope)
+    notes += describe_stray_children(desired, differences)
     notes += checked.notes
     notes += note_expired_passwords(desired, snapshot)
     unneeded = _find_unneeded_overrides(desired, differences)

@@ -77,7 +77,7 @@ def _index_objects(changes: Iterable[AlterOwner]) -> list[tuple[str, _Names]]:
 
 
 def _list_side_effects(changes: Sequence[AlterOwner], owners: _Owners, inventory: Inventory) -> Iterator[EventLine]:
-    """Yield the lines about row security and about code that runs as its owner."""
+    """Yield the lines about row security, code that runs as its owner, and functions that run as other roles."""
     old = quote_role(owners.old)
     new = quote_role(owners.new)
     tables = {change.schema: _collect_labels(change.row_security) for change in changes if change.row_security}
@@ -87,8 +87,13 @@ def _list_side_effects(changes: Sequence[AlterOwner], owners: _Owners, inventory
         yield _make_line(Action.ALTER, "table", tables, predicate, owners, inventory)
 
     code: list[str] = []
+    shared: list[str] = []
     for change in changes:
         code += map(name_code, change.code)
+        shared += change.shared_functions
+    if shared:
+        ability = f"replace functions that run as other roles: {'; '.join(shared)}"
+        yield EventLine(Action.ALTER, new, Tenses(f"will be able to {ability}", f"can now {ability}"), owners)
     if code:
         privileges = f"with the privileges of {new}: {'; '.join(code)}"
         yield EventLine(

@@ -33,6 +33,7 @@ class AlterOwner(Change):
         code_hash: A hash of their definitions.
         escalation: A phrase for a capability that the new owner has and the previous one lacks, or None.
         acts_as_owner: Whether the previous owner can use the new owner's privileges anyway.
+        shared_functions: A description of each function through which the new owner could run code as another role.
     """
 
     schema: str
@@ -48,6 +49,7 @@ class AlterOwner(Change):
     code_hash: str = ""
     escalation: str | None = None
     acts_as_owner: bool = False
+    shared_functions: tuple[str, ...] = ()
     run_as: RoleRef | None = None
 
     result_name = "alter_owner"

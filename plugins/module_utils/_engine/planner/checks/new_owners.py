@@ -25,7 +25,8 @@ from ...model.changes import AlterOwner, Change, DropRole, ReassignedCode, Reass
 from ...model.dependencies import AUTOMATIC, OwnedCode, Row
 from ...model.memberships import Memberships
 from ...model.quoting import quote, to_text
-from ...model.snapshot import RoleRef, Snapshot
+from ...model.snapshot import Caller, RoleRef, Snapshot
+from ..diff.owners import index_new_owners
 from .permissions.authority import Authority
 from .remaining_acls import RevokedEntries, find_granted_rows
 
@@ -64,6 +65,9 @@ _REMEDIES = {
     "subscription": "run ALTER SUBSCRIPTION {name} SET (run_as_owner = false)",
 }
 _DEFAULT_REMEDY = "revoke the privileges of other roles on {name}"
+
+#: The kinds of code that the owner of a table chooses to call, with arguments of its choice.
+_CALLED_BY_TABLES = ("automatically called function", "automatically checked domain")
 
 
 def annotate_reassignments(changes: Sequence[Change], state: Snapshot, authority: Authority) -> tuple[Change, ...]:
@@ -115,31 +119,56 @@ class _TransferAnnotator:
         self._table_creators = _find_table_creators(state, self._trusted)
         self._revoked = RevokedEntries(changes)
         self._granted = find_granted_rows(changes)
-        self._code = {(state.schemas[item.schema].name, item.owner): item.code for item in state.stray_objects}
+        self._new_owners = index_new_owners(changes)
+        self._strays = {(state.schemas[item.schema].name, item.owner): item for item in state.stray_objects}
 
     def annotate(self, change: AlterOwner) -> AlterOwner:
-        """Return the change with ``escalation``, ``acts_as_owner``, ``code`` and ``code_hash`` set."""
+        """Return the change with the attributes that describe its code."""
         old = change.before.oid
         new = change.owner.oid
-        acts_as_owner = self._authority.has_privileges_of(old, new) or self._authority.can_set_role(old, new)
+        stray = self._strays[change.schema, old]
+        acts_as_owner = self._can_act_as(old, new)
         escalation = _describe_escalation(change.before, change.owner, self._state, self._authority)
-        change = replace(change, escalation=escalation, acts_as_owner=acts_as_owner)
+        shared = self._describe_shared_functions(stray.callers, new)
+        change = replace(change, escalation=escalation, acts_as_owner=acts_as_owner, shared_functions=shared)
 
         trusted = self._trusted | {new}
         table_creators = self._table_creators if escalation or not acts_as_owner else None
-        owned = [_substitute_owner(code, new) for code in self._code[change.schema, old]]
+        owned = [_substitute_owner(code, new) for code in stray.code]
         transferred = _list_transferred_code(owned, trusted, table_creators)
         if not any(code.kind for code in transferred):
             return change
         groups = _group_by_users(transferred, trusted, self._revoked, self._granted, self._state)
         # The new owner's OID is left out of the hash, because the role may not exist yet.
-        return replace(change, code=groups, code_hash=_hash_code(self._code[change.schema, old]))
+        return replace(change, code=groups, code_hash=_hash_code(stray.code))
+
+    def _can_act_as(self, role: int, other: int) -> bool:
+        return self._authority.has_privileges_of(role, other) or self._authority.can_set_role(role, other)
+
+    def _describe_shared_functions(self, callers: Iterable[Caller], new_owner: int) -> tuple[str, ...]:
+        """Describe the functions that event triggers call, or tables whose owner the new owner cannot act as."""
+        if self._authority.is_superuser(new_owner):
+            return ()
+        names: dict[str, list[str]] = defaultdict(list)
+        for caller in callers:
+            if caller.table is not None:
+                table_owner = self._new_owners.get(("pg_class", caller.table), caller.owner)
+                if self._can_act_as(new_owner, table_owner):
+                    continue
+            names[caller.function].append(caller.name)
+        return tuple(f"{function} (called by {join_names(sorted(names[function]))})" for function in sorted(names))
 
 
 def _substitute_owner(code: OwnedCode, new_owner: int) -> OwnedCode:
-    """Return code with the ACL entries that a transfer leaves. The authors of implicitly called code stay the same."""
+    """Return code with the ACL entries that a transfer leaves.
+
+    The previous owner counts as an author of whatever its tables call. The current owner of such a function proves
+    nothing, because an earlier run may have transferred it.
+    """
     if code.rows is None:
         return code
+    if code.kind in _CALLED_BY_TABLES:
+        return code._replace(rows=code.rows | {(code.role, "EXECUTE", 0)})
     rows = set()
     for grantee, privilege, grantor in code.rows:
         if grantee == code.role and code.kind not in AUTOMATIC:
@@ -295,24 +324,41 @@ def check_transfers(changes: Sequence[Change]) -> list[Problem]:
         dangerous = [group for group in change.code if group.elevates]
         if change.escalation is not None and dangerous:
             owner = f'"{change.owner.name}", which {change.escalation},'
-            hint = f"Choose a different owner, or {_suggest_remedy(dangerous[0], change.owner)} first."
+            remedy = _suggest_remedy(dangerous[0], change.owner)
+            if dangerous[0].kind in _CALLED_BY_TABLES:
+                remedy = f"review the tables that use {dangerous[0].names[0]} and change their owner manually"
+            hint = f"Choose a different owner, or {remedy} first."
             problems.append(_report_transfer(change, dangerous, owner, hint, "unsafe_owner"))
     return problems
 
 
 def find_transfer_guards(changes: Sequence[Change]) -> list[Problem]:
-    """Return a problem for each transfer whose code would expose the privileges of an ordinary new owner.
+    """Return a problem for each transfer that would expose the privileges of an ordinary new owner, or extend them.
 
     A retirement is a single decision, but ``enforce_owner`` applies to every run. Without this guard, any role with
     CREATE on the schema could have a scheduled run give its SECURITY DEFINER function to the schema's owner.
+    Conversely, the new owner can replace a function that runs as other roles, such as that of an event trigger.
     """
+    hint = "Review the code, and approve the plan with the plan option."
     problems = []
     for change in select(changes, AlterOwner):
         dangerous = [group for group in change.code if group.elevates]
         if dangerous and not change.acts_as_owner:
-            hint = "Review the code, and approve the plan with the plan option."
             problems.append(_report_transfer(change, dangerous, f'"{change.owner.name}"', hint, "unsafe_plan"))
+        if change.shared_functions:
+            problems.append(_report_shared_functions(change))
     return problems
+
+
+def _report_shared_functions(change: AlterOwner) -> Problem:
+    functions = join_names(change.shared_functions, comma="; ")
+    return Problem(
+        path=change.source,
+        role=change.owner.name,
+        message=f'"{change.owner.name}" could run code as other roles by replacing its new functions: {functions}',
+        hint="Move these functions to another schema, or approve the plan with the plan option.",
+        code="unsafe_plan",
+    )
 
 
 def _report_transfer(

@@ -27,17 +27,21 @@ def compose_transfers(changes: ByKind, _inventory: Inventory) -> list[Section]:
 
 def _compose_change(change: AlterOwner) -> Iterator[Statement]:
     owner = to_text(quote(change.owner))
-    comment = ""
-    if change.code:
-        # The comment makes the definitions part of the plan digest.
-        code = join_names([str(item) for item in change.code], comma="; ")
-        text = f"can run with the privileges of {change.owner.name}: {code} ({change.code_hash})"
-        comment = " " + to_text(make_comment(text))
+    comment = "".join(" " + to_text(make_comment(text)) for text in _describe_code(change))
     for target in change.targets:
         keyword = OWNED_KINDS[target.kind].keyword
         for item in target.objects:
             yield Statement(f"ALTER {keyword} {_format_name(target, item)} OWNER TO {owner}{comment}", (change,))
             comment = ""
+
+
+def _describe_code(change: AlterOwner) -> Iterator[str]:
+    """Yield the comments that make the transferred code part of the plan digest."""
+    if change.code:
+        code = join_names([str(item) for item in change.code], comma="; ")
+        yield f"can run with the privileges of {change.owner.name}: {code} ({change.code_hash})"
+    if change.shared_functions:
+        yield f"{change.owner.name} can replace: {'; '.join(change.shared_functions)}"
 
 
 def _format_name(target: Target, item: Object) -> str:

@@ -29,6 +29,7 @@ from ...planner.checks.guards.access_loss import AccessLossGuard
 from ...planner.checks.guards.omitted_login import find_omitted_logins
 from ...planner.checks.guards.self_protection import check_admin_authentication, check_protected_roles, find_lockout
 from ...planner.decision import Decision
+from ...planner.diff.owners import index_new_owners
 from ...planner.diff.roles.attributes import apply_role_changes
 from ...planner.projection.access import PlannedAccess
 from ...planner.projection.state import assume_privilege_changes
@@ -150,7 +151,8 @@ def _assess_losses(
         problems += check_admin_authentication(authentication, access.before.state)
 
     if any(change.lost for change in access.changes):
-        guard = AccessLossGuard(access, plan, desired, *read_role_usage(connection))
+        usage = read_role_usage(connection, index_new_owners(plan.changes))
+        guard = AccessLossGuard(access, plan, desired, *usage)
     else:
         guard = AccessLossGuard(access, plan, desired, {}, {})
     marks = guard.get_marks()

@@ -415,6 +415,13 @@ planner/checks/guards/access_loss.py:
     with: ""
     tests: tests/unit/plugins/module_utils/_engine/planner/checks/test_guards.py::test_a_declared_login_is_guarded_while_it_is_connected
 
+db/queries.py:
+  - fault: The plan runs in a subtransaction, which hides code that changed before its owner did
+    in: fetch
+    replace: "if recover:\n                connection.execute(\"RELEASE queries\")"
+    with: "if recover:\n                pass"
+    tests: tests/server/checks/test_transferred_code.py::test_savepoint_does_not_hide_code_that_changes_during_the_run
+
 planner/checks/new_owners.py:
   - fault: A retired role's function runs as a superuser for anyone with EXECUTE
     in: check_new_owners

@@ -6,10 +6,16 @@
 
 from __future__ import annotations
 
+from functools import partial
 from typing import Any
 
+import psycopg
 import pytest
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.session_settings import (
+    ADVISORY_LOCK_KEYS,
+)
 
+from tests.support import patches
 from tests.support.harness import Database
 
 ROLES = """
@@ -95,3 +101,22 @@ def test_function_can_move_with_the_tables_that_call_it(db: Database) -> None:
     db.fails(MANIFEST, "not_approved", approve=digest, check_too=False)
     db.sql("DROP INDEX late")
     assert db.reconcile(MANIFEST).changed
+
+
+@pytest.mark.parametrize("cause", ["signature", "advisory lock"])
+def test_savepoint_does_not_hide_code_that_changes_during_the_run(db: Database, cause: str) -> None:
+    """The check finds catalog rows by the transaction's ID, which the rows of a subtransaction do not have."""
+    db.sql(ROLES, "CREATE FUNCTION public.f(int) RETURNS int RETURN 1; ALTER ROLE app SUPERUSER")
+    run_as_old(db, KEY)
+    grants = list(MANIFEST["grants"])
+    if cause == "signature":
+        routine = {"type": "function", "schema": "public", "name": "f(int4)"}
+        grants.append({"role": "old", "privileges": "EXECUTE", "object": routine})
+    else:
+        db.sql("CREATE ROLE rival LOGIN CREATEROLE")
+        db.connect(user="rival").execute("SELECT pg_advisory_lock(%s, %s)", ADVISORY_LOCK_KEYS)
+    conninfo = psycopg.conninfo.make_conninfo(**db.cluster.address(db.name))
+    swap = partial(patches.run_sql_before_apply, conninfo, "ALTER FUNCTION s.key(int) SECURITY DEFINER")
+    result = db.reconcile({**MANIFEST, "grants": grants}, patch=swap, lock_timeout=1)
+    assert result.error_code == "unsafe_owner"
+    assert db.value("SELECT pg_get_userbyid(proowner) FROM pg_proc WHERE proname = 'key'") == "old"

@@ -272,7 +272,8 @@ LEFT JOIN pg_namespace AS n ON n.oid = nsp
 GROUP BY role, kind, nspname, opens, users
 """
 
-# The objects whose catalog row this transaction has updated, by changing their owner or their privileges.
+# The objects whose catalog row this transaction has updated, by changing their owner or their privileges. This
+# requires that no savepoint is open while the plan runs, because a subtransaction has an ID of its own.
 _CHANGED = """
 WITH RECURSIVE new_owners AS (
     SELECT oid FROM pg_roles WHERE rolname = ANY(%s)

@@ -96,14 +96,15 @@ def _wait_for_lock(db: Database) -> Failure | None:
     """Wait for the lock, and return the error if that times out. The transaction remains usable."""
     settings = db.settings
     restore_timeouts = compose_timeouts(settings.statement_timeout, settings.lock_wait)
+    statements = [*compose_advisory_lock(settings.lock_timeout), *restore_timeouts]
     try:
-        send(
-            db.connection, ["SAVEPOINT advisory_lock", *compose_advisory_lock(settings.lock_timeout), *restore_timeouts]
-        )
+        # As in fetch(), the plan must not run in a subtransaction.
+        send(db.connection, ["SAVEPOINT advisory_lock", *statements, "RELEASE advisory_lock"])
     except Failure as failure:
         if failure.code != "lock_timeout":
             raise
         db.connection.execute("ROLLBACK TO advisory_lock")
+        db.connection.execute("RELEASE advisory_lock")
         return failure
     return None
 

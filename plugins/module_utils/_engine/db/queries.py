@@ -64,7 +64,8 @@ def fetch(connection: Connection, queries: Sequence[Query], *, recover: bool = F
     Args:
         connection: A connection in an open transaction.
         queries: The queries, with their parameters.
-        recover: Whether to keep the transaction usable after an error, by means of a savepoint.
+        recover: Whether to keep the transaction usable after an error, by means of a savepoint. It is released either
+            way, because ``catalog/owner_code.py`` would not recognize the rows that a subtransaction writes.
 
     Raises:
         psycopg.Error: A query failed, or the connection was lost.
@@ -79,9 +80,12 @@ def fetch(connection: Connection, queries: Sequence[Query], *, recover: bool = F
                 connection.execute("SAVEPOINT queries")
             for cursor, (query, parameters) in zip(cursors, queries):
                 cursor.execute(query, parameters or None)
+            if recover:
+                connection.execute("RELEASE queries")
     except psycopg.Error:
         if recover and not connection.closed:
             connection.execute("ROLLBACK TO queries")
+            connection.execute("RELEASE queries")
         raise
     return [cursor.fetchall() for cursor in cursors]
 

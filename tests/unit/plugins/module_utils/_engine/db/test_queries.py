@@ -21,7 +21,7 @@ ENGINE = Path(queries.__file__).parents[1]
 
 def test_only_fetch_sends_queries() -> None:
     """Every other statement is either transaction control or part of the plan."""
-    harmless = re.compile(r'\.execute\("(COMMIT|(SAVEPOINT|ROLLBACK)( TO)?( \w+)?)"\)')
+    harmless = re.compile(r'\.execute\("(COMMIT|(SAVEPOINT|RELEASE|ROLLBACK)( TO)?( \w+)?)"\)')
     found = [
         f"{path.relative_to(ENGINE)}: {line.strip()}"
         for path in sorted(ENGINE.rglob("*.py"))

@@ -8,6 +8,8 @@ from __future__ import annotations
 
 from pathlib import Path
 
+import pytest
+
 from tests.support.harness import Database
 
 WEIRD = "CREATE FUNCTION {s}.\"Weird(Name)\"() RETURNS int LANGUAGE sql AS 'SELECT 1'"
@@ -53,10 +55,41 @@ def test_skipped_entries_are_grouped_by_reason(db: Database, tmp_path: Path) -> 
     db.sql("REVOKE SELECT, INSERT ON t.a FROM postgres")
     omitted = summarize_omissions(db, tmp_path)
     assert [line for line in omitted if not line.startswith("the password of ")] == [
-        "database_setting: role r1",
-        "name: schema s",
-        "owner_privileges: postgres on table t.a",
+        "settings for other databases: role r1",
+        "names that a manifest cannot express: schema s",
+        "changes to an owner's own privileges: postgres on table t.a",
     ]
     (line,) = [line for line in omitted if line.startswith("the password of ")]
     assert line.endswith(" more") and line.count("role r") == 5
     assert summarize_omissions(db, tmp_path, roles=["r2"], schemas=["t"]) != omitted
+
+
+PARTITIONS = """
+    CREATE ROLE app; CREATE ROLE bi; CREATE SCHEMA s; GRANT USAGE ON SCHEMA s TO app, bi;
+    CREATE TABLE s.events (id int) PARTITION BY LIST (id);
+    CREATE TABLE s.events_1 PARTITION OF s.events DEFAULT;
+    GRANT SELECT ON s.events, s.events_1 TO app;
+"""
+
+
+def test_omitted_partitions_are_not_mistaken_for_their_parent(db: Database, tmp_path: Path) -> None:
+    db.sql(PARTITIONS)
+    assert summarize_omissions(db, tmp_path) == [
+        "privileges on the partitions or children of these tables, which follow their parent: app on table s.events"
+    ]
+
+
+@pytest.mark.parametrize(
+    ("grants", "is_commented"),
+    [
+        ("GRANT SELECT ON s.events_1 TO bi", True),
+        ("GRANT SELECT (id) ON s.events_1 TO bi; GRANT INSERT ON s.events TO bi", True),
+        ("GRANT SELECT (id) ON s.events_1 TO bi; GRANT SELECT ON s.events TO bi", False),
+        ("GRANT SELECT ON s.events_1 TO bi WITH GRANT OPTION; GRANT SELECT ON s.events TO bi", False),
+    ],
+)
+def test_privilege_that_the_parent_lacks_has_a_comment(db: Database, grants: str, is_commented: bool) -> None:
+    db.sql(PARTITIONS, grants)
+    text = db.run_export()["yaml"]
+    assert "events_1" in text
+    assert text.count("# granted on a partition or child table, but not on its parent") == int(is_commented)

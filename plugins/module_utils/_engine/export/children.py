@@ -78,6 +78,18 @@ class ChildGrants:
         """Return whether an object is a partition or an inheritance child."""
         return group.kind == "table" and item.name in self._inheritance.index_parents(self._get_schema(group))
 
+    def bypasses_parent(self, group: ObjectGroup, item: Object, grantee: int, privileges: Collection[str]) -> bool:
+        """Return whether an object is a child, and none of these privileges is granted to the role on an ancestor."""
+        if not self.is_child(group, item):
+            return False
+        for ancestor in self._inheritance.find_ancestors(TableName(self._get_schema(group), item.name)):
+            # A privilege on the whole table covers the column.
+            for column in dict.fromkeys((None, group.column)):
+                parent = self._parent_groups.get((ancestor.oid, column))
+                if parent is not None and not parent.acl.of(grantee).keys().isdisjoint(privileges):
+                    return False
+        return True
+
     def select_managed(self, group: ObjectGroup) -> ObjectGroup:
         """Return a group with only those tables that are managed because an ancestor is in a declared schema."""
         objects = []

@@ -250,6 +250,7 @@ class GrantWriter:
                     present=present,
                     column=group.column,
                     if_exists=if_exists,
+                    bypasses_parent=present and self._context.children.bypasses_parent(group, item, grantee, names),
                 )
 
     def _is_managed(self, group: ObjectGroup) -> bool:

@@ -17,6 +17,30 @@ from .model import ExportedManifest, Omission
 #: The maximum number of schemas with a warning of their own, and of names in a summary line.
 _MAX_NAMED = 5
 
+#: For each reason, the words that precede the omissions in a summary line.
+OMISSION_LABELS = {
+    "automatic_membership": "the memberships that PostgreSQL granted automatically, in the roles created by",
+    "connection_limit": "role attributes, because a manifest cannot express the CONNECTION LIMIT of",
+    "dangling_grantee": "privileges of roles that no longer exist:",
+    "database_setting": "settings for other databases:",
+    "name": "names that a manifest cannot express:",
+    "owner_privileges": "changes to an owner's own privileges:",
+    "partition": "privileges on the partitions or children of these tables, which follow their parent:",
+    "password": "the password of",
+    "password_records": "password records:",
+    "provider": "memberships between roles that PostgreSQL or a cloud service created:",
+    "secret": "comments or settings that appear to contain a secret:",
+    "sequence_column": "privileges on the columns of sequences:",
+    "text": "comments or settings that a manifest cannot contain:",
+    "toast_table": "privileges on TOAST tables:",
+    "uncovered_type": "privileges on row types, array types or multirange types:",
+    "unknown_kind": "privileges on unsupported object types:",
+    "unknown_privilege": "unsupported privileges:",
+    "unknown_setting": "settings, because one of them is unknown or hidden:",
+    "untrusted_language": "privileges on untrusted languages:",
+    "valid_until": "role attributes, because a manifest cannot express the VALID UNTIL of",
+}
+
 
 def list_warnings(exported: ExportedManifest) -> list[str]:
     """Return warnings about the schemas that were omitted entirely."""
@@ -39,8 +63,7 @@ def summarize_omissions(omissions: Sequence[Omission]) -> list[str]:
     lines = []
     for reason in sorted(by_reason):
         names = [truncate_text(_describe(omission), MAX_NAME_LENGTH) or "" for omission in by_reason[reason]]
-        # "password: role app" would suggest that the role itself was omitted.
-        label = "the password of" if reason == "password" else f"{reason}:"
+        label = OMISSION_LABELS.get(reason, f"{reason}:")
         lines.append(f"{label} {join_names(names, most=_MAX_NAMED)}")
     return lines
 

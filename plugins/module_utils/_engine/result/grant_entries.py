@@ -58,6 +58,7 @@ class _Grant(NamedTuple):
     exceptions: tuple[str, ...] = ()
     future: bool = True
     if_exists: bool = False
+    bypasses_parent: bool = False
 
 
 #: For each partial grant, either the privileges by object or the columns by privilege.
@@ -91,6 +92,7 @@ class GrantEntries:
         present: bool = True,
         column: str | None = None,
         if_exists: bool = False,
+        bypasses_parent: bool = False,
     ) -> None:
         """Add privileges of a role on one object or column.
 
@@ -104,9 +106,18 @@ class GrantEntries:
             present: False to declare them with ``state: absent``.
             column: The column, for column privileges.
             if_exists: Whether the entry must remain valid after the object is dropped.
+            bypasses_parent: Whether the object is a child table whose ancestors lack these privileges.
         """
         schemas = tuple(as_list(schema))
-        key = _Grant((role,), MANIFEST_TYPES[kind], schemas, grant_option=option, present=present, if_exists=if_exists)
+        key = _Grant(
+            (role,),
+            MANIFEST_TYPES[kind],
+            schemas,
+            grant_option=option,
+            present=present,
+            if_exists=if_exists,
+            bypasses_parent=bypasses_parent,
+        )
         if column is None:
             self._privileges_by_object[key][name or ""].update(privileges)
             return
@@ -271,7 +282,9 @@ def _make_target(grant: _Grant) -> dict[str, Any]:
 
 
 def _choose_comment(grant: _Grant, counts: Mapping[tuple[str, str], int]) -> str | None:
-    """Return a comment for an entry that revokes implied USAGE, or that names every object in its schemas."""
+    """Return a comment for an entry that bypasses a parent, revokes implied USAGE, or names every object."""
+    if grant.bypasses_parent:
+        return "granted on a partition or child table, but not on its parent"
     if not grant.present and grant.privileges == ("USAGE",) and grant.roles != (_PUBLIC,):
         return _IMPLIED_USAGE_COMMENTS.get(grant.type)
     count = len(grant.names)

@@ -417,3 +417,16 @@ def test_plan_and_skipped_changes_equal_the_strict_plan(db: Database, name: str)
     assert strict.counts["schemas"]["owner_changed"] == limited.counts["schemas"]["owner_changed"] + len(
         [each for each in skipped if each["change"] == "alter_schema_owner"]
     )
+
+
+def test_summary_says_what_is_skipped_and_for_which_roles(db: Database) -> None:
+    db.sql('CREATE ROLE a; CREATE ROLE "b, c"; CREATE ROLE g; GRANT g TO a')
+    db.sql(f'GRANT CREATE ON DATABASE {db.name} TO a, "b, c"')
+    manifest = """
+        roles: [{name: a}, {name: "b, c"}]
+        memberships: [{role: g, members: ["b, c"]}]
+    """
+    assert [line for line in db.reconcile(manifest, check=True).summary if "skipped" in line] == [
+        "  = 1 change skipped for a: undeclared memberships in groups that are not listed under roles",
+        '  = 2 changes skipped for a, "b, c": undeclared privileges outside managed schemas',
+    ]

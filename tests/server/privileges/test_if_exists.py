@@ -74,7 +74,7 @@ def test_existing_names_in_a_list_are_granted(db: Database, superuser: bool) -> 
         db.sql("ALTER SCHEMA s OWNER TO adm; ALTER TABLE s.t OWNER TO adm")
     result = db.converge(declare(["t", "new"]), **login)
     assert list_missing(result) == [("grant", "app", "s", "new")]
-    assert "  = skipped until they exist: table s.new (see skipped_changes)" in result.summary
+    assert "  = skipped until they exist: table s.new (for app)" in result.summary
     assert db.value("SELECT has_table_privilege('app', 's.t', 'SELECT') AND has_schema_privilege('app', 's', 'USAGE')")
 
 

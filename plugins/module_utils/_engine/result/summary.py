@@ -9,8 +9,10 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
+from operator import itemgetter
 from typing import Any
 
+from ..common.grouping import group_by
 from ..common.problems import Problem, escape_invisible, join_names
 from ..planner.diff.filters import OBJECT_MISSING
 from ..summary.events import WOULD_FAIL, list_findings
@@ -20,7 +22,11 @@ from ..summary.names import quote_role
 from ..summary.output import Body, Row
 from ..usage.status import NOT_SEEN, format_period, list_advice
 from .outcome import Outcome
+from .skipped_changes import REASON_LABELS
 from .state_changes import list_state_lines
+
+#: A line about skipped changes names this many roles, and counts the rest.
+_MAX_SKIPPED_ROLES = 10
 
 
 def collect_lines(outcomes: Sequence[Outcome], failures: Iterable[Problem] = ()) -> list[PlanLine]:
@@ -116,12 +122,7 @@ def _describe_remaining(result: Mapping[str, Any]) -> Iterator[str]:
     if result["counts"]["suppressed_revokes"]:
         yield _describe_backlog(result)
         yield from list_advice(entry["usage"] for entry in result["suppressed_revokes"])
-    missing = [change["object"] for change in result["skipped_changes"] if change["reason"] == OBJECT_MISSING]
-    if missing:
-        names = list(dict.fromkeys(map(_name_missing_object, missing)))
-        yield f"skipped until they exist: {join_names(names)} (see skipped_changes)"
-    if len(result["skipped_changes"]) > len(missing):
-        yield _describe_skipped_changes(result)
+    yield from _describe_skipped_changes(result)
     if result["expired"]:
         yield f"expired entries that can be removed from the manifest: {join_names(result['expired'])}"
 
@@ -158,13 +159,28 @@ def _name_missing_object(target: Mapping[str, Any]) -> str:
     return f"{target['type'].replace('_', ' ')} {name}"
 
 
-def _describe_skipped_changes(result: Mapping[str, Any]) -> str:
-    skipped = [change for change in result["skipped_changes"] if change["reason"] != OBJECT_MISSING]
-    reasons = sorted({change["reason"] for change in skipped})
-    text = f"{_format_count(len(skipped), 'change')} skipped: {', '.join(reasons)} (see skipped_changes)"
-    if result.get("truncated"):
-        return f"at least {text}"
-    return text
+def _describe_skipped_changes(result: Mapping[str, Any]) -> Iterator[str]:
+    """Yield a line for each reason. It must make sense without the result, as in the comment on a pull request."""
+    by_reason = group_by(result["skipped_changes"], itemgetter("reason"))
+    missing = by_reason.pop(OBJECT_MISSING, None)
+    if missing:
+        names = list(dict.fromkeys(_name_missing_object(change["object"]) for change in missing))
+        text = f"skipped until they exist: {join_names(names)}"
+        if roles := _name_roles(missing):
+            text += f" (for {roles})"
+        yield text
+    for reason, changes in sorted(by_reason.items()):
+        text = f"{_format_count(len(changes), 'change')} skipped"
+        if result.get("truncated"):
+            text = f"at least {text}"
+        if roles := _name_roles(changes):
+            text += f" for {roles}"
+        yield f"{text}: {REASON_LABELS.get(reason, reason)}"
+
+
+def _name_roles(changes: Iterable[Mapping[str, Any]]) -> str:
+    names = sorted({change["role"] for change in changes if change["role"]})
+    return join_names([quote_role(name) for name in names], most=_MAX_SKIPPED_ROLES)
 
 
 def _format_count(number: int, noun: str) -> str:

@@ -11,6 +11,7 @@ import pytest
 from tests.support import surplus as surplus
 from tests.support.harness import Database
 from tests.support.mode_scenario import SURPLUS, WANT
+from tests.support.state_store import AdminLogin
 
 CHANGES = {
     "create role": ("", "roles: [{name: n}]"),
@@ -132,3 +133,14 @@ def test_manifest_for_another_database_causes_a_warning(db: Database) -> None:
     assert warns()
     db.converge(manifest)
     assert not warns()  # an application that has not created its tables yet
+
+
+def test_missing_approval_lists_only_the_changes_that_need_it(db: Database, admin_login: AdminLogin) -> None:
+    options = {**admin_login(), "fingerprint_key": "a key that is long enough for it"}
+    db.converge("roles: [{name: app, login: true}]", passwords={"app": "the first password"}, **options)
+    manifest = "roles: [{name: app, login: true, connection_limit: 5}]"
+    refused = db.fails(manifest, "not_approved", plan={}, passwords={"app": "the second password"}, **options)
+    assert refused.problems[0]["message"] == (
+        f'there is no approved plan for database "{db.name}", and these changes need approval: '
+        "app: CONNECTION LIMIT will change from -1 to 5"
+    )

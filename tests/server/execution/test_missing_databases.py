@@ -151,3 +151,8 @@ def test_other_writing_modules_report_a_change(db: Database) -> None:
 def test_reading_modules_do_not_report_that_no_role_has_access(db: Database) -> None:
     assert db.access_info(check=True, login_db="fresh").error_code == "connection_failed"
     assert db.run_export(check=True, login_db="fresh").error_code == "connection_failed"
+
+
+def test_warning_says_that_no_plan_was_saved(db: Database) -> None:
+    (warning,) = db.reconcile(MANIFEST, check=True, login_db="fresh", plan={}).warnings
+    assert warning.endswith(f"{WARNING} and no plan was saved. Hint: Create the database, and run with --check again.")

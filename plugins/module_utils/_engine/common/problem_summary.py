@@ -17,10 +17,11 @@ from dataclasses import replace
 from itertools import chain, repeat
 
 from .grouping import group_by
-from .problems import INSUFFICIENT_PRIVILEGE, SUPERUSER, Problem, escape_invisible
+from .problems import INSUFFICIENT_PRIVILEGE, SUPERUSER, Problem, escape_invisible, join_names
 
 _MAX_LINES = 15
 _MAX_STATEMENTS = 8
+_MAX_CAUSES = 5
 
 _NAME = r'"(?:[^"]|"")+"(?:\."(?:[^"]|"")+")*'
 
@@ -30,28 +31,34 @@ _GRANT = re.compile(rf"(GRANT (?:[A-Z ]+ ON [A-Z ]+ )?)({_NAME})( TO {_NAME})(?:
 _ALTER_ROLE = re.compile(rf"(ALTER ROLE {_NAME})((?: [A-Z]+)+)")
 
 
-def summarize_problems(problems: Sequence[Problem], database: str = "") -> list[str]:
+def summarize_problems(problems: Sequence[Problem], database: str = "", *, is_warning: bool = False) -> list[str]:
     """Return the lines of an error message: one for a single problem, and at most about fifteen otherwise.
 
     Args:
         problems: At least one problem.
         database: The database in which the statements from the hints must run.
+        is_warning: Whether the task succeeds, and thus has no ``problems`` return value to refer to.
     """
     if len(problems) == 1:
         return [escape_invisible(problems[0].text)]
 
     statements: dict[str, list[str]] = {}
+    solved = []
     others = []
     for problem in problems:
         remedy = extract_statements(problem)
         for statement, runner in zip(remedy, chain(problem.runners, repeat(SUPERUSER))):
             statements.setdefault(runner, []).append(statement)
-        if not remedy:
+        if remedy:
+            solved.append(problem)
+        else:
             others.append(problem)
+    reference = "" if is_warning else ' (see "problems")'
     if not statements:
-        return [f"{len(problems)} problems:", *_list_problems(problems, _MAX_LINES - 2)]
+        return [f"{len(problems)} problems:", *_list_problems(problems, _MAX_LINES - 2, reference)]
 
-    lines = _describe_remedy(statements, len(problems) - len(others), database)
+    lines = _describe_remedy(statements, database, reference)
+    lines[0] = f"{_describe_causes(solved, is_warning=is_warning)}. Hint: {lines[0]}"
     declarations = format_declarations(problems)
     if declarations:
         lines.append("Also add these entries to the manifest, or the next run will undo the statements:")
@@ -59,7 +66,7 @@ def summarize_problems(problems: Sequence[Problem], database: str = "") -> list[
     if others:
         room = max(_MAX_LINES - len(lines) - 2, 2)
         lines.append(f"{_count(len(others), 'other problem')}:")
-        lines += _list_problems(others, room)
+        lines += _list_problems(others, room, reference)
     return lines
 
 
@@ -69,7 +76,15 @@ def _count(number: int, noun: str) -> str:
     return f"{number} {noun}s"
 
 
-def _describe_remedy(statements: Mapping[str, Sequence[str]], problem_count: int, database: str) -> list[str]:
+def _describe_causes(problems: Sequence[Problem], *, is_warning: bool) -> str:
+    text = f"missing privileges cause {_count(len(problems), 'problem')}"
+    if not is_warning:
+        return f'{text} (listed in "problems")'
+    messages = list(dict.fromkeys(problem.message for problem in problems))
+    return escape_invisible(f"{text}: {join_names(messages, most=_MAX_CAUSES, comma='; ')}")
+
+
+def _describe_remedy(statements: Mapping[str, Sequence[str]], database: str, reference: str) -> list[str]:
     """Return the lines that list statements, given by who can run them, under one heading for each of those."""
     location = f' in database "{database}"' if database else ""
     merged = []
@@ -80,14 +95,13 @@ def _describe_remedy(statements: Mapping[str, Sequence[str]], problem_count: int
     for runner, shown in group_by(merged[:_MAX_STATEMENTS], lambda pair: pair[0]).items():
         lines.append(escape_invisible(f"Run as {runner}{location}:"))
         lines += [f"{statement};" for _runner, statement in shown]
-    lines[0] = f'missing privileges cause {_count(problem_count, "problem")} (listed in "problems"). Hint: {lines[0]}'
     omitted = len(merged) - _MAX_STATEMENTS
     if omitted > 0:
-        lines.append(f'and {_count(omitted, "more statement")} (see the hints in "problems")')
+        lines.append(f"and {_count(omitted, 'more statement')}{reference}")
     return lines
 
 
-def _list_problems(problems: Sequence[Problem], limit: int) -> list[str]:
+def _list_problems(problems: Sequence[Problem], limit: int, reference: str) -> list[str]:
     """Return a line for each of at most ``limit`` problems, and one that counts the rest. No hint is repeated."""
     shown = problems
     if len(problems) > limit:
@@ -104,7 +118,7 @@ def _list_problems(problems: Sequence[Problem], limit: int) -> list[str]:
         lines.append(escape_invisible(problem.text))
     omitted = len(problems) - len(shown)
     if omitted:
-        lines.append(f'and {omitted} more (see "problems")')
+        lines.append(f"and {omitted} more{reference}")
     return lines
 
 

@@ -102,7 +102,10 @@ class DatabaseRun:
                 raise
         check_cluster(missing.server["system_identifier"], self.options.guards.expected_system_identifier)
         task.journal.redactor.allow(lambda: [missing.name, *map(str, missing.server.values())])
-        task.journal.warn(f'{missing.address}: database "{missing.name}" does not exist, so nothing was evaluated')
+        warning = f'database "{missing.name}" does not exist, so nothing was evaluated'
+        if task.params.get("plan") is not None:
+            warning += " and no plan was saved. Hint: Create the database, and run with --check again."
+        task.journal.warn(f"{missing.address}: {warning}")
         self.result = missing.describe(task.params["state_db"], diff=task.request.diff)
         self._is_missing = True
         raise DatabaseSkipped

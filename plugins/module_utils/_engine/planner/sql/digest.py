@@ -12,7 +12,7 @@ import hashlib
 import json
 from collections.abc import Iterable, Iterator, Sequence
 
-from ...model.changes import Grant, PrivilegeChange, Revoke, SetPassword
+from ...model.changes import Change, Grant, PrivilegeChange, Revoke, SetPassword
 from ...model.options import PolicyOptions
 from ...model.snapshot import Server
 from ...model.state_changes import StateChange
@@ -94,7 +94,12 @@ def list_schema_wide_changes(statements: Iterable[Statement]) -> Iterator[Privil
                 yield change
 
 
+def needs_approval(change: Change) -> bool:
+    """Return False for setting a password, and True for any other change, including the removal of a password."""
+    return not isinstance(change, SetPassword) or change.clear
+
+
 def _only_sets_passwords(statement: Statement) -> bool:
     if not statement.changes:
         return False
-    return all(isinstance(change, SetPassword) and not change.clear for change in statement.changes)
+    return not any(map(needs_approval, statement.changes))

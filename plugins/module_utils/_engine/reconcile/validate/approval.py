@@ -10,13 +10,14 @@ from __future__ import annotations
 
 import json
 from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import replace
 from typing import Any
 
 from ...common.grouping import select
 from ...common.problems import Problem, escape_invisible, join_names
 from ...model.options import Options, PolicyOptions
 from ...model.state_changes import CreateStore, SetFingerprint, StateChange
-from ...planner.sql.digest import compute_digest, list_state_to_approve, list_to_approve
+from ...planner.sql.digest import compute_digest, list_state_to_approve, list_to_approve, needs_approval
 from ...result.outcome import Outcome
 from ...result.summary import collect_lines
 from ...summary.lines import Action
@@ -41,8 +42,7 @@ def check_approval(outcome: Outcome, options: Options) -> list[Problem]:
     if not (content["sql"] or content["state"] or outcome.impact.digest):
         return []
     if not approved:
-        message = f'there is no approved plan for database "{outcome.server.database}"'
-        return [_make_problem(message, "Run with --check, review the plan, and run again.")]
+        return [_describe_missing_plan(outcome)]
     if _matches_any(outcome, approved, options.planning.policy):
         return []
     return [_describe_stale_plan(outcome, approved)]
@@ -85,6 +85,22 @@ def _matches_review(outcome: Outcome, approved: Sequence[Mapping[str, Any]], pol
     others = [change for change in planned if not isinstance(change, CreateStore)]
     digest = compute_digest(outcome.server, policy, outcome.sql, outcome.statements, outcome.impact.digest, others)
     return any(saved.get("reviewer") and saved.get("digest") == digest for saved in approved)
+
+
+def _describe_missing_plan(outcome: Outcome) -> Problem:
+    """List the changes that need approval, which may be unrelated to the reason for the run."""
+    changes = tuple(filter(needs_approval, outcome.plan.changes))
+    state_changes = tuple(change for change in outcome.plan.state_changes if change.approval_key is not None)
+    plan = replace(outcome.plan, changes=changes, state_changes=state_changes)
+    texts = []
+    for line in collect_lines([replace(outcome, plan=plan)]):
+        if line.action is not Action.REMAIN:
+            texts.append(escape_invisible(make_item(line, applied=False)["text"]))
+
+    message = f'there is no approved plan for database "{outcome.server.database}"'
+    if texts:
+        message += f", and these changes need approval: {join_names(texts, most=_MAX_DIFFERENCES, comma='; ')}"
+    return _make_problem(message, "Run with --check, review the plan, and run again.")
 
 
 def _describe_stale_plan(outcome: Outcome, approved: Sequence[Mapping[str, Any]]) -> Problem:

@@ -169,7 +169,7 @@ def _check_directory_users(connection: Connection, outcome: Outcome, max_removal
 def _announce_findings(outcome: Outcome, overridden: Sequence[Problem], options: Options) -> Outcome:
     """Add the summary lines and warnings with which check mode predicts that an apply would fail."""
     findings = outcome.findings
-    failures = [*_summarize_missing_privileges(findings.problems, outcome.snapshot), *findings.guards]
+    failures = [*_summarize_missing_privileges(findings.problems, outcome.snapshot, options), *findings.guards]
     lines = list_findings(Action.FAILURE, WOULD_FAIL, failures)
     lines += list_findings(Action.GUARD, "Approval overrides a guard:", overridden)
 
@@ -179,12 +179,15 @@ def _announce_findings(outcome: Outcome, overridden: Sequence[Problem], options:
     return replace(outcome, findings=replace(findings, lines=tuple(lines)), warnings=tuple(warnings))
 
 
-def _summarize_missing_privileges(problems: Sequence[Problem], snapshot: Snapshot) -> list[Problem]:
+def _summarize_missing_privileges(problems: Sequence[Problem], snapshot: Snapshot, options: Options) -> list[Problem]:
     """Combine the login's missing privileges into one problem. A reviewer's read-only login gets only a count."""
     if not problems:
         return []
     login = snapshot.roles[snapshot.server.current_user]
     if login.superuser or login.createrole:
-        return [Problem(message=" ".join(summarize_problems(problems, snapshot.server.database)))]
+        lines = summarize_problems(problems, snapshot.server.database, is_warning=True)
+        if options.guards.requires_approval:
+            lines.append("(Afterward, check again, because new privileges can make the saved plan stale.)")
+        return [Problem(message=" ".join(lines))]
     message = f"{login.name} lacks the privileges for {len(problems)} changes. Set plan_for to a login that has them"
     return [Problem(message=message)]

@@ -138,7 +138,10 @@ def nodes(server: Cluster) -> Iterator[dict[str, servers.Server]]:
 
 def test_new_environment(project: Project, empty: servers.Server) -> None:
     project.install_other_collections()
-    project.write("hosts.yml", {"dbservers": {"hosts": {"db1": None}}})
+    project.write("hosts.yml", {"dbservers": {"hosts": {"db1": {"ansible_become": False}}}})
+    # As with peer authentication, only the role that is named after the operating system user can log in.
+    (empty.directory / "data" / "pg_hba.conf").write_text("local all postgres trust\n", encoding="utf-8")
+    execute(empty, "SELECT pg_reload_conf()")
     project.place("new-environment.yml", {"db1": empty})
     command = ("new-environment.yml", "-i", "hosts.yml")
 
@@ -148,6 +151,7 @@ def test_new_environment(project: Project, empty: servers.Server) -> None:
 
     project.run(*command).check_shows(find_sample("skipped until"))
     assert execute(empty, "SELECT has_table_privilege('shop_app', 'sales.orders', 'INSERT')", "shop") == [True]
+    assert execute(empty, "SELECT tableowner FROM pg_tables WHERE schemaname = 'sales'", "shop") == ["shop_migrator"]
     assert project.run(*command, "--check").changed == 0
 
 

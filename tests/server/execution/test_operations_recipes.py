@@ -130,6 +130,21 @@ def test_managed_service(db: Database, project: Project) -> None:
     assert project.run("managed-service.yml", dashboard_password=PASSWORD, fingerprint_key=KEY).changed == 0
 
 
+@pytest.mark.versions(min=16)
+def test_admin_login_fixes_owners_with_the_grants_from_the_guide(db: Database) -> None:
+    create_shop(db)
+    admin = db.connect(user="access_admin")
+    admin.execute("CREATE ROLE restorer; CREATE ROLE app_owner")
+    db.sql("CREATE SCHEMA inventory AUTHORIZATION restorer; SET ROLE restorer; CREATE TABLE inventory.t (); RESET ROLE")
+    fences = read_fences("everyday-jobs.md")
+    (manifest,) = [fence.text for fence in fences if "enforce_owner" in fence.text]
+    (grants,) = [fence.text for fence in fences if "GRANT restorer" in fence.text]
+    db.fails(manifest, "insufficient_privilege", login_user="access_admin")
+    admin.execute(grants)
+    db.converge(manifest + "memberships: [{role: app_owner, members: access_admin}]", login_user="access_admin")
+    assert db.value("SELECT tableowner FROM pg_tables WHERE schemaname = 'inventory'") == "app_owner"
+
+
 class Application:
     """Opens one connection after another with its current credentials, and fails at the first error."""
 

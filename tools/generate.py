@@ -128,10 +128,10 @@ def _name_role_variable(option: str) -> str:
 
 
 def render_role_tasks() -> str:
-    """Return the role's task file. Unset variables are omitted, which in Ansible also overrides `module_defaults`."""
-    lines = ["- name: Manage access to PostgreSQL", "  pg_access.reconcile.pg_role_reconcile:"]
+    """Return the role's task file. Its options are nested, because a top-level `omit` discards `module_defaults`."""
+    lines = ["- name: Manage access to PostgreSQL", "  pg_access.reconcile.pg_role_reconcile:", "    _role_options:"]
     for option in ROLE_OPTIONS:
-        lines.append(f'    {option}: "{{{{ {_name_role_variable(option)} | default(omit) }}}}"')
+        lines.append(f'      {option}: "{{{{ {_name_role_variable(option)} | default(omit) }}}}"')
     lines.append("  register: reconcile_result")
     return _ROLE_FILE_HEADER + "\n".join(lines) + "\n"
 

@@ -108,6 +108,21 @@ def test_role_runs_the_task(db: Database, tmp_path: Path) -> None:
     assert "CREATE ROLE" in run.output.partition("debug")[2]
 
 
+@pytest.mark.versions(min=18)
+@pytest.mark.parametrize("key", ["group/pg_access.reconcile.postgresql", "pg_access.reconcile.pg_role_reconcile"])
+def test_role_uses_module_defaults_unless_its_variables_override_them(db: Database, tmp_path: Path, key: str) -> None:
+    db.create_admin()
+    task = {
+        "ansible.builtin.import_role": {"name": "pg_access.reconcile.reconcile"},
+        "module_defaults": {key: {"login_db": "another", "login_user": "adm"}},
+        "vars": {"reconcile_manifest": {"roles": [{"name": "app"}]}},
+    }
+    write_playbook(tmp_path, task, reconcile_login_db=db.name)
+    run = play(db, tmp_path, "site.yml")
+    assert (run.status, run.changed) == (0, 1), run.output
+    assert " as adm: " in run.output
+
+
 @pytest.mark.slow
 @pytest.mark.versions(min=18)
 def test_manifest_with_a_template_runs_nothing(db: Database, tmp_path: Path) -> None:

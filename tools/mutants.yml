@@ -838,6 +838,16 @@ reconcile/other_databases.py:
     tests: tests/server/retirement/test_retirements_in_all_databases.py::test_connection_to_another_server_is_refused
 
 store/trust.py:
+  - fault: A hint lets a reviewer read the password fingerprints
+    in: _compose_reviewer_grants
+    replace: 'GRANT SELECT ({columns})'
+    with: GRANT SELECT
+    tests: tests/server/execution/test_reviewer_plans.py::test_reviewer_cannot_read_fingerprints
+  - fault: The admin login can run code as a reviewer that belongs to a predefined role
+    in: _IS_PRIVILEGED
+    replace: " OR starts_with(r.rolname, 'pg_')"
+    with: ''
+    tests: tests/server/execution/test_reviewer_plans.py::test_privileged_reviewer_does_not_trust_the_store_of_the_admin_login
   - fault: A schema that is renamed away during the trust check is accepted
     in: _check_schema
     replace: if not owners
@@ -1091,12 +1101,17 @@ tasks/arguments.py:
 reconcile/validate/approval.py:
   - fault: A plan that did not announce the state store approves its creation
     in: _matches_review
-    replace: 'saved.get("reviewer") and '
+    replace: 'saved.get("may_create_store") == store.database and '
     with: ''
     tests: tests/server/execution/test_reviewer_plans.py::test_apply_adds_passwords_and_the_store_that_the_review_announced
+  - fault: A reviewer's plan approves a state store in another database than it announced
+    in: _matches_review
+    replace: ' == store.database'
+    with: ''
+    tests: tests/server/execution/test_reviewer_plans.py::test_review_approves_the_store_only_in_the_announced_database
   - fault: A reviewer's plan approves a state store that a publication includes
     in: _matches_review
-    replace: 'outcome.records.status.publications or '
+    replace: 'store.publications or '
     with: ''
     tests: tests/server/execution/test_reviewer_plans.py::test_review_does_not_approve_a_published_store
   - fault: A plan other than the approved one is applied

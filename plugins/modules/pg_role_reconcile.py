@@ -91,8 +91,9 @@ options:
     description:
       - The admin login that will apply the plan. In check mode, a login with only C(CONNECT) and read access to the state
         store then gets the same plan and digest as that role. By default, the plan is for O(login_user).
-      - O(session_role) then refers to the admin login, and the reviewer does not switch to it. A reviewer that cannot act
-        with C(SUPERUSER) or C(CREATEROLE) also trusts the admin login to own the state store.
+      - O(session_role) then refers to the admin login, and the reviewer does not switch to it. The reviewer also trusts
+        the admin login to own the state store, unless it can act as a predefined role or with C(SUPERUSER), C(CREATEROLE),
+        C(REPLICATION) or C(BYPASSRLS).
       - An apply or a trial apply fails if it connects as any other role.
     type: str
   output_dir:

@@ -9,14 +9,15 @@ from __future__ import annotations
 from typing import Any
 
 from tests.support.harness import Database, Result
+from tests.support.playbooks import read_fences
 
 REVIEWER = "access_reader"
 
 
 def grant_store_access(db: Database) -> None:
-    """Let the reviewer read the state store, which must exist."""
-    db.state.execute(f"GRANT USAGE ON SCHEMA role_reconcile TO {REVIEWER}")
-    db.state.execute(f"GRANT SELECT ON ALL TABLES IN SCHEMA role_reconcile TO {REVIEWER}")
+    """Let the reviewer read the state store, which must exist, with the statements from the guide."""
+    (statements,) = [fence.text for fence in read_fences("state-store.md") if f"TO {REVIEWER};" in fence.text]
+    db.state.execute(statements)
 
 
 def assert_same_plan(reviewed: Result, own: Result) -> None:

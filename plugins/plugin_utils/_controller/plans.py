@@ -82,6 +82,8 @@ def _make_plan(database: str, result: Mapping[str, Any], task: str) -> Plan:
     }
     if "reviewer" in result["server"]:
         plan["reviewer"] = result["server"]["reviewer"]
+        if not result["state_store"]["exists"]:
+            plan["may_create_store"] = result["state_store"]["database"]
     if result.get("truncated"):
         plan["omitted"] = list(_DETAILS)
         return plan

@@ -20,6 +20,7 @@ from markdown_it import MarkdownIt
 
 from tests.support.harness import Database
 from tests.support.playbooks import Played, adapt_to_database, play, read_fences
+from tests.support.reviews import grant_store_access
 from tests.support.state_store import EXPIRED_ONLY, SOON, AdminLogin, is_alive, pass_expiries, wait_until
 
 FENCES = read_fences("deployment.md")
@@ -119,6 +120,14 @@ def test_pull_request_fails_with_a_comment(db: Database, project: Project, fault
         project.write("pull-request.yml", FILES["pull-request.yml"])
     project.run("pull-request.yml", succeeds=False)
     assert words in project.read_comment()[title]
+
+
+def test_pull_request_cannot_bring_its_own_approval(db: Database, project: Project) -> None:
+    create_shop(db)
+    smuggled = {"database": db.name, "digest": "sha256:another plan"}
+    project.write("shop.plan", json.dumps({"localhost": {db.name: smuggled}}))
+    project.run("pull-request.yml")
+    assert "another plan" not in (project.directory / "shop.plan").read_text(encoding="utf-8")
 
 
 def test_managed_service(db: Database, project: Project) -> None:
@@ -282,4 +291,12 @@ def test_audit_fails_the_playbook(audited: Database, project: Project, fault: st
         project.write("audit.yml", FILES["audit.yml"])  # Its database does not exist.
     else:
         audited.sql(fault)
+    assert "evaluated_to: false" in project.run("audit.yml", succeeds=False).output
+
+
+def test_audit_fails_while_expired_access_remains(audited: Database, project: Project) -> None:
+    target = {"type": "table", "schema": "sales", "name": "cards"}
+    audited.converge({"grants": [{"role": "dashboard", "privileges": "SELECT", "object": target, "until": SOON}]})
+    grant_store_access(audited)
+    pass_expiries(audited)
     assert "evaluated_to: false" in project.run("audit.yml", succeeds=False).output

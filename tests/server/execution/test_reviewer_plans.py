@@ -9,7 +9,9 @@ from __future__ import annotations
 from pathlib import Path
 from typing import Any
 
+import psycopg
 import pytest
+from ansible_collections.pg_access.reconcile.plugins.plugin_utils._controller.plans import make_plans
 
 from tests.support.harness import Database, Result
 from tests.support.other_databases import Others
@@ -17,6 +19,8 @@ from tests.support.reviews import REVIEWER, assert_same_plan, grant_store_access
 from tests.support.state_store import SOON, AdminLogin, create_shop, declare, has, pass_expiries
 
 KEY = "a key that is long enough for it"
+SECRETS: dict[str, Any] = {"passwords": {"app": "a long password"}, "fingerprint_key": KEY}
+APP = "roles: [{name: app, login: true}]"
 
 READ_EVERYTHING = """
     roles: [{name: bi, login: true}]
@@ -40,7 +44,7 @@ def review(db: Database, manifest: Any, admin: dict[str, Any], **options: Any) -
 
 
 def approval(reviewed: Result) -> dict[str, Any]:
-    return {reviewed.server["database"]: {"digest": reviewed.plan_digest, "reviewer": reviewed.server["reviewer"]}}
+    return {plan["database"]: plan for plan in make_plans(reviewed)}
 
 
 def review_and_apply(db: Database, manifest: Any, admin: dict[str, Any]) -> list[str]:
@@ -125,12 +129,11 @@ def test_digest_does_not_depend_on_access_to_pg_hba_conf(db: Database) -> None:
 def test_apply_adds_passwords_and_the_store_that_the_review_announced(db: Database, admin_login: AdminLogin) -> None:
     admin = admin_login()
     manifest = "roles: [{name: app, login: true}]"
-    secrets: dict[str, Any] = {"passwords": {"app": "a long password"}, "fingerprint_key": KEY}
     reviewed = review(db, manifest, admin)
     assert "and create the state store in database postgres" in reviewed.summary[-2]
     # Any other saved plan does not announce the store.
-    db.fails(manifest, "not_approved", approve=reviewed.plan_digest, **admin, **secrets)
-    assert not db.reconcile(manifest, plan=approval(reviewed), **admin, **secrets).failed
+    db.fails(manifest, "not_approved", approve=reviewed.plan_digest, **admin, **SECRETS)
+    assert not db.reconcile(manifest, plan=approval(reviewed), **admin, **SECRETS).failed
     assert db.logs_in("app", "a long password")
 
     # The fingerprint decides whether the password is removed with LOGIN.
@@ -142,8 +145,89 @@ def test_review_does_not_approve_a_published_store(db: Database) -> None:
     manifest = "roles: [{name: app, login: true}]"
     db.sql("SET client_min_messages = error; CREATE PUBLICATION everything FOR ALL TABLES")
     plan = approval(review(db, manifest, {}, state_db=db.name))
-    secrets: dict[str, Any] = {"passwords": {"app": "a long password"}, "fingerprint_key": KEY}
-    db.fails(manifest, "not_approved", plan=plan, state_db=db.name, **secrets)
+    db.fails(manifest, "not_approved", plan=plan, state_db=db.name, **SECRETS)
+
+
+def test_review_approves_the_store_only_in_the_announced_database(db: Database) -> None:
+    plan = approval(review(db, APP, {}))
+    db.fails(APP, "not_approved", plan=plan, state_db=db.name, **SECRETS)
+
+
+def test_review_of_an_existing_store_does_not_approve_a_new_one(db: Database) -> None:
+    db.converge(APP, **SECRETS)
+    grant_store_access(db)
+    manifest = APP.replace("login: true", "login: true, connection_limit: 5")
+    plan = approval(review(db, manifest, {}))
+    db.state.execute("DROP SCHEMA role_reconcile CASCADE")
+    db.fails(manifest, "not_approved", plan=plan, update_password="always", **SECRETS)
+
+
+def test_review_warns_that_the_announced_store_would_break_dumps(db: Database) -> None:
+    db.sql("CREATE TABLE orders ()")
+    assert review(db, APP, {}).warnings == []
+    (warning,) = review(db, APP, {}, state_db=db.name).warnings
+    assert "the state store may be created" in warning and "pg_dump will fail" in warning
+
+
+@pytest.mark.parametrize("source", ["guide", "hint"])
+def test_reviewer_cannot_read_fingerprints(db: Database, admin_login: AdminLogin, source: str) -> None:
+    admin = admin_login()
+    db.converge(APP, **admin, **SECRETS)
+    if source == "guide":
+        grant_store_access(db)
+    else:
+        denied = db.reconcile(APP, check=True, login_user=REVIEWER, plan_for=admin.get("login_user", "postgres"))
+        db.state.execute(denied.state_store["problem"].partition("run: ")[2])
+
+    with pytest.raises(psycopg.errors.InsufficientPrivilege):
+        db.connect(REVIEWER, dbname="postgres").execute("SELECT fingerprint FROM role_reconcile.password_fingerprint")
+    reviewed = review(db, "roles: [{name: app}]", admin)
+    assert 'ALTER ROLE "app" PASSWORD NULL' in reviewed.sql
+    assert reviewed.warnings == db.reconcile("roles: [{name: app}]", check=True, **admin).warnings
+    assert review(db, APP, admin, **SECRETS).warnings == []
+
+
+def test_reviewer_without_the_list_of_passwords_is_told_which_columns_to_grant(db: Database) -> None:
+    db.converge(APP, **SECRETS)
+    grant_store_access(db)
+    db.state.execute(f"REVOKE ALL ON role_reconcile.password_fingerprint FROM {REVIEWER}")
+    (warning,) = db.reconcile(APP, check=True, login_user=REVIEWER, plan_for="postgres").warnings
+    assert "may omit the removal of passwords" in warning
+    db.state.execute(warning.partition("run: ")[2])
+    assert review(db, APP, {}).warnings == []
+    readable = "SELECT has_column_privilege(%s, 'role_reconcile.password_fingerprint', 'fingerprint', 'SELECT')"
+    assert db.state.execute(readable, [REVIEWER]).fetchone() == (False,)
+
+
+def test_reviewer_is_warned_if_it_cannot_connect_to_the_store(db: Database) -> None:
+    db.state.execute("REVOKE CONNECT ON DATABASE postgres FROM PUBLIC")
+    try:
+        reviewed = db.reconcile(APP, check=True, login_user=REVIEWER, plan_for="postgres")
+    finally:
+        db.state.execute("GRANT CONNECT ON DATABASE postgres TO PUBLIC")
+    assert "temporary access were not evaluated" in " ".join(reviewed.warnings)
+
+
+def test_parameters_that_only_superusers_can_see_exist_for_the_reviewer(db: Database) -> None:
+    target = {"type": "parameter", "name": ["session_preload_libraries", "data_directory"]}
+    manifest = {"roles": [{"name": "r"}], "grants": [{"role": "r", "privileges": "ALTER SYSTEM", "object": target}]}
+    assert "session_preload_libraries" in str(review_and_apply(db, manifest, {}))
+
+
+@pytest.mark.parametrize(
+    "manifest", ["roles: [{name: ann, login: true, member_of: [staff, other]}]", "retirements: [{role: staff}]"]
+)
+def test_reviewer_is_warned_whenever_the_admin_login_sees_pg_hba_conf(db: Database, manifest: str) -> None:
+    db.sql("CREATE ROLE staff; CREATE ROLE other; CREATE ROLE ann LOGIN IN ROLE staff")
+    db.create_admin("staff", "other", "ann")
+
+    def is_warned() -> bool:
+        reviewed = db.reconcile(manifest, check=True, login_user=REVIEWER, plan_for="adm")
+        return "cannot read pg_hba.conf" in " ".join(reviewed.warnings)
+
+    assert not is_warned()
+    db.sql("GRANT SELECT ON pg_hba_file_rules TO adm; GRANT EXECUTE ON FUNCTION pg_hba_file_rules() TO adm")
+    assert is_warned()
 
 
 def test_reviewer_with_passwords_needs_no_fingerprint_key(db: Database) -> None:
@@ -166,10 +250,16 @@ def test_expiries_are_planned_from_the_store(db: Database, admin_login: AdminLog
     assert not has(db, "privilege")
 
 
-def test_privileged_reviewer_does_not_trust_the_store_of_the_admin_login(db: Database) -> None:
+@pytest.mark.parametrize(
+    "privileges", ["SUPERUSER", "CREATEROLE", "REPLICATION", "BYPASSRLS", "IN ROLE pg_execute_server_program"]
+)
+def test_privileged_reviewer_does_not_trust_the_store_of_the_admin_login(db: Database, privileges: str) -> None:
     admin = create_shop(db, db.create_admin)
     db.converge(declare("privilege", SOON), **admin)
-    assert db.reconcile(declare("privilege", SOON), check=True, plan_for="adm").error_code == "state_store_unusable"
+    grant_store_access(db)
+    db.sql(f"CREATE ROLE powerful {privileges}; GRANT powerful TO {REVIEWER}")
+    reviewed = db.reconcile(declare("privilege", SOON), check=True, login_user=REVIEWER, plan_for="adm")
+    assert reviewed.error_code == "state_store_unusable"
 
 
 def test_only_the_named_role_runs_the_plan(db: Database) -> None:
@@ -197,7 +287,6 @@ def test_several_databases_are_reviewed_and_applied(db: Database, others: Others
     plan: dict[str, Any] = {}
     for result in reviewed.databases.values():
         plan.update(approval(Result(result)))
-    secrets: dict[str, Any] = {"passwords": {"app": "a long password"}, "fingerprint_key": KEY}
-    applied = db.reconcile(manifest, plan=plan, **admin, **options, **secrets)
+    applied = db.reconcile(manifest, plan=plan, **admin, **options, **SECRETS)
     assert not applied.failed, applied
     assert [statement for statement in applied.sql if "PASSWORD" not in statement] == reviewed.sql

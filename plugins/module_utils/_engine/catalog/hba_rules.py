@@ -23,6 +23,12 @@ _READABLE = """
 SELECT has_table_privilege('pg_hba_file_rules', 'SELECT') AND has_function_privilege('pg_hba_file_rules()', 'EXECUTE')
 """
 
+_READABLE_BY_ROLE = """
+SELECT has_table_privilege(role, 'pg_hba_file_rules', 'SELECT')
+   AND has_function_privilege(role, 'pg_hba_file_rules()', 'EXECUTE')
+FROM CAST(%s AS oid) AS role
+"""
+
 _RULES = """
 SELECT type, database, user_name, address, netmask, auth_method, options FROM pg_hba_file_rules
 WHERE error IS NULL AND database <> '{replication}' ORDER BY %s
@@ -55,6 +61,12 @@ class AuthenticationChange(NamedTuple):
 
     joined: bool
     groups: tuple[str, ...]
+
+
+def are_hba_rules_hidden(connection: Connection, role: int) -> bool:
+    """Return whether another role can read pg_hba.conf although the connected one cannot."""
+    own, other = fetch(connection, [(_READABLE, ()), (_READABLE_BY_ROLE, (role,))])
+    return bool(other[0][0] and not own[0][0])
 
 
 def read_hba_rules(connection: Connection) -> list[HbaRule] | None:

@@ -165,12 +165,16 @@ WHERE {condition}
 
 # A parameter has a row only while some role has a privilege on it, and is owned by the bootstrap superuser (acldefault
 # in acl.c). A custom parameter, whose name contains a dot, exists as soon as a statement names it.
+# pg_settings hides some parameters from ordinary roles. pg_settings_get_flags() does not, but it also accepts former
+# names (map_old_guc_names in guc.c).
 _PARAMETERS = """
 SELECT 'parameter', coalesce(p.oid::int8, -n.position), n.name, 10::int8, p.paracl IS NOT NULL, {exploded}, false
 FROM unnest(%s::text[]) WITH ORDINALITY AS n(name, position)
 LEFT JOIN pg_parameter_acl AS p ON p.parname = n.name
 WHERE p.oid IS NOT NULL OR n.name LIKE '%%.%%'
    OR EXISTS (SELECT FROM pg_settings AS s WHERE lower(s.name) = n.name)
+   OR 'NO_SHOW_ALL' <> ALL (pg_settings_get_flags(n.name))
+      AND n.name NOT IN ('sort_mem', 'vacuum_mem', 'ssl_ecdh_curve')
 """.format(exploded=EXPLODED.format(acl="coalesce(p.paracl, acldefault('p', 10))"))
 
 _ALL_PARAMETERS = """

@@ -164,7 +164,8 @@ class StoreStatus:
         reachable: Whether that database accepted the connection.
         exists: Whether the state tables exist.
         read_problem: Why the store must not or cannot be read.
-        fingerprint_problem: Why the password fingerprints cannot be read.
+        password_record_problem: Why the login cannot tell which roles have a password fingerprint.
+        fingerprint_problem: Why the values of the fingerprints cannot be read.
         write_problem: Why the store cannot be created or written to.
         owners: The owners of the schema and its objects.
         trusted: The roles that may own them.
@@ -176,6 +177,7 @@ class StoreStatus:
     reachable: bool = True
     exists: bool = False
     read_problem: Problem | None = None
+    password_record_problem: Problem | None = None
     fingerprint_problem: Problem | None = None
     write_problem: Problem | None = None
     owners: frozenset[str] = frozenset()
@@ -194,7 +196,8 @@ class Records:
         overdue_databases: Other databases in which recorded privileges have expired.
         temporary_access: Open rows and those closed within the last hour, oldest first.
         directory_users: The directory users whose login and group still exist.
-        fingerprints: By role name. None means that the collection set the password, but its value is uncertain.
+        fingerprints: By role name. None means that the collection set the password, but its value is uncertain
+            or not readable.
         orphaned_fingerprints: The recorded name of each role that no longer exists, by its recorded OID.
     """
 

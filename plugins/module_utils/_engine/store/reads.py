@@ -140,6 +140,19 @@ FROM {_table("password_fingerprint")}
 ORDER BY r.role
 """
 
+# The same rows without their values. This reads only PASSWORD_RECORD_COLUMNS, and no system column.
+_PASSWORD_RECORDS = f"""
+SELECT u.rolname, r.role_oid::int8, r.role, {_IN_FLIGHT}, NULL::bytea
+FROM (
+    SELECT role, role_oid, transaction_id,
+           nullif(system_identifier, '') = nullif(%s, '')
+               AND table_oid = '{STORE_SCHEMA}.password_fingerprint'::regclass AS local
+    FROM {STORE_SCHEMA}.password_fingerprint
+) AS r
+{_join_role("u", "role")}
+ORDER BY r.role
+"""
+
 _ROLES = "SELECT rolname, oid::int8 FROM pg_roles"
 
 _USAGE = f"""
@@ -303,6 +316,8 @@ def read_records(
     ]
     if status.fingerprint_problem is None:
         queries.append((_FINGERPRINTS, (cluster,)))
+    elif status.password_record_problem is None:
+        queries.append((_PASSWORD_RECORDS, (cluster,)))
     expiries, overdue, temporary, users, roles, *optional = fetch(connection, queries)
 
     builder = _RecordBuilder(identity, roles, role_names)

@@ -126,6 +126,9 @@ TABLES = {
     ),
 }
 
+#: The columns of ``password_fingerprint`` that say which roles have a record. A reviewer must not read any others.
+PASSWORD_RECORD_COLUMNS = tuple(TABLES[FINGERPRINT_TABLE].required)
+
 TRIGGER_FUNCTION = f"{STORE_SCHEMA}.require_grant()"
 
 # Members of pg_write_all_data bypass ACLs. Row security would stop them too, but it makes pg_dump fail for members of

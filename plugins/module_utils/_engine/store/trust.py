@@ -24,12 +24,22 @@ from ..db.queries import fetch
 from ..db.settings import AdminLogin
 from ..model.quoting import compose, to_text
 from ..model.records import StoreStatus
-from .schema import FINGERPRINT_TABLE, TABLES, TRIGGER_SOURCE, VERSION, VERSION_TABLE
+from .schema import FINGERPRINT_TABLE, PASSWORD_RECORD_COLUMNS, TABLES, TRIGGER_SOURCE, VERSION, VERSION_TABLE
 
 #: The error code for a store that is unreachable, untrusted or of another version.
 UNUSABLE = "state_store_unusable"
 
+_REVIEWABLE_TABLES = [name for name in TABLES if name != FINGERPRINT_TABLE]
+
 _SCHEMA_OID = f"(SELECT oid FROM pg_namespace WHERE nspname = '{STORE_SCHEMA}')"
+
+# Whether the connected login can act with a special attribute or as a predefined role, such as
+# pg_execute_server_program. Most of these work in a read-only transaction too.
+_IS_PRIVILEGED = """EXISTS (
+    SELECT FROM pg_roles AS r
+    WHERE (r.rolsuper OR r.rolcreaterole OR r.rolreplication OR r.rolbypassrls OR starts_with(r.rolname, 'pg_'))
+      AND pg_has_role(session_user, r.oid, 'MEMBER')
+)"""
 
 # The writer is the role that applies the plan. A reviewer trusts the same owners as that role, unless their code could
 # gain administrative privileges from the reviewer.
@@ -37,9 +47,7 @@ _ENVIRONMENT = f"""
 SELECT current_user::text, writer.rolname::text, reader.rolcreaterole,
        ARRAY(SELECT rolname::text FROM pg_roles
              WHERE rolsuper OR rolname IN (session_user, current_user, %s)
-                OR rolname IN (%s, writer.rolname) AND NOT EXISTS (
-                    SELECT FROM pg_roles AS r
-                    WHERE (r.rolsuper OR r.rolcreaterole) AND pg_has_role(session_user, r.oid, 'MEMBER'))),
+                OR rolname IN (%s, writer.rolname) AND NOT {_IS_PRIVILEGED}),
        n.oid IS NOT NULL,
        coalesce(has_schema_privilege(writer.oid, n.oid, 'CREATE') AND has_schema_privilege(writer.oid, n.oid, 'USAGE'),
                 has_database_privilege(writer.oid, current_database(), 'CREATE')),
@@ -112,6 +120,8 @@ SELECT c.relname,
             THEN 'has missing or unexpected triggers'
        END,
        has_schema_privilege(c.relnamespace, 'USAGE') AND has_table_privilege(c.oid, 'SELECT'),
+       ARRAY(SELECT attname::text FROM pg_attribute
+             WHERE attrelid = c.oid AND attnum > 0 AND has_column_privilege(c.oid, attnum, 'SELECT')),
        has_table_privilege(writer, c.oid, 'SELECT') AND ARRAY['INSERT', 'UPDATE', 'DELETE'] <@ ARRAY(
            SELECT a.privilege_type FROM aclexplode(coalesce(c.relacl, acldefault('r', c.relowner))) AS a
            WHERE pg_has_role(writer, a.grantee, 'USAGE'))
@@ -143,6 +153,7 @@ class _Table(NamedTuple):
     columns: list[str]
     fault: str | None
     readable: bool
+    readable_columns: list[str]
     writable: bool
 
 
@@ -298,28 +309,36 @@ def _check_creation(database: str, environment: _Environment, state_owner: str |
 
 
 def _check_privileges(status: StoreStatus, environment: _Environment, tables: dict[str, _Table]) -> StoreStatus:
-    """Return the status with a problem for each privilege on the tables that the admin login lacks."""
+    """Return the status with a problem for each privilege on the tables that the login or the writer lacks."""
     database = status.database
     login = environment.login
     grant_write = f"GRANT SELECT, INSERT, UPDATE, DELETE ON ALL TABLES IN SCHEMA {STORE_SCHEMA} TO {{0}}"
-    grant = grant_write
-    if login != environment.writer:
-        grant = f"GRANT SELECT ON ALL TABLES IN SCHEMA {STORE_SCHEMA} TO {{0}}"
     if not all(table.writable for table in tables.values()):
         status = replace(status, write_problem=_report_denied(database, environment.writer, "write to", grant_write))
-    if not tables[FINGERPRINT_TABLE].readable:
-        problem = _report_denied(database, login, "read the password fingerprints in", grant)
+
+    fingerprints = tables[FINGERPRINT_TABLE]
+    if not fingerprints.readable:
+        problem = _report_denied(database, login, "read the password fingerprints in", grant_write)
         status = replace(status, fingerprint_problem=problem)
 
-    reviewable = [name for name in TABLES if name != FINGERPRINT_TABLE]
-    if all(tables[name].readable for name in reviewable):
+    # A login without CREATEROLE is assumed to be a reviewer, even without plan_for.
+    is_reviewer = login != environment.writer or not environment.createrole
+    grant = _compose_reviewer_grants() if is_reviewer else grant_write
+    if not set(PASSWORD_RECORD_COLUMNS).issubset(fingerprints.readable_columns):
+        problem = _report_denied(database, login, "list the password records in", grant)
+        status = replace(status, password_record_problem=problem)
+
+    if all(tables[name].readable for name in _REVIEWABLE_TABLES):
         return status
-    # A login without CREATEROLE is assumed to be a reviewer, who needs the fingerprints only with plan_for.
-    if login == environment.writer and not environment.createrole:
-        qualified = ", ".join(f"{STORE_SCHEMA}.{name}" for name in reviewable)
-        grant = f"GRANT SELECT ON {qualified} TO {{0}}"
     statements = f"GRANT USAGE ON SCHEMA {STORE_SCHEMA} TO {{0}}; {grant}"
     return replace(status, read_problem=_report_denied(database, login, "read", statements))
+
+
+def _compose_reviewer_grants() -> str:
+    """Return a template for the statements that let a role read everything except the values of fingerprints."""
+    tables = ", ".join(f"{STORE_SCHEMA}.{name}" for name in _REVIEWABLE_TABLES)
+    columns = ", ".join(PASSWORD_RECORD_COLUMNS)
+    return f"GRANT SELECT ON {tables} TO {{0}}; GRANT SELECT ({columns}) ON {STORE_SCHEMA}.{FINGERPRINT_TABLE} TO {{0}}"
 
 
 def _report_denied(database: str, login: str, action: str, statement: str) -> Problem:

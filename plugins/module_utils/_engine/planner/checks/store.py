@@ -45,6 +45,7 @@ def check_store_use(
     """
     plan = decision.plan
     problems = _check_retirements(plan, status)
+    is_review = decision.after.server.reviewer is not None
     warnings = []
     if not keyed:
         warnings += _warn_about_stale_fingerprints(plan, status)
@@ -55,16 +56,18 @@ def check_store_use(
         if needed or (is_locked and select(plan.changes, SetPassword)):
             problems.append(status.read_problem)
         if not (needed and fails_on_problems):
-            warnings += warn_about_unreadable_store(status, needed=needed)
+            # The admin login may be able to read records that change the plan.
+            warnings += warn_about_unreadable_store(status, needed=needed or is_review)
     else:
         exists = status.exists or bool(select(assumed, CreateStore))
         if not exists and _needs_creation(decision, mode):
             creation = CreateStore(status.database, status.publications)
             plan = replace(plan, state_changes=(creation, *plan.state_changes))
-            warnings += _warn_about_dumps(status)
-        if status.fingerprint_problem is not None and decision.after.server.reviewer is not None:
-            warnings.append(f"the plan may omit the removal of passwords: {status.fingerprint_problem.text}")
-        if status.fingerprint_problem is not None and keyed and get_declared_passwords(decision.desired):
+            warnings += _warn_about_dumps(status, "is created")
+        elif is_review:
+            warnings += _warn_reviewer(status)
+        compares_fingerprints = keyed and not is_review and bool(get_declared_passwords(decision.desired))
+        if status.fingerprint_problem is not None and compares_fingerprints:
             problems.append(status.fingerprint_problem)
         # Expired access is revoked even if that cannot be recorded. The task then fails afterward.
         elif status.write_problem is not None and plan.state_changes and mode != EXPIRY_MODE:
@@ -92,7 +95,7 @@ def warn_about_unreadable_store(status: StoreStatus, *, needed: bool) -> list[st
 
 def _warn_about_stale_fingerprints(plan: Plan, status: StoreStatus) -> list[str]:
     """Warn if a run without a key changes passwords whose fingerprints it cannot delete."""
-    is_inaccessible = status.read_problem is not None or status.fingerprint_problem is not None
+    is_inaccessible = status.read_problem is not None or status.password_record_problem is not None
     if not status.exists or not is_inaccessible:
         return []
     names = [change.role.name for change in select(plan.changes, SetPassword) if not change.created]
@@ -101,11 +104,20 @@ def _warn_about_stale_fingerprints(plan: Plan, status: StoreStatus) -> list[str]
     return [f"runs that compare fingerprints will not notice the password change for {join_names(names)}"]
 
 
-def _warn_about_dumps(status: StoreStatus) -> list[str]:
+def _warn_reviewer(status: StoreStatus) -> list[str]:
+    """Warn about the effects of passwords that a reviewer's plan cannot show."""
+    if not status.exists:
+        return _warn_about_dumps(status, "may be created")
+    if status.password_record_problem is None:
+        return []
+    return [f"the plan may omit the removal of passwords: {status.password_record_problem.text}"]
+
+
+def _warn_about_dumps(status: StoreStatus, verb: str) -> list[str]:
     if not status.shares_database:
         return []
     return [
-        f'the state store is created in database "{status.database}", which has application tables: pg_dump will fail '
+        f'the state store {verb} in database "{status.database}", which has application tables: pg_dump will fail '
         f"for roles that cannot read it, unless they pass --exclude-schema={STORE_SCHEMA}"
     ]
 

@@ -77,14 +77,16 @@ def _matches_review(outcome: Outcome, approved: Sequence[Mapping[str, Any]], pol
     """Return whether a reviewer's plan differs only in that it does not create the store.
 
     A reviewer has no passwords, so its summary announces that the apply may create the store for their fingerprints.
-    Any other reason to create it is in the reviewer's plan, and a publication of the store is not announced.
+    The saved plan names that database in ``may_create_store``. Any other reason to create the store is in the
+    reviewer's plan, and a publication of the store is not announced.
     """
     planned = outcome.plan.state_changes
-    if outcome.records.status.publications or not select(planned, SetFingerprint):
+    store = outcome.records.status
+    if store.publications or not select(planned, SetFingerprint):
         return False
     others = [change for change in planned if not isinstance(change, CreateStore)]
     digest = compute_digest(outcome.server, policy, outcome.sql, outcome.statements, outcome.impact.digest, others)
-    return any(saved.get("reviewer") and saved.get("digest") == digest for saved in approved)
+    return any(saved.get("may_create_store") == store.database and saved.get("digest") == digest for saved in approved)
 
 
 def _describe_missing_plan(outcome: Outcome) -> Problem:

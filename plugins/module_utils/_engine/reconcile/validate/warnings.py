@@ -8,11 +8,11 @@
 
 from __future__ import annotations
 
-from ...catalog.hba_rules import read_hba_rules
+from ...catalog.hba_rules import are_hba_rules_hidden
 from ...catalog.objects import has_user_objects
 from ...common.driver import Connection
 from ...db.commit_status import has_synchronous_standby
-from ...model.changes import AddMember, Plan, RemoveMember, select_sent_passwords
+from ...model.changes import AddMember, DropRole, Plan, RemoveMember, select_sent_passwords
 from ...model.snapshot import Snapshot
 from ...planner.checks.permissions.hints import compose
 from ...planner.diff.warnings import find_suspicious_new_schema
@@ -40,10 +40,10 @@ def warn_about_plan(connection: Connection, outcome: Outcome) -> list[str]:
 def _warn_about_hidden_rules(connection: Connection, outcome: Outcome) -> list[str]:
     """Warn if a reviewer's summary may lack lines about pg_hba.conf that the admin login's summary has."""
     server = outcome.server
-    if server.reviewer is None or not outcome.snapshot.roles[server.current_user].superuser:
+    if server.reviewer is None:
         return []
-    changes_members = any(isinstance(change, (AddMember, RemoveMember)) for change in outcome.plan.changes)
-    if not changes_members or read_hba_rules(connection) is not None:
+    changes_members = any(isinstance(change, (AddMember, RemoveMember, DropRole)) for change in outcome.plan.changes)
+    if not changes_members or not are_hba_rules_hidden(connection, server.current_user):
         return []
     return [
         f'role "{server.reviewer}" cannot read pg_hba.conf, so the plan omits how memberships affect authentication'

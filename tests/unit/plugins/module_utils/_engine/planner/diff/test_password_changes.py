@@ -439,7 +439,10 @@ def test_removing_a_password_sends_no_cleartext() -> None:
 DENIED = Problem(message="denied", code="insufficient_privilege")
 MISSING = StoreStatus("postgres")
 USABLE = replace(MISSING, exists=True)
-UNREADABLE = [replace(USABLE, read_problem=DENIED), replace(USABLE, fingerprint_problem=DENIED)]
+UNREADABLE = [
+    replace(USABLE, read_problem=DENIED),
+    replace(USABLE, password_record_problem=DENIED, fingerprint_problem=DENIED),
+]
 READ_ONLY = replace(USABLE, write_problem=DENIED)
 NEW = {"name": "new", "password": HUSH}
 

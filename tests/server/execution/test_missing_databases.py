@@ -56,6 +56,7 @@ def test_check_mode_reports_a_change_and_an_apply_fails(db: Database, patch: Any
     result = db.reconcile(MANIFEST, check=True, login_db="fresh", patch=patch, **login)
     assert (result.failed, result.changed, result.missing_databases) == (False, True, ["fresh"])
     assert (result.sql, result.plan_digest) == ([], "")
+    assert result.state_store == {"database": "postgres", "exists": False, "problem": None}
     assert [warning.partition(": ")[2] for warning in result.warnings] == [WARNING]
     assert result.summary == ["fresh: the database does not exist, so nothing was evaluated"]
     applied = db.reconcile(MANIFEST, login_db="fresh", patch=patch, **login)

@@ -58,7 +58,7 @@ class MissingDatabase:
             "server": {**self.server, "database": self.name},
             "plan_digest": "",
             "counts": count_plan(Plan()),
-            "state_store": {"database": state_db, "problem": None},
+            "state_store": {"database": state_db, "exists": False, "problem": None},
             "sql": [],
             "access_changes": [],
             "state_changes": [],

@@ -178,8 +178,12 @@ def _read_sources() -> dict[Path, str]:
 
 
 def test_error_codes() -> None:
-    source = "\n".join(_read_sources().values())
-    codes = set(re.findall(r'(?:Failure\(\s*|code=|code = |error_code", |_[A-Z]+ = )"([a-z]+(?:_[a-z]+)*)"', source))
+    sources = _read_sources()
+    source = "\n".join(sources.values())
+    codes = set(re.findall(r'(?:Failure\(\s*|code=|code = |error_code", )"([a-z]+(?:_[a-z]+)*)"', source))
+    # The constants of the usage package are statuses and reasons.
+    without_usage = "\n".join(text for path, text in sources.items() if "usage" not in path.parts)
+    codes |= set(re.findall(r'_[A-Z]+ = "([a-z]+(?:_[a-z]+)*)"', without_usage))
     codes |= set(re.findall(r'"(?=[A-Z]*\d)[0-9A-Z]{5}": "([a-z_]+)"', source))
     assert {"manifest_invalid", "unsafe_plan", "lock_timeout", "not_converged"} <= codes
     codes -= {

@@ -4,6 +4,9 @@
 
 """A Django application, which connects with libpq's environment variables."""
 
+# Django has no type annotations.
+# mypy: allow-subclassing-any
+
 from __future__ import annotations
 
 import os

@@ -120,3 +120,13 @@ def test_savepoint_does_not_hide_code_that_changes_during_the_run(db: Database, 
     result = db.reconcile({**MANIFEST, "grants": grants}, patch=swap, lock_timeout=1)
     assert result.error_code == "unsafe_owner"
     assert db.value("SELECT pg_get_userbyid(proowner) FROM pg_proc WHERE proname = 'key'") == "old"
+
+
+@pytest.mark.versions(min=17)
+def test_previous_owner_cannot_refresh_its_query_as_the_new_owner(db: Database) -> None:
+    db.sql(ROLES)
+    run_as_old(db, f"{KEY}; CREATE MATERIALIZED VIEW s.m AS SELECT s.key(1)")
+    every_table = {"role": "old", "privileges": "ALL", "object": {"type": "table", "schema": "s", "name": "*"}}
+    manifest = {**MANIFEST, "grants": [*MANIFEST["grants"], every_table]}
+    db.fails(manifest, "unsafe_plan", "materialized view s.m for old", check_too=False)
+    assert db.reconcile(manifest, approve=True).changed

@@ -256,7 +256,7 @@ def _group_by_users(
         catalog = _CATALOGS.get(code.kind, "")
         for oid, name, _body in code.objects:
             if code.rows is None:
-                names[ReassignedCode(code.kind, code.schema, (), None, False)].append(name)
+                names[_make_private_group(code, granted[catalog, oid], trusted, state)].append(name)
                 continue
             rows = code.rows - revoked.find(catalog, oid)
             if code.kind not in AUTOMATIC:
@@ -267,6 +267,19 @@ def _group_by_users(
 
     groups = sorted(names, key=lambda group: (not group.elevates, group.kind, repr(group[1:])))
     return tuple(group._replace(names=tuple(sorted(names[group]))) for group in groups)
+
+
+def _make_private_group(code: OwnedCode, granted: Iterable[Row], trusted: Set[int], state: Snapshot) -> ReassignedCode:
+    """Return the group for an object that so far only its owner can make run, given the ACL entries that the plan adds.
+
+    With MAINTAIN, a role can refresh a materialized view, which runs its query as the owner.
+    """
+    maintainers = [row for row in granted if row[1] == "MAINTAIN"]
+    if code.kind == "materialized view":
+        group = _make_group(code._replace(elevating_privileges=frozenset({"MAINTAIN"})), maintainers, trusted, state)
+        if group.users:
+            return group
+    return ReassignedCode(code.kind, code.schema, (), None, False)
 
 
 def _make_group(code: OwnedCode, rows: Iterable[Row], trusted: Set[int], state: Snapshot) -> ReassignedCode:

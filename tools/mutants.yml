@@ -1098,6 +1098,13 @@ tasks/arguments.py:
     with: not key
     tests: tests/server/passwords/test_fingerprints.py::test_short_key_is_refused_and_not_shown
 
+planner/checks/store.py:
+  - fault: A review does not warn that the admin login cannot create the state store
+    in: check_store_use
+    replace: status.write_problem is not None and is_review
+    with: 'False'
+    tests: tests/server/execution/test_reviewer_plans.py::test_review_warns_if_the_admin_login_cannot_create_the_store
+
 reconcile/validate/approval.py:
   - fault: A plan that did not announce the state store approves its creation
     in: _matches_review
@@ -1193,6 +1200,11 @@ reconcile/expire.py:
     tests: tests/server/privileges/test_partitions.py::test_child_of_another_owner_does_not_prolong_access_to_the_parent
 
 export/children.py:
+  - fault: An export does not mark a privilege on a partition that its parent lacks
+    in: ChildGrants.bypasses_parent
+    replace: return True
+    with: return False
+    tests: tests/server/export/test_export_notes.py::test_privilege_that_the_parent_lacks_has_a_comment
   - fault: An export names partitions, and fails after retention
     in: ChildGrants._compare
     replace: if group is None or

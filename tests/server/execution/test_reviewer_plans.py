@@ -290,3 +290,43 @@ def test_several_databases_are_reviewed_and_applied(db: Database, others: Others
     applied = db.reconcile(manifest, plan=plan, **admin, **options, **SECRETS)
     assert not applied.failed, applied
     assert [statement for statement in applied.sql if "PASSWORD" not in statement] == reviewed.sql
+
+
+@pytest.mark.parametrize(("owner", "named"), [("postgres", "a superuser"), ("keeper", '"keeper"')])
+def test_review_warns_if_the_admin_login_cannot_create_the_store(
+    db: Database, others: Others, owner: str, named: str
+) -> None:
+    admin = db.create_admin()
+    others("_state")
+    state_db = f"{db.name}_state"
+    db.sql(f"CREATE ROLE keeper LOGIN; ALTER DATABASE {state_db} OWNER TO {owner}")
+    manifest = "roles: [{name: app, login: true}]"
+    secrets: dict[str, Any] = {"passwords": {"app": "a long password"}, "fingerprint_key": KEY}
+    reviewed = review(db, manifest, admin, state_db=state_db)
+    options = {**admin, **secrets, "plan": approval(reviewed), "state_db": state_db}
+
+    (problem,) = db.fails(manifest, "insufficient_privilege", **options).problems
+    advice, _separator, statement = problem["hint"].partition(", run: ")
+    assert advice == f'Set state_db to a dedicated database that "adm" owns. Or, as {named} in database "{state_db}"'
+    (warning,) = reviewed.warnings
+    assert warning.endswith(
+        f"an apply with passwords and a fingerprint_key would fail: {problem['message']}. Hint: {problem['hint']}"
+    )
+
+    with db.connect(user=owner, dbname=state_db) as connection:
+        connection.execute(statement)
+    assert review(db, manifest, admin, state_db=state_db).warnings == []
+    assert not db.reconcile(manifest, **options).failed
+
+
+def test_only_the_creation_of_the_store_changes_the_digest_of_the_apply(db: Database) -> None:
+    is_equal = []
+    for limit in (1, 2):
+        manifest = {"roles": [{"name": "app", "login": True, "connection_limit": limit}]}
+        reviewed = review(db, manifest, {})
+        secrets: dict[str, Any] = {"passwords": {"app": f"long password {limit}"}, "fingerprint_key": KEY}
+        applied = db.reconcile(manifest, plan=approval(reviewed), **secrets)
+        assert applied.find_statements(".*PASSWORD")
+        is_equal.append(applied.plan_digest == reviewed.plan_digest)
+        grant_store_access(db)
+    assert is_equal == [False, True]

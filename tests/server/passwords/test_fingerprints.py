@@ -87,7 +87,7 @@ def test_another_admin_login_gets_the_missing_grants_as_a_hint(db: Database) -> 
     changed = declare_password("new")
     result = db.fails(changed, "insufficient_privilege", "GRANT", "second", **other)
     (problem,) = result.problems
-    db.state.execute(problem["hint"].removeprefix('In database "postgres", run: '))
+    db.state.execute(problem["hint"].partition('in database "postgres", run: ')[2])
     assert db.state.execute("SELECT has_schema_privilege('second', 'role_reconcile', 'CREATE')").fetchone() == (False,)
     db.converge(changed, **other)
     assert db.logs_in("r", "new")

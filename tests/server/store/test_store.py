@@ -57,7 +57,7 @@ def admin(db: Database, admin_login: AdminLogin) -> dict[str, Any]:
 
 def follow_hint(db: Database, result: Result) -> None:
     (problem,) = result.problems
-    db.state.execute(problem["hint"].removeprefix('In database "postgres", run: '))
+    db.state.execute(problem["hint"].partition('in database "postgres", run: ')[2])
 
 
 def test_store_is_created_only_by_an_approved_plan_that_needs_it(db: Database, admin: dict[str, Any]) -> None:

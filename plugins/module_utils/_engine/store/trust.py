@@ -19,7 +19,7 @@ from typing import NamedTuple
 
 from ..common.driver import Connection
 from ..common.privileges import STORE_SCHEMA
-from ..common.problems import INSUFFICIENT_PRIVILEGE, Problem, join_names
+from ..common.problems import INSUFFICIENT_PRIVILEGE, SUPERUSER, Problem, join_names
 from ..db.queries import fetch
 from ..db.settings import AdminLogin
 from ..model.quoting import compose, to_text
@@ -57,7 +57,9 @@ SELECT current_user::text, writer.rolname::text, reader.rolcreaterole,
                WHERE c.oid >= 16384 AND c.relkind IN ('r', 'p') AND c.relpersistence <> 't'
                  AND c.relnamespace IS DISTINCT FROM n.oid
                  AND NOT EXISTS (SELECT FROM pg_depend
-                                 WHERE classid = 'pg_class'::regclass AND objid = c.oid AND deptype = 'e'))
+                                 WHERE classid = 'pg_class'::regclass AND objid = c.oid AND deptype = 'e')),
+       (SELECT rolname::text FROM pg_database JOIN pg_roles AS r ON r.oid = datdba
+        WHERE datname = current_database() AND NOT rolsuper)
 FROM (SELECT {_SCHEMA_OID} AS oid) AS n
 JOIN pg_roles AS reader ON reader.rolname = current_user
 JOIN pg_roles AS writer ON writer.oid = coalesce((SELECT oid FROM pg_roles WHERE rolname = %s), reader.oid)
@@ -134,7 +136,7 @@ _SCHEMA_PUBLICATIONS = f" OR oid IN (SELECT pnpubid FROM pg_publication_namespac
 
 
 class _Environment(NamedTuple):
-    """The row of ``_ENVIRONMENT``."""
+    """The row of ``_ENVIRONMENT``. ``database_owner`` is None if that role is a superuser."""
 
     login: str
     writer: str
@@ -144,6 +146,7 @@ class _Environment(NamedTuple):
     may_create: bool
     has_plpgsql: bool
     shares_database: bool
+    database_owner: str | None
 
 
 class _Table(NamedTuple):
@@ -297,15 +300,27 @@ def _check_creation(database: str, environment: _Environment, state_owner: str |
     if state_owner and state_owner not in environment.trusted:
         message = f'role "{state_owner}" does not exist'
         return Problem(path="state_owner", message=message, hint="Correct the name.", code="object_missing")
+    runner = SUPERUSER
     if not environment.has_plpgsql:
-        statement = "CREATE EXTENSION IF NOT EXISTS plpgsql; GRANT USAGE ON LANGUAGE plpgsql TO {}"
+        statement = "CREATE EXTENSION IF NOT EXISTS plpgsql; GRANT USAGE ON LANGUAGE plpgsql TO {0}"
     elif environment.may_create:
         return None
     elif environment.has_schema:
-        statement = f"ALTER SCHEMA {STORE_SCHEMA} OWNER TO {{}}"
+        statement = f"ALTER SCHEMA {STORE_SCHEMA} OWNER TO {{0}}"
+    elif environment.database_owner is None:
+        statement = f"CREATE SCHEMA {STORE_SCHEMA} AUTHORIZATION {{0}}"
     else:
-        statement = f"CREATE SCHEMA {STORE_SCHEMA} AUTHORIZATION {{}}"
-    return _report_denied(database, environment.writer, "create", statement)
+        # To create a schema for the admin login, the database's owner would have to be able to SET ROLE to it.
+        runner = f'"{environment.database_owner}"'
+        statement = "GRANT CREATE ON DATABASE {1} TO {0}"
+
+    writer = environment.writer
+    message = f'role "{writer}" cannot create the state store in database "{database}"'
+    hint = (
+        f'Set state_db to a dedicated database that "{writer}" owns. '
+        f'Or, as {runner} in database "{database}", run: {to_text(compose(statement, writer, database))}'
+    )
+    return Problem(message=message, hint=hint, code=INSUFFICIENT_PRIVILEGE)
 
 
 def _check_privileges(status: StoreStatus, environment: _Environment, tables: dict[str, _Table]) -> StoreStatus:
@@ -343,4 +358,5 @@ def _compose_reviewer_grants() -> str:
 
 def _report_denied(database: str, login: str, action: str, statement: str) -> Problem:
     message = f'role "{login}" cannot {action} the state store in database "{database}"'
-    return Problem(message=message, hint=_suggest_statement(database, statement, login), code=INSUFFICIENT_PRIVILEGE)
+    hint = f'As the owner of the store, in database "{database}", run: {to_text(compose(statement, login))}'
+    return Problem(message=message, hint=hint, code=INSUFFICIENT_PRIVILEGE)

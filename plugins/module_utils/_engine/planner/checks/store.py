@@ -72,6 +72,9 @@ def check_store_use(
         # Expired access is revoked even if that cannot be recorded. The task then fails afterward.
         elif status.write_problem is not None and plan.state_changes and mode != EXPIRY_MODE:
             problems.append(status.write_problem)
+        elif status.write_problem is not None and is_review:
+            # A reviewer has no passwords, so its plan lacks the writes for their fingerprints.
+            warnings.append(f"an apply with passwords and a fingerprint_key would fail: {status.write_problem.text}")
 
     plan = replace(plan, warnings=(*plan.warnings, *warnings))
     return replace(decision, plan=plan, problems=(*decision.problems, *problems))

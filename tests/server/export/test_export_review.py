@@ -77,3 +77,26 @@ def test_untouched_export_applies_without_warnings(db: Database, state: str) -> 
     db.sql(APP, STATES[state])
     result = db.reconcile(db.run_export(ignore_roles=["tool_*"])["manifest"])
     assert (result.failed, result.changed, result.warnings) == (False, False, [])
+
+
+def test_export_survives_an_extension_update_that_drops_and_overloads_functions(db: Database, tmp_path: Path) -> None:
+    def add_member(signature: str) -> None:
+        db.sql(f"CREATE FUNCTION s.{signature} {BODY}; ALTER EXTENSION tcn ADD FUNCTION s.{signature}")
+
+    db.sql(APP, "CREATE EXTENSION tcn")
+    for signature in ("schedule(text)", "obsolete()", "closed()"):
+        add_member(signature)
+    db.sql("GRANT USAGE ON SCHEMA s TO r; GRANT EXECUTE ON FUNCTION s.schedule, s.obsolete TO r")
+    db.sql("REVOKE EXECUTE ON FUNCTION s.closed FROM PUBLIC")
+    manifest = db.export(tmp_path)["manifest"]
+
+    db.sql("ALTER EXTENSION tcn DROP FUNCTION s.obsolete; DROP FUNCTION s.obsolete")
+    add_member("schedule(text, text)")
+    add_member("closed(int)")
+    warnings = "\n".join(db.changes_nothing(manifest).warnings)
+    assert 'routine name "s.schedule" is not unique, so the entry applies only to schedule(text).' in warnings
+    assert 'routine name "s.closed" is not unique, so the entry applies only to closed().' in warnings
+
+    # Nothing shows any longer which of the two the entry meant.
+    db.sql("REVOKE EXECUTE ON FUNCTION s.schedule(text) FROM r")
+    db.fails(manifest, "object_missing", 'routine name "s.schedule" is not unique')

@@ -250,3 +250,14 @@ def test_row_security_assertion_covers_accessible_children_in_other_schemas(db: 
     db.sql("GRANT pg_read_all_data TO bi")
     (warning,) = db.reconcile("assertions: [{tables_have: row_security, object: {schema: s}}]").warnings
     assert CHUNKS[1] in warning
+
+
+def test_export_names_no_partitions_in_the_schema_of_an_extension(db: Database, tmp_path: Path) -> None:
+    db.sql("CREATE ROLE bi; CREATE EXTENSION tcn; CREATE SCHEMA queues; ALTER EXTENSION tcn ADD SCHEMA queues")
+    for name in ("member", "plain"):
+        db.sql(f"CREATE TABLE queues.{name} (a int) PARTITION BY LIST (a)")
+        db.sql(f"CREATE TABLE queues.{name}_1 PARTITION OF queues.{name} DEFAULT")
+    db.sql("ALTER EXTENSION tcn ADD TABLE queues.member; GRANT SELECT ON ALL TABLES IN SCHEMA queues TO bi")
+    result = db.export(tmp_path)
+    assert "_1" not in result["yaml"]
+    assert {name for name, _description in list_omitted(result)} == {"member", "plain"}

@@ -131,7 +131,9 @@ class ChildGrants:
         copies = []
         for ancestor in reversed(self._inheritance.find_ancestors(table)):
             group = self._parent_groups.get((ancestor.oid, column))
-            if group is None or grantee == ancestor.owner or not self._is_exported(ancestor):
+            if group is None or grantee == ancestor.owner:
+                continue
+            if not (self._is_exported(ancestor) or self._is_left_to_extension(table, ancestor)):
                 continue
             held = get_privileges(group.acl, grantee)
             copied = tuple(name for name, option in remaining.items() if name in held and option <= held[name])
@@ -144,6 +146,13 @@ class ChildGrants:
     def _is_exported(self, parent: Parent) -> bool:
         schema = parent.table.schema
         return schema in self._exported and schema != _TIMESCALEDB_SCHEMA and not parent.extension
+
+    def _is_left_to_extension(self, table: TableName, ancestor: Parent) -> bool:
+        """Return whether a child of an extension's table is unmanaged, so that it needs no entry to keep privileges."""
+        schema = self._state.schema_named(table.schema)
+        if schema is None or not ancestor.extension:
+            return False
+        return schema.oid in self._state.extension_schemas and not self._is_managed(table)
 
     def _is_managed(self, table: TableName) -> bool:
         for ancestor in self._inheritance.find_ancestors(table):

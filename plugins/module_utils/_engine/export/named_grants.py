@@ -235,8 +235,9 @@ class GrantWriter:
             name = None
         if present and group.kind == "table" and "INSERT" in privileges:
             self._context.record_insert(grantee, [item])
-        # Retention can drop a child at any time.
-        if_exists = self._context.children.is_child(group, item)
+        # Retention can drop a child at any time, and an update can drop a member of an extension.
+        is_member = group.extension and schema is not None
+        if_exists = is_member or self._context.children.is_child(group, item)
         for option in (False, True):
             names = {privilege for privilege, has_option in privileges.items() if has_option is option}
             if names:

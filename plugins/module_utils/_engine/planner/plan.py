@@ -299,7 +299,7 @@ class _PrivilegePlanner:
             suppressed=suppressed,
             with_other_grantors=objects.with_other_grantors,
             warnings=warnings,
-            entry_warnings=objects.entry_warnings,
+            entry_warnings=[*entries.warnings, *objects.entry_warnings],
             problems=missing + default_problems,
         )
 

@@ -179,6 +179,7 @@ class _Binder:
             columns=self._columns,
             skipped=self._skipped,
             unbound=self._unbound,
+            warnings=list(dict.fromkeys(self._resolver.warnings)),
         )
         return entries, list(dict.fromkeys(self._problems))
 

@@ -211,6 +211,7 @@ class BoundEntries:
         columns: The columns that entries name, by object kind and schema.
         skipped: The changes that entries with ``if_exists`` cannot make yet.
         unbound: The entries with ``if_exists`` that apply to nothing, and therefore imply nothing either.
+        warnings: The warnings about names that have become ambiguous.
     """
 
     entries: Sequence[BoundEntry] = ()
@@ -221,6 +222,7 @@ class BoundEntries:
     columns: Mapping[tuple[str, str], set[str]] = field(default_factory=dict)
     skipped: Sequence[SkippedEntry] = ()
     unbound: Set[GrantEntry] = frozenset()
+    warnings: Sequence[str] = ()
     _combined: dict[tuple[Indexes, Indexes], Grantees] = field(default_factory=dict, compare=False)
 
     def combine(self, indexes: Indexes, table_indexes: Indexes = ()) -> Grantees:

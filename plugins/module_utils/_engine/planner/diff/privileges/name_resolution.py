@@ -16,9 +16,10 @@ from dataclasses import replace
 from typing import NamedTuple, Optional, Union
 
 from ....common.patterns import is_pattern, matches, matches_any
-from ....common.privileges import KINDS
+from ....common.privileges import KINDS, PUBLIC, PUBLIC_OID
 from ....common.problems import Problem
 from ....common.signatures import split_signature
+from ....model.acl import Acl
 from ....model.inheritance import TableName
 from ....model.policy import GrantEntry, Policy
 from ....model.snapshot import Object, Snapshot
@@ -52,14 +53,19 @@ class NameResolver:
     """Finds the objects that a policy's grant entries refer to.
 
     To keep large databases fast, it decodes object names only in the schemas where an entry needs them.
+
+    Attributes:
+        warnings: The warnings about the entries that have been resolved.
     """
 
     def __init__(self, policy: Policy, snapshot: Snapshot, lookups: Lookups) -> None:
         self._snapshot = snapshot
         self._lookups = lookups
+        self.warnings: list[str] = []
         #: The objects by kind and schema, and then by name. Only routines can share a name.
         self._objects: dict[tuple[str, str], dict[str, list[Object]]] = defaultdict(lambda: defaultdict(list))
-        self._extension_members: set[int] = set()
+        #: The ACL of each member of an extension, by OID.
+        self._extension_members: dict[int, Acl] = {}
         #: The schema and name of each sequence behind a serial column, by OID.
         self._sequences: dict[int, tuple[str, str]] = {}
 
@@ -85,7 +91,7 @@ class NameResolver:
             for item in group.members.objects():
                 self._objects[group.kind, schema][item.name].append(item)
                 if group.extension:
-                    self._extension_members.add(item.oid)
+                    self._extension_members[item.oid] = group.acl
                 if item.oid in serials:
                     self._sequences[item.oid] = (schema, item.name)
 
@@ -250,8 +256,7 @@ class NameResolver:
         if len(overloads) == 1:
             return {entry.kind: (overloads[0].oid,)}
         if overloads:
-            hint = f"Specify one of these signatures: {_join_signatures(overloads)}."
-            return _make_problem(entry, f'routine name "{schema}.{name}" is not unique', hint)
+            return self._resolve_overloaded(entry, overloads)
 
         # A name can contain parentheses, so a signature can have several interpretations.
         for bare_name, arguments in split_signature(name):
@@ -264,6 +269,35 @@ class NameResolver:
 
         suggestion = _suggest_routine(name, overloads, routines)
         return _make_missing(entry, _make_problem(entry, f"routine {schema}.{name} does not exist", suggestion))
+
+    def _resolve_overloaded(self, entry: GrantEntry, overloads: list[Object]) -> Resolution:
+        """Reject an ambiguous name, unless an extension's update can have overloaded it since the entry was applied.
+
+        The entry then keeps the routines on which it is already in effect, so no privilege changes based on a guess.
+        """
+        message = f'routine name "{entry.schema}.{entry.name}" is not unique'
+        hint = f"Specify one of these signatures: {_join_signatures(overloads)}."
+        in_effect = []
+        all_members = all(routine.oid in self._extension_members for routine in overloads)
+        if all_members and entry.if_exists and not entry.exclusive:
+            in_effect = [routine for routine in overloads if self._is_in_effect(entry, routine)]
+        if not in_effect:
+            return _make_problem(entry, message, hint)
+        self.warnings.append(
+            f"{entry.source}: {message}, so the entry applies only to {_join_signatures(in_effect)}. "
+            "Add the argument types."
+        )
+        return {entry.kind: [routine.oid for routine in in_effect]}
+
+    def _is_in_effect(self, entry: GrantEntry, member: Object) -> bool:
+        """Return whether an entry's roles all have the privilege that it grants on a routine, or lack it otherwise."""
+        acl = self._extension_members[member.oid]
+        has_granted = entry.present or entry.expired
+        for role in entry.roles:
+            grantee = PUBLIC_OID if role == PUBLIC else self._snapshot.role_oid(role)
+            if grantee is None or ("EXECUTE" in acl.of(grantee)) != has_granted:
+                return False
+        return True
 
     def _find_type(self, name: str, schema: str) -> int | None:
         oid = self._lookups.types.get(name)

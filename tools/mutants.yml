@@ -1211,6 +1211,27 @@ export/children.py:
     with: if True or
     tests: tests/server/privileges/test_partitions.py::test_export_names_the_parent_and_survives_maintenance
 
+planner/diff/privileges/hypertables.py:
+  - fault: An expiry on a hypertable also closes a chunk that has an entry of its own
+    in: _cancel
+    replace: wanted.granted | wanted.tolerated.intersection(held)
+    with: wanted.granted
+    tests: tests/server/privileges/test_hypertables.py::test_expiry_on_a_hypertable_leaves_a_named_chunk_open
+
+planner/undo/chunks.py:
+  - fault: An undo script opens a chunk that was closed
+    in: project_chunks
+    replace: 'if changed:'
+    with: 'if False:'
+    tests: tests/server/privileges/test_hypertables.py::test_undo_restores_a_chunk_that_differed
+
+planner/diff/privileges/name_resolution.py:
+  - fault: An ambiguous name grants EXECUTE on a function that an extension update added
+    in: NameResolver._resolve_overloaded
+    replace: ' if self._is_in_effect(entry, routine)'
+    with: ''
+    tests: tests/server/export/test_export_review.py::test_export_survives_an_extension_update_that_drops_and_overloads_functions
+
 planner/diff/schema_patterns.py:
   - fault: A schema pattern revokes USAGE on the schemas of an extension
     in: expand_schema_patterns

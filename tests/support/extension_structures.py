@@ -43,6 +43,28 @@ UPDATE pg_class SET relacl = (SELECT relacl FROM pg_class WHERE oid = 's.metrics
 WHERE relname IN ('_hyper_1_1_chunk', '_hyper_1_2_chunk', 'compress_hyper_2_3_chunk')
 """
 
+#: The same hook for GRANT and REVOKE, for chunks whose ACLs differ. It repeats each change to the hypertable's ACL.
+REPEAT_ON_CHUNKS = f"""
+CREATE VIEW _timescaledb_internal.acl AS
+    SELECT grantee::regrole, privilege_type FROM pg_class, aclexplode(relacl) WHERE oid = 's.metrics'::regclass;
+CREATE FUNCTION _timescaledb_internal.hook() RETURNS event_trigger LANGUAGE plpgsql SECURITY DEFINER AS $$
+DECLARE
+    entries text[] := ARRAY(SELECT privilege_type || ' ON {", ".join(CHUNKS)} %s ' || grantee FROM _timescaledb_internal.acl);
+    previous text[];
+    entry text;
+BEGIN
+    IF tg_event = 'ddl_command_start' THEN
+        PERFORM set_config('hook.entries', entries::text, true);
+        RETURN;
+    END IF;
+    previous := current_setting('hook.entries');
+    FOR entry IN SELECT unnest(entries) EXCEPT SELECT unnest(previous) LOOP EXECUTE format('GRANT ' || entry, 'TO'); END LOOP;
+    FOR entry IN SELECT unnest(previous) EXCEPT SELECT unnest(entries) LOOP EXECUTE format('REVOKE ' || entry, 'FROM'); END LOOP;
+END $$;
+CREATE EVENT TRIGGER before ON ddl_command_start WHEN TAG IN ('GRANT', 'REVOKE') EXECUTE FUNCTION _timescaledb_internal.hook();
+CREATE EVENT TRIGGER after ON ddl_command_end WHEN TAG IN ('GRANT', 'REVOKE') EXECUTE FUNCTION _timescaledb_internal.hook();
+"""
+
 #: A table that belongs to an extension, in the application's own schema.
 POSTGIS = """
 CREATE EXTENSION seg; CREATE TABLE s.spatial_ref_sys (srid int); GRANT SELECT ON s.spatial_ref_sys TO PUBLIC;

@@ -17,14 +17,10 @@ from dataclasses import replace
 from typing import NamedTuple
 
 from ..common.names import describe_object
-from ..model.inheritance import Parent, TableName
+from ..model.inheritance import TIMESCALEDB_SCHEMA, Parent, TableName
 from ..model.snapshot import Object, ObjectGroup, ObjectList, Snapshot
 from .initial_acls import Privileges, get_privileges
 from .model import Omission
-
-#: TimescaleDB copies the privileges of hypertables to the relations that it generates in this schema. Those for
-#: compressed data and continuous aggregates are not children of the hypertable, but come and go in the same way.
-_TIMESCALEDB_SCHEMA = "_timescaledb_internal"
 
 
 class Copy(NamedTuple):
@@ -104,7 +100,7 @@ class ChildGrants:
         """Yield objects of a group that have the same privileges in common with their ancestors."""
         schema = self._get_schema(group)
         is_relation = group.kind in ("table", "view")
-        is_internal = is_relation and schema == _TIMESCALEDB_SCHEMA and group.schema in self._state.extension_schemas
+        is_internal = is_relation and schema == TIMESCALEDB_SCHEMA and group.schema in self._state.extension_schemas
         has_children = group.kind == "table" and self._inheritance.get_families_in(schema)
         if group.extension or not (has_children or is_internal):
             yield Copies(list(objects), privileges, ())
@@ -145,7 +141,7 @@ class ChildGrants:
 
     def _is_exported(self, parent: Parent) -> bool:
         schema = parent.table.schema
-        return schema in self._exported and schema != _TIMESCALEDB_SCHEMA and not parent.extension
+        return schema in self._exported and schema != TIMESCALEDB_SCHEMA and not parent.extension
 
     def _is_left_to_extension(self, table: TableName, ancestor: Parent) -> bool:
         """Return whether a child of an extension's table is unmanaged, so that it needs no entry to keep privileges."""

@@ -86,7 +86,7 @@ class Plan:
         suppressed: The revocations that a role's ``privilege_reconciliation: additive`` prevents.
         skipped: The changes that are not made for any other reason.
         warnings: The planner's warnings.
-        notes: Facts about the database that the plan neither causes nor corrects, for the summary.
+        notes: Facts for the summary that no change expresses, such as those that the plan does not correct.
         managed: The source locations that make each schema or shared object managed.
         unneeded_overrides: The additive roles that would lose nothing without that override.
         state_changes: The writes to the state store.

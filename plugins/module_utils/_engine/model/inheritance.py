@@ -15,6 +15,10 @@ from dataclasses import dataclass
 from functools import cached_property
 from typing import NamedTuple
 
+#: The schema of the relations that TimescaleDB generates. The chunks there are inheritance children of a hypertable.
+#: Those for compressed data and continuous aggregates are not, but they get its privileges in the same way.
+TIMESCALEDB_SCHEMA = "_timescaledb_internal"
+
 
 class TableName(NamedTuple):
     """The schema and name of a table."""
@@ -90,6 +94,10 @@ class Inheritance:
     def has_children(self, table: TableName) -> bool:
         """Return whether a table is a parent."""
         return table in self._by_parent
+
+    def is_hypertable(self, table: TableName) -> bool:
+        """Return whether a table has chunks, on which TimescaleDB repeats each GRANT and REVOKE."""
+        return any(family.schema == TIMESCALEDB_SCHEMA for family in self._by_parent.get(table, ()))
 
     def index_parents(self, schema: str) -> Mapping[str, tuple[Parent, ...]]:
         """Return the direct parents of each child in a schema, by the child's name."""

@@ -43,6 +43,7 @@ from .diff.privileges.bound_entries import Lookups
 from .diff.privileges.columns import merge_columns
 from .diff.privileges.defaults import bind_defaults, compare_default_privileges
 from .diff.privileges.future_objects import CreatorFinder, add_implied_defaults, list_future_entries
+from .diff.privileges.hypertables import note_hypertable_changes, preserve_chunk_privileges
 from .diff.privileges.objects import ObjectSet, compare_privileges
 from .diff.privileges.unmanaged import find_unmanaged_privileges
 from .diff.providers import describe_provider_privileges
@@ -91,6 +92,7 @@ def make_plan(
     notes = describe_provider_privileges(skipped, scope)
     notes += describe_stray_children(desired, differences)
     notes += checked.notes
+    notes += note_hypertable_changes(checked.changes, after)
     notes += note_expired_passwords(desired, snapshot)
     unneeded = _find_unneeded_overrides(desired, differences)
     if unneeded:
@@ -291,6 +293,7 @@ class _PrivilegePlanner:
         skipped += [SkippedChange(change, OBJECT_MISSING) for change in entries.skipped]
         skipped += find_unmanaged_privileges(desired, after, self._scope, entries, defaults, self._retiring)
         changes, suppressed = suppress_revokes(changes, desired)
+        changes += preserve_chunk_privileges(changes, after, entries)
         warnings = limit_warnings(objects.owner_warnings, "entries cannot revoke privileges from an owner")
         warnings += limit_warnings(objects.child_warnings, "tables are accessible through their partitions or children")
         return _PrivilegeDifferences(

@@ -96,7 +96,7 @@ class Revoke(Change):
             privileges are merely undeclared.
         depth: The number of grantors between the owner and this grantor.
         cascade: With ``option_only``, whether the grantee's onward grants are revoked too.
-        compensating: Whether it only removes a grant that the plan itself needed briefly.
+        compensating: Whether it only removes a grant that the plan itself made.
         covered: Whether another statement of the plan already has this effect.
         early: Whether it runs before the plan's grants, which need the space in the ACL.
         exclusive: Whether an entry reserves the privileges for other roles.
@@ -125,7 +125,7 @@ class Revoke(Change):
     only_adds = False
 
     def explain(self) -> Reason:
-        if self.compensating:
+        if self.compensating and not self.explicit:
             return "so that another statement can run", ()
         return _explain_revoke(self.explicit, self.sources)
 

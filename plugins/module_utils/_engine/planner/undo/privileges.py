@@ -38,12 +38,13 @@ from ..projection.acls import (
     group_equivalent_objects,
     order_as_statements,
 )
+from .chunks import project_chunks
 
 #: The number of privileges that are listed for each combination of objects, grantee and changed grantor.
 _MAX_SIMILAR_LIMITATIONS = 3
 
-#: The first phase of the statements.
-_SCHEMA_GRANTS = 0
+#: The phases of the statements, in order.
+_SCHEMA_GRANTS, _OBJECTS, _CHUNKS, _SCHEMA_REVOKES = range(4)
 
 
 class PrivilegeUndo(NamedTuple):
@@ -105,6 +106,13 @@ def restore_privileges(plan: Plan, before: Snapshot, after: Snapshot, authority:
         for key, text in restorer.limitations:
             limitations[key].append(text)
 
+    for chunks, entries in project_chunks(plan.changes, before):
+        if chunks.group.owner in dropped:
+            continue
+        restorer = _AclRestorer(chunks, after.ref(chunks.group.owner), entries, dropped, after, authority)
+        for step, change in restorer.restore():
+            by_position[_CHUNKS, step.stage, step.level].append(change)
+
     undo = PrivilegeUndo([], [], [], [])
     for position in sorted(by_position):
         merged = merge_columns(by_position[position])
@@ -134,11 +142,11 @@ def _project_with_original_owner(
 def _get_position(kind: str, step: _Step) -> tuple[int, ...]:
     """Return a sort key. Schemas are granted first and revoked last, because naming their objects requires USAGE."""
     if kind != "schema":
-        phase = 1
+        phase = _OBJECTS
     elif step.stage == _Stage.GRANT:
         phase = _SCHEMA_GRANTS
     else:
-        phase = 2
+        phase = _SCHEMA_REVOKES
     return phase, step.stage, step.level
 
 

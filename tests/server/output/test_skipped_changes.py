@@ -363,7 +363,8 @@ def test_changes_that_would_disable_the_login_are_reported(db: Database) -> None
 
 
 def test_every_reason_is_tested() -> None:
-    alone = {"automatic_membership", "dangling_grantee", "self_protection"}
+    # test_if_exists.py covers object_missing.
+    alone = {"automatic_membership", "dangling_grantee", "self_protection", "object_missing"}
     # Such objects become managed only through other tools' files, which test_filters.py covers.
     assert {case.reason for case in CASES.values()} | alone == REASONS - {"shared_object"}
 

@@ -450,6 +450,11 @@ planner/checks/new_owners.py:
     tests: tests/server/checks/test_owner_code.py::test_superuser_does_not_receive_tables_that_run_code_automatically
 
 planner/diff/owners.py:
+  - fault: The new owner of a hypertable loses its own privileges on the chunks
+    in: find_owner_changes
+    replace: chunks=tuple(sorted(chunks))
+    with: chunks=()
+    tests: tests/server/privileges/test_hypertables.py::test_chunks_change_owners_with_their_hypertable
   - fault: Privileges are planned against the ACLs from before a transfer
     in: _transfer_group
     replace: acl = _transfer_acl(group.acl, group.owner, owner)
@@ -661,8 +666,8 @@ planner/undo/compose.py:
 planner/undo/privileges.py:
   - fault: The undo script drops a schema before reverting the changes within it
     in: _get_position
-    replace: "phase = 2"
-    with: "phase = 0"
+    replace: "phase = _SCHEMA_REVOKES"
+    with: "phase = _SCHEMA_GRANTS"
     tests: tests/unit/plugins/module_utils/_engine/planner/undo/test_undo.py::test_schema_is_dropped_after_its_contents_are_reverted
 
 planner/undo/memberships.py:

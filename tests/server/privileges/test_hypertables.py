@@ -76,3 +76,24 @@ def test_undo_restores_a_chunk_that_differed(db: Database, output: OutputFiles, 
     assert list_readable(db) != before
     db.runs(output.undo)
     assert list_readable(db) == before
+
+
+def test_chunks_change_owners_with_their_hypertable(db: Database) -> None:
+    db.sql("CREATE ROLE former; GRANT ALL ON s.metrics TO bi")
+    db.sql(*(f"ALTER TABLE {table} OWNER TO former" for table in ("s.metrics", *CHUNKS)))
+    transfer = "; ".join(f"ALTER TABLE {chunk} OWNER TO bi" for chunk in CHUNKS)
+    is_pending = f"(SELECT relowner <> 'bi'::regrole FROM pg_class WHERE oid = '{FIRST}'::regclass)"
+    db.add_event_trigger(transfer, "ALTER TABLE", when=is_pending)
+    result = db.converge({**manage(), "schemas": [{"name": "s", "owner": "bi", "enforce_owner": True}]})
+    assert "TimescaleDB repeats these changes" in str(result["summary"])
+    assert list_readable(db) == {"s.metrics", *CHUNKS}
+
+
+def test_continuous_aggregate_is_transferred_as_a_materialized_view(db: Database) -> None:
+    db.sql("CREATE TABLE _timescaledb_internal._materialized_hypertable_2 (total int)")
+    db.sql("CREATE VIEW s.daily AS TABLE _timescaledb_internal._materialized_hypertable_2")
+    db.sql("CREATE VIEW s.plain AS TABLE s.daily")
+    manifest = {**manage(), "schemas": [{"name": "s", "owner": "bi", "enforce_owner": True}]}
+    statements = "\n".join(db.reconcile(manifest, check=True).sql)
+    assert 'ALTER MATERIALIZED VIEW "s"."daily" OWNER TO "bi"' in statements
+    assert 'ALTER VIEW "s"."plain" OWNER TO "bi"' in statements

@@ -248,8 +248,9 @@ def test_row_security_assertion_covers_accessible_children_in_other_schemas(db: 
     (warning,) = db.reconcile("assertions: [{tables_have: row_security, object: {schema: s}}]").warnings
     assert f"row security is not enabled on {CHUNKS[0]};" in warning
     db.sql("GRANT pg_read_all_data TO bi")
-    (warning,) = db.reconcile("assertions: [{tables_have: row_security, object: {schema: s}}]").warnings
+    (warning,) = db.reconcile("assertions: [{tables_have: row_security, object: {type: table, schema: s}}]").warnings
     assert CHUNKS[1] in warning
+    assert "expected: row security is enabled on tables in schema s" in warning
 
 
 def test_export_names_no_partitions_in_the_schema_of_an_extension(db: Database, tmp_path: Path) -> None:

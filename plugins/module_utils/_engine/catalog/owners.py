@@ -20,6 +20,7 @@ from ..common.grouping import group_by
 from ..common.owned_kinds import OWNED_KINDS
 from ..db.queries import Query, fetch
 from ..model.dependencies import OwnedCode
+from ..model.inheritance import TIMESCALEDB_SCHEMA
 from ..model.snapshot import Caller, Object, StrayObjects
 from .owner_code import compose_code_query, decode_code
 
@@ -125,6 +126,7 @@ _BRANCH = """
 _BRANCHES = "UNION ALL".join(_BRANCH.format(catalog=name, **parts._asdict()) for name, parts in _CATALOGS.items())
 
 _FOLLOWING_SEQUENCE = "following sequence"
+_AGGREGATE = "continuous aggregate"
 _ROW_SECURITY = "row security"
 
 # Changing the owner locks a table with its indexes, its TOAST table and the TOAST index (ATExecChangeOwner in
@@ -144,6 +146,16 @@ WITH expected AS (
     FROM relations AS r
     JOIN pg_depend AS d ON d.refobjid = r.oid AND {_OWNED_BY_COLUMN}
     JOIN pg_class AS c ON c.oid = d.objid AND c.relkind = 'S'
+    UNION ALL
+    SELECT nsp, owner, '{_AGGREGATE}', json_build_array(oid::int8, name), 0
+    FROM relations AS r
+    WHERE kind = 'view' AND EXISTS (
+        SELECT FROM pg_rewrite AS w
+        JOIN pg_depend AS d ON d.classid = 'pg_rewrite'::regclass AND d.objid = w.oid
+        JOIN pg_class AS c ON d.refclassid = 'pg_class'::regclass AND c.oid = d.refobjid
+        JOIN pg_namespace AS n ON n.oid = c.relnamespace
+        WHERE w.ev_class = r.oid AND n.nspname = '{TIMESCALEDB_SCHEMA}'
+          AND starts_with(c.relname, '_materialized_hypertable_'))
     UNION ALL
     SELECT nsp, owner, '{_ROW_SECURITY}', CASE WHEN bypassed THEN json_build_array(oid::int8, name) END,
            (SELECT count(*) FROM pg_index WHERE indrelid = r.oid) + CASE WHEN reltoastrelid = 0 THEN 0 ELSE 2 END
@@ -233,6 +245,7 @@ def _decode_objects(rows: Sequence[_Row]) -> StrayObjects:
         owner=rows[0].owner,
         objects={kind: by_kind[kind] for kind in OWNED_KINDS if kind in by_kind},
         sequences=by_kind.get(_FOLLOWING_SEQUENCE, ()),
+        aggregates=by_kind.get(_AGGREGATE, ()),
         row_security=by_kind.get(_ROW_SECURITY, ()),
         locks=sum(row.locks for row in rows),
     )

@@ -390,6 +390,8 @@ class Assertion:
                 return f"no role but {join_names(self.only)} is a superuser"
             return "no role is a superuser"
         if self.verb == "row_security":
+            if any(selector.type for selector in self.objects):
+                return f"row security is enabled on{self._describe_objects()}"
             return f"tables{self._describe_objects()} have row security"
         if self.role is not None:
             return f"{self.role} may not {self.verb}{self._describe_objects()}"

@@ -212,6 +212,7 @@ class StrayObjects(NamedTuple):
         owner: The role's OID.
         objects: The objects by key of ``OWNED_KINDS``, without extension members and objects that follow another.
         sequences: The sequences that belong to columns of these objects, and change owners with them.
+        aggregates: The views among the objects that are continuous aggregates of TimescaleDB.
         row_security: The tables whose row security does not apply to their owner.
         locks: The number of locks that a transfer takes.
         code: The objects that run code as their owner.
@@ -222,6 +223,7 @@ class StrayObjects(NamedTuple):
     owner: int
     objects: Mapping[str, tuple[Object, ...]]
     sequences: tuple[Object, ...] = ()
+    aggregates: tuple[Object, ...] = ()
     row_security: tuple[Object, ...] = ()
     locks: int = 0
     code: tuple[OwnedCode, ...] = ()

@@ -72,7 +72,7 @@ def _index_objects(changes: Iterable[AlterOwner]) -> list[tuple[str, _Names]]:
     by_kind: dict[str, _Names] = defaultdict(lambda: defaultdict(set))
     for change in changes:
         for kind, item in change.list_objects():
-            by_kind[kind][change.schema].add(item.label)
+            by_kind[change.get_statement_kind(kind, item)][change.schema].add(item.label)
     return [(kind, by_kind[kind]) for kind in OWNED_KINDS if kind in by_kind]
 
 

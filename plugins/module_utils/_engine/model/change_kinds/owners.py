@@ -27,6 +27,8 @@ class AlterOwner(Change):
         targets: The objects that the statements name, by kind. The kinds are keys of ``OWNED_KINDS``.
         enforced: Whether the schema has ``enforce_owner``. If not, the change is only reported.
         sequences: The sequences that change owners with their tables.
+        chunks: The chunks that TimescaleDB transfers with their hypertables. They are in its own schema.
+        aggregates: The OIDs of the views that are continuous aggregates of TimescaleDB.
         row_security: The tables whose row security does not apply to their owner.
         lock_count: The number of locks that the statements take on objects.
         code: The objects that will run code as the new owner.
@@ -43,6 +45,8 @@ class AlterOwner(Change):
     source: str = field()
     enforced: bool = True
     sequences: tuple[Object, ...] = ()
+    chunks: tuple[Object, ...] = ()
+    aggregates: frozenset[int] = frozenset()
     row_security: tuple[Object, ...] = ()
     lock_count: int = 0
     code: tuple[ReassignedCode, ...] = ()
@@ -63,16 +67,28 @@ class AlterOwner(Change):
         return sum(len(target.objects) for target in self.targets)
 
     def list_objects(self) -> Iterator[tuple[str, Object]]:
-        """Yield each object whose owner changes with its kind, including the sequences that follow their tables."""
+        """Yield the kind of each object in the schema whose owner changes, and the object. Includes ``sequences``."""
         for target in self.targets:
             for item in target.objects:
                 yield target.kind, item
         for item in self.sequences:
             yield "sequence", item
 
+    def get_statement_kind(self, kind: str, item: Object) -> str:
+        """Return the kind that a statement gives an object. TimescaleDB rejects ALTER VIEW for its aggregates."""
+        if kind == "view" and item.oid in self.aggregates:
+            return "materialized_view"
+        return kind
+
+    def list_with_chunks(self) -> Iterator[tuple[str, Object]]:
+        """Yield the result of ``list_objects``, followed by the chunks."""
+        yield from self.list_objects()
+        for item in self.chunks:
+            yield "table", item
+
     def list_addresses(self) -> Iterator[tuple[str, int]]:
         """Yield the system catalog and the OID of each object whose owner changes."""
-        for kind, item in self.list_objects():
+        for kind, item in self.list_with_chunks():
             yield OWNED_KINDS[kind].catalog, item.oid
 
     def get_subject(self) -> ChangeSubject:

@@ -8,6 +8,7 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 
@@ -16,8 +17,9 @@ from ...common.privileges import KINDS
 from ...model.acl import Acl, change_owner
 from ...model.changes import AlterOwner, Change, Target
 from ...model.dependencies import OWNER, AclGroup, Dependency, OwnedCode, RoleDependencies
+from ...model.inheritance import TIMESCALEDB_SCHEMA
 from ...model.policy import Policy
-from ...model.snapshot import ObjectGroup, ObjectList, Snapshot, Trigger
+from ...model.snapshot import Object, ObjectGroup, ObjectList, Snapshot, Trigger
 
 #: The OID of the new owner of each transferred object, by system catalog and OID.
 NewOwners = Mapping[tuple[str, int], int]
@@ -26,12 +28,16 @@ NewOwners = Mapping[tuple[str, int], int]
 def find_owner_changes(policy: Policy, snapshot: Snapshot) -> list[AlterOwner]:
     """Return a change for each schema and each role other than its declared owner that has objects in it."""
     changes: list[AlterOwner] = []
+    chunks_by_hypertable = _index_chunks(snapshot) if snapshot.stray_objects else {}
     for stray in snapshot.stray_objects:
         declared = policy.schemas[snapshot.schemas[stray.schema].name]
         owner = snapshot.role_oid(str(declared.object_owner))
         if owner is None:
             continue  # find_missing_roles reports it.
         before = snapshot.ref(stray.owner)
+        chunks: list[Object] = []
+        for table in stray.objects.get("table", ()):
+            chunks += chunks_by_hypertable.get((table.oid, stray.owner), ())
         change = AlterOwner(
             schema=declared.name,
             targets=tuple(Target(kind, declared.name, objects, before) for kind, objects in stray.objects.items()),
@@ -40,11 +46,29 @@ def find_owner_changes(policy: Policy, snapshot: Snapshot) -> list[AlterOwner]:
             source=declared.source,
             enforced=declared.enforce_owner,
             sequences=stray.sequences,
+            chunks=tuple(sorted(chunks)),
+            aggregates=frozenset(view.oid for view in stray.aggregates),
             row_security=stray.row_security,
-            lock_count=stray.locks,
+            lock_count=stray.locks + len(chunks),
         )
         changes.append(change)
     return sorted(changes, key=lambda change: (change.schema, change.before.name))
+
+
+def _index_chunks(snapshot: Snapshot) -> Mapping[tuple[int, int], Sequence[Object]]:
+    """Return TimescaleDB's chunks by the OIDs of their hypertable and their owner."""
+    chunks: dict[tuple[int, int], list[Object]] = defaultdict(list)
+    schema = snapshot.schema_named(TIMESCALEDB_SCHEMA)
+    if schema is None:
+        return chunks
+    parents = snapshot.inheritance.index_parents(schema.name)
+    for group in snapshot.groups:
+        if group.kind != "table" or group.schema != schema.oid or group.column is not None:
+            continue
+        for item in group.members.objects():
+            for parent in parents.get(item.name, ()):
+                chunks[parent.oid, group.owner].append(item)
+    return chunks
 
 
 def index_new_owners(changes: Iterable[Change]) -> NewOwners:
@@ -61,9 +85,11 @@ def apply_owner_changes(snapshot: Snapshot, changes: Sequence[Change]) -> Snapsh
     if not new_owners:
         return snapshot
     transferred = {(change.schema, change.before.oid) for change in select(changes, AlterOwner)}
+    with_chunks = [change for change in select(changes, AlterOwner) if change.chunks]
+    affected = transferred | {(TIMESCALEDB_SCHEMA, change.before.oid) for change in with_chunks}
     groups: list[ObjectGroup] = []
     for group in snapshot.groups:
-        if group.schema is not None and (snapshot.schemas[group.schema].name, group.owner) in transferred:
+        if group.schema is not None and (snapshot.schemas[group.schema].name, group.owner) in affected:
             groups += _transfer_group(group, new_owners)
         else:
             groups.append(group)

@@ -119,7 +119,7 @@ def _index_changes(changes: Sequence[AclChange]) -> dict[_ObjectKey, list[int]]:
         if isinstance(change, AlterSchemaOwner):
             positions["schema", change.oid].append(position)
         elif isinstance(change, AlterOwner):
-            for kind, item in change.list_objects():
+            for kind, item in change.list_with_chunks():
                 positions[kind, item.oid].append(position)
         else:
             for item in change.target.objects:

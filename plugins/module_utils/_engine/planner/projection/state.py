@@ -16,6 +16,7 @@ from ...common.privileges import SHARED_KINDS
 from ...model.acl import Acl, drop_roles
 from ...model.changes import AlterOwner, AlterSchemaOwner, Change, CreateSchema, Grant, Plan, Revoke
 from ...model.desired_state import DesiredState
+from ...model.inheritance import TIMESCALEDB_SCHEMA
 from ...model.snapshot import Database, DefaultAcl, ObjectGroup, ObjectList, Schema, Snapshot
 from ..checks.permissions.authority import Authority
 from ..decision import Decision
@@ -86,6 +87,8 @@ def _partition_groups(
     for change in changes:
         if isinstance(change, AlterOwner):
             targeted.update((kind, change.schema) for kind, _item in change.list_objects())
+            if change.chunks:
+                targeted.add(("table", TIMESCALEDB_SCHEMA))
         elif not isinstance(change, AlterSchemaOwner):
             targeted.add((change.target.kind, change.target.schema))
 

@@ -29,8 +29,8 @@ def _compose_change(change: AlterOwner) -> Iterator[Statement]:
     owner = to_text(quote(change.owner))
     comment = "".join(" " + to_text(make_comment(text)) for text in _describe_code(change))
     for target in change.targets:
-        keyword = OWNED_KINDS[target.kind].keyword
         for item in target.objects:
+            keyword = OWNED_KINDS[change.get_statement_kind(target.kind, item)].keyword
             yield Statement(f"ALTER {keyword} {_format_name(target, item)} OWNER TO {owner}{comment}", (change,))
             comment = ""
 

@@ -14,11 +14,11 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 
-from ....common.grouping import group_by
+from ....common.grouping import group_by, select
 from ....common.problems import join_names
 from ....model.acl import Acl
-from ....model.changes import Change, Grant, PrivilegeChange, Revoke, Target
-from ....model.inheritance import TIMESCALEDB_SCHEMA, Parent
+from ....model.changes import AlterOwner, Change, Grant, PrivilegeChange, Revoke, Target
+from ....model.inheritance import TIMESCALEDB_SCHEMA, Parent, TableName
 from ....model.snapshot import Snapshot
 from .bound_entries import NO_PRIVILEGES, BoundEntries, DesiredPrivileges
 from .declarations import Declarations
@@ -40,12 +40,16 @@ def index_hypertable_changes(changes: Iterable[Change], state: Snapshot) -> Mapp
     return index
 
 
-def note_hypertable_changes(changes: Iterable[Change], state: Snapshot) -> list[str]:
+def note_hypertable_changes(changes: Sequence[Change], state: Snapshot) -> list[str]:
     """Return a note if the changes affect relations that their statements do not name."""
-    names = sorted(str(hypertable.table) for hypertable in index_hypertable_changes(changes, state))
-    if not names:
+    hypertables = set(index_hypertable_changes(changes, state))
+    for transfer in select(changes, AlterOwner):
+        for chunk in transfer.chunks:
+            hypertables.update(state.inheritance.find_parents(TableName(TIMESCALEDB_SCHEMA, chunk.name)))
+    if not hypertables:
         return []
-    return [f"TimescaleDB repeats these changes on the chunks and compressed data of {join_names(names)}"]
+    names = join_names(sorted(str(hypertable.table) for hypertable in hypertables))
+    return [f"TimescaleDB repeats these changes on the chunks and compressed data of {names}"]
 
 
 def preserve_chunk_privileges(changes: Sequence[Change], state: Snapshot, entries: BoundEntries) -> list[Change]:

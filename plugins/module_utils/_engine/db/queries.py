@@ -95,6 +95,8 @@ class AclDecoder:
 
     def __init__(self) -> None:
         self._cache: dict[tuple[str | None, bool], Acl] = {}
+        # Even ACLs that all differ consist of few distinct entries, so sharing those saves much memory.
+        self._entries: dict[Entry, Entry] = {}
 
     def __call__(self, text: str | None, explicit: bool = True) -> Acl:
         """Return the ACL for a JSON string. ``explicit`` is false if the catalog has NULL, meaning the default ACL."""
@@ -102,6 +104,8 @@ class AclDecoder:
         if key not in self._cache:
             entries = {}
             for grantee, privilege, grantor, grantable in json.loads(text or "[]"):
-                entries[Entry(grantee, privilege, grantor)] = grantable
+                entry = Entry(grantee, privilege, grantor)
+                shared = self._entries.setdefault(entry, entry)
+                entries[shared] = grantable
             self._cache[key] = Acl(entries, explicit)
         return self._cache[key]

@@ -16,6 +16,7 @@ import pytest
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.access import compare_defaults
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.access.role_sets import IMMEDIATE, RoleGraph
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.catalog.cluster import _read_restricted
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.db.queries import AclDecoder
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.changes import (
     Change,
     Grant,
@@ -263,6 +264,14 @@ def test_equal_entries_share_their_combined_privileges() -> None:
     assert on_first[1] is on_first[2] is on_second[1]
     assert on_second[2].granted == {"SELECT", "UPDATE"}
     assert on_first[2].granted == {"SELECT"}
+
+
+def test_different_acls_share_their_equal_entries() -> None:
+    decode = AclDecoder()
+    first = decode('[[1, "SELECT", 10, false]]')
+    second = decode('[[1, "SELECT", 10, true], [2, "SELECT", 10, false]]')
+    assert next(iter(first.entries)) is next(iter(second.entries))
+    assert list(second.entries.values()) == [True, False]
 
 
 class CountedName(str):

@@ -5,6 +5,8 @@ releases:
       known_issues:
       - PostgreSQL does not expire privileges or memberships by itself. Schedule the
         ``revoke_expired`` playbook to enforce expiries promptly.
+      - PostgreSQL does not record every use of a privilege, so the usage status ``not_seen``
+        is evidence, not proof. Revoke such privileges in stages.
       - pg_role_reconcile - privileges that a role keeps through ``privilege_reconciliation``
         do not affect ``changed``. To detect new grants to such a role, also monitor
         ``suppressed_revoke_count``.
@@ -19,19 +21,28 @@ releases:
       - pg_role_reconcile - adopt an existing database gradually with the ``adopt``
         and ``additive`` modes, or let individual roles keep their undeclared privileges
         with ``privilege_reconciliation``.
-      - pg_role_reconcile - make a database match a YAML manifest in one transaction,
-        revoking undeclared privileges in managed schemas. Check mode shows which
-        roles gain or lose effective access, and can save the plan for approval. Guards
-        stop unsafe plans, and assertions enforce access policy.
+      - pg_role_reconcile - apply a YAML manifest in one transaction per database,
+        revoking undeclared privileges in managed schemas. A manifest covers roles
+        and their settings, memberships, schemas, object ownership, and object, column
+        and default privileges. Partitions and inheritance children follow their parent,
+        and access can expire.
+      - pg_role_reconcile - show in check mode which roles gain or lose effective
+        access, and save the plan for approval. With ``plan_for``, a read-only login
+        can produce the admin login's plan in a pull request.
+      - pg_role_reconcile - stop unsafe plans with guards, and enforce access policy
+        with assertions.
       - pg_role_reconcile - with ``output_dir``, save the plan as an SQL script on
-        the controller, along with an undo script, an HTML report and an access review.
+        the controller, along with an undo script, a searchable HTML report and an
+        access review.
       - pg_temporary_access - grant or revoke a temporary membership.
-      - pg_usage_snapshot - record which privileges are in use, based on ``pg_stat_statements``.
+      - pg_usage_snapshot - record which privileges are in use, based on ``pg_stat_statements``
+        and table statistics.
       - reconcile role - run ``pg_role_reconcile`` with options taken from role variables.
       release_summary: This is the first release of ``pg_access.reconcile``, which
         manages PostgreSQL roles, memberships, privileges and passwords declaratively.
-        It requires PostgreSQL 15 to 19, ansible-core 2.16 or later, and psycopg 3.2.1
-        or later.
+        Tasks connect from the controller or run on the database hosts over SSH. The
+        collection requires PostgreSQL 15 to 19, ansible-core 2.16 or later, and psycopg
+        3.1.7 or later.
     fragments:
     - 1.0.0.yml
     modules:
@@ -67,4 +78,4 @@ releases:
       - description: Build a manifest from LDAP users and groups
         name: ldap_manifest
         namespace: null
-    release_date: '2026-12-25'
+    release_date: '2026-12-26'

@@ -9,7 +9,8 @@ K ?=
 TARGETS ?=
 MUTANTS ?=
 FUZZ_EXAMPLES ?= 12000
-export BENCH_PG BENCH_SIZES BENCH_ROUNDS BENCH_TOOLS
+BENCH_PART ?=
+export BENCH_PG BENCH_ROUNDS BENCH_SHAPES BENCH_SIZES BENCH_TOOLS
 
 comma = ,
 
@@ -38,7 +39,7 @@ help:
 	@echo "make faults        interrupt a run at every statement (PG=16,18)"
 	@echo "make load          start many runs concurrently (PG=16,18 LOAD_ROUNDS=40)"
 	@echo "make fuzz          test with random input (FUZZ_EXAMPLES=12000)"
-	@echo "make bench         compare speed with other tools (BENCH_PG=18 BENCH_SIZES=10x10 BENCH_ROUNDS=1 BENCH_TOOLS=none)"
+	@echo "make bench         measure whole plays and other tools (BENCH_PART=shapes BENCH_SHAPES=tenants:500)"
 	@echo "make bench-usage   measure how many unused privileges are found with real clients"
 
 test:
@@ -79,7 +80,7 @@ fuzz: servers
 		tests/fuzz tests/server/manifest/test_bad_input.py
 
 bench: dev
-	@PYTHONPATH=tools $(BIN)/python -m benchmarks.bench
+	@PYTHONPATH=tools $(BIN)/python -m benchmarks.bench $(BENCH_PART)
 
 bench-usage: dev
 	@PYTHONPATH=tools $(BIN)/python -c 'import tree; tree.link_checkout()'

@@ -2,212 +2,193 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""The benchmark server, whose database either has no grants or is in the scenario's final state."""
+"""A throwaway server on which programs are measured."""
 
 from __future__ import annotations
 
-import signal
+import json
+import os
+import statistics
+import subprocess
+import sys
+import tempfile
 import time
-from collections.abc import Callable
-from typing import Any
+from collections.abc import Iterable, Iterator, Sequence
+from contextlib import contextmanager
+from dataclasses import dataclass, field
+from pathlib import Path
+from typing import Any, NamedTuple
 
 import psycopg
 
-from benchmarks.endstate import Row, compute, describe_differences, read
-from benchmarks.paths import SCRATCH
-from benchmarks.scenario import Scenario
 from tests.support import servers
 
 DATABASE = "bench"
 
-#: initdb's defaults on a large machine, which the test servers override. Autovacuum is off because its timing is
-#: unpredictable; the benchmark vacuums before each measurement instead.
-SETTINGS = """
-max_connections = 100
+#: max_locks_per_transaction for plans that do not fit the default lock table.
+MORE_LOCKS = 2048
+
+#: Holds the server's data. It must be on disk, because fsync costs nothing in memory.
+_SCRATCH = Path("/var/tmp")  # noqa: S108 - the directories in it have random names
+
+#: initdb's defaults, which the test servers override. Autovacuum stays off, because it would count as the CPU time of
+#: whichever run it overlaps.
+_SETTINGS = """
 shared_buffers = '128MB'
 synchronous_commit = on
 full_page_writes = on
 wal_level = replica
-max_wal_senders = 10
 max_wal_size = '1GB'
-checkpoint_timeout = '5min'
 max_parallel_workers_per_gather = 2
 dynamic_shared_memory_type = posix
-autovacuum = off
 """
 
-#: The catalogs that the tools write to.
-_WRITTEN = (
-    "pg_namespace", "pg_class", "pg_attribute", "pg_proc", "pg_type", "pg_depend", "pg_default_acl", "pg_init_privs",
-    "pg_authid", "pg_auth_members", "pg_shdepend", "pg_shdescription", "pg_db_role_setting", "pg_database",
-)  # fmt: skip
+#: The catalogs that hold objects, roles and privileges.
+_CATALOGS = (
+    "pg_namespace, pg_class, pg_attribute, pg_proc, pg_type, pg_rewrite, pg_depend, pg_default_acl,"
+    " pg_authid, pg_auth_members, pg_shdepend, pg_shdescription"
+)
+
+_LAUNCHER = Path(__file__).with_name("launch.py")
 
 
-class FinalStateMismatch(Exception):
-    """A tool did not reach the scenario's final state."""
+class Failed(Exception):
+    """A measured program failed, or did not do its work."""
 
 
-class Cluster:
-    """A server with the objects of one scenario.
+class Cost(NamedTuple):
+    """The resources that a run used.
 
-    ``locks`` is max_locks_per_transaction, or None for the default. ``thorough`` enables fsync and a cleanup before
-    each measurement. Without it, the run is only a smoke test.
+    Attributes:
+        wall: The elapsed time in seconds.
+        client: The CPU time of the program and its children, in seconds.
+        server: The CPU time of PostgreSQL, in seconds.
+        memory: The peak resident memory of the largest client process, in MB.
     """
 
-    def __init__(
-        self,
-        version: int,
-        scenario: Scenario,
-        locks: int | None = None,
-        say: Callable[[str], None] = print,
-        *,
-        thorough: bool = True,
-    ) -> None:
-        self.version = version
-        self.scenario = scenario
-        self.locks = locks
-        self._say = say
-        self._thorough = thorough
-        #: "empty", "done", or "" if the database has to be restored.
-        self.state = ""
-        #: Whether statistics are current and all dirty pages have been flushed.
-        self._settled = False
-        self._wanted: frozenset[Row] | None = None
+    wall: float
+    client: float
+    server: float
+    memory: float
 
-    def __enter__(self) -> Cluster:
-        began = time.monotonic()
-        self.server = servers.start(self.version, self._settings(), scratch=SCRATCH)
-        try:
-            with self.connect("postgres") as connection:
-                connection.execute(f"CREATE DATABASE {DATABASE} TEMPLATE template0")
-            with self.connect() as connection:
-                for statement in self.scenario.create_objects():
-                    connection.execute(statement)
-                connection.execute("CHECKPOINT")
-                if self._thorough:
-                    # Use fsync from here on. Syncing the empty files of thousands of tables would take minutes.
-                    connection.execute("ALTER SYSTEM SET fsync = on")
-                    connection.execute("SELECT pg_reload_conf()")
-            self.state = "empty"
-            self.compact()
-        except BaseException:
-            self.server.stop()
-            raise
-        self._say(f"PostgreSQL {self.version}, {self.scenario.name}: objects made in {time.monotonic() - began:.1f} s")
-        return self
 
-    def __exit__(self, *_error: object) -> None:
-        self.server.stop()
+def compute_median(costs: Sequence[Cost]) -> Cost:
+    """Return the median of each resource."""
+    return Cost(*(round(statistics.median(values), 3) for values in zip(*costs)))
 
-    def _settings(self) -> str:
-        return SETTINGS + (f"max_locks_per_transaction = {self.locks}\n" if self.locks else "")
 
-    def restart(self, locks: int | None) -> None:
-        """Restart the server with another max_locks_per_transaction."""
-        self.locks = locks
-        self.server.process.send_signal(signal.SIGINT)
-        self.server.process.wait(120)
-        servers._running.remove(self.server)
-        programs = servers.find_binaries(self.version)
-        assert programs is not None
-        started = servers._start(self.version, programs, self.server.directory, self._settings() + "fsync = on\n")
-        if started is None:
-            raise servers.ServerError("The server does not start again")
-        self.server = started
+@dataclass(frozen=True)
+class Command:
+    """A program to measure.
 
-    @property
-    def host(self) -> str:
-        return self.server.socket_directory
+    Attributes:
+        arguments: The program and its arguments.
+        variables: Environment variables in addition to those that select the server.
+        exit_codes: The exit codes of a successful run.
+    """
 
-    @property
-    def port(self) -> int:
-        return self.server.port
+    arguments: list[str]
+    variables: dict[str, str] = field(default_factory=dict)
+    exit_codes: tuple[int, ...] = (0,)
 
-    @property
-    def socket(self) -> str:
-        return f"{self.host}/.s.PGSQL.{self.port}"
+
+@dataclass(frozen=True)
+class Cluster:
+    """A running server.
+
+    Attributes:
+        server: The server.
+        work: The working directory and the home directory of the measured programs.
+    """
+
+    server: servers.Server
+    work: Path
 
     def connect(self, database: str = DATABASE) -> psycopg.Connection[Any]:
-        return psycopg.connect(host=self.host, port=self.port, user="postgres", dbname=database, autocommit=True)
+        host = self.server.socket_directory
+        return psycopg.connect(host=host, port=self.server.port, user="postgres", dbname=database, autocommit=True)
 
-    def read_version(self) -> str:
-        with self.connect() as connection:
-            return str(connection.execute("SHOW server_version").fetchall()[0][0])
-
-    # States
-
-    def compact(self) -> None:
-        """Remove dead rows and flush dirty pages, so that no tool pays for its predecessor."""
-        if not self._thorough:
-            return
-        with self.connect() as connection:
-            for catalog in _WRITTEN:
-                connection.execute(f"VACUUM FULL ANALYZE pg_catalog.{catalog}")
-            connection.execute("CHECKPOINT")
-        self._settled = True
-
-    def reset(self) -> None:
-        """Drop all roles and their privileges."""
-        if self.state != "empty":
-            with self.connect() as connection:
-                # A backend may still be running a statement from a tool that was killed.
-                connection.execute(
-                    "SELECT pg_terminate_backend(pid, 60000) FROM pg_stat_activity"
-                    " WHERE datname = current_database() AND pid <> pg_backend_pid()"
-                )
-                rows = connection.execute("SELECT quote_ident(rolname) FROM pg_roles WHERE oid >= 16384").fetchall()
-                names = ", ".join(row[0] for row in rows)
-                if names:
-                    connection.execute(f"DROP OWNED BY {names}")
-                    connection.execute(f"DROP ROLE {names}")
-            self.state = "empty"
-            self.compact()
-
-    def reach_end(self) -> None:
-        """Bring the database to the final state, using SQL if the last tool did not."""
-        if self.state != "done":
-            self.reset()
-            with self.connect() as connection:
-                for statement in self.scenario.write_shortest_sql():
-                    connection.execute(statement)
-            self.check_end()
-        if not self._settled:
-            self.settle()
-
-    def add_drift(self) -> None:
-        """Bring the database to the final state, then change the privileges on 1% of the tables."""
-        self.reach_end()
-        with self.connect() as connection:
-            for statement in self.scenario.write_drift():
+    def execute(self, statements: Iterable[str], database: str = DATABASE) -> None:
+        """Run each statement in its own transaction."""
+        with self.connect(database) as connection:
+            for statement in statements:
                 connection.execute(statement)
-        self.state = ""
-        self.settle()
 
-    def undo_drift(self) -> None:
-        """Revert the changes of add_drift()."""
-        with self.connect() as connection:
-            for statement in self.scenario.write_drift_revert():
-                connection.execute(statement)
-        self.check_end()
+    def vacuum(self, database: str = DATABASE, *, full: bool = False) -> None:
+        """Remove dead catalog rows and flush dirty pages, so that no run pays for its predecessor."""
+        self.execute([f"VACUUM (ANALYZE, FULL {full}) {_CATALOGS}", "CHECKPOINT"], database)
 
-    def settle(self) -> None:
-        """Refresh statistics and flush dirty pages."""
-        if not self._thorough:
-            return
-        with self.connect() as connection:
-            for catalog in _WRITTEN:
-                connection.execute(f"VACUUM ANALYZE pg_catalog.{catalog}")
-            connection.execute("CHECKPOINT")
-        self._settled = True
+    def measure(self, command: Command) -> tuple[Cost, str]:
+        """Run a program, and return its cost and its output.
 
-    def check_end(self) -> None:
-        """Compare the privileges with those of the scenario. Raises FinalStateMismatch."""
-        if self._wanted is None:
-            self._wanted = compute(self.scenario)
-        self._settled = False
-        with self.connect() as connection:
-            state = read(connection)
-        if state != self._wanted:
-            self.state = ""
-            raise FinalStateMismatch("; ".join(describe_differences(self._wanted, state, limit=3)))
-        self.state = "done"
+        Raises:
+            Failed: The program failed.
+        """
+        report = self.work / "cost.json"
+        server_before = self._read_cpu_time()
+        process = subprocess.run(
+            [sys.executable, "-I", "-S", str(_LAUNCHER), str(report), *command.arguments],
+            cwd=self.work,
+            env={**self._build_environment(), **command.variables},
+            stdin=subprocess.DEVNULL,
+            stdout=subprocess.PIPE,
+            stderr=subprocess.STDOUT,
+            text=True,
+            check=False,
+        )
+        if process.returncode not in command.exit_codes:
+            program = " ".join(command.arguments)
+            raise Failed(f'"{program}" exited with code {process.returncode}:\n{process.stdout[-5000:]}')
+        server_time = self._read_cpu_time() - server_before
+        return Cost(server=server_time, **json.loads(report.read_text())), process.stdout
+
+    def _build_environment(self) -> dict[str, str]:
+        """Return an environment without the user's settings for libpq, Ansible and Python."""
+        variables = {"PATH": os.environ["PATH"], "HOME": str(self.work), "LC_ALL": "C.UTF-8"}
+        return {**variables, **self.server.variables, "PGDATABASE": DATABASE}
+
+    def _read_cpu_time(self) -> float:
+        """Return the CPU seconds that the server's processes have used, including those that have exited."""
+        # A backend that exits while /proc is being read could be counted twice, or not at all.
+        time.sleep(0.3)
+        postmaster = str(self.server.process.pid)
+        ticks = 0
+        for path in Path("/proc").glob("[0-9]*/stat"):
+            try:
+                fields = path.read_text(errors="replace").rpartition(")")[2].split()
+            except OSError:
+                continue
+            # After the program's name, see proc_pid_stat(5): ppid is the second field, then utime to cstime.
+            if postmaster in (path.parent.name, fields[1]):
+                ticks += sum(map(int, fields[11:15]))
+        return ticks / os.sysconf("SC_CLK_TCK")
+
+
+@contextmanager
+def start_cluster(
+    version: int, objects: Iterable[str], *, copies: Iterable[str] = (), locks: int | None = None
+) -> Iterator[Cluster]:
+    """Run a new server for the duration of a block.
+
+    Args:
+        version: The major version of PostgreSQL.
+        objects: Statements that fill the database `DATABASE`.
+        copies: The names of further databases with the same contents.
+        locks: max_locks_per_transaction, or None for the default.
+    """
+    settings = _SETTINGS
+    if locks:
+        settings += f"max_locks_per_transaction = {locks}\n"
+    server = servers.start(version, settings, scratch=_SCRATCH)
+    try:
+        with tempfile.TemporaryDirectory(prefix="pgar-bench-") as work:
+            cluster = Cluster(server, Path(work))
+            cluster.execute([f"CREATE DATABASE {DATABASE}"], "postgres")
+            cluster.execute(objects)
+            cluster.vacuum()
+            cluster.execute([f"CREATE DATABASE {name} TEMPLATE {DATABASE}" for name in copies], "postgres")
+            # Use fsync only from here on. Syncing the empty files of thousands of tables would take minutes.
+            cluster.execute(["CHECKPOINT", "ALTER SYSTEM SET fsync = on", "SELECT pg_reload_conf()"])
+            yield cluster
+    finally:
+        server.stop()

@@ -2,357 +2,208 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Write the measurements as Markdown, an SVG chart and a JSON file.
-
-The Markdown file is docs/contributing/benchmarks.md. Only the sections between markers are generated.
-"""
+"""Store the results in benchmarks.json, and show them in benchmarks.md."""
 
 from __future__ import annotations
 
+import itertools
 import json
 import re
-from collections.abc import Callable, Iterable
+from collections.abc import Iterable, Sequence
 from pathlib import Path
 from typing import Any
 
-from benchmarks import paths
-from benchmarks.figures import Failure, Figure, Figures
-from benchmarks.names import AS_SENT, COLLECTION, PSQL, PYTHON, name_delayed
-from benchmarks.plot import Line, Panel, draw
-from benchmarks.sizes import DELAYS, GRANTS, HUGE, Settings, parse_size
-from benchmarks.targets import Target, check_targets, convert_to_data
+from layout import ROOT
 
-PAGE = paths.ROOT / "docs" / "contributing" / "benchmarks.md"
+from benchmarks.comparison.tools import COLLECTION, COMMUNITY, PING_PLAY
+from benchmarks.shapes import SHAPES
 
-OWN = "this collection"
+#: The directory of the published results. Its page also provides the text around the results in other directories.
+PUBLISHED = ROOT / "docs" / "contributing"
 
-_MARKS = re.compile(r"(<!-- begin: ([a-z-]+) -->\n).*?(<!-- end: \2 -->)", re.DOTALL)
+#: The results of one part of the benchmark, by shape or by size.
+Part = dict[str, dict[str, Any]]
+
+_RESULTS, _PAGE = "benchmarks.json", "benchmarks.md"
+_BEGIN, _END = "<!-- begin: results -->\n", "<!-- end: results -->\n"
+
+_SHAPE_RUNS = ("plan", "first apply", "no-op", "one change")
+_TOOL_RUNS = ("plan", "first apply", "no-op")
+
+#: CPU time may grow this much faster than the size of a shape, and still count as linear.
+_LINEAR = 1.2
+
+#: Linux counts CPU time in steps of 0.01 seconds, so a ratio to fewer seconds than this would be mostly noise.
+_MEASURABLE = 0.05
 
 
-def write_report(data: dict[str, Any], settings: Settings, directory: Path) -> str:
-    """Write all three files to the directory, and return a summary for the terminal."""
-    figures = Figures(data)
-    versions, sizes = list(settings.versions), list(settings.sizes)
-    tools = list(figures.facts.get("tools", {}))
-    reached = check_targets(figures, versions, sizes, tools)
-    page = Page(figures, versions, sizes, tools, reached)
+def read_results(directory: Path) -> dict[str, Part]:
+    path = directory / _RESULTS
+    if not path.exists():
+        return {"shapes": {}, "tools": {}}
+    return dict(json.loads(path.read_text()))
+
+
+def save_result(directory: Path, part: str, name: str, result: dict[str, Any]) -> None:
+    """Add a result to those in the directory or replace it, and update the page."""
+    results = read_results(directory)
+    results[part][name] = result
+    results[part] = {key: results[part][key] for key in sorted(results[part], key=_rank)}
     directory.mkdir(parents=True, exist_ok=True)
-    (directory / PAGE.name).write_text(fill_sections(PAGE.read_text(), page.write_sections()))
-    (directory / "benchmarks.svg").write_text(draw(page.draw_panels(), "Seconds by number of tables"))
-    (directory / "benchmarks.json").write_text(json.dumps(page.summarize(), indent=1, sort_keys=True) + "\n")
-    verdicts = [f"{format_verdict(target):<12} {target.asked}: {target.reached}" for target in reached]
-    missed = sum(target.met is False for target in reached)
-    open_ = sum(target.met is None for target in reached)
-    shown_directory = directory.relative_to(paths.ROOT) if directory.is_relative_to(paths.ROOT) else directory
-    last = f"{len(reached) - missed - open_} reached, {missed} missed, {open_} not measured: see {shown_directory}/{PAGE.name}"
-    return "\n".join([*verdicts, last])
+    (directory / _RESULTS).write_text(json.dumps(results, indent=1) + "\n")
+    write_page(directory)
 
 
-def fill_sections(page: str, sections: dict[str, str]) -> str:
-    """Replace the sections between markers, or raise ValueError if the markers do not match the sections."""
-    names = [match[2] for match in _MARKS.finditer(page)]
-    if sorted(names) != sorted(sections):
-        raise ValueError(f"the page has places for {sorted(names)}, not for {sorted(sections)}")
-    return _MARKS.sub(lambda match: f"{match[1]}{sections[match[2]]}\n{match[3]}", page)
+def _rank(name: str) -> list[int]:
+    """Return the sort key of a shape such as `logins:500`, or of a size such as `20x50`."""
+    kind, _colon, size = name.rpartition(":")
+    numbers = [int(number) for number in size.split("x")]
+    if kind:
+        return [list(SHAPES).index(kind), *numbers]
+    return numbers
 
 
-def format_table(header: Iterable[str], rows: Iterable[Iterable[str]]) -> str:
-    titles = list(header)
-    lines = [titles, ["---"] * len(titles), *(list(row) for row in rows)]
-    return "\n".join(f"| {' | '.join(cells)} |" for cells in lines)
+def write_page(directory: Path) -> Path:
+    """Write the page for the results in a directory, and return its path."""
+    page = render_page(read_results(directory))
+    directory.mkdir(parents=True, exist_ok=True)
+    (directory / _PAGE).write_text(page)
+    return directory / _PAGE
 
 
-def format_verdict(target: Target) -> str:
-    return "not measured" if target.met is None else "yes" if target.met else "no"
+def render_page(results: dict[str, Part]) -> str:
+    """Return the published page with these results between its markers."""
+    shapes, tools = results["shapes"], results["tools"]
+    blocks = _describe_setups({**shapes, **tools}) or ["No results have been published yet."]
+    if shapes:
+        blocks += _describe_shapes(shapes)
+    if tools:
+        blocks += _describe_tools(tools)
+    losses = [*_list_faster_tools(tools), *_list_lock_limits(shapes), *_list_superlinear_growth(shapes)]
+    if losses:
+        blocks += ["## Where the collection loses", "\n".join(f"- {loss}" for loss in losses)]
+    published = (PUBLISHED / _PAGE).read_text()
+    before = published[: published.index(_BEGIN)]
+    after = published[published.index(_END) :]
+    return before + _BEGIN + "\n" + "\n\n".join(blocks) + "\n\n" + after
 
 
-def format_seconds(value: float) -> str:
-    if value >= 100:
-        return f"{value:,.0f} s"
-    return f"{value:.1f} s" if value >= 10 else f"{value:.2f} s"
+def _describe_setups(results: Part) -> list[str]:
+    """Return a sentence for each setup. If there are several, each names the results that it applies to."""
+    names_by_setup: dict[str, list[str]] = {}
+    for name, result in results.items():
+        setup = "on {date} at commit {commit}, on {machine}, using {versions}".format_map(result["setup"])
+        names_by_setup.setdefault(setup, []).append(_format_name(name))
+    if len(names_by_setup) == 1:
+        return [f"Measured {setup}." for setup in names_by_setup]
+    return [f"Measured {setup}: {'; '.join(names)}." for setup, names in names_by_setup.items()]
 
 
-def format_figure(figure: Figure | Failure | None, times: float | None = None) -> str:
-    """Return a table cell with the median, the range, and the ratio to the collection's time."""
-    if figure is None:
+def _describe_shapes(shapes: Part) -> list[str]:
+    elapsed_rows = []
+    resource_rows = []
+    for name, result in shapes.items():
+        ping = result["runs"]["ping"]["wall"]
+        costs = [result["runs"][run] for run in _SHAPE_RUNS]
+        elapsed = [f"{_format_number(cost['wall'])} ({cost['wall'] / ping:.1f})" for cost in costs]
+        elapsed_rows.append([_format_name(name), _format_number(ping), *elapsed])
+        cpu = [f"{_format_number(cost['client'])} + {_format_number(cost['server'])}" for cost in costs]
+        memory = max(cost["memory"] for cost in costs)
+        resource_rows.append([_format_name(name), *cpu, f"{memory:,.0f} MB"])
+    return [
+        "## Large installations",
+        "Elapsed seconds, followed by the ratio to a play that only runs `ping` on the same hosts:",
+        _format_table(["Shape", "Ping", *_SHAPE_RUNS], elapsed_rows),
+        "CPU seconds of the client + the server, and the peak memory of the largest client process in any of the runs:",
+        _format_table(["Shape", *_SHAPE_RUNS, "Memory"], resource_rows),
+    ]
+
+
+def _describe_tools(comparisons: Part) -> list[str]:
+    tools: dict[str, None] = {}
+    versions: dict[str, None] = {}
+    for result in comparisons.values():
+        tools.update(dict.fromkeys(tool for tool in result["seconds"] if tool != PING_PLAY))
+        versions.update(dict.fromkeys(f"{tool} {version}" for tool, version in result["versions"].items()))
+    rows = []
+    for (size, result), run in itertools.product(comparisons.items(), _TOOL_RUNS):
+        rows.append([size, run, *(_format_timing(result["seconds"], tool, run) for tool in tools)])
+    ping = min(result["seconds"][PING_PLAY]["no-op"] for result in comparisons.values())
+    notes = f"A play that only runs `ping` takes {_format_number(ping)} seconds."
+    if versions:
+        notes += f" The versions are {', '.join(versions)}."
+    table = _format_table(["Size", "Run", *tools], rows)
+    return ["## Other tools", "Elapsed seconds, followed by the ratio to this collection:", table, notes]
+
+
+def _format_timing(seconds: dict[str, dict[str, float]], tool: str, run: str) -> str:
+    if run not in seconds.get(tool, {}):
         return ""
-    if isinstance(figure, Failure):
-        return f"failed: {figure.text.replace('|', '/')}"
-    if figure.late:
-        return (
-            f"timed out after {figure.late / 60:.0f} min"
-            if figure.late >= 60
-            else f"timed out after {figure.late:.0f} s"
-        )
-    text = format_seconds(figure.middle)
-    if figure.rounds > 1:
-        text += f" ({figure.low:.2f}-{figure.high:.2f})"
-    if figure.items:
-        text += f", scaled from {figure.items} items"
-    if times is not None:
-        text += f", {times:.3g} times"
-    return text
+    elapsed = _format_number(seconds[tool][run])
+    if tool == COLLECTION:
+        return elapsed
+    cell = f"{elapsed} ({_format_number(seconds[tool][run] / seconds[COLLECTION][run])})"
+    if tool == COMMUNITY:
+        return f"about {cell}"
+    return cell
 
 
-class Page:
-    def __init__(
-        self, figures: Figures, versions: list[int], sizes: list[str], tools: list[str], reached: list[Target]
-    ) -> None:
-        self.figures = figures
-        self.versions = versions
-        self.sizes = sizes
-        self.tools = tools
-        self.reached = reached
+def _list_faster_tools(comparisons: Part) -> list[str]:
+    wins: dict[str, list[str]] = {}
+    for size, result in comparisons.items():
+        own = result["seconds"][COLLECTION]
+        for tool, seconds in result["seconds"].items():
+            runs = [run for run in seconds if seconds[run] < own[run]]
+            if runs and tool != PING_PLAY:
+                wins.setdefault(tool, []).append(f"{size} ({', '.join(runs)})")
+    return [f"It is slower than {tool} at {', '.join(sizes)}." for tool, sizes in wins.items()]
 
-    @property
-    def measured_sizes(self) -> list[str]:
-        """Return the sizes at which other tools are measured."""
-        return [size for size in self.sizes if parse_size(size).size < HUGE]
 
-    def write_sections(self) -> dict[str, str]:
-        return {
-            "reached": format_table(
-                ("target", "result", "met"),
-                ((target.asked, target.reached, format_verdict(target)) for target in self.reached),
-            ),
-            "picture": "![Run time by number of tables, for an idle run and an initial apply](benchmarks.svg)\n\n"
-            "The complete results are in [benchmarks.json](benchmarks.json).",
-            "idle": self.write_workload("idle", [(OWN, COLLECTION), ("as a module", AS_SENT)], self.list_floors()),
-            "apply": self.write_workload("apply", [(OWN, COLLECTION)], [("handwritten SQL", PSQL)]),
-            "plan": self.write_workload("plan", [(OWN, COLLECTION)], []),
-            "drift": self.write_drift(),
-            "far": self.write_delays(),
-            "wire": self.write_wire(),
-            "memory": self.write_memory(),
-            "results": self.write_results(),
-            "locks": self.write_locks(),
-            "tools": self.write_about(),
-        }
-
-    @staticmethod
-    def list_floors() -> list[tuple[str, str]]:
-        return [("Python imports", PYTHON), ("catalog queries in psql", PSQL)]
-
-    def list_rows(self) -> Iterable[tuple[int, str]]:
-        return ((version, size) for version in self.versions for size in self.sizes)
-
-    def format_label(self, version: int, size: str) -> list[str]:
-        locks = self.figures.facts.get(f"locks {version}/{size}")
-        return [f"{version}{' (1)' if locks else ''}", size]
-
-    def format_cell(self, version: int, size: str, work: str, tool: str, *, beside: bool = False) -> str:
-        times = self.figures.compare(version, size, work, tool) if beside else None
-        return format_figure(self.figures.get(version, size, work, tool), times)
-
-    def write_workload(self, work: str, own: list[tuple[str, str]], floors: list[tuple[str, str]]) -> str:
-        """Return a table with all sizes and tools. Tools without any measurement have no column."""
-        tried = [tool for tool in self.tools if any(self.figures.get(v, s, work, tool) for v, s in self.list_rows())]
-        titles = ["PostgreSQL", "size", *(name for name, _tool in (*own, *floors)), *tried]
-        rows = [
-            [
-                *self.format_label(version, size),
-                *(self.format_cell(version, size, work, tool) for _name, tool in (*own, *floors)),
-                *(self.format_cell(version, size, work, tool, beside=True) for tool in tried),
-            ]
-            for version, size in self.list_rows()
-        ]
-        return format_table(titles, rows)
-
-    def write_drift(self) -> str:
-        rows = [
-            [
-                *self.format_label(v, s),
-                *(self.format_cell(v, s, work, COLLECTION) for work in ("drift plan", "drift apply")),
-            ]
-            for v, s in self.list_rows()
-            if s in self.measured_sizes
-        ]
-        return format_table(("PostgreSQL", "size", "plan", "apply"), rows)
-
-    def write_delays(self) -> str:
-        titles = ["PostgreSQL", "size"]
-        columns: list[tuple[str, str]] = []
-        for work in ("idle", "apply"):
-            columns += [(work, COLLECTION), *((work, name_delayed(COLLECTION, delay)) for delay in DELAYS)]
-            titles += [work, *(f"{work}, {delay} ms" for delay in DELAYS)]
-        columns += [("apply", name_delayed(PSQL, delay)) for delay in DELAYS]
-        titles += [f"handwritten SQL, {delay} ms" for delay in DELAYS]
-        rows = [
-            [*self.format_label(v, s), *(self.format_cell(v, s, work, tool) for work, tool in columns)]
-            for v, s in self.list_rows()
-            if s in self.measured_sizes
-        ]
-        return format_table(titles, rows)
-
-    def write_wire(self) -> str:
-        def value(version: int, size: str, work: str, fact: str) -> str:
-            return str(self.figures.facts.get(f"wire {work} {version}/{size}", {}).get(fact, ""))
-
-        titles = ["PostgreSQL", "size", "inspection round trips"]
-        titles += [f"{work}: round trips, statements" for work in ("idle", "plan", "apply")]
-        rows = []
-        for version, size in self.list_rows():
-            cells = [
-                ", ".join(
-                    filter(None, (value(version, size, work, "round_trips"), value(version, size, work, "statements")))
-                )
-                for work in ("idle", "plan", "apply")
-            ]
-            rows.append([*self.format_label(version, size), value(version, size, "plan", "inspection"), *cells])
-        return format_table(titles, rows)
-
-    def write_memory(self) -> str:
-        columns = [
-            ("idle", COLLECTION),
-            ("idle", AS_SENT),
-            ("idle", PYTHON),
-            ("plan", COLLECTION),
-            ("apply", COLLECTION),
-        ]
-
-        def cell(figure: Figure | Failure | None) -> str:
-            return f"{figure.memory / 1e6:.0f} MB" if isinstance(figure, Figure) else ""
-
-        rows = [
-            [*self.format_label(v, s), *(cell(self.figures.get(v, s, *column)) for column in columns)]
-            for v, s in self.list_rows()
-        ]
-        return format_table(
-            ("PostgreSQL", "size", "idle", "idle, as a module", "Python imports", "plan", "apply"), rows
-        )
-
-    def write_results(self) -> str:
-        results: list[tuple[list[str], dict[str, Any] | None]] = [
-            (
-                [str(max(self.versions)), GRANTS.name],
-                self.figures.facts.get(f"result {GRANTS.name}"),
+def _list_lock_limits(shapes: Part) -> list[str]:
+    losses = []
+    for name, result in shapes.items():
+        if result["locks"]:
+            losses.append(
+                f"The first apply for {_format_name(name)} does not fit the default lock table, so this shape was"
+                f" measured with `max_locks_per_transaction = {result['locks']}`."
             )
-        ]
-        for version, size in self.list_rows():
-            planned = self.figures.facts.get(f"wire plan {version}/{size}")
-            results.append((self.format_label(version, size), planned["result"] if planned else None))
-        rows = [
-            [
-                *label,
-                f"{result['counts']['grants']:,}",
-                f"{result['statements']:,}",
-                f"{result['characters']:,}",
-                "yes" if result["truncated"] else "no",
-                "yes" if result["counts_exact"] else "no",
-                f"{result['script_characters']:,}",
-                format_seconds(result["seconds_with_files"]),
-            ]
-            for label, result in results
-            if result
-        ]
-        titles = (
-            "PostgreSQL", "size", "grants", "statements", "result size (characters)", "truncated", "counts exact",
-            "script size (characters)", "plan with `output_dir`",
-        )  # fmt: skip
-        return format_table(titles, rows)
+    return losses
 
-    def write_locks(self) -> str:
-        lines = []
-        for version, size in self.list_rows():
-            refused = self.figures.facts.get(f"too many locks {version}/{size}")
-            if refused:
-                message = re.sub(r"\s+", " ", refused["msg"])
-                lines.append(
-                    f"PostgreSQL {version}, {size}, with the default of 64: `{refused['error_code']}` after "
-                    f"{format_seconds(refused['seconds'])}, {message}"
-                    if refused["failed"]
-                    else f"PostgreSQL {version}, {size}: applied with the default of 64"
+
+def _list_superlinear_growth(shapes: Part) -> list[str]:
+    """Compare the largest size of each kind of shape with the smallest."""
+    losses = []
+    for _kind, group in itertools.groupby(shapes, key=lambda name: name.partition(":")[0]):
+        names = list(group)
+        small, large = names[0], names[-1]
+        limit = _LINEAR * _rank(large)[1] / _rank(small)[1]
+        for run, side in itertools.product(_SHAPE_RUNS, ("client", "server")):
+            growth = shapes[large]["runs"][run][side] / max(shapes[small]["runs"][run][side], _MEASURABLE)
+            if growth > limit:
+                losses.append(
+                    f"The {side} needs {growth:.0f} times as much CPU time for {_format_name(large)} as for"
+                    f" {_format_name(small)} ({run})."
                 )
-            planned = self.figures.facts.get(f"wire plan {version}/{size}")
-            forms = planned["result"]["forms"] if planned else {}
-            if version >= 18 and forms.get("all in schema"):
-                lines.append(
-                    f"PostgreSQL {version}, {size}: {forms['all in schema']:,} of the plan's "
-                    f"{sum(forms.values()):,} GRANTs use `ALL ... IN SCHEMA`, which locks no object"
-                )
-        return "\n".join(f"- {line.rstrip('.')}." for line in lines)
+    return losses
 
-    def write_about(self) -> str:
-        machine, versions = self.figures.facts.get("machine", {}), self.figures.facts.get("versions", {})
-        servers = {v: self.figures.facts.get(f"server {v}") for v in self.versions}
-        lines = [
-            f"- Machine: {machine.get('cores')} cores of {machine.get('processor')}, {machine.get('memory', 0) / 1e9:.0f} GB of "
-            f"memory, {machine.get('system')}; initial load average {machine.get('load')}.",
-            f"- Servers: {', '.join(f'PostgreSQL {text}' for text in servers.values() if text)}.",
-            f"- {', '.join(f'{name} {text}' for name, text in versions.items())}.",
-        ]
-        for tool, facts in self.figures.facts.get("tools", {}).items():
-            line = f"{tool} {facts['version']}." if facts["version"] else f"{tool}: not available. {facts['why']}"
-            lines.append(f"- {line} {facts.get('note', '')}".rstrip())
-        return "\n".join(lines)
 
-    def draw_panels(self) -> list[Panel]:
-        version = max(self.versions)
+def _format_name(name: str) -> str:
+    """Return `5,000 logins` for `logins:5000`. The sizes of the comparison stay as they are."""
+    shape = re.fullmatch(r"(\w+):(\d+)", name)
+    if not shape:
+        return name
+    return f"{int(shape[2]):,} {shape[1].replace('acls', 'distinct ACLs')}"
 
-        def build_line(name: str, work: str, compute: Callable[[str], float | None], floor: bool = False) -> Line:
-            points = [(parse_size(size).size, value) for size in self.sizes if (value := compute(size)) is not None]
-            return Line(name, tuple(points), floor)
 
-        def build_tool_line(name: str, work: str, key: str, floor: bool = False) -> Line:
-            return build_line(name, work, lambda size: self.figures.get_median(version, size, work, key), floor)
+def _format_number(value: float) -> str:
+    if value < 1:
+        return f"{value:.2f}"
+    if value < 10:
+        return f"{value:.1f}"
+    return f"{value:,.0f}"
 
-        def add_floors(size: str) -> float | None:
-            parts = [self.figures.get_median(version, size, "idle", key) for _name, key in self.list_floors()]
-            return None if None in parts else sum(part for part in parts if part is not None)
 
-        idle = [build_tool_line(OWN, "idle", COLLECTION), *(build_tool_line(name, "idle", name) for name in self.tools)]
-        apply = [
-            build_tool_line(OWN, "apply", COLLECTION),
-            *(build_tool_line(name, "apply", name) for name in self.tools),
-        ]
-        return [
-            Panel(
-                f"Idle run, PostgreSQL {version}",
-                (*idle, build_line("imports + psql", "idle", add_floors, floor=True)),
-            ),
-            Panel(
-                f"Initial apply, PostgreSQL {version}",
-                (*apply, build_tool_line("handwritten SQL", "apply", PSQL, floor=True)),
-            ),
-        ]
-
-    def summarize(self) -> dict[str, Any]:
-        """Return the content of docs/contributing/benchmarks.json."""
-        facts = self.figures.facts
-        measured: dict[str, Any] = {}
-        for round_key, rounds in self.figures.data["rounds"].items():
-            version, size, work = round_key.split("/", 2)
-            kind = re.sub(r" (beside|far) .*", "", work)
-            for tool in dict.fromkeys(tool for each in rounds for tool in each):
-                figure = self.figures.get(int(version), size, kind, tool)
-                entry: dict[str, Any] = {"failed": figure.text} if isinstance(figure, Failure) else {}
-                if isinstance(figure, Figure):
-                    entry = {
-                        "median": round(figure.middle, 3),
-                        "least": round(figure.low, 3),
-                        "most": round(figure.high, 3),
-                        "rounds": figure.rounds,
-                        "memory": figure.memory,
-                    }
-                    entry |= {name: value for name, value in (("late", figure.late), ("items", figure.items)) if value}
-                    times = self.figures.compare(int(version), size, kind, tool)
-                    if times is not None and tool != COLLECTION:
-                        entry["times_the_collection"] = round(times, 3)
-                measured.setdefault(version, {}).setdefault(size, {}).setdefault(kind, {})[tool] = entry
-        return {
-            "machine": facts.get("machine"),
-            "versions": facts.get("versions"),
-            "servers": {str(v): facts.get(f"server {v}") for v in self.versions},
-            "tools": facts.get("tools"),
-            "sizes": {size: {"tables": parse_size(size).size} for size in self.sizes},
-            "max_locks_per_transaction": {f"{v}/{s}": facts.get(f"locks {v}/{s}") or 64 for v, s in self.list_rows()},
-            "seconds": measured,
-            "wire": {
-                name[5:]: {key: value for key, value in fact.items() if key != "queries"}
-                for name, fact in facts.items()
-                if name.startswith("wire ")
-            },
-            "results": {name[7:]: fact for name, fact in facts.items() if name.startswith("result ")},
-            "too_many_locks": {name[15:]: fact for name, fact in facts.items() if name.startswith("too many locks ")},
-            "must_reach": convert_to_data(self.reached),
-        }
+def _format_table(header: Sequence[str], rows: Iterable[Sequence[str]]) -> str:
+    titles = [title.capitalize() if title in _SHAPE_RUNS else title for title in header]
+    lines = [titles, ["---"] * len(header), *rows]
+    return "\n".join(f"| {' | '.join(cells)} |" for cells in lines)

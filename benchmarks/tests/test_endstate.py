@@ -12,8 +12,8 @@ from typing import Any
 import psycopg
 import pytest
 
-from benchmarks import endstate
-from benchmarks.scenario import Scenario
+from benchmarks.comparison import endstate
+from benchmarks.comparison.scenario import Scenario
 from tests.support import servers
 
 SCENARIO = Scenario(3, 12)
@@ -78,13 +78,6 @@ def test_differences_are_reported(connection: psycopg.Connection[Any], statement
     with connection.transaction(force_rollback=True):
         connection.execute(statement.encode())
         assert line in endstate.describe_differences(endstate.compute(SCENARIO), endstate.read(connection))
-
-
-@pytest.mark.parametrize("statement", SCENARIO.write_drift())
-def test_drift_is_reported(connection: psycopg.Connection[Any], statement: str) -> None:
-    with connection.transaction(force_rollback=True):
-        connection.execute(statement.encode())
-        assert len(endstate.describe_differences(endstate.compute(SCENARIO), endstate.read(connection))) == 2
 
 
 def test_long_reports_are_shortened() -> None:

@@ -23,13 +23,13 @@ from pathlib import Path
 from typing import NamedTuple
 
 import companions
+from layout import BUILD
 
-from benchmarks.paths import BENCH
 from tests.support import servers
 from tests.support.harness import Database, Runner, start_another_server
 
 HERE = Path(__file__).parent
-CLASSES = BENCH / "usage"
+CLASSES = BUILD / "bench" / "usage"
 
 MAX_STATEMENTS = 1000
 SETTINGS = f"shared_preload_libraries = 'pg_stat_statements'\npg_stat_statements.max = {MAX_STATEMENTS}\n"

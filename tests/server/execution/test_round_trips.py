@@ -6,24 +6,62 @@
 
 from __future__ import annotations
 
-from typing import Any
+from typing import Any, NamedTuple
 
 import pytest
 
-from benchmarks.cluster import Cluster
-from benchmarks.inspection import describe_wire
-from benchmarks.scenario import Scenario
-from tests.support import servers
+from tests.support.harness import Database
+from tests.support.traffic import Traffic, count_inspection_trips, record_traffic
 
 
-@pytest.mark.parametrize("version", sorted({*servers.list_installed()[:1], *servers.list_installed()[-1:]}))
-def test_larger_plans_take_no_more_round_trips(version: int) -> None:
-    facts: dict[tuple[int, str], dict[str, Any]] = {}
-    for schemas in (1, 6):
-        with Cluster(version, Scenario(schemas, 20), say=lambda _text: None, thorough=False) as cluster:
-            for work in ("plan", "apply", "idle"):
-                facts[schemas, work] = describe_wire(cluster, work)
-    assert facts[6, "apply"]["planned"] > 5 * facts[1, "apply"]["planned"]
-    for work in ("plan", "apply", "idle"):
-        assert facts[1, work]["round_trips"] == facts[6, work]["round_trips"], work
-        assert facts[1, work]["inspection"] == facts[6, work]["inspection"] <= 12
+class Counts(NamedTuple):
+    round_trips: int
+    inspection_trips: int
+    statements: int
+
+
+def create_tenants(db: Database, prefix: str, count: int) -> dict[str, Any]:
+    """Create schemas with objects of several types, and return a manifest with groups and a login for each."""
+    schemas = [f"{prefix}{number}" for number in range(count)]
+    for schema in schemas:
+        db.sql(
+            f"CREATE SCHEMA {schema}",
+            "; ".join(f"CREATE TABLE {schema}.t{number} (id serial)" for number in range(20)),
+            f"CREATE VIEW {schema}.v AS TABLE {schema}.t0",
+            f"CREATE FUNCTION {schema}.f() RETURNS int LANGUAGE sql AS 'SELECT 1'",
+        )
+    privileges = {"base_table": "INSERT", "view": "SELECT", "sequence": "USAGE", "function": "EXECUTE"}
+    grants = [{"privileges": name, "object": {"type": kind, "name": "*"}} for kind, name in privileges.items()]
+    return {
+        "profiles": {"rw": {"grants": grants}},
+        "schemas": [{"name": schemas, "profiles": ["rw"]}],
+        "roles": [{"name": f"{schema}_app", "login": True, "member_of": f"{schema}_rw"} for schema in schemas],
+    }
+
+
+def watches_blockers(traffic: Traffic) -> bool:
+    # The run can end before the watcher has sent more than BEGIN.
+    return len(traffic.trips) <= 1 or any("pg_blocking_pids" in statement for statement in traffic.statements)
+
+
+def count_run(db: Database, manifest: dict[str, Any], *, check: bool) -> Counts:
+    with record_traffic(db.server.socket_directory, db.server.port) as (directory, connections):
+        result = db.reconcile(manifest, check=check, login_unix_socket=directory)
+    assert not result.failed, result
+    main, store, *others = connections
+    # A slow statement also starts the watcher for blocking sessions, whose queries run in parallel.
+    assert all(map(watches_blockers, others))
+    return Counts(main.round_trips + store.round_trips, count_inspection_trips(main), len(result.sql))
+
+
+@pytest.mark.each_version
+def test_larger_plans_take_no_more_round_trips(db: Database) -> None:
+    small, large = create_tenants(db, "a", 1), create_tenants(db, "b", 6)
+    for run in ("plan", "apply", "no-op"):
+        few, many = (count_run(db, manifest, check=run == "plan") for manifest in (small, large))
+        if run == "no-op":
+            assert few.statements == many.statements == 0
+        else:
+            assert many.statements > 5 * few.statements
+        assert few.round_trips == many.round_trips, run
+        assert 0 < few.inspection_trips == many.inspection_trips <= 12, run

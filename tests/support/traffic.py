@@ -7,29 +7,18 @@
 from __future__ import annotations
 
 import re
+import select
+import socket
+import socketserver
 import struct
+import tempfile
+import threading
+from collections.abc import Iterator
+from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field
 
 #: TLS and GSSAPI encryption requests precede the startup message. The response is a single byte.
 _ENCRYPTION = frozenset({80877103, 80877104})
-
-
-@dataclass(frozen=True)
-class Statement:
-    """An executed statement, with its parameters as text."""
-
-    text: str
-    values: tuple[str | None, ...] = ()
-
-    @property
-    def literal(self) -> str:
-        """Return the statement with its parameters replaced."""
-
-        def quote_value(match: re.Match[str]) -> str:
-            value = self.values[int(match[1]) - 1]
-            return "NULL" if value is None else "'" + value.replace("'", "''") + "'"
-
-        return re.sub(r"\$(\d+)", quote_value, self.text) if self.values else self.text
 
 
 @dataclass
@@ -40,8 +29,8 @@ class Traffic:
     query, or a Sync, which ends a pipeline. ``trips`` lists the statements of each round trip after authentication.
     """
 
-    statements: list[Statement] = field(default_factory=list)
-    trips: list[list[Statement]] = field(default_factory=list)
+    statements: list[str] = field(default_factory=list)
+    trips: list[list[str]] = field(default_factory=list)
     #: Round trips until the server is ready for the first statement.
     login: int = 0
     _started: bool = False
@@ -50,8 +39,8 @@ class Traffic:
     _sending: bytes = b""
     _answering: bytes = b""
     _parsed: dict[bytes, str] = field(default_factory=dict)
-    _bound: Statement | None = None
-    _open: list[Statement] = field(default_factory=list)
+    _bound: str | None = None
+    _open: list[str] = field(default_factory=list)
 
     @property
     def round_trips(self) -> int:
@@ -99,29 +88,69 @@ class Traffic:
         if kind == b"p":
             self.login += 1
         elif kind == b"Q":
-            self._add_statement(Statement(body[:-1].decode(errors="replace")))
+            self._add_statement(body[:-1].decode(errors="replace"))
         elif kind == b"P":
             name, text, _rest = body.split(b"\0", 2)
             self._parsed[name] = text.decode(errors="replace")
         elif kind == b"B":
-            self._bound = self._read_bind(body)
+            _portal, name, _rest = body.split(b"\0", 2)
+            self._bound = self._parsed.get(name, "")
         elif kind == b"E" and self._bound is not None:
             self._add_statement(self._bound)
 
-    def _read_bind(self, body: bytes) -> Statement:
-        _portal, name, rest = body.split(b"\0", 2)
-        formats = struct.unpack_from("!H", rest)[0]
-        position = 2 + 2 * formats
-        (count,) = struct.unpack_from("!H", rest, position)
-        position += 2
-        values: list[str | None] = []
-        for _number in range(count):
-            (size,) = struct.unpack_from("!i", rest, position)
-            position += 4
-            values.append(None if size < 0 else rest[position : position + size].decode(errors="replace"))
-            position += max(size, 0)
-        return Statement(self._parsed.get(name, ""), tuple(values))
-
-    def _add_statement(self, statement: Statement) -> None:
+    def _add_statement(self, statement: str) -> None:
         self.statements.append(statement)
         self._open.append(statement)
+
+
+@contextmanager
+def record_traffic(socket_directory: str, port: int) -> Iterator[tuple[str, list[Traffic]]]:
+    """Proxy a server's socket, and provide the proxy's socket directory and the traffic of each connection."""
+    connections: list[Traffic] = []
+
+    class Relay(socketserver.BaseRequestHandler):
+        def handle(self) -> None:
+            traffic = Traffic()
+            connections.append(traffic)
+            with socket.socket(socket.AF_UNIX) as server, suppress(ConnectionError):
+                server.connect(f"{socket_directory}/.s.PGSQL.{port}")
+                _relay(self.request, server, traffic)
+
+    # The path of a socket is limited to about a hundred bytes.
+    with (
+        tempfile.TemporaryDirectory(prefix="pgar-wire-", dir="/tmp") as directory,
+        socketserver.ThreadingUnixStreamServer(f"{directory}/.s.PGSQL.{port}", Relay) as proxy,
+    ):
+        threading.Thread(target=proxy.serve_forever, args=(0.01,), daemon=True).start()
+        try:
+            yield directory, connections
+        finally:
+            proxy.shutdown()
+
+
+def _relay(client: socket.socket, server: socket.socket, traffic: Traffic) -> None:
+    routes = {client: (server, traffic.read_requests), server: (client, traffic.read_answers)}
+    while True:
+        for source in select.select(list(routes), [], [])[0]:
+            data = source.recv(65536)
+            if not data:
+                return
+            destination, record = routes[source]
+            record(data)
+            destination.sendall(data)
+
+
+def count_inspection_trips(traffic: Traffic) -> int:
+    """Count the read-only round trips, from the start of the main transaction to the plan or the end of the run."""
+    # Each of these queries sets the search_path itself.
+    reading = re.compile(r"\s*(?:SELECT|WITH|SET LOCAL search_path|SAVEPOINT)\b")
+    # An earlier transaction only identifies the cluster.
+    opening = max(number for number, trip in enumerate(traffic.trips) if trip and trip[0].startswith("BEGIN"))
+    count = 0
+    for trip in traffic.trips[opening + 1 :]:
+        if any("advisory_xact_lock" in statement for statement in trip):
+            continue
+        if not all(reading.match(statement) for statement in trip):
+            break
+        count += 1
+    return count

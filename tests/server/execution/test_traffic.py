@@ -10,8 +10,7 @@ import struct
 
 import pytest
 
-from benchmarks.inspection import count_inspection_trips
-from benchmarks.traffic import Statement, Traffic
+from tests.support.traffic import Traffic, count_inspection_trips
 
 STARTUP = struct.pack("!II", 8, 196608)
 TLS = struct.pack("!II", 8, 80877103)
@@ -70,7 +69,7 @@ def test_pipeline_is_one_round_trip() -> None:
     traffic.read_answers(build_message(b"C", b"SELECT 1\0") * 2 + READY)
     traffic.read_requests(build_query(b"COMMIT"))
     traffic.read_answers(build_message(b"C", b"COMMIT\0") + READY)
-    assert [[statement.text for statement in trip] for trip in traffic.trips] == [["SELECT 1", "SELECT 2"], ["COMMIT"]]
+    assert traffic.trips == [["SELECT 1", "SELECT 2"], ["COMMIT"]]
     assert traffic.round_trips == 3
 
 
@@ -83,20 +82,12 @@ def test_messages_can_arrive_in_pieces(size: int) -> None:
     answers = b"N" + READY + build_message(b"D", b"x" * 50) + READY
     for start in range(0, len(answers), size):
         traffic.read_answers(answers[start : start + size])
-    assert traffic.statements == [Statement("SELECT $1", ("it's",))]
+    assert traffic.statements == ["SELECT $1"]
     assert (traffic.login, len(traffic.trips)) == (2, 1)
 
 
-def test_parameters_are_replaced_by_values() -> None:
-    values = tuple(f"v{number}" for number in range(1, 11))
-    assert Statement("f($1, $10, $2)", values).literal == "f('v1', 'v10', 'v2')"
-    assert Statement("$1 $2", ("it's", None)).literal == "'it''s' NULL"
-    # A value can look like a parameter.
-    assert Statement("$1 $2", ("a", "costs $1")).literal == "'a' 'costs $1'"
-
-
 def build_traffic(*texts: list[str]) -> Traffic:
-    return Traffic(trips=[[Statement(text) for text in trip] for trip in texts])
+    return Traffic(trips=list(texts))
 
 
 def test_lock_and_plan_are_not_inspection() -> None:

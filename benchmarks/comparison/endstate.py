@@ -14,7 +14,7 @@ from typing import Any
 
 import psycopg
 
-from benchmarks.scenario import FUNCTIONS, PROFILES, VIEWS, Scenario
+from benchmarks.comparison.scenario import FUNCTIONS, PROFILES, VIEWS, Scenario
 
 Row = tuple[str, ...]
 EndState = frozenset[Row]

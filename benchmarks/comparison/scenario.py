@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""The benchmark scenarios, each expressed as a manifest and as minimal SQL.
+"""The work that all tools are given, expressed as a manifest and as minimal SQL.
 
 A scenario has S schemas, each with T tables with identity columns, 10 views and 10 functions. Each schema has one role
 for each of three profiles, and there are 5 * S logins, each a member of three of those roles.
@@ -45,19 +45,6 @@ class Scenario:
     tables: int
 
     @property
-    def name(self) -> str:
-        return f"{self.schemas}x{self.tables}"
-
-    @property
-    def size(self) -> int:
-        """Return the number of tables."""
-        return self.schemas * self.tables
-
-    def count_objects(self) -> dict[str, int]:
-        """Return the number of objects in each schema by kind."""
-        return {"table": self.tables, "view": VIEWS, "sequence": self.tables, "function": FUNCTIONS}
-
-    @property
     def schema_names(self) -> list[str]:
         return [f"s{number:03}" for number in range(self.schemas)]
 
@@ -68,10 +55,6 @@ class Scenario:
     @property
     def profile_roles(self) -> list[str]:
         return [f"{schema}-{profile}" for schema in self.schema_names for profile in PROFILES]
-
-    @property
-    def roles(self) -> list[str]:
-        return [*self.profile_roles, *self.logins]
 
     def get_groups(self, login: int) -> list[str]:
         """Return the three groups of a login. The logins are spread over all groups."""
@@ -90,7 +73,7 @@ class Scenario:
                 EXECUTE format('CREATE VIEW {schema}.v%s AS SELECT * FROM {schema}.t%s', i, 1 + i % {self.tables});
             END LOOP;
             FOR i IN 1..{FUNCTIONS} LOOP
-                EXECUTE format('CREATE FUNCTION {schema}.f%s(a int, b text) RETURNS int LANGUAGE sql AS ''SELECT 1''', i);
+                EXECUTE format('CREATE FUNCTION {schema}.f%s(a int, b text) RETURNS int RETURN 1', i);
             END LOOP;
             REVOKE EXECUTE ON ALL FUNCTIONS IN SCHEMA {schema} FROM PUBLIC;
             END $$"""
@@ -98,7 +81,7 @@ class Scenario:
         ]
 
     def build_manifest(self) -> dict[str, Any]:
-        """Return the final state as module options."""
+        """Return the final state as a manifest."""
         return {
             "role_pattern": "{schema}-{profile}",
             "profiles": {
@@ -140,25 +123,3 @@ class Scenario:
             yield f"GRANT SELECT ON ALL SEQUENCES IN SCHEMA {schema} TO {editor}"
             yield f"GRANT EXECUTE ON ALL FUNCTIONS IN SCHEMA {schema} TO {reader}, {editor}, {app}"
         yield "COMMIT"
-
-    def _choose_drift(self) -> tuple[list[tuple[str, int]], list[tuple[str, int]]]:
-        """Return the tables that lose a grant, and those that get one, by schema and number."""
-        tables = [(schema, number) for number in range(1, self.tables + 1) for schema in self.schema_names]
-        count = max(1, len(tables) // 100)
-        return tables[:count], tables[-count:]
-
-    def write_drift(self) -> list[str]:
-        """Return statements that revoke a privilege on 1% of the tables (at least one), and grant one on as many."""
-        lost, gained = self._choose_drift()
-        return [
-            *(f'REVOKE SELECT ON {schema}.t{number} FROM "{schema}-reader"' for schema, number in lost),
-            *(f'GRANT TRUNCATE ON {schema}.t{number} TO "{schema}-reader"' for schema, number in gained),
-        ]
-
-    def write_drift_revert(self) -> list[str]:
-        """Return statements that revert write_drift()."""
-        lost, gained = self._choose_drift()
-        return [
-            *(f'GRANT SELECT ON {schema}.t{number} TO "{schema}-reader"' for schema, number in lost),
-            *(f'REVOKE TRUNCATE ON {schema}.t{number} FROM "{schema}-reader"' for schema, number in gained),
-        ]

@@ -13,16 +13,11 @@ from __future__ import annotations
 from pathlib import Path
 from typing import Any
 
-import yaml
-
-from benchmarks.rivals.fetching import Unavailable, create_environment, read_version
-from benchmarks.rivals.protocol import Command, Rival, Target
-from benchmarks.scenario import PROFILES, Scenario
+from benchmarks.cluster import DATABASE, Cluster, Command
+from benchmarks.comparison.scenario import PROFILES, Scenario
+from benchmarks.plays import write_yaml
 
 _FILE = "ldap2pg.yml"
-
-#: The last release in Python. It imports pkg_resources, which newer versions of setuptools lack.
-_PACKAGES = ["ldap2pg == 5.9", "psycopg2-binary", "setuptools < 81"]
 
 #: ldap2pg's names for the scenario's privileges. All others are custom.
 _NAMES = {
@@ -108,32 +103,8 @@ def build_configuration(scenario: Scenario, database: str) -> dict[str, Any]:
     }
 
 
-class Ldap2Pg(Rival):
-    name = "ldap2pg"
-    note = "This is the last Python release. The newer Go version was not available from the Go module proxy."
-
-    def __init__(self) -> None:
-        self.why = ""
-        self._programs = Path()
-
-    def install(self, directory: Path) -> str | None:
-        try:
-            self._programs = create_environment(directory / "ldap2pg", _PACKAGES)
-            return read_version(self._programs, "ldap2pg")
-        except Unavailable as failure:
-            self.why = f"{failure}. Its library is compiled with OpenLDAP's headers (libldap-dev and libsasl2-dev)."
-            return None
-
-    def write(self, scenario: Scenario, target: Target) -> None:
-        text = yaml.safe_dump(build_configuration(scenario, target.database), sort_keys=False)
-        (target.work / _FILE).write_text(text)
-
-    def plan(self, scenario: Scenario, target: Target) -> Command:
-        return self._build_command(target, "--dry")
-
-    def apply(self, scenario: Scenario, target: Target) -> Command:
-        return self._build_command(target, "--real")
-
-    def _build_command(self, target: Target, mode: str) -> Command:
-        variables = {**target.variables, "HOME": str(target.work), "PYTHONWARNINGS": "ignore"}
-        return Command([str(self._programs / "ldap2pg"), "--config", _FILE, "--no-color", mode], variables, target.work)
+def write_commands(cluster: Cluster, scenario: Scenario, program: Path) -> tuple[Command, Command]:
+    """Write the configuration, and return the commands that plan and apply it."""
+    write_yaml(cluster.work / _FILE, build_configuration(scenario, DATABASE))
+    arguments = [str(program), "--config", _FILE]
+    return Command([*arguments, "--dry"]), Command([*arguments, "--real"])

@@ -9,27 +9,12 @@ The benchmark itself verifies the tools' behavior by comparing the catalogs afte
 
 from __future__ import annotations
 
-import sys
 from collections import defaultdict
-from pathlib import Path
-from typing import Any
 
 import pytest
-import yaml
 
-from benchmarks import endstate
-from benchmarks.rivals import (
-    Command,
-    Rival,
-    Target,
-    community_postgresql,
-    create_rivals,
-    fetching,
-    ldap2pg,
-    pgroles,
-    pgsesame,
-)
-from benchmarks.scenario import FUNCTIONS, PROFILES, VIEWS, Scenario
+from benchmarks.comparison import community_postgresql, endstate, ldap2pg, pgroles
+from benchmarks.comparison.scenario import FUNCTIONS, PROFILES, VIEWS, Scenario
 
 SCENARIO = Scenario(7, 12)
 SIZES = [Scenario(4, 11), SCENARIO, Scenario(100, 10)]
@@ -72,31 +57,11 @@ class EndStateBuilder:
         return frozenset(self.rows)
 
 
-def build_target(directory: Path) -> Target:
-    return Target("/run/pg", 5433, "postgres", "bench", 18, directory)
-
-
 def check(state: EndStateBuilder, scenario: Scenario) -> None:
     assert endstate.describe_differences(endstate.compute(scenario), state.build()) == []
 
 
-@pytest.mark.parametrize("scenario", SIZES, ids=lambda scenario: scenario.name)
-def test_pgsesame(scenario: Scenario) -> None:
-    state = EndStateBuilder(scenario)
-    for name, principal in pgsesame.build_specification(scenario)["principals"].items():
-        state.add_role(name, "LOGIN" if principal["type"] == "user" else "")
-        for group in principal.get("member_of", []):
-            state.add_member(group, name)
-        for kind, by_privilege in principal.get("privileges", {}).items():
-            for privilege, patterns in by_privilege.items():
-                for pattern in patterns:
-                    schema, *star = pattern.split(".")
-                    assert star == ([] if kind == "schemas" else ["*"])
-                    state.add_grant(name, [privilege.upper()], kind[:-1], schema)
-    check(state, scenario)
-
-
-@pytest.mark.parametrize("scenario", SIZES, ids=lambda scenario: scenario.name)
+@pytest.mark.parametrize("scenario", SIZES, ids=str)
 def test_pgroles(scenario: Scenario) -> None:
     manifest, state = pgroles.build_manifest(scenario), EndStateBuilder(scenario)
     for role in manifest["roles"]:
@@ -113,7 +78,7 @@ def test_pgroles(scenario: Scenario) -> None:
     check(state, scenario)
 
 
-@pytest.mark.parametrize("scenario", SIZES, ids=lambda scenario: scenario.name)
+@pytest.mark.parametrize("scenario", SIZES, ids=str)
 def test_ldap2pg(scenario: Scenario) -> None:
     configuration, state = ldap2pg.build_configuration(scenario, "bench"), EndStateBuilder(scenario)
     assert configuration["postgres"]["databases_query"] == ["bench"]
@@ -160,7 +125,7 @@ def test_ldap2pg_custom_privileges_match_their_names() -> None:
         assert f"REVOKE {verb} ON TABLE ' ||" in rule["revoke"].format(database="", schema="", owner="", role="")
 
 
-@pytest.mark.parametrize("scenario", SIZES, ids=lambda scenario: scenario.name)
+@pytest.mark.parametrize("scenario", SIZES, ids=str)
 def test_community_postgresql(scenario: Scenario) -> None:
     items, state = community_postgresql.list_items(scenario), EndStateBuilder(scenario)
     assert items.count == 18 * scenario.schemas
@@ -182,9 +147,7 @@ def test_community_postgresql(scenario: Scenario) -> None:
     check(state, scenario)
 
 
-@pytest.mark.parametrize(
-    "scenario", [Scenario(4, 11), Scenario(20, 50), Scenario(100, 100)], ids=lambda scenario: scenario.name
-)
+@pytest.mark.parametrize("scenario", [Scenario(10, 10), Scenario(20, 50), Scenario(100, 100)], ids=str)
 def test_sample_has_the_proportions_of_the_whole(scenario: Scenario) -> None:
     whole = community_postgresql.list_items(scenario)
     part = whole.take_sample(60)
@@ -199,93 +162,6 @@ def test_sample_has_the_proportions_of_the_whole(scenario: Scenario) -> None:
     for item in part.privileges:
         assert item["roles"]
         assert set(item["roles"].split(",")) <= roles
-
-
-def test_playbook_of_all_items(tmp_path: Path) -> None:
-    rival = community_postgresql.CommunityPostgresql(sample=None)
-    rival.write(SCENARIO, build_target(tmp_path))
-    (play,) = yaml.safe_load((tmp_path / "roles.yml").read_text())
-    items = community_postgresql.list_items(SCENARIO)
-    assert [task["loop"] for task in play["tasks"]] == [items.groups, items.logins, items.memberships, items.privileges]
-    assert play["module_defaults"]["community.postgresql.postgresql_privs"] == {
-        "login_unix_socket": "/run/pg",
-        "login_port": 5433,
-        "login_user": "postgres",
-        "login_db": "bench",
-    }
-    command = rival.apply(SCENARIO, build_target(tmp_path))
-    assert (command.scale, command.items, command.check_end_state) == (1.0, 0, True)
-
-
-def test_only_the_time_for_items_is_scaled(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    rival = community_postgresql.CommunityPostgresql()
-    monkeypatch.setattr(rival, "_measure_start", lambda command: 2.0)
-    rival.write(SCENARIO, build_target(tmp_path))
-    command = rival.apply(SCENARIO, build_target(tmp_path))
-    assert (command.scale, command.fixed, command.items, command.check_end_state) == (126 / 60, 2.0, 60, False)
-    assert command.scale_seconds(12.0) == pytest.approx(2 + 10 * 126 / 60)
-    assert command.scale_seconds(1.5) == 2.0
-    # A scenario smaller than the sample runs completely.
-    rival.write(Scenario(2, 5), build_target(tmp_path))
-    small = rival.apply(Scenario(2, 5), build_target(tmp_path))
-    assert (small.scale, small.items, small.check_end_state) == (1.0, 36, True)
-
-
-def test_unscaled_seconds_stay_as_measured() -> None:
-    assert Command(["x"], {}, Path()).scale_seconds(1.25) == 1.25
-
-
-@pytest.mark.parametrize(
-    "rival", [rival for rival in create_rivals() if rival.name != "community.postgresql"], ids=lambda rival: rival.name
-)
-def test_commands_read_the_written_file(rival: Rival, tmp_path: Path) -> None:
-    rival.write(SCENARIO, build_target(tmp_path))
-    (file,) = tmp_path.iterdir()
-    assert isinstance(yaml.safe_load(file.read_text()), dict)
-    plan = rival.plan(SCENARIO, build_target(tmp_path))
-    assert plan is not None
-    for command in (rival.idle(SCENARIO, build_target(tmp_path)), plan, rival.apply(SCENARIO, build_target(tmp_path))):
-        assert file.name in command.arguments
-        assert command.cwd == tmp_path
-        assert command.check_end_state
-        assert "/run/pg" in " ".join(command.environment.values()).replace("%2F", "/")
-        assert "5433" in " ".join(command.environment.values())
-    assert plan.arguments != rival.apply(SCENARIO, build_target(tmp_path)).arguments
-
-
-@pytest.mark.parametrize("rival", create_rivals(), ids=lambda rival: rival.name)
-def test_failed_installation_gives_the_reason(
-    rival: Rival, tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
-) -> None:
-    program = tmp_path / "fails"
-    program.write_text("#!/bin/sh\necho no answer from registry.example >&2\nexit 7\n")
-    program.chmod(0o755)
-    (tmp_path / "cargo").symlink_to(program)
-    monkeypatch.setattr(sys, "executable", str(program))
-    monkeypatch.setenv("PATH", str(tmp_path))
-    assert rival.install(tmp_path / "cache") is None
-    assert rival.why.startswith("The ")
-    assert "failed with exit code 7." in rival.why
-    assert "registry.example" not in rival.why
-    assert "registry.example" in capsys.readouterr().err
-
-
-def test_installed_packages_are_not_fetched_again(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    commands: list[tuple[str, ...]] = []
-
-    def run(purpose: str, *command: str | Path, **options: Any) -> str:
-        commands.append(tuple(str(word) for word in command))
-        (tmp_path / "tool").mkdir(exist_ok=True)
-        return ""
-
-    monkeypatch.setattr(fetching, "run", run)
-    for _again in range(2):
-        assert (
-            fetching.create_environment(tmp_path / "tool", ["a", "b"], ["--no-deps", "c"]) == tmp_path / "tool" / "bin"
-        )
-    assert [command[-2:] for command in commands[1:]] == [("a", "b"), ("--no-deps", "c")]
-    fetching.create_environment(tmp_path / "tool", ["a"])
-    assert commands[-1][-1] == "a"
 
 
 def test_profiles_suit_the_other_tools() -> None:

@@ -1,0 +1,127 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Measure each tool on one scenario."""
+
+from __future__ import annotations
+
+import json
+import subprocess
+import sys
+from dataclasses import dataclass
+from pathlib import Path
+
+import companions
+
+from benchmarks.cluster import DATABASE, MORE_LOCKS, Cluster, Command, Cost, Failed, compute_median, start_cluster
+from benchmarks.comparison import community_postgresql, endstate, ldap2pg, pgroles
+from benchmarks.comparison.scenario import Scenario
+from benchmarks.plays import PING, RECONCILE, in_check_mode, measure_play, write_play, write_yaml
+from tests.support import servers
+
+COLLECTION = "this collection"
+PING_PLAY = "ping play"
+SQL = "handwritten SQL"
+COMMUNITY = "community.postgresql"
+
+#: The programs that have to be installed, by name.
+_FETCHERS = {"pgroles": companions.fetch_pgroles, "ldap2pg": companions.fetch_ldap2pg}
+
+#: The tools that can be selected. The collection and the SQL script are always measured.
+OTHER_TOOLS = (*_FETCHERS, COMMUNITY)
+
+#: The elapsed seconds of each run, by tool.
+Timings = dict[str, dict[str, float]]
+
+
+@dataclass(frozen=True)
+class Installation:
+    """The program of a tool, or the `ansible_collections` directory of a collection, and its version."""
+
+    path: Path
+    version: str
+
+
+def install_tool(name: str) -> Installation:
+    """Install one of `OTHER_TOOLS` if necessary.
+
+    Raises:
+        companions.Unavailable: The tool cannot be installed on this machine.
+    """
+    if name == COMMUNITY:
+        directory = companions.fetch_collections(Path(sys.executable), sys.stderr)
+        manifest = json.loads((directory / "community/postgresql/MANIFEST.json").read_text())
+        return Installation(directory, manifest["collection_info"]["version"])
+    program = _FETCHERS[name](sys.stderr)
+    output = subprocess.run([program, "--version"], check=True, capture_output=True, text=True).stdout
+    return Installation(program, output.split()[1])
+
+
+def compare_tools(scenario: Scenario, installed: dict[str, Installation], version: int, rounds: int) -> Timings:
+    """Measure the tools alternately on a new server, and return their median times.
+
+    Raises:
+        Failed: A tool failed, or did not produce the scenario's privileges.
+    """
+    # Most of the tools name every table in a single transaction.
+    with start_cluster(version, scenario.create_objects(), locks=MORE_LOCKS) as cluster:
+        ping = write_play(cluster.work / "ping.yml", [PING])
+        commands = _write_commands(cluster, scenario, installed)
+        samples: dict[str, dict[str, list[Cost]]] = {PING_PLAY: {"no-op": []}}
+        for _round in range(rounds):
+            samples[PING_PLAY]["no-op"].append(measure_play(cluster, ping, changed_hosts=0))
+            for tool, runs in commands.items():
+                for run, cost in _measure_tool(cluster, scenario, tool, runs).items():
+                    samples.setdefault(tool, {}).setdefault(run, []).append(cost)
+        timings: Timings = {}
+        for tool, costs in samples.items():
+            timings[tool] = {run: compute_median(costs[run]).wall for run in costs}
+        if COMMUNITY in installed:
+            _drop_roles(cluster)
+            startup = timings[PING_PLAY]["no-op"]
+            timings[COMMUNITY] = community_postgresql.estimate(cluster, scenario, installed[COMMUNITY].path, startup)
+    return timings
+
+
+def _write_commands(
+    cluster: Cluster, scenario: Scenario, installed: dict[str, Installation]
+) -> dict[str, dict[str, Command]]:
+    """Write the tools' files, and return each tool's commands by run, in the order in which they must run."""
+    write_yaml(cluster.work / "access.yml", scenario.build_manifest())
+    play = write_play(cluster.work / "site.yml", [{RECONCILE: {"login_db": DATABASE, "manifest": ["access.yml"]}}])
+    (cluster.work / "apply.sql").write_text("".join(f"{statement};\n" for statement in scenario.write_shortest_sql()))
+    psql = Command([str(servers.install_psql()), "--quiet", "--set", "ON_ERROR_STOP=1", "--file", "apply.sql"])
+    commands = {
+        COLLECTION: {"plan": in_check_mode(play), "first apply": play, "no-op": play},
+        SQL: {"first apply": psql},
+    }
+    for name, write_commands in (("pgroles", pgroles.write_commands), ("ldap2pg", ldap2pg.write_commands)):
+        if name in installed:
+            plan, apply = write_commands(cluster, scenario, installed[name].path)
+            commands[name] = {"plan": plan, "first apply": apply, "no-op": apply}
+    return commands
+
+
+def _measure_tool(cluster: Cluster, scenario: Scenario, tool: str, runs: dict[str, Command]) -> dict[str, Cost]:
+    _drop_roles(cluster)
+    costs = {}
+    for run, command in runs.items():
+        costs[run], _output = cluster.measure(command)
+        if run == "first apply":
+            with cluster.connect() as connection:
+                differences = endstate.describe_differences(endstate.compute(scenario), endstate.read(connection))
+            if differences:
+                raise Failed("\n".join([f"{tool} did not produce the expected privileges:", *differences]))
+            cluster.vacuum()
+    return costs
+
+
+def _drop_roles(cluster: Cluster) -> None:
+    """Return the database to its initial state."""
+    with cluster.connect() as connection:
+        rows = connection.execute("SELECT quote_ident(rolname) FROM pg_roles WHERE rolname !~ '^(pg_|postgres$)'")
+        names = ", ".join(name for (name,) in rows)
+    if names:
+        cluster.execute([f"DROP OWNED BY {names}", f"DROP ROLE {names}"])
+    cluster.vacuum(full=True)

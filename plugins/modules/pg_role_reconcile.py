@@ -290,8 +290,8 @@ check_mode:
   sample: false
 missing_databases:
   description:
-    - In check mode, the task's databases that do not exist. The task reports a change, but has evaluated nothing for them,
-      not even assertions, and saves no plan for them. Their other return values are empty.
+    - The databases that do not exist, in check mode. The task reports a change for them, but saves no plan and evaluates
+      nothing, not even assertions. Their other return values are empty.
     - Outside check mode, a missing database fails the task, so the list is empty.
   returned: success
   type: list
@@ -359,7 +359,7 @@ suppressed_revokes:
           type: str
           sample: no_activity
         detail:
-          description: The reason in words. The wording may change.
+          description: A human-readable description of the reason. Its wording may change.
           type: str
           sample: "evidence, not proof: PostgreSQL does not record every use"
         last_seen:
@@ -871,7 +871,7 @@ server:
       type: str
       sample: access_admin
     reviewer:
-      description: The connected login, if C(executor) is the role that the C(plan_for) option planned for.
+      description: The login that the task connected as. C(executor) is then the role that the plan was made for.
       returned: when a reviewer plans for another role
       type: str
       sample: access_reader

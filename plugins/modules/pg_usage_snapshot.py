@@ -161,7 +161,7 @@ server:
       type: str
       sample: access_admin
     reviewer:
-      description: The connected login, if C(executor) is the role that the C(plan_for) option planned for.
+      description: The login that the task connected as. C(executor) is then the role that the plan was made for.
       returned: when a reviewer plans for another role
       type: str
       sample: access_reader

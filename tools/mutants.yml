@@ -802,7 +802,7 @@ summary/grouping.py:
 db/send.py:
   - fault: The statement count in progress reports stays at zero while the server buffers its results
     in: _run_pipeline
-    replace: if prompt
+    replace: if flush_each
     with: if False
     tests: tests/server/output/test_progress.py::test_blocked_statement_is_reported_without_disturbing_json
   - fault: A run succeeds although the server warned that a GRANT had no effect
@@ -985,9 +985,9 @@ result/report/review.py:
     with: access = overview.before
     tests: tests/server/output/test_review_files.py::test_review_matches_the_server_before_and_after_an_apply
 
-explain/stock.py:
+explain/initial_privileges.py:
   - fault: The review hides a grant to PUBLIC on a system catalog
-    in: StockFilter._is_stock
+    in: InitialPrivilegeFilter._is_initial
     replace: return InitialPrivilege(catalog, item.oid, column, grantee, held.privilege) in self._initial
     with: return True
     tests: tests/server/output/test_review_files.py::test_only_differences_from_a_new_database_are_listed_for_built_in_objects
@@ -1163,7 +1163,7 @@ planner/diff/privileges/children.py:
     with: pass
     tests: tests/server/privileges/test_partitions.py::test_recorded_expiry_covers_later_partitions_but_not_named_ones
   - fault: A wildcard for another schema opens the partitions of an excepted table
-    in: find_closed
+    in: find_ruled_out
     replace: ' | wanted.excepted'
     with: ''
     tests: tests/unit/plugins/module_utils/_engine/planner/diff/test_child_tables.py::test_children_lose_what_their_parent_loses
@@ -1174,12 +1174,12 @@ planner/diff/privileges/children.py:
     tests: tests/unit/plugins/module_utils/_engine/planner/diff/test_child_tables.py::test_children_lose_what_their_parent_loses
   - fault: A revoke on a parent overrides the entry that names its partition
     in: follow_parents
-    replace: closed - by_name
-    with: closed
+    replace: ruled_out - by_name
+    with: ruled_out
     tests: tests/unit/plugins/module_utils/_engine/planner/diff/test_child_tables.py::test_children_lose_what_their_parent_loses
   - fault: Partitions stay open after a revoke on their parent
     in: _combine
-    replace: wanted.absent |= (parent.absent - parent.expired) & closed
+    replace: wanted.absent |= (parent.absent - parent.expired) & ruled_out
     with: pass
     tests: tests/unit/plugins/module_utils/_engine/planner/diff/test_child_tables.py::test_children_lose_what_their_parent_loses
 

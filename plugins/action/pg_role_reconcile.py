@@ -25,7 +25,7 @@ class ActionModule(CollectionAction):
     _plan_path: str | None = None
 
     def prepare_arguments(self, arguments: dict[str, Any], variables: Mapping[str, Any], host: str) -> dict[str, Any]:
-        # The reconcile role nests its options, so that those which it omits keep their values from module_defaults.
+        # The reconcile role nests its options, so that omitted ones keep their values from module_defaults.
         arguments.update(arguments.pop("_role_options", {}))
         if "pg_access_plan" in variables:
             # The awx_job_template role sets this variable, so that no playbook can bypass the approval.

@@ -245,7 +245,7 @@ privileges:
           type: str
           sample: no_activity
         detail:
-          description: The reason in words. The wording may change.
+          description: A human-readable description of the reason. Its wording may change.
           type: str
           sample: "evidence, not proof: PostgreSQL does not record every use"
         last_seen:

@@ -4,7 +4,7 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Print text for people, without corrupting the output of a callback that is meant for programs.
+"""Print human-readable text without corrupting the output of a machine-readable callback.
 
 Everything that the controller prints goes through this file, except for warnings, which always use standard error.
 """

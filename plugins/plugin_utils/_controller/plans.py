@@ -48,7 +48,7 @@ class RunCounter:
         return number
 
     def number(self, group: str, member: list[str]) -> int:
-        """Return the position of a member among the distinct ones of a group, in order of appearance and from 1."""
+        """Return a member's 1-based position among the distinct members of a group, in order of appearance."""
         with _edit(self._path) as content:
             members: list[list[str]] = content.setdefault(f"members of {group}", [])
             if member not in members:

@@ -65,7 +65,7 @@ def _merge_memberships(cluster: Declarations, declared: Declarations) -> None:
 def share_roles(policy: Policy, cluster: Declarations, *, with_passwords: bool) -> Policy:
     """Return one database's policy with the entries from ``merge_roles``.
 
-    Its external roles, and the ``database_config`` of its roles, stay its own.
+    External roles and ``database_config`` are not shared between databases.
     """
     external_roles = {name: role for name, role in policy.roles.items() if role.external}
     named_roles = {membership.member: membership.source for membership in cluster.memberships.values()}

@@ -44,7 +44,7 @@ SELECT coalesce(
 
 
 def assume_admin_login(connection: Connection, snapshot: Snapshot, admin: AdminLogin | None) -> Snapshot:
-    """Return a snapshot from ``read_cluster`` as the admin login would have read it. For None, it is unchanged.
+    """Return a snapshot from ``read_cluster`` as the admin login would have read it, or unchanged if there is none.
 
     Raises:
         Failure: The admin login or its ``session_role`` does not exist, or it cannot switch to that role.

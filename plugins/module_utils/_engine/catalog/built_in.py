@@ -13,8 +13,8 @@ from dataclasses import replace
 from ..common.driver import Connection
 from ..common.privileges import STORE_SCHEMA
 from ..db.queries import fetch
+from ..model.initial_privileges import InitialPrivilege
 from ..model.snapshot import ObjectList, Snapshot
-from ..model.stock import InitialPrivilege
 from .objects import read_objects, read_schemaless_objects_with_acl
 
 #: The system schemas whose objects are permanent and accept grants.

@@ -64,7 +64,7 @@ class AuthenticationChange(NamedTuple):
 
 
 def are_hba_rules_hidden(connection: Connection, role: int) -> bool:
-    """Return whether another role can read pg_hba.conf although the connected one cannot."""
+    """Return whether another role can read pg_hba.conf but the connected role cannot."""
     own, other = fetch(connection, [(_READABLE, ()), (_READABLE_BY_ROLE, (role,))])
     return bool(other[0][0] and not own[0][0])
 

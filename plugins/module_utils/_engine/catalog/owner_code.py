@@ -322,7 +322,7 @@ def read_reassigned_code(connection: Connection, new_owners: Iterable[str]) -> t
 def read_transferred_code(
     connection: Connection, schemas: Iterable[str], excluded: Iterable[int]
 ) -> tuple[OwnedCode, ...]:
-    """Return the code of the owners of these schemas that the current transaction has changed in them.
+    """Return the code in these schemas that belongs to the schema's owner and that this transaction has changed.
 
     Args:
         connection: The connection that has run the plan.

@@ -208,7 +208,7 @@ class _Row(NamedTuple):
 def read_stray_objects(
     connection: Connection, expected: Sequence[ExpectedOwner], superusers: Set[int]
 ) -> tuple[StrayObjects, ...]:
-    """Return the objects that have another owner than expected, by schema and owner.
+    """Return the objects that do not have the expected owner, by schema and owner.
 
     This takes one round trip, and up to two more if objects can be transferred.
 

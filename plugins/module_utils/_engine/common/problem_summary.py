@@ -85,7 +85,7 @@ def _describe_causes(problems: Sequence[Problem], *, is_warning: bool) -> str:
 
 
 def _describe_remedy(statements: Mapping[str, Sequence[str]], database: str, reference: str) -> list[str]:
-    """Return the lines that list statements, given by who can run them, under one heading for each of those."""
+    """Return the lines that list the statements, under one heading for each role that can run them."""
     location = f' in database "{database}"' if database else ""
     merged = []
     for runner, own_statements in statements.items():

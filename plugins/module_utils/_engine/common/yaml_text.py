@@ -24,7 +24,7 @@ MAX_LINE_LENGTH = 160
 
 _INDENT = "  "
 
-#: A word and the space after it, or a further space.
+#: A word with its trailing space, or a single space.
 _WORD = re.compile(r"[^ ]+ ?| ")
 
 #: A string that needs no quotes, even in flow style.

@@ -4,7 +4,7 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""What a task is doing at this moment, for progress reports."""
+"""Track the current phase of a task for progress reports."""
 
 from __future__ import annotations
 

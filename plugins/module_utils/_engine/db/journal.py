@@ -28,7 +28,7 @@ class Journal:
         activity: What the task is doing at this moment.
         signals: Decides when a signal may interrupt the task.
         warnings: The distinct warnings so far, with secrets masked.
-        terminated_roles: The OIDs of the roles of which a session has been terminated.
+        terminated_roles: The OIDs of the roles that have had a session terminated.
         scripts: The plan scripts and undo scripts for ``output_dir``, in the order in which they were composed.
     """
 

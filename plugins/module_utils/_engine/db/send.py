@@ -173,7 +173,7 @@ def send(
         if psycopg.Pipeline.is_supported():
             # If a signal ends the run, this cancels the running statement.
             with preserve_interruption():
-                connection.wait(_run_pipeline(connection, texts, record_result, prompt=on_done is not None))
+                connection.wait(_run_pipeline(connection, texts, record_result, flush_each=on_done is not None))
         else:
             for text in texts:
                 connection.cursor().execute(text)
@@ -201,7 +201,7 @@ def _run_pipeline(
     texts: Sequence[bytes],
     record_result: Callable[[psycopg.Error | None], None],
     *,
-    prompt: bool,
+    flush_each: bool,
 ) -> Generator[Any, Any, None]:
     """Send statements in one round trip, as a generator for ``Connection.wait``.
 
@@ -212,7 +212,7 @@ def _run_pipeline(
         texts: The encoded statements.
         record_result: Called for each statement in turn, with its error or None. The statements that the server skips
             after an error get the same error.
-        prompt: Whether the server sends each result at once. Otherwise, it buffers hundreds of them.
+        flush_each: Whether the server sends each result at once. Otherwise, it buffers hundreds of them.
 
     Raises:
         psycopg.Error: The connection was lost.
@@ -223,7 +223,7 @@ def _run_pipeline(
     pgconn.enter_pipeline_mode()
     for text in texts:
         pgconn.send_query_params(text, None)
-        if prompt:
+        if flush_each:
             pgconn.send_flush_request()
     pgconn.pipeline_sync()
     error: psycopg.Error | None = None

@@ -13,7 +13,7 @@ from dataclasses import dataclass
 
 @dataclass(frozen=True)
 class AdminLogin:
-    """The roles with which a later task will apply the plan that this one makes.
+    """The login and session role with which a later task will apply this task's plan.
 
     Attributes:
         name: The role that it connects as.

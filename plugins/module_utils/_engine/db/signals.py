@@ -32,7 +32,7 @@ class Interrupted(KeyboardInterrupt):
 
 @contextmanager
 def preserve_interruption() -> Iterator[None]:
-    """Let an interrupted pipeline in the block raise the interruption.
+    """Propagate the original exception if a pipeline in the block is interrupted.
 
     After canceling the statement, old psycopg versions resume the pipeline's generator with None, which raises a
     TypeError instead.

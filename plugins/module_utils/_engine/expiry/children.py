@@ -6,8 +6,8 @@
 
 """Determine which partitions and inheritance children the expiry of a privilege on their parent covers.
 
-Children have no records for their parent's expiry, because they come and go between runs. The parent's record covers
-all of its descendants at the time of the revocation, except for those that it lists.
+Children have no records for their parent's expiry, because they are created and dropped between runs. The parent's
+record covers all of its descendants at the time of the revocation, except for those that it lists.
 """
 
 from __future__ import annotations

@@ -140,7 +140,7 @@ class Explainer:
         return self._explain(collector, subjects, objects)
 
     def explain_direct(self, roles: Iterable[ComparedRole], objects: Sequence[ComparedObjects]) -> list[Explanation]:
-        """Return the privileges that roles hold themselves, and their access as superusers."""
+        """Return the privileges that roles hold directly, and their access as superusers."""
         subjects = [_Subject(role, _only_self(role.before), _only_self(role.after)) for role in roles]
         return self._explain(ExplanationCollector(), subjects, objects)
 

@@ -117,7 +117,7 @@ def build_matrix(access: PlannedAccess, privileges: Sequence[Explanation], roles
 
     Args:
         access: The effective access around the plan.
-        privileges: The privileges that roles hold themselves, without the stock ones.
+        privileges: The privileges that roles hold directly, excluding the initial ones on built-in objects.
         roles: The names of the roles to show.
     """
     has_members = len(roles) <= MAX_ROLES_WITH_MEMBERS

@@ -15,24 +15,24 @@ from typing import NamedTuple
 from ..access.effective import EffectiveAccess
 from ..common.grouping import group_by
 from ..common.privileges import BOOTSTRAP_OID, PUBLIC, is_predefined
+from ..model.initial_privileges import InitialPrivilege
 from ..model.memberships import DATABASE_OWNER
 from ..model.snapshot import Snapshot
-from ..model.stock import InitialPrivilege
 from ..planner.decision import Decision
 from ..planner.diff.privileges.bound_entries import Lookups
 from ..planner.projection.access import PlannedAccess
 from .compared_objects import ComparedObjects, compare_objects
 from .explainer import Explainer, compare_roles
+from .initial_privileges import InitialPrivilegeFilter
 from .matrix import Matrix, build_matrix
 from .model import PREDEFINED, ComparedRole, Explanation, MembershipOption
-from .stock import StockFilter
 
 
 class AccessOverview(NamedTuple):
-    """The privileges that all roles hold themselves, and their direct memberships.
+    """The privileges that all roles hold directly, and their direct memberships.
 
     It has the same information as an explanation of each role, but grows only with the number of grants, so nothing
-    has to be omitted. Stock privileges and stock memberships are not part of it.
+    has to be omitted. It excludes the privileges and memberships that every new database has.
 
     Attributes:
         roles: PUBLIC and all roles, except predefined roles without members or grants.
@@ -71,7 +71,7 @@ def build_overview(
     roles = compare_roles([PUBLIC, *sorted(names)], state, decision)
     explainer = Explainer(decision.desired, state, decision, lookups)
     objects = compare_objects(state, decision)
-    privileges = StockFilter(state, initial).apply(explainer.explain_direct(roles, objects))
+    privileges = InitialPrivilegeFilter(state, initial).apply(explainer.explain_direct(roles, objects))
 
     bootstrap = state.ref(BOOTSTRAP_OID).name
     memberships: list[MembershipOption] = []

@@ -89,7 +89,7 @@ class _ManifestBuilder:
     """Builds a manifest for the schemas with the names in ``schemas``, and reports ``omissions`` along with its own.
 
     Attributes:
-        exported_schemas: Those of the schemas that were relevant and could be exported.
+        exported_schemas: The subset of ``schemas`` that was relevant and could be exported.
     """
 
     def __init__(

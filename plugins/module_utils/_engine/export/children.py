@@ -97,7 +97,7 @@ class ChildGrants:
     def split(
         self, group: ObjectGroup, objects: Sequence[Object], grantee: int, privileges: Privileges
     ) -> Iterator[Copies]:
-        """Yield objects of a group that have the same privileges in common with their ancestors."""
+        """Split a group's objects by the privileges that they share with their ancestors."""
         schema = self._get_schema(group)
         is_relation = group.kind in ("table", "view")
         is_internal = is_relation and schema == TIMESCALEDB_SCHEMA and group.schema in self._state.extension_schemas

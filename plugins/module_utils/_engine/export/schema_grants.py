@@ -303,7 +303,7 @@ class SchemaExporter:
             self._writer.add_present(schema, grantee, held)
 
     def _cancel_implied_usage(self, grantees: Iterable[int]) -> None:
-        """Revoke the USAGE on the schema that entries imply, for those of the grantees that do not have it."""
+        """Revoke the USAGE on the schema that entries imply, for the grantees that do not have it."""
         acl = self._schema.acl
         for grantee in sorted(grantees):
             if "USAGE" not in acl.of(grantee) and "USAGE" not in acl.of(PUBLIC_OID):

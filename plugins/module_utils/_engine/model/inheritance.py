@@ -4,7 +4,7 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Which tables are partitions or inheritance children of which others. Both are called children here."""
+"""The hierarchy of tables. Both partitions and inheritance children are called children here."""
 
 from __future__ import annotations
 
@@ -144,7 +144,7 @@ class Inheritance:
                         pending.append(child)
 
     def add_child_schemas(self, schemas: Iterable[str]) -> frozenset[str]:
-        """Return the names of some schemas, and of all schemas that hold children of the tables in the result."""
+        """Return the given schema names and, recursively, those of the schemas that hold children of their tables."""
         child_schemas: dict[str, set[str]] = defaultdict(set)
         for family in self.families:
             child_schemas[family.parent.table.schema].add(family.schema)

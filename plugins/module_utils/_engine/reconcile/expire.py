@@ -107,7 +107,7 @@ class ExpiryPass:
         children: set[TableName] = set()
         for record in on_tables:
             table = TableName(record.subject.schema, record.subject.name)
-            # A REVOKE on a hypertable cannot leave out its chunks.
+            # A REVOKE on a hypertable cannot exclude its chunks.
             if inheritance.has_children(table) and not inheritance.is_hypertable(table):
                 ids.append(record.id)
                 children.update(inheritance.list_descendants(table))

@@ -25,7 +25,7 @@ from ..planner.sql.order import format_sql
 
 _KIND_RANKS = {kind: rank for rank, kind in enumerate(KINDS)}
 
-#: The largest number of objects with unmanaged privileges, or with another owner, that are still listed individually.
+#: The maximum number of objects with unmanaged privileges, or with another owner, that are still listed individually.
 _MAX_UNMANAGED_OBJECTS = 200
 
 #: How a summary describes the changes that are skipped for each reason.

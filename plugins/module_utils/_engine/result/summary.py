@@ -109,7 +109,7 @@ def list_temporary_access(result: Mapping[str, Any]) -> list[Row]:
 
 
 def _describe_review(result: Mapping[str, Any]) -> str:
-    """Say what an apply can add to a reviewer's plan. ``check_approval`` relies on this notice."""
+    """Describe the changes that an apply can add to a reviewer's plan. ``check_approval`` relies on this notice."""
     text = f"Planned by {quote_role(result['server']['reviewer'])}. The apply may also set passwords"
     store = result["state_store"]
     if not store["exists"]:

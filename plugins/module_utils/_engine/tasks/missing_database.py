@@ -6,7 +6,7 @@
 
 """Recognize a database that does not exist yet, and describe it in a result.
 
-In check mode, the task that would create a database has not done so, which must not stop the playbook.
+In check mode, an earlier task does not actually create the database, and that must not stop the playbook.
 """
 
 from __future__ import annotations
@@ -28,7 +28,7 @@ from ..model.changes import Plan
 from ..result.counts import count_plan
 from ..result.server import describe_server
 
-#: The databases to which PostgreSQL's own clients connect if they need any one (connectMaintenanceDatabase).
+#: The databases to which PostgreSQL's own clients connect when any database will do (connectMaintenanceDatabase).
 _MAINTENANCE_DATABASES = ("postgres", "template1")
 
 _UNKNOWN_SERVER = {"version": "", "system_identifier": "", "in_recovery": False, "executor": ""}
@@ -115,7 +115,7 @@ def find_missing_database(
 
 
 def _look_up(name: str, other: str, login: Mapping[str, Any], journal: Journal) -> MissingDatabase | None:
-    """Look a database up from another one, and return None if it exists.
+    """Look up a database through a connection to another one, and return None if it exists.
 
     Raises:
         Failure: The other database is not available.

@@ -247,7 +247,7 @@ class ReconcileTask(WritingTask):
             )
         except Exception as bug:
             failure = internal_failure(bug, "The reports in output_dir are missing or out of date. ")
-            # The other databases must not be left behind because of a report, so the task fails only at its end.
+            # A failed report must not prevent changes to the other databases, so the task fails only at the end.
             self._report_failure = failure
             run.problems += failure.as_problems()
         else:

@@ -51,7 +51,7 @@ EVICTED_SPOTS = frozenset(
     + [BlindSpot("MAINTAIN", UNCOUNTED, "evicted"), BlindSpot("USAGE", EVICTED + READ, "evicted")]
 )
 
-#: The privileges of which a statement that explains an activity needs one. An UPDATE can move a row to a partition.
+#: A statement explains an activity if it needs one of these privileges. An UPDATE can move a row to a partition.
 _EXPLAINING_PRIVILEGES = {
     READ: ("SELECT",),
     INSERTED: ("INSERT", "UPDATE", "MAINTAIN"),
@@ -158,7 +158,7 @@ class TableActivity:
             sources = [by_keyword[word] for word in reached if word in by_keyword]
             activity = self._activity[view.schema, view.name]
             activity.update(*sources)
-            # A view can do without its tables, as in a subquery that is not selected.
+            # A query on a view may not scan all of its tables, as with a subquery whose result is not selected.
             activity.add(PLANNED)
             if not sources or PLANNED in set().union(*sources):
                 activity.add(READ)

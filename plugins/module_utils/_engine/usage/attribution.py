@@ -151,7 +151,7 @@ class Attribution:
 
 
 def add_code_in_blind_spots(traces: dict[int, Trace], code: CodeIndex, activity: TableActivity) -> None:
-    """Add to the traces the views, triggers, defaults and functions that missing statements may have run."""
+    """Extend the traces with the views, triggers, defaults and functions that missing statements may have run."""
     users_by_spot: dict[BlindSpot, list[int]] = defaultdict(list)
     for user, trace in traces.items():
         for spot in trace.blind_spots:

@@ -4,7 +4,7 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Compare the current statistics with the last snapshot: which periods are complete, and what has happened since."""
+"""Compare the current statistics with the last snapshot to find the fully observed periods and the new activity."""
 
 from __future__ import annotations
 
@@ -39,7 +39,7 @@ GAP_MEMORY = timedelta(days=35)
 #: Every result repeats the periods, so only the latest are kept.
 _MAX_PERIODS = 12
 
-#: Table statistics that were reset this shortly before ``pg_stat_statements`` count as equally old.
+#: Table statistics that were reset at most this long before ``pg_stat_statements`` count as equally old.
 _SAME_RESET = timedelta(minutes=1)
 
 #: The activity of each relation.
@@ -187,7 +187,7 @@ def _interpret_change(table: TableStatistics, before: TableCounters, copies: int
 
 
 def _interpret_old_counters(table: TableStatistics, start: datetime) -> tuple[set[str], set[str]]:
-    """Return the possible and the certain activity since a time that is later than the start of the counters."""
+    """Return the possible and the certain activity in a period that began after the counters were reset."""
     counters = table.counters
     possible = _list_aborted_inserts(counters)
     if not EPOCH < table.unchanged_since < start:

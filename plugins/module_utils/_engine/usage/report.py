@@ -144,14 +144,14 @@ class UsageReport:
         add_code_in_blind_spots(self._traces, self._code, self._activity)
 
     def _add_foreign_key_checks(self) -> None:
-        """Note the schemas that foreign key checks use. They query each table by name, as its owner (ri_triggers.c)."""
+        """Add the schemas that foreign key checks use. They query each table by name, as its owner (ri_triggers.c)."""
         for link in self._usage.table_links:
             if not link.is_inheritance:
                 for owner, schema in ((link.owner, link.schema), (link.other_owner, link.other_schema)):
                     self._traces.setdefault(owner, Trace()).add_words((), {get_keyword(schema)})
 
     def _find_unexplained_functions(self) -> set[tuple[str, str]]:
-        """Return the functions that were called, according to ``track_functions``, although no statement does so."""
+        """Return the functions that were called, according to ``track_functions``, although no statement calls them."""
         words = set().union(*(trace.words[ANY_PRIVILEGE] for trace in self._traces.values()))
         unexplained: set[tuple[str, str]] = set()
         for server in self._usage.servers:

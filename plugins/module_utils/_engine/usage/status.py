@@ -70,7 +70,7 @@ class Usage(NamedTuple):
 
     Attributes:
         reason: A key of ``REASONS``, which determines the status.
-        detail: The reason in words, if it differs from the usual one.
+        detail: A description of the reason, if it differs from the usual one.
         last_seen: For USED, when a use was last noticed. This is known only if there are snapshots.
         since: For NOT_SEEN, the start of the latest fully observed period.
         until: The end of that period, or None if it continues.
@@ -106,7 +106,7 @@ class Usage(NamedTuple):
 
 
 def format_usage(usage: Mapping[str, Any] | None) -> str:
-    """Return a value from ``Usage.to_data`` as a phrase for people, or an empty string for None."""
+    """Return a value from ``Usage.to_data`` as a human-readable phrase, or an empty string for None."""
     if usage is None:
         return ""
     if usage["status"] == UNKNOWN:

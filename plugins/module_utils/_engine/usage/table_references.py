@@ -153,7 +153,7 @@ class _Parser:
         return ""
 
     def _read_query_name(self, index: int) -> None:
-        """Note a name that may belong to a common table expression."""
+        """Record a name that may belong to a common table expression."""
         starts_list = self._get_keyword(index - 1) in ("with", "recursive")
         continues_list = self._get_keyword(index - 1) == "," and self._get_keyword(index - 2) == ")"
         if starts_list or (continues_list and self._get_keyword(index + 1) in ("as", "(")):

@@ -59,7 +59,7 @@ NO_TOKEN = Token(SYMBOL, "")
 
 @lru_cache(maxsize=16)
 def tokenize(text: str) -> tuple[Token, ...]:
-    """Return the tokens of a text, without its comments. Any text is accepted."""
+    """Return the tokens of a string, without its comments. Any input is accepted."""
     return tuple(scan(text))
 
 

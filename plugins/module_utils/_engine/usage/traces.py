@@ -95,7 +95,7 @@ class Trace:
             self.used[reference] = max(last_seen, self.used.get(reference, EPOCH))
 
     def mark_seen(self, time: datetime) -> None:
-        """Note that the role itself was active."""
+        """Record that the role itself was active."""
         self.seen_at = max(time, self.seen_at or EPOCH)
 
 
@@ -169,7 +169,7 @@ class _Tracer:
         return self._traces
 
     def _add_problem(self, user: int, reason: str) -> None:
-        """Note that a role may have run any statement, and with it any code that uses its owner's privileges."""
+        """Record that a role may have run any statement, and with it any code that uses its owner's privileges."""
         if user not in self._roles_with_problems:
             self._roles_with_problems.add(user)
             for role in (user, *self._code.owners):

@@ -170,7 +170,7 @@ const selectGrantsOn = memoize((object) => object, (object) => {
 });
 
 const canUseSchema = memoize((role, name, side) => `${role.id} ${side} ${name}`, (role, name, side) => {
-  // The data omits the stock privileges of PUBLIC on these schemas.
+  // The data omits the initial privileges of PUBLIC on these schemas.
   if (name === "pg_catalog" || name === "information_schema" || !schemas.has(name)) {
     return true;
   }
@@ -241,7 +241,7 @@ function findUsage({role, holder, chain}, privilege, object) {
   // PostgreSQL attributes a statement after SET ROLE to the group, not to the login.
   const active = chain.steps.find((step) => step.set && data.usages[step.group.usage].status === "used");
   if (active) {
-    return {status: "unknown", detail: `statements ran as ${active.group.name}, which any member may have done`};
+    return {status: "unknown", detail: `statements ran as ${active.group.name} and cannot be attributed to one member`};
   }
   const overall = data.usages[role.usage];
   if (own || (isLogin(role) && overall.status !== "used")) {

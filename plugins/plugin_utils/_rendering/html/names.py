@@ -4,7 +4,7 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Format lists of names that show their beginning and expand to the complete list."""
+"""Format lists of names that show the first few and expand on request."""
 
 from __future__ import annotations
 

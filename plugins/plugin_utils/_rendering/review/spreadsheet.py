@@ -54,7 +54,7 @@ _HISTORY_COLUMNS = (
 #: The ``id`` of a line that continues the long cells of the row above it.
 CONTINUED = "continued"
 
-#: Excel cuts a cell off at 32,767 UTF-16 code units, and a character can take two of them.
+#: Excel truncates a cell at 32,767 UTF-16 code units, and a character can take two of them.
 _MAX_CELL_LENGTH = 16_000
 
 #: Without a byte order mark, Excel does not recognize UTF-8.
@@ -114,7 +114,7 @@ def _make_lines(row: ReviewRow) -> list[dict[str, str]]:
 
 
 def _split_cell(text: str) -> list[str]:
-    """Split a text between names into parts that fit into a cell."""
+    """Split a string between names into parts that fit in a cell."""
     parts = []
     start = 0
     while len(text) - start > _MAX_CELL_LENGTH:

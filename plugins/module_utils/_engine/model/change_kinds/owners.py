@@ -75,7 +75,7 @@ class AlterOwner(Change):
             yield "sequence", item
 
     def get_statement_kind(self, kind: str, item: Object) -> str:
-        """Return the kind that a statement gives an object. TimescaleDB rejects ALTER VIEW for its aggregates."""
+        """Return the kind to use in an object's ALTER statement. TimescaleDB rejects ALTER VIEW for its aggregates."""
         if kind == "view" and item.oid in self.aggregates:
             return "materialized_view"
         return kind

@@ -101,7 +101,7 @@ def check_feasibility(differences: Differences, policy: DesiredState, options: P
         problems += _check_ignored_roles(privileges, FilterContext(policy, after, options))
     privileges, denied = authorize_privileges(preserve_column_privileges(privileges, after), after, authority)
     problems += denied
-    # A reviewer cannot apply the plan in any case, so it gets to see the default privileges too.
+    # A reviewer never applies the plan, so its preview includes these default privileges too.
     is_denied = any(problem.code == INSUFFICIENT_PRIVILEGE for problem in problems)
     is_review = is_denied and not authority.has_attribute(after.server.current_user, "createrole")
     defaults = authorize_defaults(privileges, after, authority, keep_optional=is_review)

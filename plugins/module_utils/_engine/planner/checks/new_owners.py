@@ -139,7 +139,7 @@ class _TransferAnnotator:
         if not any(code.kind for code in transferred):
             return change
         groups = _group_by_users(transferred, trusted, self._revoked, self._granted, self._state)
-        # The new owner's OID is left out of the hash, because the role may not exist yet.
+        # The new owner's OID is omitted from the hash, because the role may not exist yet.
         return replace(change, code=groups, code_hash=_hash_code(stray.code))
 
     def _can_act_as(self, role: int, other: int) -> bool:
@@ -270,7 +270,7 @@ def _group_by_users(
 
 
 def _make_private_group(code: OwnedCode, granted: Iterable[Row], trusted: Set[int], state: Snapshot) -> ReassignedCode:
-    """Return the group for an object that so far only its owner can make run, given the ACL entries that the plan adds.
+    """Return the group for an object whose code only its owner could run so far, with the plan's new ACL entries.
 
     With MAINTAIN, a role can refresh a materialized view, which runs its query as the owner.
     """
@@ -349,7 +349,7 @@ def find_transfer_guards(changes: Sequence[Change]) -> list[Problem]:
     """Return a problem for each transfer that would expose the privileges of an ordinary new owner, or extend them.
 
     A retirement is a single decision, but ``enforce_owner`` applies to every run. Without this guard, any role with
-    CREATE on the schema could have a scheduled run give its SECURITY DEFINER function to the schema's owner.
+    CREATE on the schema could have a scheduled run transfer its SECURITY DEFINER function to the schema's owner.
     Conversely, the new owner can replace a function that runs as other roles, such as that of an event trigger.
     """
     hint = "Review the code, and approve the plan with the plan option."

@@ -176,7 +176,7 @@ def _filter_member_removal(change: RemoveMember, context: FilterContext) -> str 
 
 
 def _filter_transfer(change: AlterOwner, context: FilterContext) -> str | None:
-    """Filter a transfer, which takes away all privileges of the previous owner on the objects."""
+    """Filter a transfer, which removes all of the previous owner's privileges on the objects."""
     if not change.enforced:
         return "other_owner"
     name = change.before.name

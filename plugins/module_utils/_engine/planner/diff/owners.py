@@ -130,7 +130,7 @@ def _transfer_trigger(trigger: Trigger, new_owners: NewOwners) -> Trigger:
 
 
 def _transfer_dependencies(dependencies: RoleDependencies, new_owners: NewOwners) -> RoleDependencies:
-    """Return what remains for the retirements, which run after the transfers."""
+    """Return the dependencies that remain for the retirements, which run after the transfers."""
     remaining = [_exclude_objects(dependency, new_owners) for dependency in dependencies.dependencies]
     acls: list[AclGroup] = []
     for group in dependencies.acls:

@@ -68,7 +68,7 @@ def _list_affected_schemas(changes: Sequence[Change]) -> set[str]:
 
 
 def _select_large_schemas(inventory: Inventory, schemas: set[str]) -> Inventory:
-    """Return the entries that have such a large share of these schemas' objects that there can be only a few."""
+    """Return the entries that each cover a large share of these schemas' objects. There can be only a few."""
     affected = {(keyword, schema): count for (keyword, schema), count in inventory.items() if schema in schemas}
     total = sum(affected.values())
     return {key: count for key, count in affected.items() if count * _FEW_SCHEMAS >= total}

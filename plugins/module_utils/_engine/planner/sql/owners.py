@@ -4,7 +4,7 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Compose the statements that change the owners of objects. PostgreSQL accepts only one object in each."""
+"""Compose the statements that change the owners of objects. Each statement can name only one object."""
 
 from __future__ import annotations
 

@@ -79,7 +79,7 @@ def _read_actual_code(connection: Connection, changes: Sequence[Change], touched
         if grant.target.kind == "materialized_view" and "MAINTAIN" in grant.privileges:
             transferred.difference_update(item.oid for item in grant.target.objects)
     actual += read_transferred_code(connection, {change.schema for change in transfers}, touched - transferred)
-    # The plan itself can give a partition another owner than its parent.
+    # The plan itself can leave a partition and its parent with different owners.
     return [code for code in actual if code.kind != "partition"]
 
 

@@ -90,7 +90,7 @@ def _read_records(db: Database, store: Store, goal: Goal, snapshot: Snapshot, pl
     problem = records.status.read_problem
     if problem is None or not needed:
         return records
-    # Missing privileges are reported with the plan, unless it is meant to equal another login's plan.
+    # Missing privileges are reported with the plan, unless it must match another login's plan.
     if problem.code == INSUFFICIENT_PRIVILEGE and db.settings.plan_for is None:
         return records
     raise as_failure([problem])

@@ -31,7 +31,7 @@ _MAIN_PRIVILEGES = ("SELECT", "INSERT", "UPDATE", "DELETE", "EXECUTE")
 MAX_MEMBER_LOOKUPS = 500_000
 
 
-class _Question(NamedTuple):
+class _Lookup(NamedTuple):
     """A privilege on objects whose usage is to be looked up."""
 
     kind: str
@@ -74,20 +74,20 @@ class UsageCollector:
         grantee_bit = self._roles.bits[self._get_oid(grantee)]
         seen = self._roles.find_members(grantee_bit) & self._seen & ~grantee_bit
         members = list(map(self._roles.get_name, split_roles(seen)))
-        for question in self._list_questions(explanation):
-            used = self._ask(grantee, question)
+        for lookup in self._list_lookups(explanation):
+            used = self._look_up(grantee, lookup)
             lookups = len(used) * len(members)
             if not 0 < lookups <= self._remaining_lookups:
                 continue
             self._remaining_lookups -= lookups
             for member in members:
-                self._ask(member, question._replace(objects=used))
+                self._look_up(member, lookup._replace(objects=used))
 
-    def _list_questions(self, explanation: Explanation) -> Iterator[_Question]:
+    def _list_lookups(self, explanation: Explanation) -> Iterator[_Lookup]:
         held = explanation.held
         if explanation.objects:
             if held.source != OWNER or held.privilege in _MAIN_PRIVILEGES:
-                yield _Question(held.kind, held.schema, held.privilege, explanation.objects)
+                yield _Lookup(held.kind, held.schema, held.privilege, explanation.objects)
             return
         for compared in self._overview.objects:
             if compared.kind not in TABLE_KINDS or is_system_schema(compared.schema or ""):
@@ -95,11 +95,11 @@ class UsageCollector:
             for privilege in _MAIN_PRIVILEGES:
                 is_held = held.kind == EVERYTHING or (held.kind, held.privilege) == (compared.kind, privilege)
                 if is_held and privilege in KINDS[compared.kind].privileges:
-                    yield _Question(compared.kind, compared.schema, privilege, compared.objects)
+                    yield _Lookup(compared.kind, compared.schema, privilege, compared.objects)
 
-    def _ask(self, role: str, question: _Question) -> list[Object]:
+    def _look_up(self, role: str, lookup: _Lookup) -> list[Object]:
         """Record a role's usage of a privilege, and return the objects on which it is used."""
-        kind, schema, privilege, objects = question
+        kind, schema, privilege, objects = lookup
         names = [item.label for item in objects]
         usage_by_name: Mapping[str, Usage] = self._report.describe(self._get_oid(role), kind, schema, names, privilege)
         used = []

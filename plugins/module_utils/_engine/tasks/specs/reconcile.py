@@ -61,8 +61,8 @@ RUN_OPTIONS: Options = {
         "type": "bool",
         "default": False,
         "description": [
-            "Whether O(reconciliation_mode=adopt) transfers existing schemas to their declared owners, and"
-            " with C(enforce_owner) also their objects."
+            "Whether O(reconciliation_mode=adopt) transfers existing schemas to their declared owners, including"
+            " the objects in schemas that set C(enforce_owner)."
         ],
     },
     "plan": {
@@ -85,12 +85,12 @@ RUN_OPTIONS: Options = {
         "type": "str",
         "check": "role",
         "description": [
-            "The admin login that will apply the plan. In check mode, a login with only C(CONNECT) and read access to"
-            " the state store then gets the same plan and digest as that role. By default, the plan is for"
-            " O(login_user).",
-            "O(session_role) then refers to the admin login, and the reviewer does not switch to it. The reviewer also"
-            " trusts the admin login to own the state store, unless it can act as a predefined role or with"
-            " C(SUPERUSER), C(CREATEROLE), C(REPLICATION) or C(BYPASSRLS).",
+            "The admin login that will apply the plan. With this option, a reviewer that has only C(CONNECT) and read"
+            " access to the state store gets the same plan and digest in check mode as the admin login. By default,"
+            " the plan is made for O(login_user).",
+            "O(session_role) then applies to the admin login, and the reviewer does not switch to it.",
+            "The reviewer trusts a state store that the admin login owns, unless the reviewer can act as a predefined"
+            " role or as a role with C(SUPERUSER), C(CREATEROLE), C(REPLICATION) or C(BYPASSRLS).",
             "An apply or a trial apply fails if it connects as any other role.",
         ],
     },

@@ -289,7 +289,7 @@ class _IntendedLosses:
             self._objects[key, position, privilege].update(labels)
 
     def find_roles(self, change: AccessChange) -> RoleSet:
-        """Return those of a change's roles from which the manifest explicitly removes all of this access."""
+        """Return the roles in a change from which the manifest explicitly removes all of this access."""
         kind, schema, column = change.key
         # Revoking USAGE on a schema includes the access to its objects.
         roles = self._without_usage[schema] & change.roles

@@ -74,7 +74,7 @@ def check_protected_roles(
     for change in alterations:
         harmed = _list_explicit_harm(change, before, after)
         if harmed:
-            hint = "Remove that from the manifest; if it is intended, have another administrator do it manually."
+            hint = "Remove this change from the manifest, or have another administrator make it manually."
             problems.append(_report_alteration(change, harmed, _describe_protection(change.role.oid, before), hint))
             reported.add(change.role.oid)
 
@@ -173,9 +173,7 @@ def check_admin_settings(changes: Iterable[Change], state: Snapshot) -> list[Pro
         if _can_prevent_login(change.name.lower(), change.value[0]):
             setting = f"{change.name} = {', '.join(change.value)}"
             message = f'{setting} could prevent role "{change.role.name}", {_ADMIN_LOGIN}, from logging in again'
-            hint = (
-                f"Remove {change.name} from this role; if it is intended, have another administrator set it manually."
-            )
+            hint = f"Remove {change.name} from this role's entry, or have another administrator set it manually."
             problems.append(_report(change, message, hint))
     return problems
 

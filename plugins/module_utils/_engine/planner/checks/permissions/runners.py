@@ -104,7 +104,7 @@ class RunnerFinder:
         return self._find_with_privileges_of(self._admins_by_group[group])
 
     def _find_for_alteration(self, role: int | None, attribute: str) -> int | None:
-        """Return a role that can give another an attribute. For ``set``, a role can change its own settings."""
+        """Return a role that can set another role's attribute. For ``set``, a role can change its own settings."""
         if role is None or attribute == "set":
             return role
         before_16 = self._state.server.version < 16

@@ -18,7 +18,7 @@ from ....model.memberships import find_inheriting, index_inheriting
 from ....model.snapshot import ObjectGroup, Snapshot
 from ..scope import Scope
 from .bound_entries import NO_PRIVILEGES
-from .children import find_closed
+from .children import find_ruled_out
 from .declarations import Declaration, Declarations
 from .defaults import BoundDefaults, read_layers
 
@@ -134,9 +134,10 @@ def _describe_future_access(
     family: Family, declared: Declaration, by_default: Mapping[int, Set[str]], snapshot: Snapshot
 ) -> Iterator[str]:
     for grantee in by_default:
-        opened = by_default[grantee] & find_closed(declared.grantees.get(grantee, NO_PRIVILEGES), declared.exclusive)
-        if opened and grantee != family.parent.owner:
-            privileges = ", ".join(sort_privileges(frozenset(opened), "table"))
+        ruled_out = find_ruled_out(declared.grantees.get(grantee, NO_PRIVILEGES), declared.exclusive)
+        exposed = by_default[grantee] & ruled_out
+        if exposed and grantee != family.parent.owner:
+            privileges = ", ".join(sort_privileges(frozenset(exposed), "table"))
             yield (
                 f'default privileges grant role "{snapshot.ref(grantee).name}" {privileges} on new partitions or '
                 f'children of {family.parent.table} in schema "{family.schema}" until the next run. '

@@ -18,10 +18,10 @@ from collections.abc import Iterable, Sequence, Set
 from .bound_entries import NO_PRIVILEGES, DesiredPrivileges, Grantees
 
 
-def find_closed(wanted: DesiredPrivileges, exclusive: Iterable[str]) -> set[str]:
+def find_ruled_out(wanted: DesiredPrivileges, exclusive: Iterable[str]) -> set[str]:
     """Return the privileges that a table's entries rule out on its children, unless an entry names the child.
 
-    An expiry is not among them, because it ends only the access that its own entry gave.
+    An expiry is not among them, because it revokes only the access that its own entry granted.
 
     Args:
         wanted: The privileges that are declared for a grantee on the table.
@@ -53,38 +53,38 @@ def follow_parents(
         for declared in named:
             by_name |= declared.get(grantee, NO_PRIVILEGES).granted
         above = []
-        closed: set[str] = set()
+        ruled_out: set[str] = set()
         for declared, exclusive in parents:
             on_parent = declared.get(grantee, NO_PRIVILEGES)
             above.append(on_parent)
-            closed |= find_closed(on_parent, exclusive)
-        combined[grantee] = _combine(own.get(grantee, NO_PRIVILEGES), above, closed - by_name)
+            ruled_out |= find_ruled_out(on_parent, exclusive)
+        combined[grantee] = _combine(own.get(grantee, NO_PRIVILEGES), above, ruled_out - by_name)
     return combined
 
 
-def _combine(own: DesiredPrivileges, parents: Sequence[DesiredPrivileges], closed: Set[str]) -> DesiredPrivileges:
+def _combine(own: DesiredPrivileges, parents: Sequence[DesiredPrivileges], ruled_out: Set[str]) -> DesiredPrivileges:
     """Return one grantee's privileges on a child, given those that its parents rule out."""
     wanted = DesiredPrivileges(
-        granted=own.granted - closed,
+        granted=own.granted - ruled_out,
         absent=own.absent - own.expired,
-        option=own.option - closed,
+        option=own.option - ruled_out,
         expired=set(own.expired),
         without_option=set(own.without_option),
         tolerated=set(own.tolerated),
         excepted=set(own.excepted),
-        ruled_out=set(closed),
+        ruled_out=set(ruled_out),
     )
     for parent in parents:
-        wanted.absent |= (parent.absent - parent.expired) & closed
+        wanted.absent |= (parent.absent - parent.expired) & ruled_out
         wanted.expired |= parent.expired - wanted.granted - own.tolerated
-        wanted.excepted |= parent.excepted & closed
+        wanted.excepted |= parent.excepted & ruled_out
         wanted.tolerated |= parent.granted | parent.tolerated
         wanted.tolerated_option |= parent.option | parent.tolerated_option
         wanted.without_option |= parent.without_option - wanted.option
 
     wanted.expired -= wanted.absent
     wanted.absent |= wanted.expired
-    wanted.tolerated -= wanted.absent | wanted.excepted | closed
+    wanted.tolerated -= wanted.absent | wanted.excepted | ruled_out
     wanted.tolerated_option &= wanted.tolerated
     _add_sources(wanted, own, parents)
     return wanted

@@ -32,7 +32,7 @@ Ancestry = frozenset[tuple[str, int]]
 
 @dataclass(frozen=True, eq=False)
 class Declaration:
-    """What the manifest declares on an object or a column. Equivalent objects share one instance.
+    """The privileges declared on an object or a column. Equivalent objects share one instance.
 
     Attributes:
         grantees: The declared privileges.

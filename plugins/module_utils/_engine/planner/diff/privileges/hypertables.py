@@ -4,7 +4,7 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Allow for TimescaleDB, which repeats each GRANT and REVOKE on a hypertable on all of its chunks.
+"""Compensate for TimescaleDB, which repeats each GRANT and REVOKE on a hypertable on all of its chunks.
 
 See process_grant_and_revoke in TimescaleDB's process_utility.c.
 """

@@ -271,7 +271,7 @@ class NameResolver:
         return _make_missing(entry, _make_problem(entry, f"routine {schema}.{name} does not exist", suggestion))
 
     def _resolve_overloaded(self, entry: GrantEntry, overloads: list[Object]) -> Resolution:
-        """Reject an ambiguous name, unless an extension's update can have overloaded it since the entry was applied.
+        """Reject an ambiguous name, unless an extension's update may have overloaded it since the entry was applied.
 
         The entry then keeps the routines on which it is already in effect, so no privilege changes based on a guess.
         """
@@ -290,7 +290,7 @@ class NameResolver:
         return {entry.kind: [routine.oid for routine in in_effect]}
 
     def _is_in_effect(self, entry: GrantEntry, member: Object) -> bool:
-        """Return whether an entry's roles all have the privilege that it grants on a routine, or lack it otherwise."""
+        """Return whether all of an entry's roles have EXECUTE on a routine or, for a revoke, all of them lack it."""
         acl = self._extension_members[member.oid]
         has_granted = entry.present or entry.expired
         for role in entry.roles:

@@ -4,22 +4,22 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Remove the privileges on built-in objects that every new database has, which tell a reviewer nothing."""
+"""Filter out the initial privileges on built-in objects, which are the same in every new database."""
 
 from __future__ import annotations
 
 from collections.abc import Iterable, Set
 
 from ..common.privileges import BOOTSTRAP_OID, KINDS, PUBLIC_OID, STORE_SCHEMA, is_system_schema
+from ..model.initial_privileges import InitialPrivilege
 from ..model.snapshot import PUBLIC_REF, Object, Snapshot
-from ..model.stock import InitialPrivilege
 from .model import OWNER, Explanation, HeldPrivilege
 
 _BUILT_IN_NAMES = {"language": ("plpgsql", "sql", "c", "internal"), "tablespace": ("pg_default", "pg_global")}
 
 
-class StockFilter:
-    """Recognizes stock privileges.
+class InitialPrivilegeFilter:
+    """Recognizes the initial privileges on built-in objects.
 
     Args:
         state: The snapshot that has the grantees.
@@ -32,7 +32,7 @@ class StockFilter:
         self._recorded = {(item.catalog, item.oid) for item in initial if item.column is None}
 
     def apply(self, explanations: Iterable[Explanation]) -> list[Explanation]:
-        """Return the explanations without the objects and columns on which the privilege is a stock one."""
+        """Return the explanations without the objects and columns on which the privilege is an initial one."""
         remaining = []
         for explanation in explanations:
             ordinary = []
@@ -41,19 +41,19 @@ class StockFilter:
                     ordinary.append(item)
                 elif explanation.columns:
                     remaining += self._select_columns(explanation, item)
-                elif not self._is_stock(explanation.held, item, None):
+                elif not self._is_initial(explanation.held, item, None):
                     ordinary.append(item)
             if ordinary or not explanation.objects:
                 remaining.append(explanation._replace(objects=tuple(ordinary)))
         return remaining
 
     def _select_columns(self, explanation: Explanation, item: Object) -> list[Explanation]:
-        columns = [name for name in explanation.columns if not self._is_stock(explanation.held, item, name)]
+        columns = [name for name in explanation.columns if not self._is_initial(explanation.held, item, name)]
         if not columns:
             return []
         return [explanation._replace(objects=(item,), columns=tuple(columns))]
 
-    def _is_stock(self, held: HeldPrivilege, item: Object, column: str | None) -> bool:
+    def _is_initial(self, held: HeldPrivilege, item: Object, column: str | None) -> bool:
         grantee = PUBLIC_OID if held.role == PUBLIC_REF.name else self._state.role_oid(held.role)
         if grantee is None:
             return False

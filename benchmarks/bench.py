@@ -170,7 +170,8 @@ def main() -> int:
         if options.part in ("all", "tools"):
             run_comparisons(settings, directory)
     except (Failed, companions.Unavailable, servers.ServerError) as error:
-        print(error, file=sys.stderr)
+        # A failed task prints its whole plan after the reason.
+        print(str(error)[:5000], file=sys.stderr)
         return 1
     _announce(f"wrote {write_page(directory)}")
     return 0

@@ -122,7 +122,7 @@ class Cluster:
         """Run a program, and return its cost and its output.
 
         Raises:
-            Failed: The program failed.
+            Failed: The program failed. The message includes all of its output.
         """
         report = self.work / "cost.json"
         server_before = self._read_cpu_time()
@@ -138,7 +138,7 @@ class Cluster:
         )
         if process.returncode not in command.exit_codes:
             program = " ".join(command.arguments)
-            raise Failed(f'"{program}" exited with code {process.returncode}:\n{process.stdout[-5000:]}')
+            raise Failed(f'"{program}" exited with code {process.returncode}:\n{process.stdout}')
         server_time = self._read_cpu_time() - server_before
         return Cost(server=server_time, **json.loads(report.read_text())), process.stdout
 

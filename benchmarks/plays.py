@@ -65,5 +65,5 @@ def measure_play(cluster: Cluster, play: Command, *, changed_hosts: int) -> Cost
     cost, output = cluster.measure(play)
     reported = len(re.findall(r" ok=\d+ +changed=[1-9]", output))
     if reported != changed_hosts:
-        raise Failed(f"the play changed {reported} hosts instead of {changed_hosts}:\n{output[-5000:]}")
+        raise Failed(f"the play changed {reported} hosts instead of {changed_hosts}:\n{output}")
     return cost

@@ -37,29 +37,25 @@ build_ignore:
   - Makefile
   - benchmarks
   - noxfile.py
+  - pyproject.toml
   - tools
-  - tests/output
-  - tests/integration/integration_config.yml
   - changelogs/.plugin-cache.yaml
-  # Only the tests that ansible-test runs are shipped: unit and integration.
-  - tests/awx
-  - tests/browser
-  - tests/data
-  - tests/fuzz
-  - tests/packaging
-  - tests/real_databases
-  - tests/runner
+  - changelogs/config.yaml
+  - changelogs/fragments
+  # Documentation for contributors, and the sources of the website.
+  - CONTRIBUTING.md
+  - docs/_static
+  - docs/conf.py
+  - docs/contributing
+  - docs/index.md
+  # The tests. ansible-test sanity needs tests/config.yml, and the demo needs tests/support/servers.py.
+  - tests/[!cs]*
+  - tests/conftest.py
   - tests/server
   - tests/site
-  - tests/unit/test_documentation.py
-  # Exclude the support code that neither those tests nor the demo need. tests/packaging/test_archive.py lists the rest.
-  - tests/support/[!_psu]*
-  - tests/support/p[!al]*
+  - tests/support/[!s]*
   - tests/support/s[!e]*
-  - tests/support/passwords.py
-  - tests/support/patches.py
-  - tests/support/plan_coverage.py
-  - tests/support/playbooks.py
+  - tests/support/selection.py
   # Build output and bytecode.
   - "*.tar.gz"
   - "__pycache__"

@@ -23,7 +23,7 @@ def run(tmp_path_factory: pytest.TempPathFactory) -> RunResult:
     home = tmp_path_factory.mktemp("home")
     programs = Path(sys.executable).parent
 
-    def run(program: str, *words: str | Path, cwd: Path = home, collections: Path = home) -> str:
+    def run(program: str, *words: str | Path, cwd: Path = home, collections: Path = home, **variables: str) -> str:
         process = subprocess.run(
             [programs / program, *words],
             check=False,
@@ -33,6 +33,7 @@ def run(tmp_path_factory: pytest.TempPathFactory) -> RunResult:
                 "HOME": str(home),
                 "LC_ALL": "C.UTF-8",
                 "ANSIBLE_COLLECTIONS_PATH": str(collections),
+                **variables,
             },
             stdin=subprocess.DEVNULL,
             capture_output=True,

@@ -12,8 +12,10 @@ import shutil
 import tarfile
 from pathlib import Path
 
+import psycopg
 import tree
 
+from tests.support import servers
 from tests.support.archive import RunResult, build_archive
 from tests.support.paths import CHECKOUT
 
@@ -21,24 +23,27 @@ from tests.support.paths import CHECKOUT
 ADDED = {"MANIFEST.json", "FILES.json"}
 
 #: Only for checkouts.
-CHECKOUT_ONLY = (".ci/", ".github/", "benchmarks/", "tools/", ".gitignore", "Makefile", "noxfile.py", "galaxy.yml")
-
-#: The unit and integration tests, with their support code. The demo uses servers.py, too.
-SHIPPED_TESTS = (
-    "tests/config.yml",
-    "tests/conftest.py",
-    "tests/integration/",
-    "tests/sanity/",
-    "tests/support/__init__.py",
-    "tests/support/paths.py",
-    "tests/support/playbook_zygote.py",
-    "tests/support/selection.py",
-    "tests/support/servers.py",
-    "tests/support/unit/",
-    "tests/unit/plugins/",
-    "tests/unit/requirements.txt",
-    "tests/unit/test_imports.py",
+CHECKOUT_ONLY = (
+    ".ci/",
+    ".github/",
+    ".gitignore",
+    "CONTRIBUTING.md",
+    "Makefile",
+    "benchmarks/",
+    "changelogs/config.yaml",
+    "changelogs/fragments/",
+    "docs/_static/",
+    "docs/conf.py",
+    "docs/contributing/",
+    "docs/index.md",
+    "galaxy.yml",
+    "noxfile.py",
+    "pyproject.toml",
+    "tools/",
 )
+
+#: The configuration of ansible-test sanity, and the code with which the demo starts its server.
+SHIPPED_TESTS = ("tests/config.yml", "tests/sanity/", "tests/support/servers.py")
 
 #: In bytes. Galaxy allows twenty times as much, but every image build and project update downloads the archive.
 LARGEST = 2_000_000
@@ -125,6 +130,30 @@ def test_installed_plugins_and_roles_have_documentation(run: RunResult, installe
         assert wanted, kind
         documentation = json.loads(run("ansible-doc", "--type", kind, "--json", *sorted(wanted), collections=installed))
         assert set(documentation) == wanted
+
+
+def test_installed_collection_runs_the_readme_example(run: RunResult, installed: Path, tmp_path: Path) -> None:
+    readme = (CHECKOUT / "README.md").read_text(encoding="utf-8")
+    (playbook,) = re.findall(r"^```yaml\n(.*?)^```", readme, re.M | re.S)
+    (tmp_path / "site.yml").write_text(playbook, encoding="utf-8")
+    commands = re.findall(r"^\$ (ansible-playbook .*?) +#", readme, re.M)
+    assert len(commands) == 2
+
+    version = servers.list_available()[-1]
+    servers.prepare([version])
+    server = servers.start(version)
+    address = f"host={server.socket_directory} port={server.port} user=postgres"
+    try:
+        with psycopg.connect(address, autocommit=True) as connection:
+            connection.execute("CREATE DATABASE shop")
+        with psycopg.connect(address, dbname="shop", autocommit=True) as shop:
+            shop.execute("CREATE SCHEMA sales; CREATE TABLE sales.orders ()")
+            for command in commands:
+                run(*command.split(), cwd=tmp_path, collections=installed, **server.variables)
+            granted = shop.execute("SELECT has_table_privilege('shop_app', 'sales.orders', 'INSERT')").fetchone()
+            assert granted == (True,)
+    finally:
+        server.stop()
 
 
 def test_ignored_sanity_tests_have_a_reason() -> None:

@@ -37,7 +37,7 @@ options:
     description:
       - The database to connect to and operate on.
       - Required unless the database is set by C(dbname) in O(connect_params), by E(PGDATABASE) or by a connection
-        service.
+        service, or the module has a C(databases) option and the task uses it.
     type: str
   login_unix_socket:
     description:

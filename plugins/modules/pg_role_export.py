@@ -213,6 +213,7 @@ not_exported:
         - V(partition) is a privilege that partitions or inheritance children have in common with their parent, or one
           on a relation that TimescaleDB generated. Applying the manifest keeps it, but does not grant it.
         - V(uncovered_type) is a privilege on a table's row type, an array type or a multirange type.
+        - V(sequence_column) is a privilege on a column of a sequence.
         - V(toast_table) is a privilege on a TOAST table or its columns, which is never managed.
         - V(untrusted_language) is an ACL on an untrusted language, which does not accept grants.
         - V(unknown_kind) and V(unknown_privilege) are an object type and a privilege that this version of the

@@ -10,7 +10,7 @@ module: pg_temporary_access
 short_description: Grant or revoke temporary membership in a PostgreSQL role
 version_added: 1.0.0
 description:
-  - Makes a login a member of a group for a limited time, or revokes that membership early. Nothing else is changed.
+  - Makes a login a member of a group for a limited time, or revokes that membership early. No other access is changed.
   - The group's entry in the manifest defines who is eligible and for how long, so no plan needs to be approved.
   - The membership, its expiry, the reason, the requester and the approver are recorded in the state store.
     M(pg_access.reconcile.pg_role_reconcile) keeps the membership until it expires, and then revokes it.

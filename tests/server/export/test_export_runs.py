@@ -15,6 +15,7 @@ from typing import Any
 
 import pytest
 import yaml
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.export.omissions import OMISSION_LABELS
 
 from tests.support import patches
 from tests.support.harness import Database
@@ -206,12 +207,7 @@ def test_every_reason_is_documented(documented: Mapping[str, Any]) -> None:
     directory = CHECKOUT
     description = str(documented["not_exported"]["contains"]["reason"]["description"])
     page = (directory / "docs/adoption.md").read_text(encoding="utf-8")
-    reasons = {
-        "password", "database_setting", "secret", "unknown_setting", "text", "valid_until", "connection_limit", "name",
-        "dangling_grantee", "owner_privileges", "uncovered_type", "toast_table", "untrusted_language", "unknown_kind",
-        "unknown_privilege", "partition",
-    }  # fmt: skip
-    for reason in reasons:
+    for reason in OMISSION_LABELS:
         assert f"V({reason})" in description
         assert f"`{reason}`" in page
 

@@ -65,7 +65,7 @@ def _adapt(db: Database, directory: Path, text: str) -> str:
     text = text.replace("ssl_mode: verify-full", "ssl_mode: prefer")
     text = re.sub(r"login_unix_socket: /\S+", f"login_unix_socket: {db.server.socket_directory}", text)
     text = text.replace("/etc/access", str(directory / "files"))
-    # The integration target password_lookups tests the real one.
+    # No test has a HashiCorp Vault server. The integration target password_lookups covers the other lookups.
     text = re.sub(r"lookup\('community\.hashi_vault\.[^)]*\)\.secret\.password", "lookup('env', 'APP_PASSWORD')", text)
     return re.sub(r"^( *)hosts: db$", r"\1hosts: localhost", text, flags=re.M)
 

@@ -234,6 +234,22 @@ def test_misplaced_password_is_not_shown(db: Database, tmp_path: Path) -> None:
         assert hush not in result.text
 
 
+def test_grant_on_the_database_revokes_from_undeclared_roles_unless_they_are_ignored(
+    db: Database, tmp_path: Path
+) -> None:
+    db.sql(f'CREATE ROLE other LOGIN; GRANT CONNECT ON DATABASE "{db.name}" TO other')
+    text = f"""
+        auth_providers: []
+        roles: [{{name: app}}]
+        grants: [{{role: app, privileges: [CONNECT], on: {{type: database, name: {db.name}}}}}]
+        """
+    path = write_file(tmp_path, "app.yaml", text)
+    revokes = db.reconcile([path], check=True).find_statements("REVOKE")
+    assert revokes == [f'REVOKE CONNECT ON DATABASE "{db.name}" FROM "other"']
+    ignoring = write_file(tmp_path, "native.yml", 'ignore_roles: "*"')
+    assert converge(db, path, ignoring).find_statements("REVOKE") == []
+
+
 def test_grant_on_another_database_is_refused(db: Database, tmp_path: Path) -> None:
     text = """
         auth_providers: []

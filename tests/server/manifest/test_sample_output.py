@@ -105,6 +105,7 @@ def test_stale_plan_after_a_manual_grant(db: Database, tmp_path: Path) -> None:
     check_stale_error(db, manifest, "GRANT DELETE ON sales.orders TO app", tmp_path, sample)
 
 
+@pytest.mark.slow(ci=False)
 def test_stale_plan_after_a_new_table(db: Database, tmp_path: Path) -> None:
     db.sql("CREATE SCHEMA inventory; CREATE TABLE inventory.products (); CREATE ROLE maria LOGIN")
     manifest = "grants: [{role: maria, privileges: SELECT, object: {type: table, schema: inventory, name: '*'}}]"

@@ -264,6 +264,19 @@ def test_exclusive_revokes_from_all_other_roles(db: Database) -> None:
     assert any(change["lost"] and "CONNECT" in change["privileges"] for change in result.access_changes)
 
 
+def test_exclusive_spares_additive_and_reserved_roles_but_not_ignored_ones(db: Database) -> None:
+    db.sql(SHOP, "CREATE ROLE rds_superuser; GRANT SELECT ON shop.customer TO old, bi, rds_superuser, pg_monitor")
+    result = db.converge(
+        """
+        roles: [{name: old, login: true, privilege_reconciliation: additive}]
+        grants: [{role: web, privileges: SELECT, object: {type: table, schema: shop, name: customer}, exclusive: true}]
+        ignore_roles: "b*"
+        """,
+        approve=True,
+    )
+    assert result.find_statements("REVOKE") == ['REVOKE SELECT ON TABLE "shop"."customer" FROM "bi"']
+
+
 def test_access_that_remains_through_another_source_is_reported(db: Database) -> None:
     """This applies even if the entry does revoke access to another table, and before an expiring entry has expired."""
     db.sql(

@@ -13,7 +13,7 @@ from collections.abc import Mapping
 #: The meaning of each code, and what to do about it, in Markdown.
 ERROR_CODES: Mapping[str, tuple[str, str]] = {
     "manifest_invalid": (
-        "The manifest or an option is invalid. Nothing was sent to the server.",
+        "The manifest or an option is invalid, or the server rejects the value of a role's setting.",
         "Fix each item in `problems`.",
     ),
     "object_missing": (

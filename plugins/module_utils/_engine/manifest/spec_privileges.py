@@ -124,8 +124,9 @@ _GRANT_MODIFIERS: Options = {
         ],
     },
     "exclusive": flag(
-        "Whether to revoke these privileges from all other roles, including C(PUBLIC). The owner keeps them, as do"
-        " roles that another entry grants them to."
+        "Whether to revoke these privileges from all other roles, including C(PUBLIC) and roles that match"
+        " O(ignore_roles). The owner keeps them, as do roles that another entry grants them to, roles with"
+        " O(roles[].privilege_reconciliation=additive), and undeclared predefined and cloud service roles."
     ),
     "if_exists": flag(
         "Whether to skip and report the objects and columns that do not exist yet, instead of failing. The entry still"

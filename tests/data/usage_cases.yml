@@ -641,6 +641,101 @@ cases:
       UPDATE shop.orders SET id = 1; UPDATE shop.archive AS orders SET id = 1;
       -- postgres
       SELECT count(*) FROM shop.archive;
+  - name: function in a view under another view
+    setup: |
+      CREATE FUNCTION shop.f() RETURNS int LANGUAGE plpgsql AS 'BEGIN RETURN 1; END';
+      REVOKE EXECUTE ON FUNCTION shop.f FROM PUBLIC; GRANT EXECUTE ON FUNCTION shop.f TO app;
+      CREATE TABLE shop.t (id int); CREATE VIEW shop.v AS SELECT shop.f() FROM shop.t;
+      CREATE VIEW shop.w AS TABLE shop.v; GRANT SELECT ON shop.w TO app;
+    run: |
+      SELECT * FROM shop.w;
+  - name: security_invoker view under another view
+    setup: |
+      CREATE TABLE shop.t (id int); CREATE VIEW shop.v WITH (security_invoker = 'TRUE') AS TABLE shop.t;
+      CREATE VIEW shop.w AS TABLE shop.v; GRANT SELECT ON shop.t, shop.w TO app;
+    run: |
+      SELECT * FROM shop.w;
+  - name: policy under a view
+    setup: |
+      CREATE FUNCTION shop.f() RETURNS bool LANGUAGE plpgsql AS 'BEGIN RETURN true; END';
+      REVOKE EXECUTE ON FUNCTION shop.f FROM PUBLIC; GRANT EXECUTE ON FUNCTION shop.f TO app;
+      CREATE TABLE shop.t (id int); CREATE TABLE shop.u (id int); ALTER TABLE shop.t ENABLE ROW LEVEL SECURITY;
+      CREATE POLICY p ON shop.t USING (shop.f() AND id IN (TABLE shop.u)); GRANT SELECT ON shop.t, shop.u TO mid;
+      CREATE VIEW shop.v AS TABLE shop.t; ALTER VIEW shop.v OWNER TO mid; GRANT SELECT ON shop.v TO app;
+    run: |
+      SELECT * FROM shop.v;
+  - name: policy that locks rows
+    setup: |
+      CREATE TABLE shop.t (id int); CREATE TABLE shop.u (id int); ALTER TABLE shop.t ENABLE ROW LEVEL SECURITY;
+      CREATE POLICY p ON shop.t USING (id IN (SELECT id FROM shop.u FOR SHARE));
+      GRANT SELECT, UPDATE ON shop.t, shop.u TO app;
+    run: |
+      SELECT * FROM shop.t;
+  - name: serial column under a view
+    setup: |
+      CREATE TABLE shop.t (id serial, n int); CREATE VIEW shop.v AS SELECT n FROM shop.t;
+      GRANT INSERT ON shop.v TO app; GRANT USAGE ON shop.t_id_seq TO app;
+    run: |
+      INSERT INTO shop.v VALUES (1);
+  - name: view that takes a number
+    setup: |
+      CREATE SEQUENCE shop.s; CREATE VIEW shop.v AS SELECT nextval('shop.s');
+      GRANT SELECT ON shop.v TO app; GRANT USAGE ON shop.s TO app;
+    run: |
+      SELECT * FROM shop.v;
+  - name: longest name under a view
+    setup: |
+      CREATE TABLE shop.customer_subscription_renewal_notification_preferences_history (id int PRIMARY KEY);
+      GRANT SELECT ON ALL TABLES IN SCHEMA shop TO mid;
+      CREATE VIEW shop.v AS TABLE shop.customer_subscription_renewal_notification_preferences_history;
+      ALTER VIEW shop.v OWNER TO mid; GRANT SELECT ON shop.v TO app;
+    run: |
+      SELECT * FROM shop.v;
+  - name: domain in a SECURITY DEFINER function, only outer statements
+    track: top
+    setup: |
+      CREATE FUNCTION shop.g(int) RETURNS bool LANGUAGE plpgsql AS 'BEGIN RETURN true; END';
+      REVOKE EXECUTE ON FUNCTION shop.g FROM PUBLIC; GRANT EXECUTE ON FUNCTION shop.g TO mid;
+      CREATE DOMAIN shop.d AS int CHECK (shop.g(VALUE));
+      CREATE FUNCTION shop.f() RETURNS int LANGUAGE plpgsql SECURITY DEFINER AS 'BEGIN RETURN 1::shop.d; END';
+      ALTER FUNCTION shop.f OWNER TO mid;
+    run: |
+      SELECT shop.f();
+  - name: operator in a materialized view, only outer statements
+    track: top
+    setup: |
+      CREATE FUNCTION shop.g(int) RETURNS bool LANGUAGE plpgsql AS 'BEGIN RETURN true; END';
+      REVOKE EXECUTE ON FUNCTION shop.g FROM PUBLIC; GRANT EXECUTE ON FUNCTION shop.g TO mid;
+      CREATE OPERATOR shop.@@ (RIGHTARG = int, FUNCTION = shop.g);
+      CREATE MATERIALIZED VIEW shop.m AS SELECT OPERATOR(shop.@@) 1; ALTER MATERIALIZED VIEW shop.m OWNER TO mid;
+    run: |
+      -- postgres
+      REFRESH MATERIALIZED VIEW shop.m;
+  - name: default that a foreign key sets, only outer statements
+    track: top
+    setup: |
+      CREATE FUNCTION shop.f() RETURNS int LANGUAGE plpgsql AS 'BEGIN RETURN NULL; END';
+      REVOKE EXECUTE ON FUNCTION shop.f FROM PUBLIC; GRANT EXECUTE ON FUNCTION shop.f TO mid;
+      CREATE TABLE shop.a (id int PRIMARY KEY); INSERT INTO shop.a VALUES (1); GRANT SELECT, UPDATE ON shop.a TO app;
+      CREATE TABLE shop.b (id int DEFAULT shop.f() REFERENCES shop.a ON UPDATE SET DEFAULT); ALTER TABLE shop.b OWNER TO mid;
+    run: |
+      UPDATE shop.a SET id = id + 1;
+  - name: trigger of TRUNCATE CASCADE, only outer statements
+    track: top
+    setup: |
+      CREATE TABLE shop.a (id int PRIMARY KEY); CREATE TABLE shop.b (id int REFERENCES shop.a); CREATE TABLE shop.log ();
+      CREATE FUNCTION shop.f() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN INSERT INTO shop.log SELECT; RETURN NULL; END';
+      CREATE TRIGGER note AFTER TRUNCATE ON shop.b EXECUTE FUNCTION shop.f();
+      GRANT TRUNCATE ON shop.a, shop.b TO app; GRANT INSERT ON shop.log TO app;
+    run: |
+      TRUNCATE shop.a CASCADE;
+      -- postgres
+      INSERT INTO shop.log SELECT;
+  - name: dropped table next to a temporary one
+    setup: |
+      GRANT CREATE ON SCHEMA shop TO app; REVOKE USAGE ON SCHEMA public FROM PUBLIC; ALTER ROLE app SET search_path = shop;
+    run: |
+      CREATE TEMPORARY TABLE scratch (); CREATE TABLE staging (); DROP TABLE staging;
 whole:
   setup: |
     CREATE ROLE reporter; CREATE ROLE batch LOGIN; CREATE ROLE report LOGIN; CREATE ROLE readers; CREATE ROLE idle LOGIN

@@ -357,6 +357,65 @@ def test_foreign_key_check_uses_the_schema_as_the_tables_owner(observed: Databas
     assert [item["usage"]["reason"] for item in items if item["source"] == "direct"] == ["possible_use"]
 
 
+def test_names_that_mean_something_else_are_not_uses(observed: Database) -> None:
+    observed.sql(TABLES)
+    for name in ("lower", "totals", "series"):
+        observed.sql(f"CREATE FUNCTION shop.{name}() RETURNS int RETURN 1; GRANT ALL ON FUNCTION shop.{name} TO app")
+    use(
+        observed,
+        "SELECT lower(current_user)\n"
+        "WITH totals (n) AS (SELECT 1) SELECT * FROM totals, generate_series(1, 2) AS series (n)\n"
+        "SELECT 1 AS id INTO TEMP t; CREATE TABLE pg_temp.u ()\nSELECT * FROM t, u",
+    )
+    assert count(assess_usage(observed))["used"] == 0
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    "query",
+    [
+        "SELECT count(*) FROM information_schema.columns WHERE table_schema = 'shop'",
+        "SELECT count(*) FROM pg_stats WHERE schemaname = 'shop'",
+        "SELECT max(last_value) FROM pg_sequences",
+        "SELECT count(*) FROM pg_class WHERE relnamespace > 16384 AND has_table_privilege(oid, 'DELETE')",
+        "SELECT count(*) FROM pg_class WHERE pg_table_is_visible(oid)",
+    ],
+)
+def test_revoking_does_not_change_what_a_role_sees_in_the_catalogs(observed: Database, query: str) -> None:
+    """These queries do not fail without a privilege. They return less."""
+    observed.sql(TABLES, "INSERT INTO shop.t VALUES (1); ANALYZE shop.t; ALTER ROLE app SET search_path = shop")
+    observed.sql("CREATE SEQUENCE shop.s; SELECT nextval('shop.s'); GRANT SELECT ON shop.s TO app")
+    reset(observed)
+    before = observed.connect("app").execute(query).fetchall()
+    snapshot(observed)
+    reset(observed)
+    revoke_unused(observed, assess_usage(observed))
+    assert observed.connect("app").execute(query).fetchall() == before
+
+
+def test_table_that_dynamic_sql_renamed(observed: Database) -> None:
+    track(observed, "top")
+    observed.sql(TABLES)
+    reset(observed)
+    use(observed, "SELECT * FROM shop.t")
+    observed.sql("DO $$BEGIN EXECUTE format('ALTER TABLE %s RENAME TO %I', 'shop.t', 'renamed'); END$$")
+    reasons = get_reasons(observed)
+    assert (reasons["SELECT renamed"], reasons["INSERT renamed"]) == ("renamed_table", "no_activity")
+
+
+def test_login_that_sets_its_role_while_connecting(observed: Database, tmp_path: Path) -> None:
+    """No SET ROLE is recorded, and the statements are recorded for the other role."""
+    observed.sql(TABLES, "GRANT mid TO app; GRANT SELECT ON shop.t TO mid; CREATE ROLE idle LOGIN")
+    reset(observed)
+    session = observed.connect("app", options="-c role=mid")
+    session.execute("SELECT * FROM shop.t")
+    disconnect(observed, session)
+    assess_usage(observed, output_dir=str(tmp_path))
+    review = json.loads(OutputFiles(tmp_path, observed.name).get("-review.json").read_text())
+    reasons = {row["role"]: row["usage"]["reason"] for row in review["rows"] if row["privileges"] == ["LOGIN"]}
+    assert (reasons["app"], reasons["idle"]) == ("set_role", "no_activity")
+
+
 def test_backlog_entries_can_be_pasted_into_a_manifest(observed: Database) -> None:
     observed.sql(TABLES)
     use(observed, "SELECT * FROM shop.t")

@@ -16,7 +16,15 @@ from collections.abc import Collection, Mapping
 from typing import NamedTuple
 
 from .model import UsageEvidence
-from .statement_text import EMPTY_WORD, Reference, find_renames, find_words, get_keyword, is_dynamic_code
+from .statement_text import (
+    EMPTY_WORD,
+    Reference,
+    find_renames,
+    find_words,
+    get_keyword,
+    is_dynamic_code,
+    is_dynamic_statement,
+)
 
 #: By table privilege, the words of which a statement must contain one to require it. SELECT requires none.
 _PRIVILEGE_KEYWORDS: Mapping[str, frozenset[str]] = {
@@ -62,6 +70,16 @@ SEQUENCE_FUNCTIONS = frozenset(
     ]
 )
 
+#: Views and functions that do not fail without a privilege but return less, by kind of object and privilege. An empty
+#: privilege stands for all. SELECT is enough to keep a table in ``information_schema``.
+INTROSPECTION: Mapping[tuple[str, str], frozenset[str]] = {
+    ("table", ""): frozenset(["has_any_column_privilege", "has_column_privilege", "has_table_privilege"]),
+    ("table", "SELECT"): frozenset(["information_schema", "pg_stats"]),
+    ("sequence", ""): frozenset(["has_sequence_privilege", "information_schema", "pg_sequences"]),
+    ("function", ""): frozenset(["has_function_privilege"]),
+    ("schema", ""): frozenset(["pg_function_is_visible", "pg_table_is_visible", "pg_type_is_visible", "schemata"]),
+}
+
 #: Casts that find an object by a constant.
 _CASTS = frozenset(["regclass", "regcollation", "regoper", "regoperator", "regproc", "regprocedure", "regtype"])
 
@@ -85,19 +103,27 @@ class Context(NamedTuple):
         owner: The OID of the role whose privileges are checked, or None for the caller.
         privileges: The table privileges that the code can require, or None for those of the calling statement.
         only_on_write: Whether only statements that write run the code, as with defaults, checks and triggers.
+        user: The OID of the current user, or None for the caller. It differs from ``owner`` in views and rules.
     """
 
     owner: int | None = None
     privileges: frozenset[str] | None = None
     only_on_write: bool = False
+    user: int | None = None
 
-    def enter(self, inner: Context) -> Context:
-        """Return the context of code that is called from this context."""
-        owner = self.owner if inner.owner is None else inner.owner
+    def enter(self, inner: Context) -> set[Context]:
+        """Return the possible contexts of code that is called from this context.
+
+        Under a view, the tables in a policy are checked for the view's owner. Functions, defaults, triggers and
+        ``security_invoker`` views are checked for the current user.
+        """
+        user = self.user if inner.user is None else inner.user
+        owners = (self.owner, user) if inner.owner is None else (inner.owner,)
         privileges = self.privileges if inner.privileges is None else inner.privileges
         # Code that writes runs the triggers and defaults of its tables, whatever the calling statement does.
         writes = self.privileges is not None and not self.privileges.isdisjoint(WRITE_PRIVILEGES)
-        return Context(owner, privileges, self.only_on_write or (inner.only_on_write and not writes))
+        only_on_write = self.only_on_write or (inner.only_on_write and not writes)
+        return {Context(owner, privileges, only_on_write, user) for owner in owners}
 
 
 class _Code(NamedTuple):
@@ -122,6 +148,7 @@ class CodeIndex:
         callable_functions: The keywords of the user-defined functions, other than trigger functions.
         lookup_functions: The keywords of the functions and casts that find an object by a constant.
         reading_functions: The keywords of the functions that find a table by a constant and may read it.
+        has_hidden_renames: Whether a function or dynamic SQL may have renamed a table without a record of it.
         schemas: The keywords of the schemas.
         schemas_by_name: For each case-folded name, the number of objects that have it, by case-folded schema.
     """
@@ -134,6 +161,7 @@ class CodeIndex:
         self._add_dependencies(usage)
         self._add_sources(usage)
         self._add_aliases(usage)
+        self.has_hidden_renames = not usage.tracks_nested and _runs_nested_renames(usage)
 
         self.lookup_functions = set(_CASTS)
         self.reading_functions = set(_READERS)
@@ -173,10 +201,10 @@ class CodeIndex:
             if word in (UNTRACKED, DYNAMIC):
                 continue
             for code in self._code.get(word.lstrip(_CODE_ONLY), ()):
-                context = outer.enter(code.context)
-                for new_word in code.words - reached[context]:
-                    reached[context].add(new_word)
-                    pending.append((context, new_word))
+                for context in outer.enter(code.context):
+                    for new_word in code.words - reached[context]:
+                        reached[context].add(new_word)
+                        pending.append((context, new_word))
         return reached
 
     def _add(self, name: str, context: Context, words: Collection[str]) -> None:
@@ -187,17 +215,22 @@ class CodeIndex:
     def _add_dependencies(self, usage: UsageEvidence) -> None:
         for dependency in usage.dependencies:
             privileges = TABLE_PRIVILEGES if dependency.writes else None
-            words = set(map(get_keyword, dependency.used)) - {EMPTY_WORD}
-            self._add(dependency.name, Context(dependency.owner, privileges, dependency.only_on_write), words)
+            user = dependency.owner if dependency.runs_as_owner else None
+            context = Context(dependency.owner, privileges, dependency.only_on_write, user)
+            self._add(dependency.name, context, set(map(get_keyword, dependency.used)))
 
     def _add_sources(self, usage: UsageEvidence) -> None:
         for source in usage.sources:
-            words = find_words(source.text) - {EMPTY_WORD}
+            words = find_words(source.text)
+            privileges = find_table_privileges(words)
+            if source.definer is None and privileges == {"SELECT"}:
+                # The calling code reaches the objects without a keyword in the same way.
+                words -= {EMPTY_WORD}
             if source.opaque or is_dynamic_code(source.text):
                 words |= {DYNAMIC}
             if source.parallel and is_dynamic_code(source.text):
                 words |= {UNTRACKED}
-            self._add(source.name, Context(source.definer, find_table_privileges(words)), words)
+            self._add(source.name, Context(source.definer, privileges, user=source.definer), words)
             if source.is_callable:
                 self.callable_functions.add(get_keyword(source.name))
 
@@ -210,3 +243,11 @@ class CodeIndex:
         for statement in usage.statements:
             for old, new in find_renames(statement.text or ""):
                 self._add(old, Context(), [get_keyword(new)])
+
+
+def _runs_nested_renames(usage: UsageEvidence) -> bool:
+    for statement in usage.statements:
+        text = statement.text or ""
+        if "rename" in text.lower() and is_dynamic_statement(text):
+            return True
+    return any("rename" in source.text.lower() for source in usage.sources)

@@ -30,52 +30,61 @@ from .model import (
 from .statistics import read_statistics
 
 # Returns CodeDependency rows. PostgreSQL checks the owner's privileges for the relations in views and rules and for the
-# functions in indexes and aggregates, and otherwise the current user's. Operators, domains and similar objects can be
-# used without being named, so their dependencies have an empty name.
+# functions in aggregates, and otherwise the current user's. The owner becomes the current user for materialized views,
+# index maintenance and referential actions. Operators, domains and similar objects can be used without being named, so
+# their dependencies have an empty name.
 _DEPENDENCIES = """
-WITH holder (classid, objid, name, owner, tables, functions, writes, written) AS MATERIALIZED (
+WITH on_write (classid, objid, relid) AS (
+    SELECT 'pg_attrdef'::regclass::oid, oid, adrelid FROM pg_attrdef
+    UNION ALL SELECT 'pg_trigger'::regclass, oid, tgrelid FROM pg_trigger WHERE NOT tgisinternal
+    UNION ALL SELECT 'pg_constraint'::regclass, oid, conrelid FROM pg_constraint WHERE contype = 'c'
+), holder (classid, objid, name, owner, checked_for, writes, only_on_write) AS MATERIALIZED (
     SELECT 'pg_rewrite'::regclass::oid, r.oid, c.relname, c.relowner,
-        r.ev_type <> '1' OR coalesce(c.reloptions::text, '') !~ 'security_invoker=(true|on|1|yes)', c.relkind = 'm',
+        CASE WHEN c.relkind = 'm' THEN 'everything'
+             WHEN r.ev_type <> '1' OR coalesce(c.reloptions::text, '') !~* 'security_invoker=(t|y|on|1)' THEN 'tables'
+        END,
         r.ev_type <> '1' OR r.ev_action::text LIKE '%:rowMarks ({%', false
     FROM pg_rewrite AS r JOIN pg_class AS c ON c.oid = r.ev_class WHERE r.oid >= 16384
     UNION ALL
-    SELECT 'pg_attrdef'::regclass, d.oid, c.relname, 0, false, false, false, true
-    FROM pg_attrdef AS d JOIN pg_class AS c ON c.oid = d.adrelid
-    UNION ALL
-    SELECT 'pg_policy'::regclass, p.oid, c.relname, 0, false, false, false, false
+    SELECT 'pg_policy'::regclass, p.oid, c.relname, 0, NULL,
+        concat(p.polqual, p.polwithcheck) LIKE '%:rowMarks ({%', false
     FROM pg_policy AS p JOIN pg_class AS c ON c.oid = p.polrelid
     UNION ALL
-    SELECT 'pg_trigger'::regclass, t.oid, c.relname, 0, false, false, false, true
-    FROM pg_trigger AS t JOIN pg_class AS c ON c.oid = t.tgrelid WHERE NOT t.tgisinternal
+    SELECT w.classid, w.objid, c.relname, 0, NULL, false, true
+    FROM on_write AS w JOIN pg_class AS c ON c.oid = w.relid
     UNION ALL
-    -- Referential actions such as ON DELETE CASCADE fire triggers as the owner of the other table.
-    SELECT 'pg_trigger'::regclass, t.oid, r.relname, c.relowner, false, true, false, true
-    FROM pg_trigger AS t JOIN pg_class AS c ON c.oid = t.tgrelid JOIN pg_constraint AS o ON o.conrelid = c.oid
+    -- Referential actions such as ON DELETE CASCADE write to the referencing table.
+    SELECT w.classid, w.objid, r.relname, c.relowner, 'everything', false, true
+    FROM on_write AS w JOIN pg_class AS c ON c.oid = w.relid JOIN pg_constraint AS o ON o.conrelid = c.oid
     JOIN pg_class AS r ON r.oid = o.confrelid
-    WHERE NOT t.tgisinternal
+    WHERE o.confdeltype IN ('c', 'd', 'n') OR o.confupdtype IN ('c', 'd', 'n')
     UNION ALL
-    SELECT 'pg_constraint'::regclass, o.oid, c.relname, 0, false, false, false, true
-    FROM pg_constraint AS o JOIN pg_class AS c ON c.oid = o.conrelid WHERE o.contype = 'c'
+    -- TRUNCATE ... CASCADE fires the triggers of tables that it does not name (TRIGGER_TYPE_TRUNCATE).
+    SELECT 'pg_trigger'::regclass, oid, 'cascade', 0, NULL, false, true FROM pg_trigger WHERE tgtype & 32 <> 0
     UNION ALL
-    SELECT 'pg_class'::regclass, oid, relname, 0, false, false, false, false FROM pg_class WHERE relkind = 'p'
+    SELECT 'pg_class'::regclass, oid, relname, 0, NULL, false, false FROM pg_class WHERE relkind = 'p'
     UNION ALL
-    SELECT 'pg_class'::regclass, i.indexrelid, n.name, c.relowner, false, n.name = '', false, false
-    FROM pg_index AS i JOIN pg_class AS c ON c.oid = i.indrelid, LATERAL (VALUES (c.relname), ('')) AS n (name)
+    SELECT 'pg_class'::regclass, i.indexrelid, n.name, c.relowner, n.checked_for, false, false
+    FROM pg_index AS i JOIN pg_class AS c ON c.oid = i.indrelid,
+        LATERAL (VALUES (c.relname, NULL), ('', 'everything')) AS n (name, checked_for)
     WHERE i.indexprs IS NOT NULL OR i.indpred IS NOT NULL
     UNION ALL
-    SELECT 'pg_proc'::regclass, p.oid, p.proname, p.proowner, false, p.prokind = 'a', false, false
-    FROM pg_proc AS p WHERE p.oid >= 16384
+    SELECT 'pg_proc'::regclass, oid, proname, proowner, CASE WHEN prokind = 'a' THEN 'functions' END, false, false
+    FROM pg_proc WHERE oid >= 16384
 )
-SELECT h.name, CASE WHEN (c.oid IS NOT NULL AND h.tables) OR h.functions THEN h.owner::int8 END, h.writes, h.written,
+SELECT h.name,
+    CASE WHEN h.checked_for IN ('everything', CASE WHEN c.oid IS NULL THEN 'functions' ELSE 'tables' END)
+         THEN h.owner::int8 END,
+    h.checked_for IS NOT DISTINCT FROM 'everything', h.writes, h.only_on_write,
     array_agg(DISTINCT coalesce(c.relname, p.proname)::text)
 FROM holder AS h
 JOIN pg_depend AS d ON d.classid = h.classid AND d.objid = h.objid AND d.refobjid >= 16384
 LEFT JOIN pg_class AS c ON d.refclassid = 'pg_class'::regclass AND d.deptype = 'n' AND c.oid = d.refobjid
 LEFT JOIN pg_proc AS p ON d.refclassid = 'pg_proc'::regclass AND p.oid = d.refobjid
 WHERE c.oid IS NOT NULL OR p.oid IS NOT NULL
-GROUP BY 1, 2, 3, 4
+GROUP BY 1, 2, 3, 4, 5
 UNION ALL
-SELECT '', NULL, false, false, array_agg(o.name)
+SELECT '', NULL, false, false, false, array_agg(o.name)
 FROM (
     SELECT p.proname::text AS name
     FROM pg_depend AS d JOIN pg_proc AS p ON p.oid = d.refobjid
@@ -95,7 +104,8 @@ HAVING count(*) > 0
 
 # Returns SourceCode rows. A function can change the role, and the statements of parallel workers are not tracked. A
 # trigger's arguments can name a sequence, as can a string in a column default. A reg* column resolves names on input.
-# A C function such as crosstab() can run a statement that it is passed.
+# A C function such as crosstab() can run a statement that it is passed. A view calls nextval() as the current user, and
+# a materialized view uses operators and domains as its owner.
 _SOURCES = r"""
 SELECT p.proname, CASE WHEN l.lanname IN ('c', 'internal') THEN ''
                        WHEN p.prosqlbody IS NOT NULL THEN pg_get_function_sqlbody(p.oid)
@@ -118,6 +128,13 @@ SELECT c.relname, 'nextval', NULL, false, false, false
 FROM pg_attrdef AS d JOIN pg_class AS c ON c.oid = d.adrelid
 WHERE d.adbin::text LIKE '%:funcid 1574 %' AND d.adbin::text NOT LIKE '%:consttype 2205 %'
 UNION ALL
+SELECT c.relname, 'nextval', NULL, false, false, false
+FROM pg_class AS s JOIN pg_depend AS d ON d.refclassid = 'pg_class'::regclass AND d.refobjid = s.oid
+JOIN pg_rewrite AS r ON d.classid = 'pg_rewrite'::regclass AND r.oid = d.objid JOIN pg_class AS c ON c.oid = r.ev_class
+WHERE s.relkind = 'S'
+UNION ALL
+SELECT relname, '', relowner::int8, false, false, false FROM pg_class WHERE relkind = 'm'
+UNION ALL
 SELECT c.relname, 'regclass', NULL, false, false, false
 FROM (
     SELECT attrelid FROM pg_attribute
@@ -136,6 +153,7 @@ WHERE p.proargtypes::oid[]
     OR p.proname ~ '^(to_reg|has_.+_privilege$|pg_get_serial_sequence$|pg_(clear|restore)_.+_stats$|currtid2$)'
 """
 
+# Of the built-in functions, only those are included that make another name ambiguous.
 _NAMES = """
 SELECT n.nspname, array_agg(o.name)
 FROM (
@@ -149,6 +167,7 @@ FROM (
     UNION ALL SELECT collnamespace, '' FROM pg_collation
 ) AS o JOIN pg_namespace AS n ON n.oid = o.nsp
 WHERE n.oid >= 16384 OR n.nspname = 'public'
+    OR (n.nspname = 'pg_catalog' AND o.name IN (SELECT proname FROM pg_proc WHERE oid >= 16384))
 GROUP BY n.nspname
 """
 

@@ -75,6 +75,7 @@ class Statement(NamedTuple):
         rows: The number of rows that these executions returned or changed.
         first_seen: When it first ran. This is unknown before PostgreSQL 17.
         server: The standby's address, or an empty string for the primary.
+        top_level: Whether a client is known to have sent it, rather than a function.
         new: Whether it may have run since the last snapshot.
         counted: Whether the table statistics cover all of its executions.
     """
@@ -85,6 +86,7 @@ class Statement(NamedTuple):
     rows: int = 0
     first_seen: datetime = EPOCH
     server: str = ""
+    top_level: bool = False
     new: bool = True
     counted: bool = True
 
@@ -181,6 +183,7 @@ class CodeDependency(NamedTuple):
     Attributes:
         name: The relation or function to which the code belongs. It is empty if any statement can run the code.
         owner: The OID of the role whose privileges are checked, or None for the current user.
+        runs_as_owner: Whether that role also becomes the current user, for all code that this code runs.
         writes: Whether the code can require more than SELECT.
         only_on_write: Whether only statements that write run the code.
         used: The names of the relations and functions that it uses.
@@ -188,6 +191,7 @@ class CodeDependency(NamedTuple):
 
     name: str
     owner: int | None
+    runs_as_owner: bool
     writes: bool
     only_on_write: bool
     used: list[str]

@@ -21,10 +21,10 @@ from ..common.timestamps import EPOCH, format_timestamp
 from ..model.snapshot import Snapshot
 from .activity import UNEXPLAINED_SPOTS
 from .attribution import Attribution, add_code_in_blind_spots
-from .code_index import SEQUENCE_FUNCTIONS, TABLE_PRIVILEGES, CodeIndex
+from .code_index import INTROSPECTION, SEQUENCE_FUNCTIONS, TABLE_PRIVILEGES, CodeIndex
 from .model import BlindSpot, UsageEvidence
 from .snapshots import trace_all
-from .statement_text import Reference, get_keyword
+from .statement_text import CREATES_OBJECT, Reference, get_keyword
 from .status import Usage
 from .traces import ANY_PRIVILEGE, ANY_ROLE, Trace, widen_blind_spots
 
@@ -192,6 +192,8 @@ class UsageReport:
         reasons = {spot.reason for spot in trace.blind_spots if self._is_in_blind_spot(spot, target)}
         if target.kind == "function" and (target.schema, target.name) in self._unexplained_functions:
             reasons.add("unexplained_activity")
+        if _is_introspected(trace, target):
+            reasons.add("introspection")
         if self._is_mentioned(trace, target):
             return "possible_use"
         return min(reasons, default=trace.problem)
@@ -228,7 +230,7 @@ class UsageReport:
         if not words.isdisjoint(map(get_keyword, names)):
             return True
         # An object that was created in the schema may have been dropped since.
-        return "create" in words and words.isdisjoint(["temp", "temporary"])
+        return CREATES_OBJECT in words
 
     def _is_table_mentioned(self, words: set[str], keyword: str, privilege: str) -> bool:
         if keyword in words:
@@ -241,6 +243,13 @@ class UsageReport:
         if privilege == "MAINTAIN":
             return bool(words)
         return privilege == "REFERENCES" and {"alter", "type"} <= words
+
+
+def _is_introspected(trace: Trace, target: _Target) -> bool:
+    """Return whether a catalog query would silently return less without the privilege."""
+    kind = "table" if target.kind in TABLE_KINDS else target.kind
+    words = trace.words[ANY_PRIVILEGE]
+    return any(not words.isdisjoint(INTROSPECTION.get((kind, key), ())) for key in (ANY_PRIVILEGE, target.privilege))
 
 
 def _describe_use(reason: str, last_seen: datetime) -> Usage:

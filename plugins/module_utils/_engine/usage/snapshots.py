@@ -16,9 +16,9 @@ from ..common.timestamps import EPOCH, to_microseconds
 from ..model.records import UsageSnapshot
 from ..model.snapshot import Snapshot
 from .activity import EVICTED_SPOTS, TableActivity
-from .code_index import SEQUENCE_FUNCTIONS, CodeIndex
+from .code_index import INTROSPECTION, SEQUENCE_FUNCTIONS, CodeIndex
 from .model import ACTIVITY, BLIND_SPOT, EVICTED, MENTION, PROBLEM, SEEN, USE, BlindSpot, UsageEvidence, UsageRecord
-from .statement_text import EMPTY_WORD, Reference, find_renames, get_keyword, make_statement_key
+from .statement_text import CREATES_OBJECT, EMPTY_WORD, Reference, find_renames, get_keyword, make_statement_key
 from .traces import ANY_PRIVILEGE, ANY_ROLE, Trace, trace_statements
 
 #: The detail of a SEEN record for a role that other roles have switched to.
@@ -176,7 +176,7 @@ def _list_changed_records(usage: UsageEvidence, state: Snapshot, new_names: Mapp
 def _list_relevant_keywords(usage: UsageEvidence, code: CodeIndex) -> set[str]:
     """Return the words that can affect a usage report. Other words are not recorded."""
     keywords = {"alter", "cascade", "type", *SEQUENCE_FUNCTIONS, *code.lookup_functions, *code.reading_functions}
-    keywords |= code.schemas
+    keywords.update([CREATES_OBJECT], code.schemas, *INTROSPECTION.values())
     for names in usage.names_by_schema.values():
         keywords.update(map(get_keyword, names))
     return keywords

@@ -21,7 +21,7 @@ from zlib import crc32
 
 from .model import ANY_TABLE, INSERTED, PLANNED, READ, WRITTEN, BlindSpot
 from .table_references import MERGE, TableReference, find_tables
-from .tokens import STRING, get_token, scan, tokenize
+from .tokens import STRING, Token, get_token, scan, tokenize
 
 #: PostgreSQL treats every non-ASCII character as a letter.
 _WORD = re.compile(r"[0-9a-z_\x80-\U0010ffff]+")
@@ -31,6 +31,11 @@ _TRUNCATED_LENGTH = 60
 
 #: The word that every text contains. It is the keyword of names that cannot be searched for.
 EMPTY_WORD = ""
+
+#: Among the words of a text, this marks a CREATE of an object that is not temporary.
+CREATES_OBJECT = "+"
+
+_CREATE = re.compile(r"\bcreate\b(?!\s+(?:(?:global|local)\s+)?temp)", re.IGNORECASE)
 
 #: The prefix of an identifier with Unicode escapes, which can spell any name: U&"\0061" is "a".
 _UNICODE_ESCAPE = 'u&"'
@@ -72,14 +77,17 @@ class Reference(NamedTuple):
 
 
 def find_words(text: str) -> frozenset[str]:
-    """Return the case-folded words of a text without their leading digits, and EMPTY_WORD.
+    """Return the case-folded words of a text without their leading digits, EMPTY_WORD, and possibly CREATES_OBJECT.
 
     Words in string constants count, because a constant can be code or a name. Words in comments do not.
     """
     # Where a string with a backslash ends depends on the session's standard_conforming_strings.
     if ("--" in text or "/*" in text) and "\\" not in text:
         text = " ".join(token.text for token in tokenize(text))
-    return frozenset([EMPTY_WORD, *_split_words(text)])
+    words = {EMPTY_WORD, *_split_words(text)}
+    if "create" in words and _CREATE.search(text):
+        words.add(CREATES_OBJECT)
+    return frozenset(words)
 
 
 @lru_cache(maxsize=100_000)
@@ -165,7 +173,7 @@ def find_references(text: str) -> Iterator[Reference]:
     # Tables and keywords can precede a parenthesis too.
     other_names = {"and", "as", "from", "in", "on", "or", "using", "values", *(table.name for table in tables)}
     for index, token in enumerate(tokens):
-        if token.is_identifier and get_token(tokens, index + 1).keyword == "(" and token.text not in other_names:
+        if token.text not in other_names and _is_function_call(tokens, index):
             is_qualified = get_token(tokens, index - 1).keyword == "."
             yield Reference("EXECUTE", get_token(tokens, index - 2).text if is_qualified else None, token.text)
 
@@ -253,10 +261,24 @@ def find_temporary_table(text: str) -> str | None:
     """Return the name of the temporary table or view that a statement creates, if any."""
     tokens = tokenize(text)
     for index, token in enumerate(tokens):
-        if token.keyword in ("temp", "temporary") and get_token(tokens, index + 1).keyword in ("table", "view"):
+        following = get_token(tokens, index + 1).keyword
+        if token.text == "pg_temp" and following == ".":
+            return get_token(tokens, index + 2).text
+        if token.keyword not in ("temp", "temporary"):
+            continue
+        if following in ("table", "view"):
             offset = 5 if get_token(tokens, index + 2).keyword == "if" else 2
             return get_token(tokens, index + offset).text
+        if get_token(tokens, index - 1).keyword == "into":
+            return get_token(tokens, index + 1).text
     return None
+
+
+def _is_function_call(tokens: tuple[Token, ...], index: int) -> bool:
+    """Return whether a name precedes arguments, rather than the columns of an alias or the modifiers of a type."""
+    if not tokens[index].is_identifier or get_token(tokens, index + 1).keyword != "(":
+        return False
+    return get_token(tokens, index - 1).keyword not in ("as", "with", "recursive", ")", ":")
 
 
 @lru_cache(maxsize=1)

@@ -59,7 +59,7 @@ SELECT modification FROM pg_stat_file(regexp_replace(pg_relation_filepath('pg_cl
 _FIRST_SEEN = "SELECT min(stats_since) FROM {}.pg_stat_statements WHERE dbid = %s"
 
 _STATEMENTS = """
-SELECT query, userid::int8, sum(calls)::int8, sum(rows)::int8, {first_seen}
+SELECT query, userid::int8, sum(calls)::int8, sum(rows)::int8, {first_seen}, bool_or(toplevel)
 FROM {{}}.pg_stat_statements WHERE dbid = %s GROUP BY query, userid
 """
 
@@ -173,8 +173,8 @@ def read_statistics(connection: Connection, state: Snapshot, standby: str = "") 
     evictions, reset_at, tables_reset_at, since = times[0]
 
     statements = []
-    for text, role, calls, rows, first_seen in completed:
-        statements.append(Statement(text, role, calls, rows, from_microseconds(first_seen), standby))
+    for text, role, calls, rows, first_seen, top_level in completed:
+        statements.append(Statement(text, role, calls, rows, from_microseconds(first_seen), standby, top_level))
     return ServerStatistics(
         name=standby,
         limit=_find_limit(conditions, standby),

@@ -43,6 +43,8 @@ REASONS: Mapping[str, tuple[str, str]] = {
     "set_role": (UNKNOWN, "its statements may have been recorded for another role"),
     "evicted": (UNKNOWN, "statements were evicted because pg_stat_statements.max is too low"),
     "possible_use": (UNKNOWN, "a statement mentions it or an object that uses it"),
+    "introspection": (UNKNOWN, "the role queries catalog views or functions whose results depend on it"),
+    "renamed_table": (UNKNOWN, "a statement names a table that no longer exists, and may have been renamed"),
     "merged_statements": (UNKNOWN, "pg_stat_statements may have merged a statement that uses it with another one"),
     "unexplained_activity": (UNKNOWN, "table statistics show activity that no recorded statement explains"),
 }
@@ -50,6 +52,7 @@ REASONS: Mapping[str, tuple[str, str]] = {
 #: The change that would yield more evidence, by reason.
 _ADVICE = {
     "nested_statements": "set pg_stat_statements.track = all",
+    "renamed_table": "set pg_stat_statements.track = all",
     "evicted": "raise pg_stat_statements.max, and take usage snapshots",
     "hidden_statements": "grant pg_read_all_stats to the admin login",
     "standby": "set the standbys option",

@@ -16,7 +16,7 @@ from ..common.privileges import STORE_SCHEMA
 from ..common.timestamps import EPOCH
 from ..model.snapshot import Snapshot
 from .code_index import DYNAMIC, SEQUENCE_FUNCTIONS, UNTRACKED, WRITE_PRIVILEGES, CodeIndex, find_table_privileges
-from .model import UNCOUNTED, BlindSpot, Statement, UsageEvidence
+from .model import ANY_TABLE, UNCOUNTED, BlindSpot, Statement, UsageEvidence
 from .statement_text import (
     Reference,
     find_command,
@@ -196,14 +196,24 @@ class _Tracer:
     def _add_completed(self, trace: Trace, statement: Statement, text: str, last_seen: datetime) -> None:
         if not statement.counted:
             self._uncounted_roles.add(statement.role)
+        role = self._state.roles.get(statement.role)
+        if statement.top_level and role is not None and not role.login:
+            # A client that sets the role while it connects runs no SET ROLE.
+            trace.switched_to = True
         if self._state.server.version >= _MERGES_ALIASED_SINCE:
             trace.blind_spots |= find_merged_statements(text, always_finds_rows=statement.rows >= statement.calls)
-        if not statement.new:
-            # The snapshot has its uses, along with the name that the OID had when the statement ran.
-            return
+        if statement.new or self._code.has_hidden_renames:
+            self._add_references(trace, statement, text, last_seen)
+
+    def _add_references(self, trace: Trace, statement: Statement, text: str, last_seen: datetime) -> None:
         for reference in find_references(text):
-            may_be_temporary = reference.schema is None and reference.name in self._temporary_tables
-            if reference.name in self._code.schemas_by_name and not may_be_temporary:
+            if reference.schema is None and reference.name in self._temporary_tables:
+                continue
+            if reference.name not in self._code.schemas_by_name:
+                if self._code.has_hidden_renames and _is_user_table(reference):
+                    trace.blind_spots.add(BlindSpot(reference.privilege, ANY_TABLE, "renamed_table"))
+            elif statement.new:
+                # Otherwise the snapshot has the use, along with the name that the OID had when the statement ran.
                 trace.add_uses({reference: last_seen})
 
     def _add_possible_uses(self, user: int, text: str, words: frozenset[str]) -> None:
@@ -238,6 +248,11 @@ class _Tracer:
         reached[user, frozenset(["SELECT"])] |= words - find_insert_only(text)
         reached[user, statement_privileges - {"SELECT"}] |= words
         return reached
+
+
+def _is_user_table(reference: Reference) -> bool:
+    is_system = reference.name.startswith("pg_") or reference.schema == "information_schema"
+    return reference.privilege != "EXECUTE" and not is_system
 
 
 def widen_blind_spots(spots: Iterable[BlindSpot]) -> set[BlindSpot]:

@@ -70,14 +70,15 @@ class ReasonFinder:
         self._retirements: dict[int, str] = {}
         self._owner_changes: dict[str, str] = {}
         self._transfers = {change.schema: change.source for change in select(plan.changes, AlterOwner)}
-        self._removals: list[RemoveMember] = []
-        for change in plan.changes:
+        # The position and the entry of the first change that removes each membership.
+        self._removals: dict[Edge, tuple[int, str]] = {}
+        for position, change in enumerate(plan.changes):
             if isinstance(change, DropRole):
                 self._retirements[change.role.oid] = change.source
             elif isinstance(change, AlterSchemaOwner):
                 self._owner_changes[change.name] = change.source
-            elif isinstance(change, RemoveMember):
-                self._removals.append(change)
+            elif isinstance(change, RemoveMember) and not change.replaced:
+                self._removals.setdefault((change.group.oid, change.member.oid), (position, change.source))
 
         self._skipped_removals: dict[Edge, str] = {}
         self._pending_removals: dict[Edge, str | None] = {}
@@ -254,9 +255,10 @@ class ReasonFinder:
     def _explain_broken_chain(self, edges: Iterable[Edge]) -> Reason | None:
         """Return the reason if the plan revokes a membership in a chain or drops one of its roles."""
         chain = set(edges)
-        for removal in self._removals:
-            if (removal.group.oid, removal.member.oid) in chain and not removal.replaced:
-                return Reason(MEMBERSHIP, removal.source or None)
+        removals = [self._removals[edge] for edge in chain if edge in self._removals]
+        if removals:
+            _position, source = min(removals)
+            return Reason(MEMBERSHIP, source or None)
         for edge in sorted(chain):
             for role in edge:
                 if role in self._retirements:

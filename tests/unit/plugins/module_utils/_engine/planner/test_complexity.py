@@ -48,6 +48,7 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.result
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.summary.impact import RoleMarks, assess_impact
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.summary.lines import PrivilegeLine
 from ansible_collections.pg_access.reconcile.tests.support.unit.arguments import read_policy
+from ansible_collections.pg_access.reconcile.tests.support.unit.reports import report_of
 from ansible_collections.pg_access.reconcile.tests.support.unit.world import World, declared, rule
 
 pytest.importorskip("psycopg")
@@ -244,6 +245,33 @@ def test_members_of_a_shared_group_are_not_repeated_for_each_tenant() -> None:
     lines = [line for line in impact.lines if isinstance(line, PrivilegeLine) and line.form.kind == "table"]
     assert {(role, item.schema) for line in lines for role in line.roles for item in line.objects} == expected
     assert sum(len(line.roles) for line in lines) == 1 + len(analysts) + len(schemas)
+
+
+def count_lines_to_report_removals(members: int) -> int:
+    """Return the number of lines that the report's explanations execute. A loop need not call any function."""
+    world = World()
+    world.role("team")
+    for number in range(members):
+        world.role(f"user_{number}", login=True)
+        world.member(f"user_{number}", "team")
+    executed = 0
+
+    def trace(frame: Any, _event: str, _argument: Any) -> Any:
+        nonlocal executed
+        executed += 1
+        return trace if "explain" in frame.f_code.co_filename else None
+
+    previous = sys.gettrace()
+    sys.settrace(trace)
+    try:
+        report_of(world, {"roles": [{"name": "team"}]})
+    finally:
+        sys.settrace(previous)
+    return executed
+
+
+def test_report_does_not_compare_removed_memberships_with_each_other() -> None:
+    assert count_lines_to_report_removals(400) < 4.2 * count_lines_to_report_removals(100)
 
 
 def test_keys_in_the_role_graph_do_not_collide() -> None:

@@ -740,6 +740,20 @@ usage/history.py:
     with: 'False'
     tests: tests/server/usage/test_usage.py::test_snapshots_keep_the_periods_before_an_eviction
 
+usage/code_index.py:
+  - fault: A function under a view counts as the view owner's use, and as unused by the caller
+    in: Context.enter
+    replace: '(self.owner, user) if'
+    with: '(self.owner,) if'
+    tests: tests/server/usage/test_usage.py::test_used_privilege_is_never_reported_as_unused
+
+usage/report.py:
+  - fault: A privilege that only shows a table in information_schema is reported as unused
+    in: UsageReport._find_doubt
+    replace: '_is_introspected(trace, target)'
+    with: 'False'
+    tests: tests/server/usage/test_usage.py::test_revoking_does_not_change_what_a_role_sees_in_the_catalogs
+
 usage/statement_text.py:
   - fault: A privilege that a merged statement used is reported as unused
     in: find_merged_statements

@@ -7,6 +7,7 @@
 from __future__ import annotations
 
 import random
+import re
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
@@ -292,6 +293,25 @@ def test_answer_says_until_when_and_who_uses_a_table(observed: Database, chromiu
     tab.visit(OutputFiles(tmp_path, observed.name).get(".html"))
     (anna,) = [row for row in search(tab, "s.pay") if row.subject == "anna"]
     assert anna.usage == "Unknown hr or one of its members uses it"
+
+
+def test_warnings_and_guards_are_complete_in_the_report(db: Database, tmp_path: Path) -> None:
+    names = [f"user{number:02}" for number in range(25)]
+    db.sql("CREATE SCHEMA s; CREATE ROLE base; CREATE ROLE team IN ROLE base; GRANT USAGE ON SCHEMA s TO base")
+    db.sql(*(f"CREATE ROLE {name} LOGIN NOINHERIT IN ROLE team; CREATE ROLE old_{name} LOGIN" for name in names))
+    manifest = {
+        "roles": [{"name": f"old_{name}"} for name in names],
+        "grants": [
+            {"role": "base", "privileges": "USAGE", "object": {"type": "schema", "name": "s"}, "state": "absent"}
+        ],
+    }
+    result = db.reconcile(manifest, check=True, output_dir=str(tmp_path))
+    assert any("5 more roles lose LOGIN" in text for text in result.warnings), result.warnings
+    assert "and 22 more can SET ROLE to team" in " ".join([*result.summary, *result.warnings])
+    report = OutputFiles(tmp_path, db.name).get(".html").read_text(encoding="utf-8")
+    assert re.findall(r"\d+ more.{20}", report[: report.index("<script")]) == []
+    header = report[report.index("<header>") : report.index("</header>")]
+    assert all(f"old_{name}" in header for name in names)
 
 
 def test_check_mode_says_that_expired_access_still_exists(db: Database, tmp_path: Path) -> None:

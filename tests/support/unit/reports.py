@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from typing import Any, Callable
 
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.abbreviations import Abbreviations
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.explain.overview import build_overview
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.options import PolicyOptions
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.checks.guards.access_loss import (
@@ -80,7 +81,14 @@ def report_of(
     rows = render(collect_lines([run]), (), applied=False).changes
     address = f"{name}@db.example.com:5432"
     report: dict[str, Any] = build_report(
-        run, policy, mode=chosen.mode, check_mode=True, address=address, leaks=leaks, summary_rows=rows
+        run,
+        policy,
+        mode=chosen.mode,
+        check_mode=True,
+        address=address,
+        leaks=leaks,
+        summary_rows=rows,
+        abbreviations=Abbreviations(),
     )
     report["access"]["database"] = name
     return report

@@ -13,6 +13,8 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
+from .abbreviations import note_abbreviation
+
 MANIFEST_INVALID = "manifest_invalid"
 INSUFFICIENT_PRIVILEGE = "insufficient_privilege"
 
@@ -203,8 +205,11 @@ def join_names(
     shown = names[:most]
     text = comma.join(shown)
     omitted = count - len(shown)
-    if omitted > 0:
-        return f"{text} and {omitted} more"
+    if omitted <= 0:
+        return text
+    text += f" and {omitted} more"
+    if len(names) == count:
+        note_abbreviation(text, [comma.join(names)])
     return text
 
 

@@ -13,6 +13,7 @@ from contextlib import suppress
 from dataclasses import replace
 from typing import Any
 
+from ..common.abbreviations import Abbreviations, record_abbreviations
 from ..common.failure import Failure, as_failure, internal_failure
 from ..common.grouping import select
 from ..common.problems import join_names
@@ -88,11 +89,11 @@ class ReconcileTask(WritingTask):
         return "" not in self.request.policies
 
     def _reconcile_one(self, run: DatabaseRun) -> None:
-        with run.connect() as (db, store):
+        with run.connect() as (db, store), record_abbreviations() as abbreviations:
             run.revoke(db, store, self._find_due(db, store, run))
             options = self._complete_options(db, run)
             outcome = run.run_main(db, store, ApplyManifest(run.policy, run.get_cutoff()), options)
-            self._render(db, store, run, outcome)
+            self._render(db, store, run, outcome, abbreviations)
 
     def _reconcile_several(self, runs: Sequence[DatabaseRun]) -> None:
         """Plan all databases before changing the first one. Only the first plan that needs the store creates it."""
@@ -110,10 +111,10 @@ class ReconcileTask(WritingTask):
 
         store_creation = AssumedChanges()
         for run, preview in zip(runs, previews):
-            with suppress(DatabaseSkipped), run.connect() as (db, store):
+            with suppress(DatabaseSkipped), run.connect() as (db, store), record_abbreviations() as abbreviations:
                 options = self._complete_options(db, run).assuming(store_creation)
                 outcome = self._run_after_preview(db, store, run, options, preview)
-                self._render(db, store, run, outcome)
+                self._render(db, store, run, outcome, abbreviations)
                 store_creation += _find_store_creation(outcome)
 
     def _run_after_preview(
@@ -219,7 +220,9 @@ class ReconcileTask(WritingTask):
             options = options.with_planning(passwords=replace(options.planning.passwords, cleartext=True))
         return options
 
-    def _render(self, db: Database, store: Store, run: DatabaseRun, outcome: Outcome) -> None:
+    def _render(
+        self, db: Database, store: Store, run: DatabaseRun, outcome: Outcome, abbreviations: Abbreviations
+    ) -> None:
         """Set the database's result, and collect its report data."""
         options = run.options
         if run.policy.is_empty and options.planning.policy.mode != "expired_only":
@@ -242,6 +245,7 @@ class ReconcileTask(WritingTask):
                 address=db.address,
                 leaks=self.journal.redactor.leaks,
                 summary_rows=result.list_all_rows(),
+                abbreviations=abbreviations,
                 history=history,
                 has_expired_access=any(earlier.sql for earlier in run.preliminary),
             )

@@ -16,6 +16,7 @@ from collections import defaultdict
 from collections.abc import Iterable, Sequence
 from datetime import datetime, timedelta
 
+from ...common.abbreviations import note_abbreviation
 from ...common.grouping import select
 from ...common.privileges import PUBLIC, is_provider
 from ...common.problems import join_names
@@ -77,6 +78,7 @@ def limit_warnings(warnings: Sequence[str], description: str) -> list[str]:
     limited = list(warnings[:MAX_WARNINGS])
     if len(warnings) > MAX_WARNINGS:
         limited.append(f"{len(warnings) - MAX_WARNINGS} more {description}")
+        note_abbreviation(limited[-1], list(warnings[MAX_WARNINGS:]))
     return limited
 
 

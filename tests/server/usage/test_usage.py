@@ -393,7 +393,9 @@ def test_revoking_does_not_change_what_a_role_sees_in_the_catalogs(observed: Dat
     assert observed.connect("app").execute(query).fetchall() == before
 
 
+@pytest.mark.versions(max=17)
 def test_table_that_dynamic_sql_renamed(observed: Database) -> None:
+    """On later versions, any table that was read is in doubt anyway, because statements are merged."""
     track(observed, "top")
     observed.sql(TABLES)
     reset(observed)

@@ -40,7 +40,6 @@ build_ignore:
   - pyproject.toml
   - tools
   - changelogs/.plugin-cache.yaml
-  - changelogs/config.yaml
   - changelogs/fragments
   # Documentation for contributors, and the sources of the website.
   - CONTRIBUTING.md

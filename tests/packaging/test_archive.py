@@ -30,7 +30,6 @@ CHECKOUT_ONLY = (
     "CONTRIBUTING.md",
     "Makefile",
     "benchmarks/",
-    "changelogs/config.yaml",
     "changelogs/fragments/",
     "docs/_static/",
     "docs/conf.py",

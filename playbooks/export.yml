@@ -8,8 +8,12 @@
   hosts: "{{ pg_access_hosts | default('localhost') }}"
   gather_facts: false
   vars:
+    # Resolve relative paths against the current directory, because the playbook is inside the collection.
+    _cwd: "{{ lookup('ansible.builtin.env', 'PWD') }}/"
     # Hosts often have databases of the same name.
     _host: "{{ '' if inventory_hostname == 'localhost' else inventory_hostname | replace('/', '%2F') ~ '-' }}"
+    # The prefix keeps the default from overwriting a handwritten manifest.
+    _dest: "{{ dest | default('exported-' ~ _host ~ '{database}.yml') }}"
   tasks:
     - name: Export roles and privileges
       pg_access.reconcile.pg_role_export:
@@ -22,5 +26,4 @@
         schemas: "{{ schemas | default(omit) }}"
         roles: "{{ roles | default(omit) }}"
         ignore_roles: "{{ ignore_roles | default(omit) }}"
-        # The prefix keeps the default from overwriting a handwritten manifest.
-        dest: "{{ dest | default(lookup('ansible.builtin.env', 'PWD') ~ '/exported-' ~ _host ~ '{database}.yml') }}"
+        dest: "{{ _dest if _dest is match('[/~]') else _cwd ~ _dest }}"

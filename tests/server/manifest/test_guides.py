@@ -69,3 +69,11 @@ def test_guide_shows_real_output(db: Database, tmp_path: Path, guide: str) -> No
             played.check_shows(omit_digest(fence.text))
             shown += 1
     assert shown >= 2
+
+
+@pytest.mark.versions(min=18)
+def test_export_playbook_writes_a_relative_dest_to_the_current_directory(db: Database, tmp_path: Path) -> None:
+    """The module resolves it against the playbook, which is inside the collection."""
+    played = play(db, tmp_path, "pg_access.reconcile.export", "-e", f"login_db={db.name}", "-e", "dest=chosen.yml")
+    assert played.status == 0, played.output
+    assert (tmp_path / "chosen.yml").is_file(), played.output

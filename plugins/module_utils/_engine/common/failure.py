@@ -232,7 +232,7 @@ def _move_hint_to_own_line(text: str, problem: Problem) -> str:
     if not problem.hint or not text.endswith(inline):
         return text
     statement = escape_invisible(replace(problem, hint=None).text)
-    return f"{text.removesuffix(inline)}{statement}\nHint: {escape_invisible(problem.hint)}"
+    return f"{text.removesuffix(inline)}{statement}\nHint: {escape_invisible(problem.full_hint)}"
 
 
 def as_failure(

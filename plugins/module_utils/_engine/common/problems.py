@@ -87,10 +87,15 @@ class Problem:
             return text
         if not text.endswith((".", "?")):
             text += "."
-        if not self.runners:
-            return f"{text} Hint: {self.hint}"
+        return f"{text} Hint: {self.full_hint}"
+
+    @property
+    def full_hint(self) -> str:
+        """The hint, preceded by the roles that can run its statements. It is empty if there is no hint."""
+        if not self.hint or not self.runners:
+            return self.hint or ""
         runners = self.runners if len(set(self.runners)) > 1 else self.runners[:1]
-        return f"{text} Hint: Run as {', then as '.join(runners)}: {self.hint}"
+        return f"Run as {', then as '.join(runners)}: {self.hint}"
 
     def as_dict(self) -> dict[str, Any]:
         """Return the problem as an item of the ``problems`` return value."""

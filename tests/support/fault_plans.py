@@ -139,6 +139,7 @@ class FaultPlan:
             SELECT lo_create(4711); ALTER LARGE OBJECT 4711 OWNER TO {self.login};
             SET ROLE o;
             CREATE TABLE s.t (a int, b int); CREATE TABLE s.k (a int, b int); CREATE TABLE n.c (a int);
+            CREATE TABLE moved.t (a int);
             CREATE VIEW s.v AS SELECT 1 AS a; CREATE MATERIALIZED VIEW s.m AS SELECT 1 AS a; CREATE SEQUENCE s.q;
             CREATE FUNCTION s.f() RETURNS int LANGUAGE sql AS 'SELECT 1'; CREATE TYPE s.y AS ENUM ('x');
             RESET ROLE;
@@ -223,7 +224,10 @@ class FaultPlan:
                     grants.append(rule("adm", word, name, target, **option))
         return {
             "roles": roles,
-            "schemas": [{"name": name, "owner": "o2" if name == "moved" else "o"} for name in ("s", "n", "moved", "fresh_s")],
+            "schemas": [
+                {"name": ["s", "n", "fresh_s"], "owner": "o"},
+                {"name": "moved", "owner": "o2", "enforce_owner": True},
+            ],
             "memberships": memberships,
             "grants": grants,
             "default_privileges": [

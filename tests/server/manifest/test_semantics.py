@@ -401,8 +401,9 @@ def test_future_expiry_needs_no_second_inspection(db: Database) -> None:
 
 
 def test_entries_without_effect_are_counted(db: Database) -> None:
-    db.sql(*(f"CREATE ROLE r{number}" for number in range(25)))
-    lines = [f"{{role: r{number}, privileges: CONNECT, object: {{type: database}}}}" for number in range(25)]
+    db.sql(*(f"CREATE ROLE r{number}" for number in range(25)), "CREATE TABLE t (); GRANT SELECT ON t TO PUBLIC")
+    table = "{type: table, schema: public, name: t}"
+    lines = [f"{{role: r{number}, privileges: SELECT, object: {table}}}" for number in range(25)]
     warnings = db.reconcile(f"grants: [{', '.join(lines)}]", check=True).warnings
     assert len(warnings) == 21 and warnings[-1].endswith("5 more entries have no effect")
 

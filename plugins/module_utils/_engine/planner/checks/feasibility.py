@@ -153,7 +153,7 @@ def _warn_about_skipped_defaults(owners: Iterable[RoleRef], state: Snapshot) -> 
     for owner in owners:
         warnings.append(
             f'role "{admin.name}" cannot change default privileges of role "{owner.name}", '
-            "so privileges on its future objects are corrected only by the next run"
+            "so they stay as they are, and privileges on its new objects are corrected only by the next run"
         )
     return limit_warnings(warnings, "roles whose default privileges cannot be changed")
 

@@ -152,7 +152,7 @@ def test_fault_during_commit_applies_all_or_nothing(server: Cluster, runner: Run
                 if number is None:
                     assert result is not None
                     assert any(faults.LOST_ANSWER in warning for warning in result.warnings), result
-            assert not faults.TALLIES[name].before
+            assert not faults.TALLIES[name].rolled_back
 
 
 # ---- the plan

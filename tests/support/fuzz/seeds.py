@@ -21,11 +21,11 @@ _TEXTS = (
         grants:
           - {privileges: USAGE, object: {type: schema}}
           - {privileges: [SELECT, insert], object: {type: table, name: "*", except: ["log_*"]}, state: present, future: true}
-          - {privileges: SELECT, object: {type: table, name: t}, columns: [a], with_grant_option: true}
+          - {privileges: SELECT, object: {type: table, name: t}, columns: [a], with_grant_option: true, if_exists: true}
           - {privileges: [EXECUTE], object: {type: function, name: "f(int)"}, state: absent}
       reader: {}
     schemas:
-      - {name: inv, owner: app_owner, creators: [app_owner, loader], profiles: [editor, reader], role_pattern: "{schema}_{profile}"}
+      - {name: inv, owner: app_owner, enforce_owner: true, creators: [app_owner, loader], profiles: [editor, reader], role_pattern: "{schema}_{profile}"}
       - {name: [Odd Schema, "tenant_*"], profiles: editor}
     roles:
       - {name: app_owner, comment: Owns things, password_valid_until: infinity, connection_limit: 5}
@@ -56,7 +56,7 @@ _TEXTS = (
         config: {search_path: '"$user", public', work_mem: 64MB, log_statement: all, "app.x": 1.5}
         password_encryption: server
         password_valid_until: "2030-01-01T00:00:00Z"
-      - {name: plain, comment: "", config: {}}
+      - {name: plain, comment: "", config: {}, database_config: {work_mem: 8MB}}
       - {name: app, login: false, member_of: [plain, {name: admin, admin: false, inherit: true, set: true}]}
       - {name: pg_monitor, external: true, member_of: plain}
     passwords: {admin: Pa55-word-of-admin}
@@ -80,7 +80,7 @@ _TEXTS = (
       - {role: people, members: [alice, bob], manage_logins: true, terminate_sessions: true, except: app}
     grants:
       - {role: app, privileges: SELECT, object: {type: table, schema: inv, name: t}, exclusive: true, reason: Only it}
-      - {role: reader, privileges: SELECT, object: {type: table, schema: inv, name: t}, until: "2030-01-01"}
+      - {role: reader, privileges: SELECT, object: {type: table, schema: inv, name: t}, until: "2030-01-01", if_exists: true}
     assertions:
       - {only: [{name: app, until: "2030-01-01", reason: A test}, reader], may: write, object: {type: table, schema: inv, name: "*", except: log},
          allow: {type: function, schema: api, name: "*", except: f}}

@@ -10,8 +10,7 @@ import re
 
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.export.omissions import OMISSION_LABELS
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.result.skipped_changes import REASON_LABELS
-
-from tests.support.paths import CHECKOUT
+from ansible_collections.pg_access.reconcile.tests.support.paths import CHECKOUT
 
 
 def read_reasons(page: str) -> set[str]:

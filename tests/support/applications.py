@@ -117,13 +117,14 @@ class Cron(Application):
 
     def run_workload(self, db: DebianDatabase) -> None:
         db.sql("INSERT INTO queue.message VALUES (1)")
-        db.run_as("janitor", "SELECT cron.schedule('purge', '* * * * *', 'DELETE FROM queue.message WHERE id > 0')")
+        # The job has no name, because passing one crashes the server until the extension is updated.
+        db.run_as("janitor", "SELECT cron.schedule('* * * * *', 'DELETE FROM queue.message WHERE id > 0')")
         # This version of pg_cron starts jobs only on the minute.
         deadline = time.monotonic() + 150
         while db.value("SELECT count(*) FROM queue.message"):
             assert time.monotonic() < deadline, db.query("SELECT status, return_message FROM cron.job_run_details")
             time.sleep(0.5)
-        db.run_as("janitor", "SELECT cron.unschedule('purge')")
+        db.run_as("janitor", "SELECT cron.unschedule(jobid) FROM cron.job")
 
     def maintain(self, db: DebianDatabase) -> None:
         db.sql("ALTER EXTENSION pg_cron UPDATE")

@@ -748,6 +748,11 @@ usage/code_index.py:
     tests: tests/server/usage/test_usage.py::test_used_privilege_is_never_reported_as_unused
 
 usage/report.py:
+  - fault: A privilege on a column that no statement reads is reported as used
+    in: UsageReport.describe
+    replace: 'on_columns and usage.status == USED'
+    with: 'False'
+    tests: tests/server/usage/test_usage.py::test_use_of_a_table_is_not_a_use_of_each_column
   - fault: A privilege that only shows a table in information_schema is reported as unused
     in: UsageReport._find_doubt
     replace: '_is_introspected(trace, target)'

@@ -295,6 +295,21 @@ def test_answer_says_until_when_and_who_uses_a_table(observed: Database, chromiu
     assert anna.usage == "Unknown hr or one of its members uses it"
 
 
+def test_answer_does_not_say_that_a_column_is_used(observed: Database, chromium: Chromium, tmp_path: Path) -> None:
+    observed.sql(
+        "CREATE ROLE hr; CREATE ROLE anna LOGIN IN ROLE hr; CREATE ROLE ben LOGIN IN ROLE hr; CREATE SCHEMA s",
+        "CREATE TABLE s.pay (id int, salary int); GRANT USAGE ON SCHEMA s TO hr; GRANT SELECT (id, salary) ON s.pay TO hr",
+        "SELECT pg_stat_statements_reset()",
+    )
+    observed.connect(user="anna").execute("SELECT id FROM s.pay").fetchall()
+    for patch in (None, forbid_member_lookups):
+        observed.reconcile({}, check=True, output_dir=str(tmp_path), patch=patch)
+        tab = Tab(chromium, OutputFiles(tmp_path, observed.name).get(".html"))
+        usage = {row.subject: row.usage for row in search(tab, "s.pay")}
+        assert usage["anna"] == "Unknown a statement used the table, but not necessarily these columns"
+        assert usage["ben"].startswith("Not seen")
+
+
 def test_warnings_and_guards_are_complete_in_the_report(db: Database, tmp_path: Path) -> None:
     names = [f"user{number:02}" for number in range(25)]
     db.sql("CREATE SCHEMA s; CREATE ROLE base; CREATE ROLE team IN ROLE base; GRANT USAGE ON SCHEMA s TO base")

@@ -788,3 +788,15 @@ def test_access_info_splits_objects_by_usage(observed: Database) -> None:
     tables = [item for item in result.privileges if item["object"]["schema"] == "shop" and item["source"] == "direct"]
     assert {item["object"]["name"]: item["usage"]["status"] for item in tables} == {"hot": "used", "cold": "not_seen"}
     assert result.usage_since
+
+
+def test_use_of_a_table_is_not_a_use_of_each_column(observed: Database, tmp_path: Path) -> None:
+    observed.sql("CREATE TABLE shop.t (id int, salary int); GRANT SELECT (id, salary), UPDATE (id) ON shop.t TO app")
+    reset(observed)
+    use(observed, "SELECT id FROM shop.t")
+    backlog = get_reasons(observed, output_dir=str(tmp_path))
+    info = observed.access_info(roles="app").privileges
+    review = json.loads(OutputFiles(tmp_path, observed.name).get("-review.json").read_text(encoding="utf-8"))["rows"]
+    assert (backlog["SELECT t"], backlog["UPDATE t"]) == ("column_privilege", "no_activity")
+    assert {item["usage"]["reason"] for item in info if item["object"]["name"] == "t"} == set(backlog.values())
+    assert {row["usage"]["reason"] for row in review if "columns" in row} == set(backlog.values())

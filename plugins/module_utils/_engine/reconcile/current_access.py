@@ -135,7 +135,9 @@ def _add_usage(explanation: Explanation, usage: UsageReport, snapshot: Snapshot)
         yield explanation
         return
     labels = [item.label for item in explanation.objects]
-    descriptions = usage.describe(role, held.kind, held.schema, labels, held.privilege)
+    descriptions = usage.describe(
+        role, held.kind, held.schema, labels, held.privilege, on_columns=bool(explanation.columns)
+    )
     by_usage = group_by(explanation.objects, lambda item: descriptions[item.label])
     whole = explanation.whole and len(by_usage) == 1
     for description, objects in by_usage.items():

@@ -91,7 +91,9 @@ def _describe_usage(revoke: Revoke, usage: UsageReport | None) -> Mapping[str, M
         return dict.fromkeys(revoke.privileges, dict.fromkeys(names, Usage("unavailable")))
     descriptions = {}
     for privilege in revoke.privileges:
-        descriptions[privilege] = usage.describe(revoke.grantee.oid, target.kind, target.schema, names, privilege)
+        descriptions[privilege] = usage.describe(
+            revoke.grantee.oid, target.kind, target.schema, names, privilege, on_columns=bool(target.columns)
+        )
     return descriptions
 
 

@@ -25,7 +25,7 @@ from .code_index import INTROSPECTION, SEQUENCE_FUNCTIONS, TABLE_PRIVILEGES, Cod
 from .model import BlindSpot, UsageEvidence
 from .snapshots import trace_all
 from .statement_text import CREATES_OBJECT, Reference, get_keyword
-from .status import Usage
+from .status import COLUMN_USAGE, USED, Usage
 from .traces import ANY_PRIVILEGE, ANY_ROLE, Trace, widen_blind_spots
 
 #: The privileges whose use can be inferred from statements, by object kind. PostgreSQL does not record the use of any
@@ -76,7 +76,14 @@ class UsageReport:
         return format_timestamp(since)
 
     def describe(
-        self, grantee: int, kind: str, schema: str | None, names: Iterable[str], privilege: str
+        self,
+        grantee: int,
+        kind: str,
+        schema: str | None,
+        names: Iterable[str],
+        privilege: str,
+        *,
+        on_columns: bool = False,
     ) -> dict[str, Usage]:
         """Return whether a grantee, or any of its members, uses a privilege on objects.
 
@@ -86,6 +93,8 @@ class UsageReport:
             schema: Their schema, if any.
             names: Their names, with the argument types for functions.
             privilege: The privilege.
+            on_columns: Whether the privilege is on columns of these objects. It is then never reported as used, because
+                the evidence identifies only tables.
 
         Returns:
             The usage by name.
@@ -105,7 +114,10 @@ class UsageReport:
         usage_by_name = {}
         for name in names:
             bare_name = name.partition("(")[0] if kind == "function" else name
-            usage_by_name[name] = self._assess(trace, others, _Target(kind, schema or "", bare_name, privilege))
+            usage = self._assess(trace, others, _Target(kind, schema or "", bare_name, privilege))
+            if on_columns and usage.status == USED:
+                usage = COLUMN_USAGE
+            usage_by_name[name] = usage
         return usage_by_name
 
     def describe_login(self, name: str) -> Usage:

@@ -43,6 +43,7 @@ REASONS: Mapping[str, tuple[str, str]] = {
     "set_role": (UNKNOWN, "its statements may have been recorded for another role"),
     "evicted": (UNKNOWN, "statements were evicted because pg_stat_statements.max is too low"),
     "possible_use": (UNKNOWN, "a statement mentions it or an object that uses it"),
+    "column_privilege": (UNKNOWN, "a statement used the table, but not necessarily these columns"),
     "introspection": (UNKNOWN, "the role queries catalog views or functions whose results depend on it"),
     "renamed_table": (UNKNOWN, "a statement names a table that no longer exists, and may have been renamed"),
     "merged_statements": (UNKNOWN, "pg_stat_statements may have merged a statement that uses it with another one"),
@@ -106,6 +107,10 @@ class Usage(NamedTuple):
             "until": _format_time(self.until),
             "earlier_periods": periods,
         }
+
+
+#: The usage of a column privilege if the same privilege was used on the table.
+COLUMN_USAGE = Usage("column_privilege")
 
 
 def format_usage(usage: Mapping[str, Any] | None) -> str:

@@ -232,9 +232,13 @@ function findRecordedUsage(role, privilege, object) {
 }
 
 // Returns whether a role uses a privilege, or undefined if that was not looked up. See result/report/usage.py.
-function findUsage({role, holder, chain}, privilege, object) {
+function findUsage({role, holder, chain, grant}, privilege, object) {
   const own = findRecordedUsage(role, privilege, object);
   const shared = findRecordedUsage(holder, privilege, object);
+  // Usage is recorded for whole tables.
+  if (grant.columns && own?.status === "used") {
+    return data.columnUsage;
+  }
   if (own?.status === "used" || shared?.status !== "used") {
     return own ?? shared;
   }
@@ -247,5 +251,5 @@ function findUsage({role, holder, chain}, privilege, object) {
   if (own || (isLogin(role) && overall.status !== "used")) {
     return own ?? overall;
   }
-  return {status: "unknown", detail: `${holder.name} or one of its members uses it`};
+  return grant.columns ? data.columnUsage : {status: "unknown", detail: `${holder.name} or one of its members uses it`};
 }

@@ -16,7 +16,7 @@ from markupsafe import Markup
 
 from ....module_utils._engine.common.problems import escape_invisible
 from ....module_utils._engine.explain.model import UNCHANGED
-from ....module_utils._engine.usage.status import NOT_SEEN, format_period
+from ....module_utils._engine.usage.status import COLUMN_USAGE, NOT_SEEN, format_period
 from ..templating import format_time
 from .access import AccessReport, Item, Membership
 
@@ -42,7 +42,8 @@ def format_search_data(report: AccessReport) -> Markup:
         "lists": data["object_lists"],
         "parents": data["parents"],
         "rowSecurity": data["row_security"],
-        "usages": [{"status": usage["status"], "detail": describe_usage(usage)} for usage in data["usages"]],
+        "usages": list(map(_summarize_usage, data["usages"])),
+        "columnUsage": _summarize_usage(COLUMN_USAGE.to_data()),
         "privilegeUsage": [[numbers[role], *rest] for role, *rest in data["privilege_usage"]],
     }
     return Markup(json.dumps(content, separators=(",", ":")).translate(_ESCAPES))  # noqa: S704 - escaped above
@@ -55,6 +56,10 @@ def describe_usage(usage: Item) -> str:
     if usage["last_seen"]:
         return f"last seen {format_time(usage['last_seen'])}"
     return escape_invisible(usage["detail"])
+
+
+def _summarize_usage(usage: Item) -> dict[str, str]:
+    return {"status": usage["status"], "detail": describe_usage(usage)}
 
 
 def _show(text: str | None) -> str | None:

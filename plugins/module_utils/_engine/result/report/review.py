@@ -193,7 +193,7 @@ def _list_privilege_rows(
         names = _list_object_names(explanation)
         if explanation.whole:
             schema_totals[held.kind, held.schema] = len(names)
-        for name, object_usage in _describe_usage(held, names, usage, state).items():
+        for name, object_usage in _describe_usage(explanation, names, usage, state).items():
             privileges_by_key[_make_key(explanation, object_usage)][name].add(held.privilege)
 
     can_use_schema = make_schema_check(state)
@@ -220,16 +220,17 @@ def _list_object_names(explanation: Explanation) -> list[str]:
 
 
 def _describe_usage(
-    held: HeldPrivilege, names: Sequence[str], usage: UsageReport | None, state: Snapshot
+    explanation: Explanation, names: Sequence[str], usage: UsageReport | None, state: Snapshot
 ) -> Mapping[str, Usage | None]:
     """Return the usage of a privilege by object name. It is None unless the privilege is granted directly."""
+    held = explanation.held
     if held.plan == GAINED:
         # It has had no chance to be used, so "not seen" would be misleading.
         return dict.fromkeys(names)
     role = state.role_oid(held.role)
     if usage is None or role is None or held.source != DIRECT or held.kind not in KINDS:
         return dict.fromkeys(names)
-    return usage.describe(role, held.kind, held.schema, names, held.privilege)
+    return usage.describe(role, held.kind, held.schema, names, held.privilege, on_columns=bool(explanation.columns))
 
 
 def _make_key(explanation: Explanation, usage: Usage | None) -> _RowKey:

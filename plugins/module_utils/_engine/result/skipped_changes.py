@@ -28,29 +28,6 @@ _KIND_RANKS = {kind: rank for rank, kind in enumerate(KINDS)}
 #: The maximum number of objects with unmanaged privileges, or with another owner, that are still listed individually.
 _MAX_UNMANAGED_OBJECTS = 200
 
-#: How a summary describes the changes that are skipped for each reason.
-REASON_LABELS = {
-    "additive_owner": "transfers of objects whose owner has privilege_reconciliation: additive",
-    "audit_role": "grants that select the objects for pgaudit",
-    "automatic_membership": "memberships that PostgreSQL granted to the creator of a role",
-    "dangling_grantee": "privileges of roles that no longer exist",
-    "database_setting": "settings for this database that override config",
-    "extension": "differences on objects that belong to an extension",
-    "external": "attributes, settings or comments of external roles",
-    "ignored_owner": "transfers of objects whose owner matches ignore_roles",
-    "mode": "differences that this reconciliation_mode does not correct",
-    "other_owner": "transfers of objects to the owner of their schema, which require enforce_owner",
-    "predefined": "differences that involve a predefined role or the bootstrap superuser",
-    "provider": "differences that involve a cloud provider's role",
-    "self_protection": "privileges or attributes that the admin login needs",
-    "shared_object": "undeclared privileges on other databases, tablespaces or parameters",
-    "unknown_kind": "object types or settings that this version of the collection does not recognize",
-    "unmanaged_default": "undeclared default privileges outside managed schemas",
-    "unmanaged_membership": "undeclared memberships in groups that are not listed under roles",
-    "unmanaged_password": "removal of any password that the collection did not set",
-    UNMANAGED_PRIVILEGE: "undeclared privileges outside managed schemas",
-}
-
 
 class _Part(NamedTuple):
     """The part of a skipped change that one item describes.

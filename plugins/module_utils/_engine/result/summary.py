@@ -22,7 +22,7 @@ from ..summary.names import quote_role
 from ..summary.output import Body, Row
 from ..usage.status import NOT_SEEN, format_period, list_advice
 from .outcome import Outcome
-from .skipped_changes import REASON_LABELS
+from .reason_labels import REASON_LABELS
 from .state_changes import list_state_lines
 
 #: A line about skipped changes names this many roles, and counts the rest.

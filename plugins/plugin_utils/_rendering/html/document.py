@@ -22,7 +22,7 @@ from .graph import build_graph
 from .matrix import build_matrix
 from .names import NameLists
 from .search import describe_usage, format_search_data
-from .wording import LEVELS
+from .wording import LEVELS, describe_skipped
 
 #: The files in ``assets/``. They are concatenated in this order.
 STYLES = ("report.css", "graph.css", "media.css")
@@ -58,6 +58,7 @@ def render_html(content: Mapping[str, Any], host: str) -> str:
         backlog_by_role=group_by(data["backlog"], itemgetter("role")),
         names=NameLists().format,
         describe_status=report.describe_status,
+        describe_skipped=describe_skipped,
         describe_usage=describe_usage,
         levels=LEVELS,
         explain=explain,

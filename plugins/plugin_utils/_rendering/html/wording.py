@@ -4,7 +4,7 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""The HTML report's words for statuses and levels of access, which the templates and the search share."""
+"""The words for statuses and levels of access, which the HTML report, its search and the review spreadsheet share."""
 
 from __future__ import annotations
 
@@ -12,6 +12,7 @@ from collections.abc import Mapping
 from typing import NamedTuple
 
 from ....module_utils._engine.explain import model as explain
+from ....module_utils._engine.result.reason_labels import REASON_LABELS
 
 
 class Level(NamedTuple):
@@ -40,7 +41,7 @@ _STATUS_TEXTS = {
     explain.PERMITTED: ("allowed", "allowed by default privileges or a parent table in "),
     explain.SUPPRESSED: ("not in the manifest, but kept", "not in the manifest, but kept by "),
     explain.TEMPORARY: ("temporary", "temporary "),
-    explain.SKIPPED: ("not in the manifest, revoke skipped", "not in the manifest, revoke skipped: "),
+    explain.SKIPPED: ("not in the manifest, but kept", "not in the manifest, but kept: the run skips "),
     explain.OWNER: ("held as owner", "owner declared in "),
     explain.UNMANAGED: ("not managed by the manifest", ""),
     explain.PREDEFINED: ("provided by a predefined role", ""),
@@ -49,6 +50,13 @@ _STATUS_TEXTS = {
     explain.MEMBERSHIP: ("membership revoked", "membership revoked by "),
     explain.RETIRED: ("role retired", "role retired by "),
 }
+
+
+def describe_skipped(reason: str) -> str:
+    """Return a plural noun phrase for the changes that are skipped for a reason."""
+    if reason == "object_missing":
+        return "entries for objects or columns that do not exist yet"
+    return REASON_LABELS.get(reason, reason.replace("_", " "))
 
 
 class StatusWording:
@@ -66,6 +74,8 @@ class StatusWording:
         alone, prefix = _STATUS_TEXTS.get(status, (status.replace("_", " "), ""))
         if not entry:
             return alone
+        if status == explain.SKIPPED:
+            return prefix + describe_skipped(entry)
         # The entry of a temporary membership in a review row already starts with the prefix.
         text = prefix + entry.removeprefix(prefix)
         if status != explain.DECLARED:

@@ -18,6 +18,7 @@ from zlib import crc32
 
 from ....module_utils._engine.common.problems import escape_invisible
 from ....module_utils._engine.result.report.review_terms import ReviewRow
+from ..html.wording import StatusWording
 from ..templating import format_time
 from .rows import describe_target, describe_usage
 
@@ -65,6 +66,8 @@ _DIGITS_TO_LETTERS = str.maketrans("0123456789", "ghijklmnop")
 
 #: The start of a formula. Depending on its locale, a spreadsheet may also split cells at any of these delimiters.
 _FORMULA = re.compile(r"(^|[;,\t])([=+\-@\t\r])")
+
+_WORDING = StatusWording(reasons={})
 
 
 def format_review(rows: Iterable[ReviewRow]) -> str:
@@ -134,7 +137,7 @@ def _make_cells(row: ReviewRow) -> dict[str, str]:
         "privileges": ", ".join(row["privileges"]),
         "object": _describe_objects(row),
         "source": row["source"],
-        "entry": row["entry"] or row["status"].replace("_", " "),
+        "entry": _WORDING.describe(row["status"], row["entry"]),
         "until": _describe_expiry(row),
         "usage": describe_usage(row),
         "decision": "",

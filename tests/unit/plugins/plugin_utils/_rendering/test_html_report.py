@@ -35,6 +35,7 @@ from ansible_collections.pg_access.reconcile.plugins.plugin_utils._rendering.htm
 )
 from ansible_collections.pg_access.reconcile.plugins.plugin_utils._rendering.html.labels import shorten_label
 from ansible_collections.pg_access.reconcile.plugins.plugin_utils._rendering.html.matrix import read_cells
+from ansible_collections.pg_access.reconcile.plugins.plugin_utils._rendering.review.spreadsheet import format_review
 from ansible_collections.pg_access.reconcile.plugins.plugin_utils._rendering.templating import read_asset
 from ansible_collections.pg_access.reconcile.tests.support.unit import reports
 from ansible_collections.pg_access.reconcile.tests.support.unit.world import World, declared, rule
@@ -527,3 +528,20 @@ def test_warnings_come_before_the_sections(shop: dict[str, Any]) -> None:
     assert '<ul class="warnings" aria-label="Warnings"><li>billing: &lt;b&gt;no&lt;/b&gt;</li>' in text
     assert text.index('aria-label="Warnings"') < text.index("<main>")
     assert 'aria-label="Warnings"' not in render_flat({**shop, "access": {**shop["access"], "warnings": []}})
+
+
+def test_reasons_are_given_in_words() -> None:
+    world = World()
+    world.database("app", "postgres", ("PUBLIC", "CONNECT", "postgres"))
+    world.role("app", login=True)
+    world.role("legacy")
+    world.member("app", "legacy")
+    data = reports.report_of(world, {"roles": declared("app", login=True)})
+    label = "undeclared memberships in groups that are not listed under roles"
+    page = render_flat(data)
+    assert f"<summary>{label.capitalize()} " in page
+    spreadsheet = format_review(data["review"]["rows"])
+    assert "declared in roles[0]" in spreadsheet
+    for text in (page, spreadsheet):
+        assert not re.search("unmanaged.membership", text)
+        assert f"not in the manifest, but kept: the run skips {label}" in text

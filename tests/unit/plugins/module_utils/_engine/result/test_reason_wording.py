@@ -9,7 +9,7 @@ from __future__ import annotations
 import re
 
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.export.omissions import OMISSION_LABELS
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.result.skipped_changes import REASON_LABELS
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.result.reason_labels import REASON_LABELS
 from ansible_collections.pg_access.reconcile.tests.support.paths import CHECKOUT
 
 

@@ -102,11 +102,11 @@ FROM (
 HAVING count(*) > 0
 """
 
-# Returns SourceCode rows. A function can change the role, and the statements of parallel workers are not tracked. A
-# trigger's arguments can name a sequence, as can a string in a column default. A reg* column resolves names on input.
-# A C function such as crosstab() can run a statement that it is passed. A view calls nextval() as the current user, and
-# a materialized view uses operators and domains as its owner.
-_SOURCES = r"""
+# Each of the following queries returns SourceCode rows: name, text, definer, opaque, parallel and is_callable.
+
+# The body of each user-defined function. One that changes the role is treated like a call of set_config(). A C
+# function such as crosstab() can run a statement that it is passed. The statements of parallel workers are not tracked.
+_FUNCTION_BODIES = r"""
 SELECT p.proname, CASE WHEN l.lanname IN ('c', 'internal') THEN ''
                        WHEN p.prosqlbody IS NOT NULL THEN pg_get_function_sqlbody(p.oid)
                        ELSE p.prosrc END
@@ -119,22 +119,38 @@ SELECT p.proname, CASE WHEN l.lanname IN ('c', 'internal') THEN ''
     p.proparallel = 's', p.prorettype NOT IN ('trigger'::regtype, 'event_trigger'::regtype)
 FROM pg_proc AS p JOIN pg_language AS l ON l.oid = p.prolang
 WHERE p.oid >= 16384
-UNION ALL
+"""
+
+# A trigger's arguments can name a sequence.
+_TRIGGER_ARGUMENTS = """
 SELECT c.relname, encode(t.tgargs, 'escape'), NULL, false, false, false
 FROM pg_trigger AS t JOIN pg_class AS c ON c.oid = t.tgrelid
 WHERE t.tgnargs > 0 AND NOT t.tgisinternal
-UNION ALL
+"""
+
+# A column default can name a sequence in a string. It then calls nextval() (OID 1574) without a constant of type
+# regclass (OID 2205), so no dependency is recorded.
+_DEFAULTS_WITH_SEQUENCE_NAMES = """
 SELECT c.relname, 'nextval', NULL, false, false, false
 FROM pg_attrdef AS d JOIN pg_class AS c ON c.oid = d.adrelid
 WHERE d.adbin::text LIKE '%:funcid 1574 %' AND d.adbin::text NOT LIKE '%:consttype 2205 %'
-UNION ALL
+"""
+
+# A view calls nextval() as the current user.
+_VIEWS_WITH_SEQUENCES = """
 SELECT c.relname, 'nextval', NULL, false, false, false
 FROM pg_class AS s JOIN pg_depend AS d ON d.refclassid = 'pg_class'::regclass AND d.refobjid = s.oid
 JOIN pg_rewrite AS r ON d.classid = 'pg_rewrite'::regclass AND r.oid = d.objid JOIN pg_class AS c ON c.oid = r.ev_class
 WHERE s.relkind = 'S'
-UNION ALL
+"""
+
+# A materialized view uses operators and domains as its owner.
+_MATERIALIZED_VIEWS = """
 SELECT relname, '', relowner::int8, false, false, false FROM pg_class WHERE relkind = 'm'
-UNION ALL
+"""
+
+# A reg* column resolves names on input. OFFSET 0 keeps the planner from merging the subquery into the join.
+_TABLES_WITH_REG_COLUMNS = """
 SELECT c.relname, 'regclass', NULL, false, false, false
 FROM (
     SELECT attrelid FROM pg_attribute
@@ -143,6 +159,16 @@ FROM (
     OFFSET 0
 ) AS a JOIN pg_class AS c ON c.oid = a.attrelid
 """
+
+_SOURCE_QUERIES = (
+    _FUNCTION_BODIES,
+    _TRIGGER_ARGUMENTS,
+    _DEFAULTS_WITH_SEQUENCE_NAMES,
+    _VIEWS_WITH_SEQUENCES,
+    _MATERIALIZED_VIEWS,
+    _TABLES_WITH_REG_COLUMNS,
+)
+_SOURCES = "UNION ALL".join(_SOURCE_QUERIES)
 
 # Functions that find an object by a constant, which statement texts omit.
 _LOOKUP_FUNCTIONS = """

@@ -35,13 +35,25 @@ EMPTY_WORD = ""
 #: Among the words of a text, this marks a CREATE of an object that is not temporary.
 CREATES_OBJECT = "+"
 
-_CREATE = re.compile(r"\bcreate\b(?!\s+(?:(?:global|local)\s+)?temp)", re.IGNORECASE)
+_CREATE = re.compile(
+    r"""
+    \b create \b
+    (?! \s+ (?: (?:global|local) \s+ )? temp )  # unless [GLOBAL | LOCAL] TEMP or TEMPORARY follows
+    """,
+    re.IGNORECASE | re.VERBOSE,
+)
 
 #: The prefix of an identifier with Unicode escapes, which can spell any name: U&"\0061" is "a".
 _UNICODE_ESCAPE = 'u&"'
 
 #: The start of a string constant. A placeholder such as ``$1`` does not match.
-_CONSTANT = re.compile(r"'|\$(?:[^\W\d]\w*)?\$")
+_CONSTANT = re.compile(
+    r"""
+    '                           # an ordinary quote
+    | \$ (?: [^\W\d] \w* )? \$  # a dollar quote, whose optional tag cannot start with a digit
+    """,
+    re.VERBOSE,
+)
 
 #: The commands that PostgreSQL checks against the privileges on the tables that they name.
 QUERY_COMMANDS = frozenset(
@@ -55,17 +67,43 @@ _ACCESS_COMMANDS = frozenset(
 )
 
 #: Functions that run a statement from a constant or a variable.
-_DYNAMIC_FUNCTIONS = re.compile(r"(?:cursor|database|query|schema|table)_to_xml\w*|ts_rewrite|ts_stat")
+_DYNAMIC_FUNCTIONS = re.compile(
+    r"""
+    (?:cursor|database|query|schema|table) _to_xml \w*  # also _to_xmlschema and _to_xml_and_xmlschema
+    | ts_rewrite
+    | ts_stat
+    """,
+    re.VERBOSE,
+)
+
+# The following patterns search a statement's outline, in which single spaces separate the tokens, as in
+# ``find_merged_statements``. In a verbose pattern, [ ] matches such a space.
 
 #: Constructs with which a statement can finish without scanning a table that it names, because another table is empty
 #: or because of a constant, as in LIMIT 0 or WHERE false.
 _MAY_SKIP_SCAN = re.compile(
-    r"^(?:declare|explain|prepare)\b|\b(?:fetch|join|limit|using|ctid|is null)\b"
-    r"|\b(?:and|not|on|or|where)\b[ (]*(?:\$|false\b|null\b|\w+ (?:[=<>]|is\b))"
+    r"""
+    ^ (?:declare|explain|prepare) \b                    # a query that may only be planned
+    | \b (?:fetch|join|limit|using|ctid|is[ ]null) \b   # a row limit, a join, or a test that may need no scan
+    | \b (?:and|not|on|or|where) \b [ (]*               # a condition that starts with
+      (?: \$ | false\b | null\b                         #   a placeholder or a constant,
+        | \w+ [ ] (?: [=<>] | is\b )                    #   or with a comparison of a single word
+      )
+    """,
+    re.VERBOSE,
 )
 
 #: The planner removes a subquery if a condition outside it is never true.
-_CONSTANT_CONDITION = re.compile(r"\b(?:and|on|where)\b[ (]*(?:\$|false\b|null\b)")
+_CONSTANT_CONDITION = re.compile(
+    r"""
+    \b (?:and|on|where) \b [ (]*  # a condition that starts with
+    (?: \$ | false\b | null\b )   # a placeholder or a constant
+    """,
+    re.VERBOSE,
+)
+
+#: A locking clause of SELECT, which requires the UPDATE privilege.
+_LOCKING_CLAUSE = re.compile(r"\bfor (?:no key update|update|key share|share)\b")
 
 
 class Reference(NamedTuple):
@@ -208,7 +246,7 @@ def find_merged_statements(text: str, *, always_finds_rows: bool) -> set[BlindSp
     if find_command(text) not in QUERY_COMMANDS - {"truncate"}:
         return set()
     keywords = " ".join(token.keyword or "name" for token in tokenize(text))
-    locks_rows = re.search(r"\bfor (?:no key update|update|key share|share)\b", keywords) is not None
+    locks_rows = _LOCKING_CLAUSE.search(keywords) is not None
     is_copy = find_command(text) == "copy" and not keywords.startswith("copy (")
     tables = [] if is_copy else _find_tables(text)
     only_inserts = bool(find_insert_only(text))

@@ -18,7 +18,7 @@ comma = ,
 	dev servers demo demo-server screenshot update-tools clean
 
 help:
-	@echo "make test          run everything that CI runs, in about 20 minutes on two cores (JOBS=2)"
+	@echo "make test          run everything that CI runs, in about 25 minutes on two cores (JOBS=2)"
 	@echo "make lint units    run the linters and the unit tests, in about two minutes"
 	@echo "make server-tests  run the tests against PostgreSQL (PG=16,18 K=expression)"
 	@echo "make playbooks     run ansible-test integration (TARGETS='name ...')"

@@ -745,7 +745,7 @@ usage/code_index.py:
     in: Context.enter
     replace: '(self.owner, user) if'
     with: '(self.owner,) if'
-    tests: tests/server/usage/test_usage.py::test_used_privilege_is_never_reported_as_unused
+    tests: tests/unit/plugins/module_utils/_engine/usage/test_code_index.py
 
 usage/report.py:
   - fault: A privilege on a column that no statement reads is reported as used

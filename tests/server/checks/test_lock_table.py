@@ -196,7 +196,7 @@ def test_objects_to_reassign_are_counted_on_every_version(server: Cluster, runne
 
 @pytest.mark.each_version
 @pytest.mark.versions(min=19)
-def test_newer_server_accepts_more_locks_than_it_guarantees(server: Cluster, runner: Runner) -> None:
+def test_newer_server_accepts_more_locks_than_it_reserves(server: Cluster, runner: Runner) -> None:
     with start_small_server(server.version, runner) as db:
         create_owner(db, 80)
         result = db.converge(retire(reassign_owned_to="new_owner", drop_owned=True))

@@ -367,7 +367,7 @@ def test_past_or_imminent_valid_until(days: int | None, words: str | None) -> No
         assert warnings[0].endswith(words)
 
 
-def test_password_that_had_already_expired_is_only_noted() -> None:
+def test_password_that_had_already_expired_causes_no_warning() -> None:
     made = World()
     made.clock = datetime.datetime(2027, 1, 1, tzinfo=datetime.timezone.utc)
     past = made.clock - datetime.timedelta(days=1)

@@ -20,7 +20,7 @@ from ansible_collections.pg_access.reconcile.plugins.plugin_utils._rendering.htm
 
 from tests.support.browser import Chromium, Tab
 from tests.support.downloads import fetch_or_skip
-from tests.support.harness import Cluster, Database, Result, Runner, start_another_server
+from tests.support.harness import Database, Result
 from tests.support.output_files import OutputFiles
 from tests.support.report_data import forbid_member_lookups, reconcile_with_report
 from tests.support.report_page import expand, read_answer, read_text, search
@@ -203,17 +203,6 @@ def test_report_matches_the_server(roles_and_tables: Database, chromium: Chromiu
     assert read_cells(again) == read_cells(again, before=True) == read_cells(access)
     tab.visit(tmp_path / "report.html")
     check_answers(tab, after, before=True)
-
-
-@pytest.fixture
-def observed(server: Cluster, runner: Runner) -> Iterator[Database]:
-    with start_another_server(server.version, "shared_preload_libraries = 'pg_stat_statements'\n") as cluster:
-        database = Database(cluster, runner)
-        try:
-            database.sql("CREATE EXTENSION pg_stat_statements")
-            yield database
-        finally:
-            database.close()
 
 
 PAYROLL = """

@@ -9,14 +9,13 @@ from __future__ import annotations
 import csv
 import io
 import json
-from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
 import jsonschema
 import pytest
 
-from tests.support.harness import Cluster, Database, Runner, start_another_server
+from tests.support.harness import Database
 from tests.support.output_files import OutputFiles
 from tests.support.paths import CHECKOUT
 from tests.support.report_data import break_report_of
@@ -156,17 +155,6 @@ def test_review_after_an_apply_has_the_new_default_privileges(db: Database, tmp_
     }
     assert not db.reconcile(manifest, output_dir=str(tmp_path)).failed
     assert [row["role"] for row in read_json(db, tmp_path) if row["source"] == "default privilege"] == ["new"]
-
-
-@pytest.fixture
-def observed(server: Cluster, runner: Runner) -> Iterator[Database]:
-    with start_another_server(server.version, "shared_preload_libraries = 'pg_stat_statements'\n") as cluster:
-        database = Database(cluster, runner)
-        try:
-            database.sql("CREATE EXTENSION pg_stat_statements")
-            yield database
-        finally:
-            database.close()
 
 
 def test_review_says_whether_each_login_was_seen(observed: Database, tmp_path: Path) -> None:

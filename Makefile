@@ -4,6 +4,7 @@ NOX = $(PYTHON) tools/run_nox.py
 SUITE = $(PYTHON) tools/run_suite.py
 BIN = .build/venvs/dev/bin
 
+PART ?=
 PG ?=
 K ?=
 TARGETS ?=
@@ -34,7 +35,7 @@ help:
 	@echo "make clean         remove .build"
 	@echo
 	@echo "Before a release:"
-	@echo "make test-all      run every test on every version of PostgreSQL and ansible-core, overnight"
+	@echo "make test-all      run all tests, in about two hours on two cores (PART=servers)"
 	@echo "make mutants       inject bugs and check that the tests catch them (MUTANTS='planner/ store/' PG=18)"
 	@echo "make faults        interrupt a run at every statement (PG=16,18)"
 	@echo "make load          start many runs concurrently (PG=16,18 LOAD_ROUNDS=40)"
@@ -46,7 +47,7 @@ test:
 	@$(SUITE)
 
 test-all:
-	@TEST_ALL=1 $(SUITE)
+	@TEST_ALL=1 $(SUITE) $(if $(PART),--tags $(PART))
 
 dev lint sanity docs build:
 	@$(NOX) -s $@

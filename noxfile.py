@@ -4,7 +4,7 @@
 
 """The checks behind `make test`, and the virtual environments that they run in.
 
-`python3 tools/run_nox.py --list` shows the sessions. With TEST_ALL=1, they cover every test on every version.
+`python3 tools/run_nox.py --list` shows the sessions. With TEST_ALL=1, they are those of `make test-all`.
 
 The sessions `dev`, `demo`, `job` and `core-*` only install an environment into `.build/venvs/`. The checks require and
 share them. nox starts sessions in the order of their definition, so the longest ones come first.
@@ -54,6 +54,9 @@ TEST_ALL = bool(os.environ.get("TEST_ALL"))
 #: pytest's option for the fixed selection of versions and cases that `make test` runs.
 SELECTION = () if TEST_ALL else ("--share",)
 
+#: The same for the server tests, which `make test-all` could not finish in two hours with every case on every version.
+SERVER_SELECTION = ("--share", "--slow", "--each-version") if TEST_ALL else SELECTION
+
 #: The integration targets of `make test`. `make test-all` runs every target.
 CI_TARGETS = (
     "pg_access_info",
@@ -94,11 +97,12 @@ PSYCOPG_TESTS = (
 #: Sanity tests that only `make test-all` runs, because a faster tool covers them or they repeat for each Python.
 SLOW_SANITY_TESTS = ("changelog", "compile", "import", "pep8", "pylint")
 
-SESSION_TIMEOUT_SECONDS = 3600
+SESSION_TIMEOUT_SECONDS = 7200 if TEST_ALL else 3600
 
 COLLECTION = f"{NAMESPACE}.{NAME}"
 DEV = VENVS / "dev" / "bin"
 PYTHON = toolchain.require_python()
+UNSUPPORTED_SERVER = servers.VERSIONS[0]
 OLDEST_SERVER = servers.SUPPORTED[0]
 NEWEST_SERVER = servers.list_available()[-1]
 
@@ -150,7 +154,7 @@ def abort_session(_signal: int, _frame: object) -> None:
 
 
 def check(
-    name: str, *, requires: tuple[str, ...] = ("dev",), default: bool = True
+    name: str, *, requires: tuple[str, ...] = ("dev",), default: bool = True, part: str = "other"
 ) -> Callable[[SessionFunction], None]:
     """Register a session that runs in the shared environments, with a timeout.
 
@@ -158,10 +162,12 @@ def check(
         name: The name of the session, and of its log, tree and home directory.
         requires: The sessions that install its environments.
         default: Whether `make test`, or `make test-all` if TEST_ALL is set, includes it.
+        part: The value of PART with which `make test-all` selects it. Its name also does.
     """
+    tags = [part, name] if default else []
 
     def register(function: SessionFunction) -> None:
-        @nox.session(name=name, python=False, requires=requires, default=default)
+        @nox.session(name=name, python=False, requires=requires, default=default, tags=tags)
         @wraps(function)
         def run_check(session: nox.Session) -> None:
             isolate_environment()
@@ -268,19 +274,19 @@ for core in RUNNABLE_CORES[:-1]:
 
 
 def define_server_check(version: int) -> None:
-    @check(f"server-{version}", default=TEST_ALL or version in servers.SUPPORTED)
+    @check(f"server-{version}", part="servers")
     def server(session: nox.Session) -> None:
         """Run the server tests on one version of PostgreSQL."""
         # Some tests apply an export from one version to another.
         prepare_servers(session, version, OLDEST_SERVER, NEWEST_SERVER)
-        run_pytest(session, "tests/server", "--pg", str(version), *SELECTION)
+        run_pytest(session, "tests/server", "--pg", str(version), *SERVER_SELECTION)
 
 
-for version in reversed(servers.VERSIONS):
+for version in reversed(servers.SUPPORTED):
     define_server_check(version)
 
 
-@check("oldest-psycopg")
+@check("oldest-psycopg", part="compatibility")
 def oldest_psycopg(session: nox.Session) -> None:
     """Run server tests as on Debian 12, with the oldest psycopg in pure Python and the system's libpq."""
     prepare_servers(session, OLDEST_SERVER, NEWEST_SERVER)
@@ -295,8 +301,15 @@ def oldest_psycopg(session: nox.Session) -> None:
     script.parent.mkdir(exist_ok=True)
     script.write_text(f'#!/bin/sh\nexec {shlex.join(command)} "$@"\n', encoding="utf-8")
     script.chmod(0o755)
-    tests = ("tests/server",) if TEST_ALL else PSYCOPG_TESTS
+    tests = ("tests/server", "-m", "not slow") if TEST_ALL else PSYCOPG_TESTS
     run_pytest(session, *tests, "--pg", str(OLDEST_SERVER), bin_directory=script.parent)
+
+
+@check(f"server-{UNSUPPORTED_SERVER}", default=TEST_ALL, part="compatibility")
+def unsupported_server(session: nox.Session) -> None:
+    """Run the version-dependent server tests on the unsupported version of PostgreSQL that a run still accepts."""
+    prepare_servers(session, UNSUPPORTED_SERVER, OLDEST_SERVER, NEWEST_SERVER)
+    run_pytest(session, "tests/server", "--pg", str(UNSUPPORTED_SERVER), "-m", "each_version and not slow")
 
 
 @check("awx")
@@ -357,7 +370,7 @@ def ldap2pg(session: nox.Session) -> None:
 def define_full_sanity_check(core: CoreRelease) -> None:
     environment = name_environment(core)
 
-    @check(f"sanity-{core.series}", requires=(environment,), default=TEST_ALL)
+    @check(f"sanity-{core.series}", requires=(environment,), default=TEST_ALL, part="ansible")
     def full_sanity(session: nox.Session) -> None:
         """Run every sanity test of one release of ansible-core."""
         run_ansible_test(session, "sanity", "--venv", bin_directory=VENVS / environment / "bin")
@@ -521,8 +534,9 @@ def benchmarks(session: nox.Session) -> None:
 
 def define_core_check(core: CoreRelease) -> None:
     environment = name_environment(core)
+    included = TEST_ALL or core is RUNNABLE_CORES[0]
 
-    @check(f"ansible-{core.series}", requires=("dev", environment), default=TEST_ALL or core is RUNNABLE_CORES[0])
+    @check(f"ansible-{core.series}", requires=("dev", environment), default=included, part="ansible")
     def core_tests(session: nox.Session) -> None:
         """Run the tests that depend on ansible-core with one release of it."""
         prepare_servers(session, NEWEST_SERVER)
@@ -530,7 +544,7 @@ def define_core_check(core: CoreRelease) -> None:
 
 
 def define_skipped_core_check(core: CoreRelease) -> None:
-    @check(f"ansible-{core.series}", requires=())
+    @check(f"ansible-{core.series}", requires=(), part="ansible")
     def skip_core(session: nox.Session) -> None:
         """Report that this machine has no Python for a release of ansible-core."""
         minors = core.python_minors

@@ -8,9 +8,8 @@ name: CI
     branches: [main]
     tags: ["*"]
   pull_request:
-  schedule:
-    # The nightly run covers every version of PostgreSQL and ansible-core.
-    - cron: "17 1 * * *"
+  # A run that a maintainer starts manually uses `make test-all`.
+  workflow_dispatch:
 permissions:
   contents: read
 jobs:
@@ -29,7 +28,7 @@ jobs:
             3.12
             3.13
       - name: Run all checks
-        run: ${{ github.event_name == 'schedule' && 'make test-all' || '.ci/run' }}
+        run: ${{ github.event_name == 'workflow_dispatch' && 'make test-all' || '.ci/run' }}
       - name: Upload the session logs
         if: always()
         uses: actions/upload-artifact@v4

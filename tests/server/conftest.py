@@ -7,6 +7,7 @@
 A test that uses ``db`` runs on the newest version it supports. Select others with ``--pg 15,18`` or with a test name
 that contains a version. With ``--share``, as in ``make test``, each test runs on one supported version, which depends
 only on its ID. Tests marked ``each_version`` run on all of them, and ``--pg`` narrows the selection.
+With ``--each-version``, as in ``make test-all``, so do all tests that are not marked ``slow``.
 ``@pytest.mark.versions(min=15, max=16)`` limits a test to some versions.
 
 If the newest version cannot be installed on this machine, its tests move to the newest one that can. Those that need
@@ -81,10 +82,16 @@ def _list_fitting(versions: Iterable[int], test: pytest.Item) -> list[int]:
     return [version for version in versions if _fits(version, test.iter_markers())]
 
 
+def _runs_on_each_version(test: pytest.Item) -> bool:
+    if test.get_closest_marker("each_version"):
+        return True
+    return test.config.getoption("--each-version") and not test.get_closest_marker("slow")
+
+
 def _assign_versions(test: pytest.Item) -> list[int]:
-    """Return the versions that ``make test`` runs a test on."""
+    """Return the versions that a test runs on with ``--share``."""
     fitting = _list_fitting(servers.SUPPORTED, test)
-    if not fitting or test.get_closest_marker("each_version"):
+    if not fitting or _runs_on_each_version(test):
         return fitting
     assigned = fitting[derive_number(test.nodeid) % len(fitting)]
     if assigned not in _AVAILABLE_VERSIONS and _NEWEST_AVAILABLE in fitting:
@@ -97,7 +104,7 @@ def _has_moved(item: pytest.Item, version: int) -> bool:
     """Return whether ``make test`` runs this case on another version because its own is unavailable."""
     if version in _AVAILABLE_VERSIONS or not item.config.getoption("--share"):
         return False
-    return not item.get_closest_marker("each_version") and _fits(_NEWEST_AVAILABLE, item.iter_markers())
+    return not _runs_on_each_version(item) and _fits(_NEWEST_AVAILABLE, item.iter_markers())
 
 
 def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:

@@ -24,6 +24,9 @@ def derive_number(test_id: str) -> int:
 def pytest_addoption(parser: pytest.Parser) -> None:
     parser.addoption("--share", action="store_true", help="run the fixed selection of versions and cases of make test")
     parser.addoption("--slow", action="store_true", help="with --share, run every case of the slow tests")
+    parser.addoption(
+        "--each-version", action="store_true", help="with --share, run the tests that are not slow on every version"
+    )
 
 
 # Runs last, so that it never picks a case that the PostgreSQL version rules out.

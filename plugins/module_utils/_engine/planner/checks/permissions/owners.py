@@ -13,7 +13,6 @@ and USAGE on the schema. The new owner needs CREATE on the schema.
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from dataclasses import replace
 
 from ....common.problems import Problem
 from ....model.changes import AlterOwner, Change
@@ -21,7 +20,7 @@ from ....model.snapshot import RoleRef, Snapshot
 from . import hints
 from .authority import Authority
 from .privileges import describe_target, list_type_schemas
-from .schemas import Denial, describe_denials
+from .run_as import Denial, assign_roles, describe_denials
 
 
 def authorize_transfers(
@@ -37,27 +36,7 @@ def authorize_transfers(
     Returns:
         The changes with ``run_as`` set, and a problem for each change that no available role can make.
     """
-    admin = state.ref(state.server.current_user)
-    authorized: list[Change] = []
-    problems: list[Problem] = []
-    for change in changes:
-        if isinstance(change, AlterOwner):
-            role = _select_role(change, admin, state, authority)
-            if role is None:
-                problems.append(_report_denied(change, admin, state, authority))
-            elif role != admin:
-                change = replace(change, run_as=role)
-        authorized.append(change)
-    return authorized, problems
-
-
-def _select_role(change: AlterOwner, admin: RoleRef, state: Snapshot, authority: Authority) -> RoleRef | None:
-    """Return the first role that can make the change: the admin login, the current owner or the new owner."""
-    for role in (admin, change.before, change.owner):
-        is_available = role == admin or authority.can_become(role.oid)
-        if is_available and not any(_list_denials(change, role, state, authority)):
-            return role
-    return None
+    return assign_roles(changes, (AlterOwner,), state, authority, _list_denials, _report_denied)
 
 
 def _list_denials(change: AlterOwner, role: RoleRef, state: Snapshot, authority: Authority) -> Iterator[Denial]:
@@ -91,7 +70,7 @@ def _find_named_schemas(change: AlterOwner) -> set[str]:
     return schemas
 
 
-def _report_denied(change: AlterOwner, admin: RoleRef, state: Snapshot, authority: Authority) -> Problem:
+def _report_denied(change: AlterOwner, admin: RoleRef, denials: Sequence[Denial]) -> Problem:
     action = f'transfer the objects of "{change.before.name}" in schema "{change.schema}" to "{change.owner.name}"'
-    message, hint = describe_denials(admin, action, list(_list_denials(change, admin, state, authority)))
+    message, hint = describe_denials(admin, action, denials)
     return hints.report_denied(change.owner, describe_target(change.targets[0]), message, hint, change.source)

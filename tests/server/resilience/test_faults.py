@@ -184,8 +184,7 @@ def test_plan_contains_every_change(db: Database) -> None:
     planned = outcome.plan.changes
     classes = [value for value in vars(changes).values() if isinstance(value, type)]
     kinds = {value for value in classes if issubclass(value, changes.Change) and not value.__subclasses__()}
-    # SkippedEntry only describes an item of skipped_changes.
-    assert {type(change) for change in planned} == kinds - {changes.SkippedEntry}
+    assert {type(change) for change in planned} == kinds
 
     def contains(kind: str, **values: Any) -> bool:
         return any(

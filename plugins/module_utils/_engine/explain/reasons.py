@@ -14,7 +14,7 @@ from typing import NamedTuple
 
 from ..common.grouping import select
 from ..model.acl import Acl, Entry
-from ..model.changes import AlterOwner, AlterSchemaOwner, Change, DropRole, Plan, RemoveMember, Revoke
+from ..model.changes import AlterOwner, AlterSchemaOwner, Change, DropRole, Plan, RemoveMember, Revoke, SkippedEntry
 from ..model.desired_state import DesiredState
 from ..model.memberships import DATABASE_OWNER
 from ..model.snapshot import Object, ObjectGroup, ObjectList, Snapshot
@@ -94,7 +94,7 @@ class ReasonFinder:
         for membership in policy.temporary_memberships.values():
             self._temporary[membership.group, membership.member] = Reason(TEMPORARY, str(membership), membership.until)
 
-    def _add_pending(self, change: Change) -> None:
+    def _add_pending(self, change: Change | SkippedEntry) -> None:
         if isinstance(change, DropRole):
             self._pending_retirements[change.role.oid] = change.source
         elif isinstance(change, RemoveMember) and not change.option and not change.replaced:

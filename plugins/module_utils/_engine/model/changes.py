@@ -18,13 +18,14 @@ from dataclasses import dataclass, field
 from typing import Union
 
 from ..common.grouping import select
-from .change_kinds.base import BATCH, Change
+from .change_kinds.base import BATCH, Change, ChangeSubject
 from .change_kinds.memberships import AddMember, RemoveMember
 from .change_kinds.owners import AlterOwner
-from .change_kinds.privileges import Grant, GrantDefault, Revoke, RevokeDefault, SkippedEntry, Target, TransientUsage
+from .change_kinds.privileges import Grant, GrantDefault, Revoke, RevokeDefault, Target, TransientUsage
 from .change_kinds.retirements import FEW_OBJECTS, DropOwned, DropRole, ReassignedCode, ReassignOwned, describe_objects
 from .change_kinds.roles import AlterRole, CommentRole, CreateRole, RoleChange, SetConfig, SetPassword, Value
 from .change_kinds.schemas import AlterSchemaOwner, CreateSchema
+from .snapshot import RoleRef
 from .state_changes import StateChange
 
 __all__ = [
@@ -70,10 +71,42 @@ DefaultChange = Union[GrantDefault, RevokeDefault]
 
 
 @dataclass(frozen=True)
+class SkippedEntry:
+    """An entry with ``if_exists`` whose object is missing. It is only reported, so it has no SQL, undo or diff.
+
+    Attributes:
+        grants: Whether it grants the privileges, as opposed to revoking them.
+        grantee: The grantee, or None for an exclusive entry that has none.
+        privileges: The privileges, with ALL expanded.
+        kind: The kind of object.
+        schema: The object's schema, if any.
+        name: The object's name, signature or pattern, as the entry writes it.
+        columns: The columns that do not exist, for column privileges.
+    """
+
+    grants: bool
+    grantee: RoleRef | None
+    privileges: frozenset[str]
+    kind: str
+    schema: str | None
+    name: str | None
+    columns: tuple[str, ...]
+
+    @property
+    def result_name(self) -> str:
+        """The name of the change that the entry will cause once its object exists."""
+        return Grant.result_name if self.grants else Revoke.result_name
+
+    def get_subject(self) -> ChangeSubject:
+        """Return the role and the object under which the result lists this entry."""
+        return ChangeSubject(self.grantee, self.kind, self.schema, self.name)
+
+
+@dataclass(frozen=True)
 class SkippedChange:
     """A change that the run reports but does not make. ``planner/diff/filters.py`` defines the reasons."""
 
-    change: Change
+    change: Change | SkippedEntry
     reason: str
 
 

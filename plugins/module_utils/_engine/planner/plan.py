@@ -26,6 +26,7 @@ from ..model.changes import (
     Revoke,
     RevokeDefault,
     SkippedChange,
+    SkippedEntry,
 )
 from ..model.desired_state import DesiredState
 from ..model.options import EXPIRY_MODE, PasswordOptions, PolicyOptions
@@ -340,7 +341,7 @@ def _exclude_retired(skipped: Iterable[SkippedChange], retiring: RetiringRoles) 
     return [item for item in skipped if not _is_made_by_retirement(item.change, retiring)]
 
 
-def _is_made_by_retirement(change: Change, retiring: RetiringRoles) -> bool:
+def _is_made_by_retirement(change: Change | SkippedEntry, retiring: RetiringRoles) -> bool:
     """Return whether a retirement has the effect of this change, or makes it unnecessary."""
     if isinstance(change, AlterOwner):
         previous = change.before.oid

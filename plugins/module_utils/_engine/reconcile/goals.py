@@ -244,10 +244,8 @@ def _find_protected_roles(plan: Plan) -> list[str]:
     names = set()
     for item in plan.skipped:
         change = item.change
-        if not change.entry_expired:
-            continue
-        if isinstance(change, RemoveMember):
+        if isinstance(change, RemoveMember) and change.entry_expired:
             names.add(change.member.name)
-        elif isinstance(change, Revoke):
+        elif isinstance(change, Revoke) and change.entry_expired:
             names.add(change.grantee.name)
     return sorted(names)

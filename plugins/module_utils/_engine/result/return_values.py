@@ -14,7 +14,7 @@ from typing import Any
 from ..common.failure import MAX_RESULT_SIZE
 from ..common.grouping import select
 from ..common.timestamps import format_timestamp
-from ..model.changes import Change, CreateSchema, Grant, Revoke
+from ..model.changes import Change, CreateSchema, Grant, Revoke, SkippedEntry
 from ..model.desired_state import TemporaryMembership
 from ..model.records import StoreStatus
 from ..model.state_changes import RecordUsage, SetExpiry
@@ -195,7 +195,7 @@ def _estimate_minimum_size(outcomes: Sequence[Outcome]) -> int:
     return size
 
 
-def _count_objects(change: Change) -> int:
+def _count_objects(change: Change | SkippedEntry) -> int:
     if isinstance(change, (Grant, Revoke)):
         return len(change.target.objects)
     return 1

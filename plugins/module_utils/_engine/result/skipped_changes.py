@@ -44,7 +44,7 @@ class _Part(NamedTuple):
         only: The one object of a GRANT or REVOKE to which the item is restricted.
     """
 
-    change: Change
+    change: Change | SkippedEntry
     reason: str
     brief: bool
     role: str | None
@@ -155,19 +155,16 @@ def _make_item(part: _Part) -> dict[str, Any]:
     if isinstance(change, (GrantDefault, RevokeDefault)):
         target["owner"] = change.owner.name
     if isinstance(change, SkippedEntry):
-        name = Grant.result_name if change.grants else Revoke.result_name
         sql = ""
     elif isinstance(change, AlterOwner):
-        name = change.result_name
         sql = _format_transfer(change)
         target["owner"] = change.before.name
         if change.object_count > SHOWN and not part.brief:
             target["names"] = [item.label for item in change.targets[0].objects]
     else:
-        name = change.result_name
         sql = format_sql(change, brief=part.brief)
     return {
-        "change": name,
+        "change": change.result_name,
         "role": part.role,
         "object": target,
         "privileges": list(sort_privileges(change.privileges, part.kind)),

@@ -220,29 +220,3 @@ class RevokeDefault(_DefaultPrivilegeChange):
 
     def explain(self) -> Reason:
         return _explain_revoke(self.explicit, self.sources)
-
-
-@dataclass(frozen=True)
-class SkippedEntry(Change):
-    """The change that an entry with ``if_exists`` will make once its object exists. It has no statement.
-
-    Attributes:
-        grants: Whether it grants the privileges, as opposed to revoking them.
-        grantee: The grantee, or None for an exclusive entry that has none.
-        privileges: The privileges, with ALL expanded.
-        kind: The kind of object.
-        schema: The object's schema, if any.
-        name: The object's name, signature or pattern, as the entry writes it.
-        columns: The columns that do not exist, for column privileges.
-    """
-
-    grants: bool
-    grantee: RoleRef | None
-    privileges: frozenset[str] = field()
-    kind: str
-    schema: str | None
-    name: str | None
-    columns: tuple[str, ...]
-
-    def get_subject(self) -> ChangeSubject:
-        return ChangeSubject(self.grantee, self.kind, self.schema, self.name)

@@ -19,7 +19,7 @@ from ...common.nested import as_list
 from ...common.privileges import is_system_schema, sort_privileges
 from ...explain.model import GAINED, LOST, UNCHANGED, ComparedRole, Explanation
 from ...explain.overview import AccessOverview
-from ...model.changes import Grant, Revoke
+from ...model.changes import Grant, Revoke, SkippedEntry
 from ...model.policy import Policy
 from ...model.snapshot import Role, RoleRef, Snapshot
 from ...planner.sql.order import format_sql
@@ -223,7 +223,7 @@ def _list_skipped_changes(outcome: Outcome) -> list[Item]:
             "change": change.result_name,
             "target": _describe_target(target),
             "privileges": sort_privileges(change.privileges, kind),
-            "sql": format_sql(change),
+            "sql": "" if isinstance(change, SkippedEntry) else format_sql(change),
         }
         items.append(item)
     return sorted(items, key=itemgetter("role", "sql"))

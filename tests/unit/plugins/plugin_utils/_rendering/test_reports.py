@@ -167,3 +167,13 @@ def test_rendering_does_not_import_the_driver() -> None:
     program = f"import sys, {write_reports.__module__}; sys.exit('psycopg' in sys.modules)"
     environment = {**os.environ, "PYTHONPATH": os.pathsep.join(filter(None, sys.path))}
     subprocess.run([sys.executable, "-c", program], env=environment, check=True)
+
+
+@pytest.mark.parametrize(("state", "change"), [("present", "grant"), ("absent", "revoke")])
+def test_entry_for_a_missing_object_is_listed_with_its_change(state: str, change: str) -> None:
+    world = World()
+    world.schema("s", "o")
+    target = {"type": "table", "schema": "s", "name": "new"}
+    entry = {"role": "o", "privileges": "SELECT", "object": target, "state": state, "if_exists": True}
+    (item,) = report_of(world, {"grants": [entry]})["access"]["skipped_changes"]
+    assert (item["change"], item["reason"], item["sql"]) == (change, "object_missing", "")

@@ -183,9 +183,7 @@ EXAMPLES = (
 
 
 def test_every_kind_has_an_example() -> None:
-    # SkippedEntry only describes an item of skipped_changes, so it has no SQL, undo or diff.
-    plannable = [kind for kind in kinds_of_changes() if kind is not model.SkippedEntry]
-    assert Counter(type(example.change) for example in EXAMPLES) == Counter(plannable)
+    assert Counter(type(example.change) for example in EXAMPLES) == Counter(kinds_of_changes())
 
 
 @pytest.mark.parametrize("example", EXAMPLES, ids=lambda example: type(example.change).__name__)

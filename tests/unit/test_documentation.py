@@ -7,6 +7,7 @@
 from __future__ import annotations
 
 import ast
+import importlib
 import re
 from collections.abc import Iterator
 from pathlib import Path
@@ -177,37 +178,40 @@ def _read_sources() -> dict[Path, str]:
     return {path: path.read_text(encoding="utf-8") for path in (ROOT / "plugins/module_utils").rglob("*.py")}
 
 
+def _list_code_expressions(node: ast.AST) -> list[ast.expr]:
+    """Return the expressions that a node uses as error codes."""
+    if isinstance(node, ast.Call) and ast.unparse(node.func) == "Failure":
+        return node.args[:1]
+    if isinstance(node, ast.keyword) and node.arg == "code":
+        return [node.value]
+    if not isinstance(node, ast.Assign):
+        return []
+    target = ast.unparse(node.targets[0])
+    if target == "code":
+        return [node.value]
+    if target == "_CODES" and isinstance(node.value, ast.Dict):
+        return node.value.values
+    return []
+
+
+def _find_error_codes(path: Path, source: str) -> Iterator[str]:
+    """Yield the error codes that a file uses, as literals or through constants."""
+    name = ".".join(path.relative_to(ROOT).with_suffix("").parts)
+    for node in ast.walk(ast.parse(source)):
+        for expression in _list_code_expressions(node):
+            if isinstance(expression, ast.Constant) and isinstance(expression.value, str):
+                yield expression.value
+            elif isinstance(expression, ast.Name) and expression.id.isupper():
+                module = importlib.import_module(f"ansible_collections.pg_access.reconcile.{name}")
+                yield getattr(module, expression.id)
+
+
 def test_error_codes() -> None:
-    sources = _read_sources()
-    source = "\n".join(sources.values())
-    codes = set(re.findall(r'(?:Failure\(\s*|code=|code = |error_code", )"([a-z]+(?:_[a-z]+)*)"', source))
-    # The constants of the usage package are statuses and reasons.
-    without_usage = "\n".join(text for path, text in sources.items() if "usage" not in path.parts)
-    codes |= set(re.findall(r'_[A-Z]+ = "([a-z]+(?:_[a-z]+)*)"', without_usage))
-    codes |= set(re.findall(r'"(?=[A-Z]*\d)[0-9A-Z]{5}": "([a-z_]+)"', source))
-    assert {"manifest_invalid", "unsafe_plan", "lock_timeout", "not_converged"} <= codes
-    codes -= {
-        "pg_database_owner",
-        "role_reconcile",
-        "postgres",
-        "schema_version",
-        "password_fingerprint",
-        "owner",
-        "owned",
-        "reassign_owned_to",
-        "unmanaged_privilege",
-        "additive_owner",
-        "no_policy",
-        "all",
-        "some",
-        "other",
-        "superuser",
-        "set_role",
-        "public",
-        "pg_signal_backend",
-    }  # other constants
+    codes: set[str] = set()
+    for path, source in _read_sources().items():
+        codes.update(_find_error_codes(path, source))
     assert codes - ERROR_CODES.keys() == set(), "not explained"
-    assert {code for code in ERROR_CODES if source.count(f'"{code}"') < 2} == set(), "no code raises this error"
+    assert ERROR_CODES.keys() - codes == set(), "no code raises this error"
 
 
 def _read_texts() -> str:

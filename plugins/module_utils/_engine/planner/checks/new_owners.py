@@ -341,7 +341,7 @@ def check_transfers(changes: Sequence[Change]) -> list[Problem]:
             if dangerous[0].kind in _CALLED_BY_TABLES:
                 remedy = f"review the tables that use {dangerous[0].names[0]} and change their owner manually"
             hint = f"Choose a different owner, or {remedy} first."
-            problems.append(_report_transfer(change, dangerous, owner, hint, "unsafe_owner"))
+            problems.append(_report_transfer(change, dangerous, owner, hint, code="unsafe_owner"))
     return problems
 
 

@@ -12,6 +12,7 @@ import shutil
 import tarfile
 from pathlib import Path
 
+import links
 import psycopg
 import tree
 
@@ -119,6 +120,11 @@ def test_installed_collection_is_listed_and_verified(run: RunResult, installed: 
     assert "Successfully verified" in run(
         "ansible-galaxy", "collection", "verify", "--offline", *options, "pg_access.reconcile"
     )
+
+
+def test_relative_links_resolve_in_the_installed_collection(archive: Path, installed: Path) -> None:
+    top = installed / "ansible_collections" / "pg_access" / "reconcile"
+    assert links.find_markdown_problems(list_names(archive), top) == []
 
 
 def test_installed_plugins_and_roles_have_documentation(run: RunResult, installed: Path) -> None:

@@ -14,7 +14,7 @@ from __future__ import annotations
 
 import re
 import textwrap
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from typing import Any
 
 from .problems import is_visible
@@ -31,7 +31,7 @@ _WORD = re.compile(r"[^ ]+ ?| ")
 _PLAIN = re.compile(r"[A-Za-z_][\w.-]*(?: [A-Z]+)?", re.ASCII)
 
 #: The words that YAML 1.1 reads as booleans or null.
-_RESERVED_WORDS = frozenset({"y", "n", "yes", "no", "on", "off", "true", "false", "null"})
+RESERVED_WORDS = frozenset({"y", "n", "yes", "no", "on", "off", "true", "false", "null"})
 
 _SHORT_ESCAPES = {'"': '\\"', "\\": "\\\\", "\n": "\\n", "\t": "\\t", "\r": "\\r"}
 
@@ -133,18 +133,28 @@ def _wrap_string(text: str, indent: str) -> list[str]:
 
 
 def _format_value(value: Any) -> str:
-    """Return a value in flow style."""
+    return format_flow(value, _format_string)
+
+
+def format_flow(value: Any, format_string: Callable[[str], str]) -> str:
+    """Return a value in flow style, on a single line. ``format_string`` returns each string with any quotes."""
     if isinstance(value, Mapping):
-        pairs = [f"{_format_value(key)}: {_format_value(item)}" for key, item in value.items()]
+        pairs = []
+        for key, item in value.items():
+            pairs.append(f"{format_flow(key, format_string)}: {format_flow(item, format_string)}")
         return "{" + ", ".join(pairs) + "}"
     if isinstance(value, (list, tuple)):
-        return "[" + ", ".join(map(_format_value, value)) + "]"
+        items = [format_flow(item, format_string) for item in value]
+        return "[" + ", ".join(items) + "]"
     if isinstance(value, bool):
         return str(value).lower()
     if isinstance(value, int):
         return str(value)
-    text = str(value)
-    if _PLAIN.fullmatch(text) and text.lower() not in _RESERVED_WORDS:
+    return format_string(str(value))
+
+
+def _format_string(text: str) -> str:
+    if _PLAIN.fullmatch(text) and text.lower() not in RESERVED_WORDS:
         return text
     return quote_string(text)
 

@@ -21,15 +21,13 @@ from typing import Any, Callable, Final, NamedTuple
 from ..common.privileges import KINDS, sort_privileges
 from ..common.problems import escape_invisible
 from ..common.secrets import MASK
+from ..common.yaml_text import RESERVED_WORDS, format_flow
 from ..model.changes import FEW_OBJECTS, Change, Grant, GrantDefault, Plan, Revoke, RevokeDefault
 from ..model.snapshot import Snapshot
 from .state_changes import describe_state_changes
 
 #: Strings that need no quotes: words, and numbers with one of PostgreSQL's units.
 _PLAIN_SCALAR = re.compile(r"[(A-Za-z_][\w.*()/+-]*(?: [\w.*()/+-]+)*|\d+(?:kB|MB|GB|TB|B|us|ms|s|min|h|d)")
-
-#: Words that YAML 1.1 does not read as strings.
-_RESERVED_WORDS = frozenset({"true", "false", "yes", "no", "on", "off", "null", "y", "n"})
 
 _KIND_ORDER = list(KINDS)
 
@@ -101,15 +99,11 @@ def format_diff(
 
 def to_yaml(value: Any) -> str:
     """Return a value as single-line YAML, with as few quotes as possible."""
-    if isinstance(value, Mapping):
-        pairs = [f"{to_yaml(key)}: {to_yaml(item)}" for key, item in value.items()]
-        return "{" + ", ".join(pairs) + "}"
-    if isinstance(value, (list, tuple)):
-        return "[" + ", ".join(map(to_yaml, value)) + "]"
-    if isinstance(value, (bool, int)):
-        return json.dumps(value)
-    text = str(value)
-    if _PLAIN_SCALAR.fullmatch(text) and text.lower() not in _RESERVED_WORDS:
+    return format_flow(value, _format_string)
+
+
+def _format_string(text: str) -> str:
+    if _PLAIN_SCALAR.fullmatch(text) and text.lower() not in RESERVED_WORDS:
         return text
     return escape_invisible(json.dumps(text, ensure_ascii=False))
 

@@ -207,7 +207,7 @@ not_exported:
           needs such a name is omitted entirely.
         - V(dangling_grantee) is an ACL entry whose grantee no longer exists.
         - V(owner_privileges) is a privilege that an owner has revoked from itself, or granted to itself on columns. An
-          owner's privileges are never managed.
+          owner's privileges are never revoked.
         - V(provider) is a membership between roles that PostgreSQL or a cloud service created.
         - V(automatic_membership) is a membership that a role received by creating another role.
         - V(partition) is a privilege that partitions or inheritance children have in common with their parent, or one

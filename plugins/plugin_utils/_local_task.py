@@ -35,7 +35,8 @@ def main() -> None:
     undo_log = None
     if message["undo_directory"] is not None:
         undo_log = OutputDirectory(message["undo_directory"])
-    request = protocol.Request.from_module_arguments(message["arguments"])
+    # The encoded request can take tens of megabytes, so it is not kept.
+    request = protocol.Request.from_module_arguments(message.pop("arguments"))
     task = task_class(request, undo_log)
     keep_sending_status(message["status_pipe"], task.journal.activity.describe)
     response = task.run()

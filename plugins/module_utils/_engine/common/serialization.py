@@ -14,10 +14,11 @@ needs no type hints, which Python 3.9 cannot evaluate, and it instantiates only 
 from __future__ import annotations
 
 import dataclasses
+import sys
 from collections.abc import Iterable, Mapping
 from datetime import datetime, timedelta
 from enum import Enum
-from functools import cache
+from functools import cache, lru_cache
 from typing import Any
 
 _COLLECTIONS = {"tuple": tuple, "list": list, "frozenset": frozenset}
@@ -46,6 +47,8 @@ def to_data(value: Any) -> Any:
         return _encode_string(value)
     if value is None or isinstance(value, (int, float)):
         return value
+    if type(value) in _COLLECTIONS.values():
+        return _encode_collection(value)
     if is_record_class(type(value)):
         return _encode_record(value)
     if isinstance(value, datetime):
@@ -84,6 +87,8 @@ def _encode_record(record: Any) -> list[Any]:
     fields = {}
     for name, default in _get_defaults(record.__class__).items():
         value = getattr(record, name)
+        if value is default:
+            continue
         # The types are compared because 0 == False.
         if type(value) is not type(default) or value != default:
             fields[name] = to_data(value)
@@ -114,11 +119,13 @@ def _encode_collection(value: Any) -> list[Any]:
 
 
 def _decode(data: Any, classes: Mapping[str, Any]) -> Any:
+    if isinstance(data, str):
+        return sys.intern(data)
     if not isinstance(data, list):
         return data
     tag, *items = data
     if tag in _COLLECTIONS:
-        return _COLLECTIONS[tag](_decode(item, classes) for item in items)
+        return _decode_collection(tag, items, classes)
     if tag == "dict":
         return {_decode(key, classes): _decode(item, classes) for key, item in items}
     if tag == "str":
@@ -128,6 +135,17 @@ def _decode(data: Any, classes: Mapping[str, Any]) -> Any:
     if tag == "timedelta":
         return timedelta(*items)
     return _decode_record(tag, items[0], classes)
+
+
+def _decode_collection(tag: str, items: list[Any], classes: Mapping[str, Any]) -> Any:
+    if tag != "list" and all(isinstance(item, str) for item in items):
+        return _share_strings(tag, *items)
+    return _COLLECTIONS[tag](_decode(item, classes) for item in items)
+
+
+@lru_cache(maxsize=1000)  # A policy repeats the roles and privileges of an entry for each object that it names.
+def _share_strings(tag: str, *strings: str) -> Any:
+    return _COLLECTIONS[tag](strings)
 
 
 def _decode_record(class_name: str, content: Any, classes: Mapping[str, Any]) -> Any:

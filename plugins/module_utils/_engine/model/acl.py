@@ -20,6 +20,7 @@ from __future__ import annotations
 
 from collections.abc import Container, Iterable, Mapping, Set
 from dataclasses import dataclass, field
+from functools import lru_cache
 from typing import Callable, NamedTuple
 
 from ..common.privileges import KINDS, PUBLIC_OID
@@ -60,20 +61,30 @@ class Acl:
 
     entries: Entries = field(default_factory=dict)
     explicit: bool = True
-    _index: dict[int, dict[str, dict[int, bool]]] = field(default_factory=dict, compare=False, repr=False)
+    _index: dict[int, Mapping[str, Mapping[int, bool]]] = field(default_factory=dict, compare=False, repr=False)
 
     def of(self, grantee: int) -> Mapping[str, Mapping[int, bool]]:
         """Return a grantee's privileges, each with its grantors and whether they included the grant option."""
         return self.grantees().get(grantee, {})
 
     def grantees(self) -> Mapping[int, Mapping[str, Mapping[int, bool]]]:
-        """Return the result of ``of`` for every grantee."""
+        """Return the result of ``of`` for every grantee. Callers must not modify it, because ACLs share its parts."""
         if self.entries and not self._index:
-            for entry, option in sorted(self.entries.items()):
-                privileges = self._index.setdefault(entry.grantee, {})
-                grantors = privileges.setdefault(entry.privilege, {})
-                grantors[entry.grantor] = option
+            by_grantee: dict[int, list[tuple[Entry, bool]]] = {}
+            for entry, option in self.entries.items():
+                by_grantee.setdefault(entry.grantee, []).append((entry, option))
+            for grantee in sorted(by_grantee):
+                self._index[grantee] = _index_by_privilege(tuple(by_grantee[grantee]))
         return self._index
+
+
+@lru_cache(maxsize=10_000)  # Even if all ACLs differ, a grantee has the same entries in most of them.
+def _index_by_privilege(entries: tuple[tuple[Entry, bool], ...]) -> Mapping[str, Mapping[int, bool]]:
+    privileges: dict[str, dict[int, bool]] = {}
+    for entry, option in sorted(entries):
+        grantors = privileges.setdefault(entry.privilege, {})
+        grantors[entry.grantor] = option
+    return privileges
 
 
 def default_acl(kind: str, owner: int, version: int) -> Acl:

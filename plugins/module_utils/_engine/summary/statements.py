@@ -10,6 +10,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
+from functools import lru_cache
 
 from ..access.changes import ADMIN, MEMBER, ROW_VISIBILITY, SET_ROLE
 from ..access.effective import EffectiveAccess
@@ -152,6 +153,7 @@ def _get_covered(fact: Fact) -> frozenset[str]:
     return fact.privileges
 
 
+@lru_cache(maxsize=1000)  # A role can have thousands of facts, which then share one set.
 def _get_names(role: RoleRef) -> frozenset[str]:
     return frozenset({PUBLIC if role.oid == PUBLIC_OID else role.name})
 

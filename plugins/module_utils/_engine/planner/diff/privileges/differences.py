@@ -10,6 +10,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Set
+from functools import lru_cache
 from typing import NamedTuple, Optional
 
 from ....common.privileges import PUBLIC_OID
@@ -111,7 +112,7 @@ def _find_missing(
     missing = (wanted.granted | implied) - held.keys()
     without_option = frozenset(missing - wanted.option)
     if without_option:
-        yield Difference(grantee, without_option, sources=wanted.list_sources(without_option))
+        yield Difference(grantee, _share(without_option), sources=wanted.list_sources(without_option))
     with_option = frozenset(missing & wanted.option)
     if with_option:
         yield Difference(grantee, with_option, option=True, sources=wanted.list_sources(with_option))
@@ -121,6 +122,12 @@ def _find_missing(
     upgraded = frozenset(name for name in wanted.option & held.keys() if not any(held[name].values()))
     if upgraded:
         yield Difference(grantee, upgraded, option=True, upgrade=True, sources=wanted.list_sources(upgraded))
+
+
+@lru_cache(maxsize=1000)
+def _share(privileges: frozenset[str]) -> frozenset[str]:
+    """Return one instance for all equal sets. A large plan has many grants, but few distinct sets of privileges."""
+    return privileges
 
 
 class _RevocationKey(NamedTuple):

@@ -324,7 +324,8 @@ class _Comparer:
 
     def _add_changes(self, difference: Difference, target: Target, claims: tuple[str, ...] | None) -> None:
         grantee = self._snapshot.ref(difference.grantee)
-        target = target._replace(extension=difference.extension)
+        if difference.extension:
+            target = target._replace(extension=True)
         sources = difference.sources
         if difference.grantor is not None:
             if claims and not difference.explicit and not difference.exclusive:

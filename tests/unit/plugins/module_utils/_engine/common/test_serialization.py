@@ -50,6 +50,7 @@ class Shape:
         datetime(2027, 1, 31, 23, 59, 59, 5, tzinfo=timezone.utc),
         datetime.max.replace(tzinfo=timezone(timedelta(hours=-2))),
         timedelta(days=-1, microseconds=1),
+        [(1,), (True,), ("a",), frozenset("a"), ["a"]],
         Color.RED,
         Point(1),
         Point(1, False),
@@ -66,6 +67,14 @@ def test_a_value_keeps_its_type_and_order(value: Any) -> None:
 
 def test_a_set_is_written_in_a_fixed_order() -> None:
     assert to_data(frozenset("dcba")) == ["frozenset", "a", "b", "c", "d"]
+
+
+def test_equal_strings_and_sets_are_shared_but_lists_are_not() -> None:
+    value = ["sales", frozenset({"SELECT"}), ["reader"]]
+    first, second = from_data(json.loads(json.dumps(to_data([value, value]))), [])
+    assert first[0] is second[0]
+    assert first[1] is second[1]
+    assert first[2] is not second[2]
 
 
 def test_fields_at_their_default_are_omitted() -> None:

@@ -194,3 +194,12 @@ def test_default_acl_includes_the_public_privileges_of_the_object_type(kind: str
 @pytest.mark.parametrize(("version", "there"), [(14, False), (16, False), (17, True), (18, True)])
 def test_default_table_acl_includes_maintain_in_17_and_later(version: int, there: bool) -> None:
     assert ("MAINTAIN" in default_acl("table", OWNER, version).of(OWNER)) is there
+
+
+def test_acls_share_the_index_of_a_grantee_only_if_its_entries_are_equal() -> None:
+    first = Acl(entries("b/a a*/o b/o"))
+    second = Acl(entries("a*/o b/a b*/o"))
+    assert first.of(A) is second.of(A)
+    assert list(first.grantees()) == [A, B]
+    assert list(first.of(B)["SELECT"].items()) == [(OWNER, False), (A, False)]
+    assert second.of(B) == {"SELECT": {OWNER: True, A: False}}

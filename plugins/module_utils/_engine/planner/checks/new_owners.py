@@ -89,9 +89,12 @@ def attach_code(change: ReassignOwned, state: Snapshot, changes: Sequence[Change
         state: The snapshot of the database in which it runs.
         changes: All changes of the plan, which determine who can use the code afterward.
     """
+    owned = [code for code in state.role_dependencies.code if code.role == change.role.oid]
+    # Most retired logins own no code, and the steps below scan all roles and changes for each one.
+    if not owned:
+        return replace(change, code=(), code_hash="")
     trusted = {change.role.oid, change.new_owner.oid} | _find_trusted_roles(changes, state)
     table_creators = _find_table_creators(state, trusted) if change.escalation else None
-    owned = [code for code in state.role_dependencies.code if code.role == change.role.oid]
     transferred = _list_transferred_code(owned, trusted, table_creators)
     if not any(code.kind for code in transferred):
         return replace(change, code=(), code_hash="")

@@ -117,8 +117,8 @@ def _collect_review(
 
 def _mask(value: Any, leaks: Callable[[str], bool]) -> Any:
     """Return a copy as plain JSON data, in which every string that contains a secret is masked."""
-    if isinstance(value, str) and leaks(value):
-        return MASK
+    if isinstance(value, str):
+        return MASK if leaks(value) else value
     if isinstance(value, (list, tuple)):
         return [_mask(item, leaks) for item in value]
     if isinstance(value, Mapping):

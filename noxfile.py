@@ -286,8 +286,7 @@ for version in reversed(servers.SUPPORTED):
     define_server_check(version)
 
 
-@check("oldest-psycopg", part="compatibility")
-def oldest_psycopg(session: nox.Session) -> None:
+def run_with_oldest_psycopg(session: nox.Session, *tests: str) -> None:
     """Run server tests as on Debian 12, with the oldest psycopg in pure Python and the system's libpq."""
     prepare_servers(session, OLDEST_SERVER, NEWEST_SERVER)
     try:
@@ -301,8 +300,19 @@ def oldest_psycopg(session: nox.Session) -> None:
     script.parent.mkdir(exist_ok=True)
     script.write_text(f'#!/bin/sh\nexec {shlex.join(command)} "$@"\n', encoding="utf-8")
     script.chmod(0o755)
-    tests = ("tests/server", "-m", "not slow") if TEST_ALL else PSYCOPG_TESTS
     run_pytest(session, *tests, "--pg", str(OLDEST_SERVER), bin_directory=script.parent)
+
+
+@check("psycopg-all", default=TEST_ALL, part="compatibility")
+def psycopg_all(session: nox.Session) -> None:
+    """Run all server tests that are not slow with the oldest psycopg."""
+    run_with_oldest_psycopg(session, "tests/server", "-m", "not slow")
+
+
+@check("oldest-psycopg", part="compatibility")
+def oldest_psycopg(session: nox.Session) -> None:
+    """Run the tests that depend most on the driver with the oldest psycopg."""
+    run_with_oldest_psycopg(session, *PSYCOPG_TESTS)
 
 
 @check(f"server-{UNSUPPORTED_SERVER}", default=TEST_ALL, part="compatibility")

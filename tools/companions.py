@@ -72,7 +72,9 @@ def fetch_collections(python: Path, log: TextIO) -> Path:
         if missing:
             _DIRECTORY.mkdir(parents=True, exist_ok=True)
             with tempfile.TemporaryDirectory(dir=_DIRECTORY) as scratch:
-                _run(log, python, "-m", "pip", "download", *_PIP_OPTIONS, "--dest", scratch, requirement)
+                # The package requires the Python of the newest ansible-core, but these collections do not.
+                options = (*_PIP_OPTIONS, "--ignore-requires-python", "--dest", scratch)
+                _run(log, python, "-m", "pip", "download", *options, requirement)
                 _unpack_collections(next(Path(scratch).glob("*.whl")), Path(scratch))
                 for collection in missing:
                     (directory / collection).parent.mkdir(parents=True, exist_ok=True)

@@ -29,6 +29,7 @@ from tests.support.fuzz.generators import (
     other_options,
 )
 from tests.support.harness import MODULE, Runner, module_environment
+from tests.support.unit.arguments import build_internal_arguments
 
 #: Any other address could reach another machine.
 _ADDRESS = ("login_host", "login_unix_socket", "connect_params", "ssl_mode", "ca_cert", "ssl_cert", "ssl_key")
@@ -50,7 +51,7 @@ def inputs(draw: Any) -> dict[str, Any]:
 def test_bad_input_to_processes(arguments: dict[str, Any]) -> None:
     for name in ("login_port", "login_user"):
         arguments.pop(name, None)
-    whole = {"ANSIBLE_MODULE_ARGS": {**arguments, "_ansible_verbosity": 4, "_ansible_inject_invocation": True}}
+    whole = {"ANSIBLE_MODULE_ARGS": {**arguments, **build_internal_arguments(verbosity=4, inject_invocation=True)}}
     hidden = MARKER in json.dumps(arguments)
     # Use two processes with different hash seeds, and therefore different set orders.
     programs = [Runner.start_process(whole, module_environment(PYTHONHASHSEED=seed), MODULE) for seed in ("1", "2")]

@@ -15,6 +15,7 @@ import pytest
 import tree
 
 from tests.support.archive import RunResult, build_archive
+from tests.support.paths import REMOTE_TEMP
 
 
 @pytest.fixture(scope="session")
@@ -33,6 +34,7 @@ def run(tmp_path_factory: pytest.TempPathFactory) -> RunResult:
                 "HOME": str(home),
                 "LC_ALL": "C.UTF-8",
                 "ANSIBLE_COLLECTIONS_PATH": str(collections),
+                "ANSIBLE_REMOTE_TEMP": REMOTE_TEMP,
                 **variables,
             },
             stdin=subprocess.DEVNULL,

@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Directories that tests read."""
+"""Directories that tests use."""
 
 from __future__ import annotations
 
@@ -13,3 +13,7 @@ CHECKOUT = Path(__file__).resolve().parents[2]
 
 #: Sample databases, recorded results and other input files.
 DATA = CHECKOUT / "tests" / "data"
+
+#: The value of ANSIBLE_REMOTE_TEMP for playbooks. By default, local tasks ignore HOME and use the home directory of the
+#: account, which is outside the test's directory and may not exist.
+REMOTE_TEMP = "$HOME/.ansible/tmp"

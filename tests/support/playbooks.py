@@ -15,7 +15,7 @@ from pathlib import Path
 from typing import NamedTuple
 
 from tests.support.harness import COLLECTIONS, Database
-from tests.support.paths import CHECKOUT
+from tests.support.paths import CHECKOUT, REMOTE_TEMP
 from tests.support.playbook_zygote import Zygote
 
 #: The database and server names that the documentation uses.
@@ -78,6 +78,7 @@ def _copy_environment() -> dict[str, str]:
 #: Settings for every playbook.
 _SETTINGS = {
     "ANSIBLE_COLLECTIONS_PATH": str(COLLECTIONS),
+    "ANSIBLE_REMOTE_TEMP": REMOTE_TEMP,
     "ANSIBLE_NOCOLOR": "1",
     "ANSIBLE_CALLBACK_RESULT_FORMAT": "yaml",
     "ANSIBLE_LOCALHOST_WARNING": "0",

@@ -16,6 +16,7 @@ import companions
 import pytest
 
 from tests.support.harness import COLLECTIONS, Database
+from tests.support.paths import REMOTE_TEMP
 from tests.support.playbooks import read_fences
 
 pytestmark = pytest.mark.versions(min=18)
@@ -57,6 +58,7 @@ def run(db: Database, directory: Path, command: str) -> subprocess.CompletedProc
         LC_ALL="C.UTF-8",
         PATH=f"{Path(sys.executable).parent}{os.pathsep}{os.environ['PATH']}",
         ANSIBLE_COLLECTIONS_PATH=f"{COLLECTIONS}:{others.parent}",
+        ANSIBLE_REMOTE_TEMP=REMOTE_TEMP,
     )
     process = subprocess.run(
         ["sh", "-ec", command],

@@ -21,6 +21,7 @@ import pytest
 
 from tests.support.harness import COLLECTIONS, Database
 from tests.support.interference import ACQUIRE_RUN_LOCK, holder
+from tests.support.paths import REMOTE_TEMP
 
 pytestmark = pytest.mark.versions(min=18)
 
@@ -43,6 +44,7 @@ def start_playbook(
     environment = {name: value for name, value in os.environ.items() if not name.startswith(("PG", "ANSIBLE_"))}
     environment.update(db.server.variables, PGDATABASE=db.name, HOME=str(directory), LC_ALL="C.UTF-8", **settings)
     environment["ANSIBLE_COLLECTIONS_PATH"] = f"{COLLECTIONS}:{others.parent}"
+    environment["ANSIBLE_REMOTE_TEMP"] = REMOTE_TEMP
     with subprocess.Popen(
         [Path(sys.executable).with_name("ansible-playbook"), "-i", hosts, "site.yml"],
         cwd=directory, env=environment, text=True,

@@ -23,7 +23,7 @@ import yaml
 from tests.support import slapd
 from tests.support.downloads import fetch_or_skip
 from tests.support.harness import COLLECTIONS, Database
-from tests.support.paths import CHECKOUT
+from tests.support.paths import CHECKOUT, REMOTE_TEMP
 
 USERS, GROUPS = 5000, 200
 
@@ -106,6 +106,7 @@ def play(db: Database, directory: slapd.Directory, project: Path, *words: str) -
         **directory.python,
         "ANSIBLE_COLLECTIONS_PATH": f"{COLLECTIONS}:{others.parent}",
         "ANSIBLE_HOME": str(project),
+        "ANSIBLE_REMOTE_TEMP": REMOTE_TEMP,
         "ANSIBLE_NOCOLOR": "1",
         "PGHOST": str(db.server.socket_directory),
         "PGPORT": str(db.server.port),

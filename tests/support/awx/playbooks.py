@@ -15,6 +15,7 @@ from pathlib import Path
 from typing import Any
 
 from tests.support.awx.controller import TOKEN
+from tests.support.paths import REMOTE_TEMP
 from tests.support.playbook_zygote import Zygote
 
 ROLE = "pg_access.reconcile.awx_job_template"
@@ -48,6 +49,7 @@ class Playbooks:
         self._settings = {
             "ANSIBLE_COLLECTIONS_PATH": str(collections),
             "ANSIBLE_HOME": str(directory / "home"),
+            "ANSIBLE_REMOTE_TEMP": REMOTE_TEMP,
             "ANSIBLE_LOCALHOST_WARNING": "false",
             "ANSIBLE_INVENTORY_UNPARSED_WARNING": "false",
             "ANSIBLE_NOCOLOR": "1",

@@ -35,7 +35,7 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.tasks.
 
 from tests.support.fuzz.generators import MARKER, Call
 from tests.support.task_program import run_task
-from tests.support.unit.arguments import as_arguments
+from tests.support.unit.arguments import as_arguments, build_internal_arguments
 
 #: Limits for one input: CPU time, and memory above the peak so far.
 SECONDS = 2.0
@@ -119,7 +119,7 @@ def call_module(call: Call) -> Answer:
         "tracebacks_for": ["error"],
         "module_name": "pg_access.reconcile.pg_role_reconcile",
     }
-    whole = {**as_arguments(call.arguments), **{f"_ansible_{name}": value for name, value in ansible.items()}}
+    whole = {**as_arguments(call.arguments), **build_internal_arguments(**ansible)}
     ansible_warnings._global_warnings.clear()
     ansible_warnings._global_deprecations.clear()
     out, err = io.StringIO(), io.StringIO()

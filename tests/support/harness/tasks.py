@@ -12,7 +12,6 @@ from collections.abc import Callable
 from typing import Any, TypeAlias
 
 import yaml
-from ansible.module_utils.common.parameters import PASS_VARS
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.error_codes import ERROR_CODES
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.spec import SECTIONS
 
@@ -23,7 +22,7 @@ from tests.support.harness.results import Result, parse
 from tests.support.harness.runners import MODULE, Runner, module_environment
 from tests.support.module_program import Patch
 from tests.support.task_program import LOCAL
-from tests.support.unit.arguments import as_arguments
+from tests.support.unit.arguments import as_arguments, build_internal_arguments
 
 #: Sections, as a dict or as YAML, or the paths of files.
 Manifest: TypeAlias = "dict[str, Any] | str | list[str]"
@@ -106,8 +105,8 @@ class TaskDatabase(Catalog):
                 "_ansible_no_log": False,
                 "_ansible_debug": False,
                 "_ansible_verbosity": verbosity,
-                # In ansible-core 2.19 and later, the result includes the invocation only on request, as with -vvv.
-                **({"_ansible_inject_invocation": verbosity >= 3} if "inject_invocation" in PASS_VARS else {}),
+                # In recent releases of ansible-core, the result includes the invocation only on request, as with -vvv.
+                **build_internal_arguments(inject_invocation=verbosity >= 3),
                 "_ansible_keep_remote_files": False,
                 "_ansible_remote_tmp": remote_tmp,
                 "_ansible_syslog_facility": "LOG_USER",

@@ -22,7 +22,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
 
-from tests.support.paths import DATA
+from tests.support.paths import DATA, REMOTE_TEMP
 from tests.support.runner import extra_vars
 
 HERE = Path(__file__).resolve().parent
@@ -163,6 +163,7 @@ class Controller:
             "TMPDIR": str(machine / "tmp"),
             "LC_ALL": "C.UTF-8",
             "ANSIBLE_COLLECTIONS_PATH": str(self._collections),
+            "ANSIBLE_REMOTE_TEMP": REMOTE_TEMP,
         }
 
     def _call(self, machine: Path, *words: str | Path, data: bytes = b"") -> bytes:

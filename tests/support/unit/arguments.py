@@ -10,6 +10,7 @@ from collections.abc import Mapping
 from pathlib import Path
 from typing import Any
 
+from ansible.module_utils.common.parameters import PASS_VARS
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.secrets import Secrets
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.policy import Policy
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.tasks.specs.reconcile import MODULE_OPTIONS
@@ -51,3 +52,8 @@ def _move_passwords(given: Mapping[str, Any]) -> Mapping[str, Any]:
 def read_policy(given: Mapping[str, Any], secrets: Secrets | None = None) -> Policy:
     """Compile these arguments into a policy, or raise ManifestInvalid."""
     return compile_policy(as_arguments(given), secrets)
+
+
+def build_internal_arguments(**settings: Any) -> dict[str, Any]:
+    """Return the ``_ansible_*`` arguments for the settings that the installed release of ansible-core knows."""
+    return {f"_ansible_{name}": value for name, value in settings.items() if name in PASS_VARS}

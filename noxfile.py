@@ -337,7 +337,13 @@ def playbooks(session: nox.Session) -> None:
     companions.link_collections(collection.parents[1], companions.fetch_collections(DEV / "python", sys.stderr))
 
     # ansible-test does not pass environment variables on, so paths go into its configuration file.
-    config = {"setup_postgresql_servers": str(servers.choose_servers_directory())}
+    home = toolchain.create_home(session.name)
+    config = {
+        "setup_postgresql_servers": str(servers.choose_servers_directory()),
+        # By default, these are in the home directory of the account, regardless of HOME.
+        "ansible_remote_tmp": str(home / "remote"),
+        "ansible_async_dir": str(home / "async"),
+    }
     try:
         config["setup_playbooks_pass"] = str(companions.fetch_pass(sys.stderr))
     except companions.Unavailable as error:

@@ -95,7 +95,7 @@ PSYCOPG_TESTS = (
 )
 
 #: Sanity tests that only `make test-all` runs, because a faster tool covers them or they repeat for each Python.
-SLOW_SANITY_TESTS = ("changelog", "compile", "import", "pep8", "pylint")
+SLOW_SANITY_TESTS = ("changelog", "compile", "import", "pylint")
 
 SESSION_TIMEOUT_SECONDS = 7200 if TEST_ALL else 3600
 

@@ -19,7 +19,14 @@ new = pytest.mark.versions(min=16)
 old = pytest.mark.versions(max=15)
 
 
-def build_edge(db: Database, group: str, member: str, grantor: str = "postgres", admin: bool = False, inherit: bool = True,
-         set_: bool = True) -> tuple[object, ...]:  # fmt: skip
+def build_edge(
+    db: Database,
+    group: str,
+    member: str,
+    grantor: str = "postgres",
+    admin: bool = False,
+    inherit: bool = True,
+    set_: bool = True,
+) -> tuple[object, ...]:
     """Return a membership as `db.edges()` does on this version."""
     return (group, member, grantor, admin, *((inherit, set_) if db.version >= 16 else ()))

@@ -135,8 +135,14 @@ def test_no_hint_creates_a_cycle_of_memberships(db: Database) -> None:
 
 @pytest.mark.versions(min=16)
 def test_no_hint_grants_a_grantor_to_its_own_group(db: Database) -> None:
-    _create_admin(db, "REVOKE o FROM adm", "GRANT adm TO o", "GRANT r TO o WITH ADMIN OPTION", "CREATE ROLE m",
-              "SET ROLE o; GRANT r TO m; RESET ROLE")  # fmt: skip
+    _create_admin(
+        db,
+        "REVOKE o FROM adm",
+        "GRANT adm TO o",
+        "GRANT r TO o WITH ADMIN OPTION",
+        "CREATE ROLE m",
+        "SET ROLE o; GRANT r TO m; RESET ROLE",
+    )
     manifest = "roles: [{name: r}]\nmemberships: [{role: r, members: [{name: o, admin: true}]}]"
     for hint in _get_hints(db, manifest):
         assert "superuser" in hint
@@ -176,8 +182,11 @@ def test_hint_for_pg_database_owner_names_the_database_owner(db: Database) -> No
 @pytest.mark.versions(min=16)
 def test_hints_for_one_membership_do_not_undo_each_other(db: Database) -> None:
     """The login needs both ADMIN OPTION on the retired role and the privileges of that role."""
-    _create_admin(db, "GRANT r TO o WITH ADMIN OPTION; CREATE ROLE m; SET ROLE o; GRANT r TO m; RESET ROLE",
-              "REVOKE o FROM adm; ALTER TABLE s.t OWNER TO adm; ALTER SCHEMA s OWNER TO adm")  # fmt: skip
+    _create_admin(
+        db,
+        "GRANT r TO o WITH ADMIN OPTION; CREATE ROLE m; SET ROLE o; GRANT r TO m; RESET ROLE",
+        "REVOKE o FROM adm; ALTER TABLE s.t OWNER TO adm; ALTER SCHEMA s OWNER TO adm",
+    )
     manifest = "roles: [{name: r}]\nretirements: [{role: o}]"
     hints = [hint for hint in _get_hints(db, manifest) if "GRANT" in hint]
     assert 'GRANT "o" TO "adm" WITH ADMIN TRUE' in hints
@@ -197,8 +206,11 @@ def test_hint_for_admin_option_keeps_the_other_options(db: Database) -> None:
 @pytest.mark.parametrize("managed", [True, False])
 def test_hint_works_for_a_new_owner_without_create_on_the_schema(db: Database, managed: bool) -> None:
     """The new owner needs CREATE to own a function, and keeps it even in a managed schema."""
-    _create_admin(db, "CREATE FUNCTION s.f() RETURNS int LANGUAGE sql AS 'SELECT 1'; ALTER FUNCTION s.f() OWNER TO o",
-              "ALTER SCHEMA s OWNER TO adm; GRANT o, r TO adm" + (" WITH INHERIT TRUE, SET TRUE" if db.version >= 16 else ""))  # fmt: skip
+    _create_admin(
+        db,
+        "CREATE FUNCTION s.f() RETURNS int LANGUAGE sql AS 'SELECT 1'; ALTER FUNCTION s.f() OWNER TO o",
+        "ALTER SCHEMA s OWNER TO adm; GRANT o, r TO adm" + (" WITH INHERIT TRUE, SET TRUE" if db.version >= 16 else ""),
+    )
     manifest = (
         "roles: [{name: r}]\nmemberships: [{role: r, members: adm}]\nretirements: [{role: o, reassign_owned_to: r}]"
     )

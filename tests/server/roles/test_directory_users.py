@@ -225,7 +225,11 @@ def test_disabled_role_with_attributes_is_not_a_directory_user(db: Database) -> 
 
 
 def test_users_can_move_between_lists(db: Database) -> None:
-    lists = "roles: [{{name: a}}, {{name: b}}]\nmemberships:\n  - {{role: a, members: [{}], manage_logins: true}}\n  - {{role: b, members: [{}], manage_logins: true}}"
+    lists = (
+        "roles: [{{name: a}}, {{name: b}}]\nmemberships:\n"
+        "  - {{role: a, members: [{}], manage_logins: true}}\n"
+        "  - {{role: b, members: [{}], manage_logins: true}}"
+    )
     assert not db.reconcile(lists.format("alice, bob", "carol")).failed
     assert not db.reconcile(lists.format("bob", "alice, carol")).failed
     assert db.value("SELECT rolcanlogin FROM pg_roles WHERE rolname = 'alice'")

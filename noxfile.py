@@ -4,7 +4,7 @@
 
 """The checks behind `make test`, and the virtual environments that they run in.
 
-`python3 tools/run_nox.py --list` shows the sessions. With TEST_ALL=1, they are those of `make test-all`.
+`python3 tools/run_nox.py --list` shows the sessions. With TEST_ALL=1, it shows those of `make test-all`.
 
 The sessions `dev`, `demo`, `job` and `core-*` only install an environment into `.build/venvs/`. The checks require and
 share them. nox starts sessions in the order of their definition, so the longest ones come first.
@@ -54,7 +54,7 @@ TEST_ALL = bool(os.environ.get("TEST_ALL"))
 #: pytest's option for the fixed selection of versions and cases that `make test` runs.
 SELECTION = () if TEST_ALL else ("--share",)
 
-#: The same for the server tests, which `make test-all` could not finish in two hours with every case on every version.
+#: The selection options for server tests. Every case on every version would take `make test-all` more than two hours.
 SERVER_SELECTION = ("--share", "--slow", "--each-version") if TEST_ALL else SELECTION
 
 #: The integration targets of `make test`. `make test-all` runs every target.
@@ -162,7 +162,7 @@ def check(
         name: The name of the session, and of its log, tree and home directory.
         requires: The sessions that install its environments.
         default: Whether `make test`, or `make test-all` if TEST_ALL is set, includes it.
-        part: The value of PART with which `make test-all` selects it. Its name also does.
+        part: The PART value that selects it in `make test-all`. The session's name is also a valid PART value.
     """
     tags = [part, name] if default else []
 
@@ -305,13 +305,13 @@ def run_with_oldest_psycopg(session: nox.Session, *tests: str) -> None:
 
 @check("psycopg-all", default=TEST_ALL, part="compatibility")
 def psycopg_all(session: nox.Session) -> None:
-    """Run all server tests that are not slow with the oldest psycopg."""
+    """Use the oldest psycopg to run all server tests except the slow ones."""
     run_with_oldest_psycopg(session, "tests/server", "-m", "not slow")
 
 
 @check("oldest-psycopg", part="compatibility")
 def oldest_psycopg(session: nox.Session) -> None:
-    """Run the tests that depend most on the driver with the oldest psycopg."""
+    """Use the oldest psycopg to run the tests that depend most on the driver."""
     run_with_oldest_psycopg(session, *PSYCOPG_TESTS)
 
 
@@ -340,7 +340,7 @@ def playbooks(session: nox.Session) -> None:
     home = toolchain.create_home(session.name)
     config = {
         "setup_postgresql_servers": str(servers.choose_servers_directory()),
-        # By default, these are in the home directory of the account, regardless of HOME.
+        # By default, these are in the account's home directory, regardless of HOME.
         "ansible_remote_tmp": str(home / "remote"),
         "ansible_async_dir": str(home / "async"),
     }

@@ -81,7 +81,7 @@ def render_page(results: dict[str, Part]) -> str:
         blocks += _describe_tools(tools)
     losses = [*_list_faster_tools(tools), *_list_lock_limits(shapes), *_list_superlinear_growth(shapes)]
     if losses:
-        blocks += ["## Where the collection loses", "\n".join(f"- {loss}" for loss in losses)]
+        blocks += ["## Performance limitations", "\n".join(f"- {loss}" for loss in losses)]
     published = (PUBLISHED / _PAGE).read_text()
     before = published[: published.index(_BEGIN)]
     after = published[published.index(_END) :]
@@ -112,9 +112,9 @@ def _describe_shapes(shapes: Part) -> list[str]:
         resource_rows.append([_format_name(name), *cpu, f"{memory:,.0f} MB"])
     return [
         "## Large installations",
-        "Elapsed seconds, followed by the ratio to a play that only runs `ping` on the same hosts:",
+        "Elapsed time in seconds and, in parentheses, relative to a play that only runs `ping` on the same hosts:",
         _format_table(["Shape", "Ping", *_SHAPE_RUNS], elapsed_rows),
-        "CPU seconds of the client + the server, and the peak memory of the largest client process in any of the runs:",
+        "CPU time in seconds (client + server), and the peak memory usage of the largest client process in any run:",
         _format_table(["Shape", *_SHAPE_RUNS, "Memory"], resource_rows),
     ]
 
@@ -131,9 +131,14 @@ def _describe_tools(comparisons: Part) -> list[str]:
     ping = min(result["seconds"][PING_PLAY]["no-op"] for result in comparisons.values())
     notes = f"A play that only runs `ping` takes {_format_number(ping)} seconds."
     if versions:
-        notes += f" The versions are {', '.join(versions)}."
+        notes += f" Versions tested: {', '.join(versions)}."
     table = _format_table(["Size", "Run", *tools], rows)
-    return ["## Other tools", "Elapsed seconds, followed by the ratio to this collection:", table, notes]
+    return [
+        "## Comparison with other tools",
+        "Elapsed time in seconds and, in parentheses, relative to this collection:",
+        table,
+        notes,
+    ]
 
 
 def _format_timing(seconds: dict[str, dict[str, float]], tool: str, run: str) -> str:
@@ -156,7 +161,7 @@ def _list_faster_tools(comparisons: Part) -> list[str]:
             runs = [run for run in seconds if seconds[run] < own[run]]
             if runs and tool != PING_PLAY:
                 wins.setdefault(tool, []).append(f"{size} ({', '.join(runs)})")
-    return [f"It is slower than {tool} at {', '.join(sizes)}." for tool, sizes in wins.items()]
+    return [f"This collection is slower than {tool} at {', '.join(sizes)}." for tool, sizes in wins.items()]
 
 
 def _list_lock_limits(shapes: Part) -> list[str]:
@@ -164,7 +169,7 @@ def _list_lock_limits(shapes: Part) -> list[str]:
     for name, result in shapes.items():
         if result["locks"]:
             losses.append(
-                f"The first apply for {_format_name(name)} does not fit the default lock table, so this shape was"
+                f"The first apply for {_format_name(name)} overflows the default lock table, so this shape was"
                 f" measured with `max_locks_per_transaction = {result['locks']}`."
             )
     return losses
@@ -181,7 +186,7 @@ def _list_superlinear_growth(shapes: Part) -> list[str]:
             growth = shapes[large]["runs"][run][side] / max(shapes[small]["runs"][run][side], _MEASURABLE)
             if growth > limit:
                 losses.append(
-                    f"The {side} needs {growth:.0f} times as much CPU time for {_format_name(large)} as for"
+                    f"The {side} uses {growth:.0f} times as much CPU time for {_format_name(large)} as for"
                     f" {_format_name(small)} ({run})."
                 )
     return losses

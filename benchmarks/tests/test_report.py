@@ -32,7 +32,7 @@ def test_shape_is_shown_with_its_setup_and_relative_to_ping() -> None:
     assert "Measured on 2026-01-02 at commit abc, on 2 cores, using PostgreSQL 18.1.\n" in page
     assert "| 5,000 distinct ACLs | 0.50 | 2.0 (4.0) | 2.0 (4.0) | 2.0 (4.0) | 2.0 (4.0) |" in page
     assert "| 5,000 distinct ACLs | 1.0 + 0.25 | 1.5 + 0.25 | 1.5 + 0.25 | 1.5 + 0.25 | 90 MB |" in page
-    assert "loses" not in page
+    assert "## Performance limitations" not in page
 
 
 def test_merged_results_keep_their_own_commits(tmp_path: Path) -> None:
@@ -50,10 +50,10 @@ def test_superlinear_growth_and_lock_limits_are_losses() -> None:
         "logins:10": build_shape(1),
         "logins:100": build_shape(11.9, locks=2048),
     }
-    losses = render_page({"shapes": shapes, "tools": {}}).partition("## Where the collection loses")[2]
-    assert "The client needs 13 times as much CPU time for 100 tenants as for 10 tenants (no-op)." in losses
+    losses = render_page({"shapes": shapes, "tools": {}}).partition("## Performance limitations")[2]
+    assert "The client uses 13 times as much CPU time for 100 tenants as for 10 tenants (no-op)." in losses
     assert "as for 10 logins" not in losses
-    assert "The first apply for 100 logins does not fit the default lock table" in losses
+    assert "The first apply for 100 logins overflows the default lock table" in losses
 
 
 def test_faster_tools_are_losses() -> None:
@@ -67,7 +67,7 @@ def test_faster_tools_are_losses() -> None:
     result = {"setup": SETUP, "versions": {"pgroles": "0.15.0"}, "seconds": seconds}
     page = render_page({"shapes": {}, "tools": {"10x10": result}})
     assert "| 10x10 | no-op | 1.0 |  | 0.50 (0.50) | about 400 (400) |" in page
-    assert "The versions are pgroles 0.15.0." in page
+    assert "Versions tested: pgroles 0.15.0." in page
     assert [line for line in page.splitlines() if "slower" in line] == [
-        "- It is slower than pgroles at 10x10 (plan, no-op)."
+        "- This collection is slower than pgroles at 10x10 (plan, no-op)."
     ]

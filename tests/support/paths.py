@@ -14,6 +14,6 @@ CHECKOUT = Path(__file__).resolve().parents[2]
 #: Sample databases, recorded results and other input files.
 DATA = CHECKOUT / "tests" / "data"
 
-#: The value of ANSIBLE_REMOTE_TEMP for playbooks. By default, local tasks ignore HOME and use the home directory of the
-#: account, which is outside the test's directory and may not exist.
+#: The value of ANSIBLE_REMOTE_TEMP for playbooks. By default, local tasks ignore HOME and use the account's home
+#: directory, which is outside the test's directory and may not exist.
 REMOTE_TEMP = "$HOME/.ansible/tmp"

@@ -55,5 +55,5 @@ def read_policy(given: Mapping[str, Any], secrets: Secrets | None = None) -> Pol
 
 
 def build_internal_arguments(**settings: Any) -> dict[str, Any]:
-    """Return the ``_ansible_*`` arguments for the settings that the installed release of ansible-core knows."""
+    """Return the ``_ansible_*`` arguments for the settings that the installed ansible-core release supports."""
     return {f"_ansible_{name}": value for name, value in settings.items() if name in PASS_VARS}

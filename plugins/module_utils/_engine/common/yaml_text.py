@@ -137,7 +137,7 @@ def _format_value(value: Any) -> str:
 
 
 def format_flow(value: Any, format_string: Callable[[str], str]) -> str:
-    """Return a value in flow style, on a single line. ``format_string`` returns each string with any quotes."""
+    """Return a value in flow style, on a single line. ``format_string`` quotes each string as needed."""
     if isinstance(value, Mapping):
         pairs = []
         for key, item in value.items():

@@ -68,7 +68,7 @@ class Acl:
         return self.grantees().get(grantee, {})
 
     def grantees(self) -> Mapping[int, Mapping[str, Mapping[int, bool]]]:
-        """Return the result of ``of`` for every grantee. Callers must not modify it, because ACLs share its parts."""
+        """Return the result of ``of`` for every grantee. It is read-only, because ACLs share the nested mappings."""
         if self.entries and not self._index:
             by_grantee: dict[int, list[tuple[Entry, bool]]] = {}
             for entry, option in self.entries.items():

@@ -4,7 +4,7 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Choose the role that runs a statement that sets an owner, or explain why the admin login cannot run it."""
+"""Choose the role that runs each ownership statement, or explain why the admin login cannot run it."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ _Kind = TypeVar("_Kind", bound=_OwnerChange)
 
 
 class Denial(NamedTuple):
-    """A reason why a role cannot make a change, and the hint that removes it."""
+    """A reason why a role cannot make a change, and a hint for resolving it."""
 
     reason: str
     hint: str
@@ -82,7 +82,7 @@ def describe_denials(admin: RoleRef, action: str, denials: Sequence[Denial]) -> 
     reasons = " and ".join(denial.reason for denial in denials)
     remedies = dict.fromkeys(denial.hint for denial in denials)
     hint = "; ".join(remedies)
-    # If no statement removes one of the reasons, the other statements are useless.
+    # If any denial cannot be resolved with SQL, suggesting SQL for the others would not help.
     other_logins = [remedy for remedy in remedies if remedy.startswith("Run as ")]
     if other_logins:
         hint = hints.RUN_AS_SUPERUSER if hints.RUN_AS_SUPERUSER in remedies else other_logins[0]

@@ -126,7 +126,7 @@ def _find_missing(
 
 @lru_cache(maxsize=1000)
 def _share(privileges: frozenset[str]) -> frozenset[str]:
-    """Return one instance for all equal sets. A large plan has many grants, but few distinct sets of privileges."""
+    """Intern a set of privileges. A large plan has many grants but few distinct sets."""
     return privileges
 
 

@@ -12,7 +12,7 @@
     _manifests: >-
       {{ [manifest | mandatory('The manifest variable is required. Add -e manifest=FILE.')]
          | flatten | map('regex_replace', '^(?!/)', _cwd) }}
-    _contents: "{{ lookup('pg_access.reconcile._manifest_files', *_manifests) }}"
+    _contents: "{{ lookup('pg_access.reconcile.manifest_files', *_manifests) }}"
   tasks:
     - name: Report the limits of an offline check
       ansible.builtin.debug:

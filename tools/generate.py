@@ -281,8 +281,8 @@ def _fill_markers(path: Path, contents: dict[str, str], end_marker: str) -> str:
     """Return a file's text with new content after each start marker, up to the next end marker."""
     text = path.read_text(encoding="utf-8")
     for start_marker, content in contents.items():
-        before, _, remainder = text.partition(start_marker)
-        _, found_end, after = remainder.partition(end_marker)
+        before, _start, remainder = text.partition(start_marker)
+        _previous, found_end, after = remainder.partition(end_marker)
         if not found_end:
             raise SystemExit(
                 f'{path.relative_to(ROOT)}: could not find the markers "{start_marker}" and "{end_marker}"'

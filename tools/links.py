@@ -120,7 +120,7 @@ def find_markdown_problems(files: Iterable[str], root: Path, generated: Iterable
     problems = []
     for name, text in texts.items():
         for number, link in _iterate_links(text):
-            target, _, anchor = link.partition("#")
+            target, _separator, anchor = link.partition("#")
             path = _resolve_path(name, target)
             if path is None:
                 problems.append(f"{name}:{number}: {link}: leads out of the checkout")

@@ -137,7 +137,7 @@ def find_stale_entries(mutants: Sequence[Mutant]) -> list[str]:
         try:
             ast.parse(mutant.mutate(ROOT))
             for test in mutant.tests:
-                path, _, function = test.partition("[")[0].partition("::")
+                path, _separator, function = test.partition("[")[0].partition("::")
                 source = _read_test_file(path)
                 if function and f"def {function}(" not in source:
                     raise ValueError(f'test "{test}" does not exist')

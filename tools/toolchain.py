@@ -88,7 +88,7 @@ def _read_pip_settings() -> dict[str, str]:
     listing = subprocess.run(command, check=False, capture_output=True, text=True, stdin=subprocess.DEVNULL).stdout
     settings = {}
     for line in sorted(listing.splitlines(), key=lambda line: line.startswith(":env:")):
-        key, _, literal = line.partition("=")
+        key, _separator, literal = line.partition("=")
         if literal.startswith(("'", '"')):
             option = key.rpartition(".")[2]
             settings[option] = str(ast.literal_eval(literal))

@@ -347,7 +347,7 @@ def normalize_dn(dn: str) -> str:
 
 
 def _normalize_rdn(rdn: str) -> str:
-    name, _, value = rdn.partition("=")
+    name, _separator, value = rdn.partition("=")
     value = re.sub(r"(?:\\[0-9A-Fa-f]{2})+|\\(.)", _unescape, value.strip())
     value = " ".join(value.split())
     normalized = f"{name.strip()}={value}".lower()

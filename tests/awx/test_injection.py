@@ -150,7 +150,7 @@ def test_certificate_bundle_is_read_unchanged(credential_type: dict[str, Any], t
     bundle = f"# Authorities\n{another}\n{tls.certificate}".replace("\n", "\r\n").rstrip()
     environment = injection.inject(credential_type, {**all_inputs(tls), "ca": bundle}, tmp_path)
     assert Path(environment["PGSSLROOTCERT"]).read_bytes() == bundle.encode()
-    first, second = (run(environment, manifest={"roles": [{"name": "awx_bundle"}]}) for _ in range(2))
+    first, second = (run(environment, manifest={"roles": [{"name": "awx_bundle"}]}) for _attempt in range(2))
     assert not first.failed and first.changed, first
     assert not second.failed and not second.changed, second
 
@@ -179,7 +179,9 @@ def test_login_by_certificate(credential_type: dict[str, Any], newest: int, tls:
         files = {"certificate": text.strip(), "private_key": key.strip()}
         environment = injection.inject(credential_type, {**inputs, **files}, tmp_path)
         assert Path(environment["PGSSLKEY"]).stat().st_mode & 0o777 == 0o600
-        results = [run({**environment, "HOME": str(tmp_path)}, manifest={"roles": [{"name": "r"}]}) for _ in range(2)]
+        results = [
+            run({**environment, "HOME": str(tmp_path)}, manifest={"roles": [{"name": "r"}]}) for _attempt in range(2)
+        ]
         assert [attempt.failed for attempt in results] == [False, False], results
         assert [attempt.changed for attempt in results] == [True, False]
     finally:
@@ -203,7 +205,7 @@ def test_the_required_fields_are_enough(credential_type: dict[str, Any], tls: Tl
         "PG_ROLE_RECONCILE_FINGERPRINT_KEY": "",
     }
     manifest = {"roles": [{"name": "awx_reader"}]}
-    first, second = (run(environment, login_db="shop", manifest=manifest) for _ in range(2))
+    first, second = (run(environment, login_db="shop", manifest=manifest) for _attempt in range(2))
     assert not first.failed, first
     assert first.changed and first.server["executor"] == "access_admin"
     assert not second.failed and not second.changed, second

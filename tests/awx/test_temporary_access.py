@@ -62,7 +62,7 @@ def launch(
     server: servers.Server,
     directory: Path,
     approver: str | None,
-    job: Any = JOB,
+    job: Any = None,
     playbook: str = GRANT,
     **answers: Any,
 ) -> Run:
@@ -77,7 +77,7 @@ def launch(
     imported = [{"import_playbook": "pg_access.reconcile.grant_temporary_access"}]
     (directory / GRANT_WITH_COLLECTION).write_text(json.dumps(imported), encoding="utf-8")
     controller = Controller()
-    controller.jobs["9"] = job
+    controller.jobs["9"] = JOB if job is None else job
     controller.approvals = {"7": approver} if approver else {}
     # The extra variables of a launch override those that AWX sets.
     forged = {"awx_job_id": 8, "awx_job_launch_type": "workflow", "awx_workflow_job_id": 7, "awx_user_name": "mallory"}

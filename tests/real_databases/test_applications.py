@@ -44,7 +44,7 @@ def application(request: pytest.FixtureRequest, db: DebianDatabase) -> Applicati
 def read_access(db: DebianDatabase) -> set[tuple[Any, ...]]:
     # The names in the result depend on the search path, which postgis_topology changes.
     db.sql("SET search_path = pg_catalog, public")
-    memberships = {(group, member) for group, member, *_options in db.edges()}
+    memberships = {edge[:2] for edge in db.edges()}
     return {*db.query(PRIVILEGES), *memberships}
 
 

@@ -12,7 +12,7 @@ from typing import Any, TypeAlias
 import psycopg
 from psycopg import sql
 
-Session: TypeAlias = "psycopg.Connection[Any]"
+Session: TypeAlias = psycopg.Connection[Any]
 
 Others: TypeAlias = Callable[[str], Session]
 

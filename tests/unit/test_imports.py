@@ -44,7 +44,7 @@ def test_no_import_from_later_packages() -> None:
         parts = path.relative_to(ENGINE).parts
         for node in ast.walk(ast.parse(path.read_text(encoding="utf-8"))):
             if isinstance(node, ast.ImportFrom) and node.level == len(parts):
-                package = str(node.module or node.names[0].name).split(".")[0]
+                package = str(node.module or node.names[0].name).partition(".")[0]
                 if PACKAGES.index(package) > PACKAGES.index(parts[0]):
                     upward.append(f"{path.relative_to(ENGINE)}:{node.lineno} imports from {package}")
     assert upward == []

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import pytest
 
-from tests.support import surplus as surplus
+from tests.support import surplus
 from tests.support.harness import Database
 from tests.support.mode_scenario import SURPLUS, WANT
 from tests.support.state_store import AdminLogin

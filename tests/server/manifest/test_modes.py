@@ -10,7 +10,7 @@ import re
 
 import yaml
 
-from tests.support import surplus as surplus
+from tests.support import surplus
 from tests.support.harness import Database
 from tests.support.mode_scenario import SURPLUS, WANT
 

@@ -11,7 +11,7 @@ from pathlib import Path
 
 import yaml
 
-from tests.support import surplus as surplus
+from tests.support import surplus
 from tests.support.grant_entries import format_entry, format_grants
 from tests.support.harness import Database
 from tests.support.playbooks import play

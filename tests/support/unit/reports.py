@@ -200,7 +200,8 @@ def large(logins: int = 5_000, schemas: int = 100, tables: int = 20) -> dict[str
     for number in range(logins):
         login = f"user_{number:04}"
         world.role(login, login=True)
-        for group in {"employees", teams[number % 50], teams[number // 100 % 50]}:
+        groups = {"employees", teams[number % 50], teams[number // 100 % 50]}
+        for group in groups:
             world.member(login, group)
     legacy = {"name": "legacy", "login": True, "privilege_reconciliation": "additive"}
     grants = [rule(f"{name}_reader", "SELECT", "table", name, "*") for name in names]

@@ -12,7 +12,7 @@ functions here make no exception for superusers, so callers must check that attr
 
 from __future__ import annotations
 
-from collections import defaultdict
+from collections import defaultdict, deque
 from collections.abc import Collection, Mapping, Set
 from typing import NamedTuple
 
@@ -104,8 +104,9 @@ class Memberships:
         Each step requires ADMIN OPTION or, before PostgreSQL 16, CREATEROLE. Neither suffices to grant a superuser.
         """
         found: set[int] = set()
-        pending = [role]
-        for acquired in pending:
+        pending = deque([role])
+        while pending:
+            acquired = pending.popleft()
             if self._can_grant_any_group(acquired):
                 return self._find_ordinary_roles() - {role}
             _inherited, usable = self.find_reached(acquired)
@@ -181,8 +182,9 @@ class Memberships:
         if cached is not None:
             return cached
         reached = {role: role}
-        pending = [role]
-        for member in pending:
+        pending = deque([role])
+        while pending:
+            member = pending.popleft()
             for group in self.find_direct_groups(member, by):
                 if group not in reached:
                     reached[group] = member

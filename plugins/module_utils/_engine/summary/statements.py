@@ -124,7 +124,9 @@ class _Holdings:
         bit = roles.bits[self._access.state.role_oid(role) or PUBLIC_OID]
         if form.kind not in KINDS or form.future or form.grant_option:
             return False
-        for column in {None, fact.qualifier or None}:
+        # A privilege on the table includes its columns.
+        columns = {None, fact.qualifier or None}
+        for column in columns:
             group = self._index(GroupKey(form.kind, fact.schema or None, column)).get(name)
             if group is not None and self._access.find_granted(IMMEDIATE, group, privilege) & bit:
                 return True

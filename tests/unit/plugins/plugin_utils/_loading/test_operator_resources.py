@@ -100,7 +100,7 @@ def only(directory: Path, *contents: Any, **options: Any) -> Problem:
 
 
 def one_role(directory: Path, **spec: Any) -> DesiredRole:
-    (found,) = read(directory, role(**spec)).roles.values()
+    (found,) = list(read(directory, role(**spec)).roles.values())
     return found
 
 
@@ -146,7 +146,7 @@ def test_unquoted_date_is_a_timestamp(tmp_path: Path) -> None:
       flags:
         validUntil: 2026-12-31T23:59:59+01:00
     """
-    (found,) = read_files([write(tmp_path, text)]).roles.values()
+    (found,) = list(read_files([write(tmp_path, text)]).roles.values())
     assert found.attributes == {"valid_until": from_microseconds(1798757999000000)}
 
 
@@ -303,7 +303,7 @@ def test_unrelated_resources_are_ignored(tmp_path: Path) -> None:
         {"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": "prod"}},
         resource("ClusterConnection", {"clusterRef": ..., "host": "h", "port": 5432, "database": "postgres"}, "main"),
     ]
-    (found,) = read(tmp_path, *beside, kept).roles.values()
+    (found,) = list(read(tmp_path, *beside, kept).roles.values())
     assert (found.name, found.attributes) == ("app", {"createdb": True})
     assert found.source == "access.yml: document 4 (Role app): spec"
 

@@ -294,7 +294,8 @@ class _IntendedLosses:
         # Revoking USAGE on a schema includes the access to its objects.
         roles = self._without_usage[schema] & change.roles
         # Revoking a privilege on a table includes its columns.
-        for key in {GroupKey(kind, schema, column), GroupKey(kind, schema)}:
+        covering_groups = {GroupKey(kind, schema, column), GroupKey(kind, schema)}
+        for key in covering_groups:
             for position in list_bits(self._roles[key] & change.roles):
                 if all(_covers(self._objects[key, position, privilege], change) for privilege in change.privileges):
                     roles |= 1 << position

@@ -11,6 +11,7 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Set
 from functools import lru_cache
+from types import MappingProxyType
 from typing import NamedTuple, Optional
 
 from ....common.privileges import PUBLIC_OID
@@ -24,7 +25,7 @@ SparedPrivileges = Mapping[int, Optional[Set[str]]]
 _HeldPrivileges = Mapping[str, Mapping[int, bool]]
 
 _EMPTY: Set[str] = frozenset()
-_NONE_SPARED: SparedPrivileges = {}
+_NONE_SPARED: SparedPrivileges = MappingProxyType({})
 
 
 class Difference(NamedTuple):

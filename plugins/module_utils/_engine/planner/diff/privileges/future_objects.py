@@ -186,7 +186,7 @@ class CreatorFinder:
                     creators.append(name)
             if not creators:
                 continue
-            privilege = next(iter(built_in))
+            privilege = min(built_in)
             grant = f"{{role: PUBLIC, privileges: {privilege}, on_type: {entry.kind}, state: absent}}"
             suggestion = f"{{owner: [{', '.join(creators[:3])}], grant: [{grant}]}}"
             yield (

@@ -621,7 +621,7 @@ def test_messages_never_contain_secrets() -> None:
 
 
 def one_role(**keys: Any) -> DesiredRole:
-    (found,) = read(role(**keys)).roles.values()
+    (found,) = list(read(role(**keys)).roles.values())
     return found
 
 

@@ -7,13 +7,13 @@
 from __future__ import annotations
 
 DOCUMENTATION = """
-name: _manifest_files
-short_description: Read manifest files (private)
+name: manifest_files
+short_description: Read manifest files (internal)
 version_added: 1.0.0
 author: The pg_access.reconcile authors (!UNKNOWN)
 description:
   - Reads manifests with the same rules for symbolic links as M(pg_access.reconcile.pg_role_reconcile).
-  - This lookup is private to the collection's playbooks and may change in any release.
+  - This lookup is internal to the collection's playbooks and may change in any release.
 options:
   _terms:
     description: Paths of manifest files or directories.
@@ -25,7 +25,7 @@ options:
 EXAMPLES = """
 - name: Read a manifest
   ansible.builtin.set_fact:
-    manifest_files: "{{ lookup('pg_access.reconcile._manifest_files', 'access/shop.yml') }}"
+    manifest_files: "{{ lookup('pg_access.reconcile.manifest_files', 'access/shop.yml') }}"
 """
 
 RETURN = """
@@ -44,7 +44,7 @@ from ansible_collections.pg_access.reconcile.plugins.plugin_utils._action import
 
 
 class LookupModule(LookupBase):  # type: ignore[misc]
-    """The ``_manifest_files`` lookup."""
+    """The ``manifest_files`` lookup."""
 
     def run(self, terms: list[str], variables: Any = None, **kwargs: Any) -> list[dict[str, str]]:
         """Return the content of each file by path, or raise AnsibleLookupError if one cannot be read."""

@@ -279,16 +279,18 @@ def define_server_check(version: int) -> None:
         """Run the server tests on one version of PostgreSQL."""
         # Some tests apply an export from one version to another.
         prepare_servers(session, version, OLDEST_SERVER, NEWEST_SERVER)
-        run_pytest(session, "tests/server", "--pg", str(version), *SERVER_SELECTION)
+        bin_directory = DEV
+        if TEST_ALL and version == OLDEST_SERVER:
+            bin_directory = wrap_pytest_with_oldest_psycopg(session)
+        run_pytest(session, "tests/server", "--pg", str(version), *SERVER_SELECTION, bin_directory=bin_directory)
 
 
 for version in reversed(servers.SUPPORTED):
     define_server_check(version)
 
 
-def run_with_oldest_psycopg(session: nox.Session, *tests: str) -> None:
-    """Run server tests as on Debian 12, with the oldest psycopg in pure Python and the system's libpq."""
-    prepare_servers(session, OLDEST_SERVER, NEWEST_SERVER)
+def wrap_pytest_with_oldest_psycopg(session: nox.Session) -> Path:
+    """Return a directory whose pytest uses the oldest psycopg in pure Python and the system's libpq, like Debian 12."""
     try:
         directory = companions.fetch_psycopg(OLDEST_PSYCOPG, DEV / "python", sys.stderr)
     except companions.Unavailable as error:
@@ -300,22 +302,18 @@ def run_with_oldest_psycopg(session: nox.Session, *tests: str) -> None:
     script.parent.mkdir(exist_ok=True)
     script.write_text(f'#!/bin/sh\nexec {shlex.join(command)} "$@"\n', encoding="utf-8")
     script.chmod(0o755)
-    run_pytest(session, *tests, "--pg", str(OLDEST_SERVER), bin_directory=script.parent)
+    return script.parent
 
 
-@check("psycopg-all", default=TEST_ALL, part="compatibility")
-def psycopg_all(session: nox.Session) -> None:
-    """Use the oldest psycopg to run all server tests except the slow ones."""
-    run_with_oldest_psycopg(session, "tests/server", "-m", "not slow")
-
-
-@check("oldest-psycopg", part="compatibility")
+@check("oldest-psycopg", part="servers")
 def oldest_psycopg(session: nox.Session) -> None:
-    """Use the oldest psycopg to run the tests that depend most on the driver."""
-    run_with_oldest_psycopg(session, *PSYCOPG_TESTS)
+    """Run the tests that depend most on the driver with the oldest psycopg."""
+    prepare_servers(session, OLDEST_SERVER, NEWEST_SERVER)
+    bin_directory = wrap_pytest_with_oldest_psycopg(session)
+    run_pytest(session, *PSYCOPG_TESTS, "--pg", str(OLDEST_SERVER), bin_directory=bin_directory)
 
 
-@check(f"server-{UNSUPPORTED_SERVER}", default=TEST_ALL, part="compatibility")
+@check(f"server-{UNSUPPORTED_SERVER}", default=TEST_ALL, part="servers")
 def unsupported_server(session: nox.Session) -> None:
     """Run the version-dependent server tests on the unsupported version of PostgreSQL that a run still accepts."""
     prepare_servers(session, UNSUPPORTED_SERVER, OLDEST_SERVER, NEWEST_SERVER)
@@ -389,7 +387,11 @@ def define_full_sanity_check(core: CoreRelease) -> None:
     @check(f"sanity-{core.series}", requires=(environment,), default=TEST_ALL, part="ansible")
     def full_sanity(session: nox.Session) -> None:
         """Run every sanity test of one release of ansible-core."""
-        run_ansible_test(session, "sanity", "--venv", bin_directory=VENVS / environment / "bin")
+        arguments = ["--venv"]
+        # Checking the tests and tools, with every Python, takes ten minutes, so only two releases do it.
+        if core not in (RUNNABLE_CORES[0], RUNNABLE_CORES[-1]):
+            arguments += ["--python", "default", "--exclude", "tests/", "--exclude", "tools/"]
+        run_ansible_test(session, "sanity", *arguments, bin_directory=VENVS / environment / "bin")
 
 
 for core in RUNNABLE_CORES:

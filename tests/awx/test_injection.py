@@ -54,7 +54,7 @@ def tls(newest: int) -> Iterator[TlsServer]:
     directory.mkdir(mode=0o755)
     try:
         subprocess.run(
-            ["openssl", "req", "-x509", "-newkey", "rsa:2048", "-nodes", "-days", "2", "-subj", "/CN=awx-test",
+            [servers.find_openssl(), "req", "-x509", "-newkey", "rsa:2048", "-nodes", "-days", "2", "-subj", "/CN=awx-test",
              "-addext", "subjectAltName=IP:127.0.0.1", "-keyout", "server.key", "-out", "server.crt"],
             check=True, cwd=directory, capture_output=True,
         )  # fmt: skip
@@ -79,7 +79,8 @@ def tls(newest: int) -> Iterator[TlsServer]:
 def certificate(directory: Path, subject: str) -> tuple[str, str]:
     """Return a self-signed certificate and its key."""
     subprocess.run(
-        ["openssl", "req", "-x509", "-newkey", "rsa:2048", "-nodes", "-days", "2", "-subj", subject, "-keyout", "k", "-out", "c"],
+        [servers.find_openssl(), "req", "-x509", "-newkey", "rsa:2048", "-nodes", "-days", "2", "-subj", subject,
+         "-keyout", "k", "-out", "c"],
         check=True, cwd=directory, capture_output=True,
     )  # fmt: skip
     return (directory / "c").read_text(), (directory / "k").read_text()

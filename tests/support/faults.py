@@ -424,8 +424,7 @@ class Trial:
             TALLIES[fault.name].add(committed)
         except Exception as error:
             TALLIES[fault.name].inconsistent += 1
-            error.add_note(note)  # type: ignore[attr-defined]
-            raise
+            raise AssertionError(note) from error
         finally:
             fault.clean_up()
 
@@ -458,8 +457,7 @@ class Trial:
             return result
         except Exception as error:
             TALLIES[fault.name].inconsistent += 1
-            error.add_note(f"{fault.name}, {delay} s after the start")  # type: ignore[attr-defined]
-            raise
+            raise AssertionError(f"{fault.name}, {delay} s after the start") from error
 
     def converge(self, committed: bool = False) -> None:
         """Check that the next run applies the rest of the plan, and that the run after it changes nothing."""

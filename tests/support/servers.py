@@ -220,6 +220,11 @@ def install_psql() -> Path:
     return _get_home(18) / "bin" / "psql"
 
 
+def find_openssl() -> str:
+    """Return the path of this machine's openssl, or else of the one that conda-forge installs with PostgreSQL."""
+    return shutil.which("openssl") or str(install_psql().with_name("openssl"))
+
+
 # Installing
 
 

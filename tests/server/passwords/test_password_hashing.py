@@ -195,7 +195,7 @@ def networked(
         pytest.skip("this machine has only a loopback address")
     directory = tmp_path_factory.mktemp("tls")
     subprocess.run(
-        ["openssl", "req", "-x509", "-newkey", "rsa:2048", "-nodes", "-days", "3650", "-subj", "/CN=localhost",
+        [servers.find_openssl(), "req", "-x509", "-newkey", "rsa:2048", "-nodes", "-days", "3650", "-subj", "/CN=localhost",
          "-keyout", "server.key", "-out", "server.crt"],
         check=True, cwd=directory, capture_output=True,
     )  # fmt: skip

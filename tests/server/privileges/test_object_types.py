@@ -449,6 +449,7 @@ def test_types_with_odd_names_are_granted(db: Database) -> None:
 # Parameters in detail
 
 
+@pytest.mark.each_version
 @pytest.mark.versions(max=14)
 def test_grants_on_parameters_need_postgresql_15(db: Database) -> None:
     db.fails(

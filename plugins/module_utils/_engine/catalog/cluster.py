@@ -16,7 +16,7 @@ from typing import Any, NamedTuple
 from ..common.driver import Connection
 from ..common.privileges import HIDDEN_SETTINGS
 from ..common.timestamps import INFINITY, from_microseconds, parse_catalog_timestamp
-from ..db.queries import EXPLODED, NESTED_LOGS, SYSTEM_IDENTIFIER, AclDecoder, Query, fetch
+from ..db.queries import EXPLODED, NESTED_LOGS, SYSTEM_IDENTIFIER, AclDecoder, Query, compose_can_set, fetch
 from ..model.dependencies import OpenSession
 from ..model.settings import fold_name, is_custom
 from ..model.snapshot import (
@@ -50,7 +50,7 @@ SELECT current_setting('server_version'),
        current_setting('createrole_self_grant', true),
        current_setting('password_encryption'),
        coalesce((SELECT has_language_privilege(oid, 'USAGE') FROM pg_language WHERE lanname = 'plpgsql'), false),
-       ARRAY(SELECT name FROM ({NESTED_LOGS}) AS logs WHERE NOT has_parameter_privilege(name, 'SET')),
+       ARRAY(SELECT name FROM ({NESTED_LOGS}) AS logs WHERE NOT {{can_set}}),
        has_column_privilege('pg_authid', 'rolpassword', 'SELECT'),
        ARRAY(SELECT json_build_array(pid, datname, application_name) FROM pg_stat_activity
              WHERE usesysid <> 0 AND pg_get_userbyid(usesysid) = 'unknown (OID=' || usesysid || ')'
@@ -154,7 +154,7 @@ def read_cluster(connection: Connection, databases: Iterable[str], verifiers_of:
     server_rows, role_rows, membership_rows, schema_rows, database_rows = fetch(
         connection,
         [
-            (_SERVER, ()),
+            (_SERVER.format(can_set=compose_can_set(connection)), ()),
             (_ROLES, ()),
             (_MEMBERSHIPS.format(options=option_columns), ()),
             (_SCHEMAS, ()),

@@ -16,7 +16,8 @@ from __future__ import annotations
 
 import hashlib
 
-from .queries import NESTED_LOGS
+from ..common.driver import Connection
+from .queries import NESTED_LOGS, compose_can_set
 
 #: The setting that holds the key until the transaction ends.
 KEY_SETTING = "role_reconcile.key"
@@ -25,7 +26,7 @@ KEY_SETTING = "role_reconcile.key"
 #: the role has the SET privilege. In PostgreSQL 18 and later, the warning about MD5 verifiers would quote them too.
 PRELUDE = f"""
 WITH quiet AS (
-    SELECT name, value FROM ({NESTED_LOGS}) AS logs WHERE has_parameter_privilege(name, 'SET')
+    SELECT name, value FROM ({NESTED_LOGS}) AS logs WHERE {{can_set}}
     UNION ALL
     SELECT 'md5_password_warnings', 'off' WHERE current_setting('md5_password_warnings', true) = 'on'
 )
@@ -57,6 +58,11 @@ EXCEPTION WHEN OTHERS OR QUERY_CANCELED THEN
         detail = PG_EXCEPTION_DETAIL, hint = PG_EXCEPTION_HINT;
     RAISE EXCEPTION USING ERRCODE = state, MESSAGE = message, DETAIL = detail, HINT = hint;
 END {quote}"""
+
+
+def compose_prelude(connection: Connection) -> str:
+    """Return ``PRELUDE`` for the server's version."""
+    return PRELUDE.format(can_set=compose_can_set(connection))
 
 
 def seal(key: str, number: int, statement: str, first: str) -> str:

@@ -22,7 +22,7 @@ from ..db.blockers import Blocker, watch_blockers
 from ..db.commit import commit
 from ..db.database import Database
 from ..db.queries import fetch
-from ..db.sealed import PRELUDE, seal
+from ..db.sealed import compose_prelude, seal
 from ..db.send import concurrent_update, send
 from ..db.transaction import begin, rolled_back_on_exit, translate_errors
 from ..model.records import Records, StoreStatus, UsageSnapshot
@@ -264,7 +264,7 @@ def _raise_problem(problem: Problem | None) -> None:
 
 def _store_fingerprints(connection: Connection, write: PendingWrite) -> None:
     """Write the fingerprints in a form that neither the server log nor an error message shows."""
-    queries = [(PRELUDE, ()), (_HAS_PLPGSQL, ()), (writes.compose_fingerprint_lock(write), ())]
+    queries = [(compose_prelude(connection), ()), (_HAS_PLPGSQL, ()), (writes.compose_fingerprint_lock(write), ())]
     ((key, _quieted),), has_plpgsql, _locked = fetch(connection, queries)
     hidden = {}
     for number, statement in enumerate(writes.compose_fingerprints(write)):

@@ -281,7 +281,10 @@ def define_server_check(version: int) -> None:
         prepare_servers(session, version, OLDEST_SERVER, NEWEST_SERVER)
         bin_directory = DEV
         if TEST_ALL and version == OLDEST_SERVER:
-            bin_directory = wrap_pytest_with_oldest_psycopg(session)
+            try:
+                bin_directory = wrap_pytest_with_oldest_psycopg(session)
+            except companions.Unavailable as error:
+                record_skip(session, f"psycopg {OLDEST_PSYCOPG}: {error}")
         run_pytest(session, "tests/server", "--pg", str(version), *SERVER_SELECTION, bin_directory=bin_directory)
 
 
@@ -290,11 +293,12 @@ for version in reversed(servers.SUPPORTED):
 
 
 def wrap_pytest_with_oldest_psycopg(session: nox.Session) -> Path:
-    """Return a directory whose pytest uses the oldest psycopg in pure Python and the system's libpq, like Debian 12."""
-    try:
-        directory = companions.fetch_psycopg(OLDEST_PSYCOPG, DEV / "python", sys.stderr)
-    except companions.Unavailable as error:
-        session.skip(f"psycopg {OLDEST_PSYCOPG}: {error}")
+    """Return a directory whose pytest uses the oldest psycopg in pure Python and the system's libpq, like Debian 12.
+
+    Raises:
+        companions.Unavailable: This machine cannot run that release.
+    """
+    directory = companions.fetch_psycopg(OLDEST_PSYCOPG, DEV / "python", sys.stderr)
     # A script sets the variables, so that the summary's rerun commands have them too. Without PSYCOPG_IMPL, psycopg
     # would load the C extension of the newest release.
     command = ("env", f"PYTHONPATH={directory}", "PSYCOPG_IMPL=python", str(DEV / "pytest"))
@@ -309,7 +313,10 @@ def wrap_pytest_with_oldest_psycopg(session: nox.Session) -> Path:
 def oldest_psycopg(session: nox.Session) -> None:
     """Run the tests that depend most on the driver with the oldest psycopg."""
     prepare_servers(session, OLDEST_SERVER, NEWEST_SERVER)
-    bin_directory = wrap_pytest_with_oldest_psycopg(session)
+    try:
+        bin_directory = wrap_pytest_with_oldest_psycopg(session)
+    except companions.Unavailable as error:
+        session.skip(f"psycopg {OLDEST_PSYCOPG}: {error}")
     run_pytest(session, *PSYCOPG_TESTS, "--pg", str(OLDEST_SERVER), bin_directory=bin_directory)
 
 

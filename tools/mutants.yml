@@ -154,6 +154,11 @@ access/view_access.py:
     tests: tests/server/checks/test_guards.py::test_view_breaks_when_its_owner_loses_access
 
 model/acl.py:
+  - fault: Revoking a chain of column grants fails if its roles also have the grant option on the table
+    in: measure_depths
+    replace: _measure_chains(with_option, from_owner)
+    with: _measure_chains(with_option, from_owner | set(options))
+    tests: tests/unit/plugins/module_utils/_engine/model/test_acl.py::test_grant_option_on_the_table_does_not_shorten_a_chain_on_the_column
   - fault: A grant option is lost when a schema changes owner
     in: grant
     replace: option or entries.get(entry, False)

@@ -129,3 +129,17 @@ def test_table_and_column_grants_of_one_grantee_are_revoked(db: Database, leaves
     db.sql("SET ROLE leg; GRANT SELECT (a), SELECT ON s.t TO app; RESET ROLE")
     db.converge(f"{leaves}\nschemas: [{{name: s}}]\ngrants: [{entries}]")
     assert "app=r/leg" not in (db.column_acl("s.t", "a") or ())
+
+
+@pytest.mark.parametrize(("first", "second"), [("a", "b"), ("b", "a")])
+def test_chain_on_a_column_is_revoked_in_order_despite_grant_options_on_the_table(
+    db: Database, first: str, second: str
+) -> None:
+    """When a role loses its grant option on a column, PostgreSQL ignores the one that it has on the table."""
+    db.sql("CREATE ROLE a; CREATE ROLE b; CREATE ROLE c; CREATE SCHEMA s; CREATE TABLE s.t (x int)")
+    db.sql("GRANT USAGE ON SCHEMA s TO a, b; GRANT SELECT ON s.t TO a, b WITH GRANT OPTION")
+    db.sql(f"GRANT SELECT (x) ON s.t TO {first} WITH GRANT OPTION")
+    db.sql(f"SET ROLE {first}; GRANT SELECT (x) ON s.t TO {second} WITH GRANT OPTION; RESET ROLE")
+    db.sql(f"SET ROLE {second}; GRANT SELECT (x) ON s.t TO c; RESET ROLE")
+    db.converge("roles: [{name: a}, {name: b}, {name: c}]\nschemas: [{name: s}]")
+    assert not db.column_acl("s.t", "x")

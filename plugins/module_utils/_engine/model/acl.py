@@ -18,7 +18,7 @@ CASCADE, also removes b's entry. The owner needs no grant option, and a superuse
 
 from __future__ import annotations
 
-from collections.abc import Container, Iterable, Mapping, Set
+from collections.abc import Container, Iterable, Mapping, Sequence, Set
 from dataclasses import dataclass, field
 from functools import lru_cache
 from typing import Callable, NamedTuple
@@ -220,15 +220,20 @@ def measure_depths(entries: Entries, owner: int, options: Iterable[GrantOption] 
     Args:
         entries: The ACL.
         owner: The object's owner.
-        options: For a column, the grant options on its table. They have a depth of 1.
+        options: For a column, the grant options on its table. They have a depth of 1, unless the role also has one on
+            the column. When it loses that one, PostgreSQL looks only at the column's ACL (recursive_revoke in acl.c).
     """
     with_option = [entry for entry, option in entries.items() if option]
-    level = set(options)
-    for entry in with_option:
-        if entry.grantor == owner:
-            level.add(entry.gives)
+    from_owner = {entry.gives for entry in with_option if entry.grantor == owner}
+    depths = _measure_chains(with_option, from_owner)
+    only_on_table = set(options) - depths.keys()
+    return {**_measure_chains(with_option, only_on_table), **depths}
 
+
+def _measure_chains(with_option: Sequence[Entry], roots: Set[GrantOption]) -> dict[GrantOption, int]:
+    """Return the depth of each grant option that derives from the roots, which have a depth of 1."""
     depths: dict[GrantOption, int] = {}
+    level = roots
     depth = 1
     while level:
         depths.update(dict.fromkeys(level, depth))

@@ -142,6 +142,12 @@ def test_depth_is_the_number_of_grants_from_the_owner() -> None:
     assert measure_depths(entries("b*/a"), OWNER, [(A, "SELECT")]) == {(A, "SELECT"): 1, (B, "SELECT"): 2}
 
 
+def test_grant_option_on_the_table_does_not_shorten_a_chain_on_the_column() -> None:
+    on_table = [(A, "SELECT"), (B, "SELECT"), (C, "SELECT")]
+    depths = measure_depths(entries("a*/o b*/a d/b"), OWNER, on_table)
+    assert depths == {(A, "SELECT"): 1, (B, "SELECT"): 2, (C, "SELECT"): 1}
+
+
 # Comparison
 
 

@@ -394,11 +394,13 @@ def define_full_sanity_check(core: CoreRelease) -> None:
     @check(f"sanity-{core.series}", requires=(environment,), default=TEST_ALL, part="ansible")
     def full_sanity(session: nox.Session) -> None:
         """Run every sanity test of one release of ansible-core."""
+        bin_directory = VENVS / environment / "bin"
+        bootstrap_pip.replace_url_requirements(bin_directory / "python")
         arguments = ["--venv"]
         # Checking the tests and tools, with every Python, takes ten minutes, so only two releases do it.
         if core not in (RUNNABLE_CORES[0], RUNNABLE_CORES[-1]):
             arguments += ["--python", "default", "--exclude", "tests/", "--exclude", "tools/"]
-        run_ansible_test(session, "sanity", *arguments, bin_directory=VENVS / environment / "bin")
+        run_ansible_test(session, "sanity", *arguments, bin_directory=bin_directory)
 
 
 for core in RUNNABLE_CORES:

@@ -2,16 +2,17 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Let `ansible-test --venv` work without downloading its pip installer.
+"""Let `ansible-test --venv` work with only a package index.
 
 ansible-test sets up virtual environments with a script from its own website, which is unreachable on many networks that
 do have a package index. It prefers a cached copy, so this module caches a replacement that runs ensurepip and then
-installs the requested version of pip from the index.
+installs the requested version of pip from the index. It also replaces requirements that name a URL.
 """
 
 from __future__ import annotations
 
 import ast
+import re
 import subprocess
 from pathlib import Path
 
@@ -42,6 +43,25 @@ def _find_pip_versions(source: str) -> list[str]:
     return versions
 
 
+def _find_source(python: Path) -> Path:
+    """Return the module in which ansible-test installs requirements."""
+    process = subprocess.run([python, "-c", _PRINT_SOURCE_PATH], check=True, capture_output=True, text=True)
+    return Path(process.stdout.strip())
+
+
+def replace_url_requirements(python: Path) -> None:
+    """Make this interpreter's ansible-test install the released version of each package that it pins by URL.
+
+    In ansible-core 2.22, the pylint test requires a commit of dill from GitHub.
+    """
+    directory = _find_source(python).parents[1] / "_data" / "requirements"
+    for path in directory.glob("sanity.*.txt"):
+        text, count = re.subn(r"(?m)^(\S+) @ https://.*$", r"\1", path.read_text(encoding="utf-8"))
+        if count:
+            path.unlink()  # It may be a hard link into uv's cache.
+            path.write_text(text, encoding="utf-8")
+
+
 def seed_cache(python: Path, home: Path) -> None:
     """Put the replacement installer into ansible-test's cache.
 
@@ -52,8 +72,7 @@ def seed_cache(python: Path, home: Path) -> None:
     Raises:
         LookupError: This release of ansible-test pins pip in another way.
     """
-    process = subprocess.run([python, "-c", _PRINT_SOURCE_PATH], check=True, capture_output=True, text=True)
-    source = Path(process.stdout.strip())
+    source = _find_source(python)
     versions = _find_pip_versions(source.read_text(encoding="utf-8"))
     if not versions:
         raise LookupError(f'could not find a pip version in "{source}"')

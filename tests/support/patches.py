@@ -275,10 +275,12 @@ def translate_login_errors() -> None:
         try:
             return connect(*arguments, **options)
         except psycopg.OperationalError as error:
+            assert error.pgconn
             text = re.sub(r'database "(.*?)" does not exist', r"Datenbank »\1« existiert nicht", str(error))
             text = re.sub(r'permission denied for database "(.*?)"', r"keine Berechtigung für Datenbank »\1«", text)
             text = re.sub(r'password authentication failed for user "(.*?)"', r"Passwort von »\1« ist falsch", text)
-            error.args = (text,)
-            raise
+            # With psycopg 3.1, the module takes the message from libpq's connection instead of the exception.
+            pgconn = mock.Mock(user=error.pgconn.user, db=error.pgconn.db, error_message=text.encode())
+            raise psycopg.OperationalError(text, pgconn=pgconn) from None
 
     mock.patch.object(psycopg, "connect", connect_in_german).start()

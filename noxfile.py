@@ -399,7 +399,9 @@ def define_full_sanity_check(core: CoreRelease) -> None:
         arguments = ["--venv"]
         # Checking the tests and tools, with every Python, takes ten minutes, so only two releases do it.
         if core not in (RUNNABLE_CORES[0], RUNNABLE_CORES[-1]):
-            arguments += ["--python", "default", "--exclude", "tests/", "--exclude", "tools/"]
+            print_version = "import sysconfig; print(sysconfig.get_python_version())"
+            version = str(session.run(bin_directory / "python", "-c", print_version, silent=True)).strip()
+            arguments += ["--python", version, "--exclude", "tests/", "--exclude", "tools/"]
         run_ansible_test(session, "sanity", *arguments, bin_directory=bin_directory)
 
 

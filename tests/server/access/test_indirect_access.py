@@ -257,6 +257,7 @@ def is_allowed(connection: Connection, statement: str) -> bool:
 
 
 @pytest.mark.each_version
+@pytest.mark.versions(min=15)  # On 14, functions in generated columns are not detected.
 def test_each_type_of_dependency_agrees_with_the_server(connection: Connection) -> None:
     wrong = {}
     for name, case in {**BREAKING, **SURVIVING}.items():

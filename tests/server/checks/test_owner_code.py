@@ -370,6 +370,7 @@ def test_superuser_does_not_receive_views_that_other_roles_can_refresh(db: Datab
 
 
 @pytest.mark.each_version
+@pytest.mark.versions(min=15)  # On 14, every role can create tables in schema public.
 def test_ordinary_tables_do_not_block_a_retirement(db: Database) -> None:
     """This includes triggers without a cascade, superuser-owned functions, and cascades that run no code."""
     db.sql(ROLES, BOB, "CREATE FUNCTION public.own(int) RETURNS int IMMUTABLE LANGUAGE sql AS 'SELECT 1'")

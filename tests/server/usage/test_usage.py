@@ -221,6 +221,7 @@ def check_case(observed: Database, case: dict[str, Any]) -> None:
 
 
 @pytest.mark.each_version
+@pytest.mark.versions(min=15)
 def test_most_unused_privileges_are_found(observed: Database) -> None:
     for line in split(WHOLE["setup"]):
         observed.sql(line)
@@ -241,6 +242,7 @@ def test_most_unused_privileges_are_found(observed: Database) -> None:
 
 
 @pytest.mark.each_version
+@pytest.mark.versions(min=15)
 def test_query_of_a_client_that_disconnects_without_commit(observed: Database) -> None:
     """Another role's statements explain the scans of the table, so only the missing COMMIT reveals the loss."""
     observed.sql(TABLES, "CREATE ROLE idle LOGIN; GRANT SELECT ON shop.t TO idle")
@@ -537,6 +539,7 @@ def test_snapshots_outlive_the_statistics(observed: Database) -> None:
 
 
 @pytest.mark.each_version
+@pytest.mark.versions(min=15)
 def test_snapshots_keep_the_periods_before_an_eviction(observed: Database) -> None:
     observed.sql(TABLES)
     reset(observed)

@@ -218,6 +218,8 @@ def number_name(database: str, number: int) -> str:
 @contextmanager
 def _edit_plans(path: str, host: str) -> Iterator[list[Plan]]:
     """Provide the plans for a host as a list, and write it back."""
+    # An exception does reach the inner context manager, because this generator is a context manager too.
+    # pylint: disable=unknown-option-value,contextmanager-generator-missing-cleanup
     with _edit(path) as content:
         plans = []
         for key, plan in content.get(host, {}).items():

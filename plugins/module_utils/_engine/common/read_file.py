@@ -25,7 +25,7 @@ def is_inside(path: str, directory: str) -> bool:
         relative_path = os.path.relpath(os.path.realpath(path), os.path.realpath(directory))
     except ValueError:
         return True
-    return relative_path.split(os.sep)[0] != os.pardir
+    return relative_path.partition(os.sep)[0] != os.pardir
 
 
 def read_regular_file(path: str, largest: int = MAX_FILE_SIZE) -> tuple[bytes, os.stat_result]:

@@ -145,7 +145,7 @@ def _check_counts(result: Result) -> None:
     for section, keys in _COUNTS.items():
         assert set(result.counts[section]) == keys, section
         for count in result.counts[section].values():
-            assert type(count) is int, result.counts
+            assert isinstance(count, int) and not isinstance(count, bool), result.counts
             total += count
     assert bool(total) == bool(result.sql), f"counts reports {total} changes"
 

@@ -11,6 +11,7 @@ import re
 from collections.abc import Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import replace
+from types import SimpleNamespace
 from typing import Any
 
 import pytest
@@ -72,6 +73,8 @@ class Cursor:
 
 class Connection:
     """A fake connection with the methods that the code under test uses."""
+
+    info = SimpleNamespace(server_version=180000)
 
     def __init__(self, refused: str | None = None) -> None:
         self.closed = False

@@ -11,6 +11,7 @@ Arguments go to nox. JOBS sets the number of concurrent sessions, by default one
 
 from __future__ import annotations
 
+import argparse
 import json
 import os
 import re
@@ -88,6 +89,23 @@ def print_progress(finished: threading.Event) -> None:
             running.append(describe_progress(LOGS / f"{marker.stem}.log"))
         minutes, seconds = divmod(int(time.monotonic() - started), 60)
         print(f"[{minutes:2}:{seconds:02}] running: {', '.join(running) or 'setup'}", flush=True)
+
+
+def check_tags(arguments: list[str]) -> None:
+    """Exit if no session has one of the values of `--tags`. nox ignores such a value if another one matches."""
+    parser = argparse.ArgumentParser(add_help=False, allow_abbrev=False)
+    parser.add_argument("-t", "--tags", nargs="*", default=[])
+    options, _others = parser.parse_known_args(arguments)
+    if not options.tags:
+        return
+
+    listing = subprocess.run([*install_nox(), "--list", "--json"], check=True, stdout=subprocess.PIPE, text=True)
+    known = set()
+    for session in json.loads(listing.stdout):
+        known.update(session["tags"])
+    for tag in options.tags:
+        if tag not in known:
+            raise SystemExit(f'unknown part "{tag}"\nHint: The parts are {", ".join(sorted(known))}.')
 
 
 def run_nox(arguments: list[str]) -> int:
@@ -180,6 +198,7 @@ def format_summary(results: list[SessionResult]) -> list[str]:
 
 def main() -> int:
     os.umask(0o022)
+    check_tags(sys.argv[1:])
     for directory in (LOGS, RESULTS):
         shutil.rmtree(directory, ignore_errors=True)
         directory.mkdir(parents=True)

@@ -18,6 +18,7 @@ import tree
 import yaml
 
 from benchmarks.cluster import DATABASE, Cluster, Command, Cost, Failed
+from tests.support.paths import REMOTE_TEMP
 
 RECONCILE = "pg_access.reconcile.pg_role_reconcile"
 
@@ -47,6 +48,7 @@ def write_play(
         "ANSIBLE_COLLECTIONS_PATH": str(collections or tree.link_checkout()),
         "ANSIBLE_PIPELINING": "1",
         "ANSIBLE_PYTHON_INTERPRETER": sys.executable,
+        "ANSIBLE_REMOTE_TEMP": REMOTE_TEMP,
     }
     program = Path(sys.executable).with_name("ansible-playbook")
     return Command([str(program), "--inventory", ",".join(hosts) + ",", str(path)], variables)

@@ -257,10 +257,14 @@ def is_allowed(connection: Connection, statement: str) -> bool:
 
 
 @pytest.mark.each_version
-@pytest.mark.versions(min=15)  # On 14, functions in generated columns are not detected.
 def test_each_type_of_dependency_agrees_with_the_server(connection: Connection) -> None:
+    cases = {**BREAKING, **SURVIVING}
+    if connection.info.server_version < 150000:
+        # Functions in generated columns are not detected on PostgreSQL 14, which is unsupported.
+        del cases["generated column"]
+
     wrong = {}
-    for name, case in {**BREAKING, **SURVIVING}.items():
+    for name, case in cases.items():
         with connection.transaction(force_rollback=True):
             connection.execute(case.setup)
             worked = is_allowed(connection, case.statement)

@@ -35,7 +35,7 @@ help:
 	@echo "make clean         remove .build"
 	@echo
 	@echo "Before a release:"
-	@echo "make test-all      run all tests, in about two hours on two cores (PART=servers)"
+	@echo "make test-all      run all tests, in two to three hours on two cores (PART=servers)"
 	@echo "make mutants       inject bugs and check that the tests catch them (MUTANTS='planner/ store/' PG=18)"
 	@echo "make faults        interrupt a run at every statement (PG=16,18)"
 	@echo "make load          start many runs concurrently (PG=16,18 LOAD_ROUNDS=40)"

@@ -54,7 +54,7 @@ TEST_ALL = bool(os.environ.get("TEST_ALL"))
 #: pytest's option for the fixed selection of versions and cases that `make test` runs.
 SELECTION = () if TEST_ALL else ("--share",)
 
-#: The selection options for server tests. Every case on every version would take `make test-all` more than two hours.
+#: The selection options for server tests. Every case on every version would make `make test-all` take too long.
 SERVER_SELECTION = ("--share", "--slow", "--each-version") if TEST_ALL else SELECTION
 
 #: The integration targets of `make test`. `make test-all` runs every target.

@@ -19,7 +19,7 @@ comma = ,
 	dev servers demo demo-server screenshot update-tools clean
 
 help:
-	@echo "make test          run everything that CI runs, in about 25 minutes on two cores (JOBS=2)"
+	@echo "make test          run everything that CI runs, in 25 to 50 minutes on two cores (JOBS=2)"
 	@echo "make lint units    run the linters and the unit tests, in about two minutes"
 	@echo "make server-tests  run the tests against PostgreSQL (PG=16,18 K=expression)"
 	@echo "make playbooks     run ansible-test integration (TARGETS='name ...')"
@@ -35,7 +35,7 @@ help:
 	@echo "make clean         remove .build"
 	@echo
 	@echo "Before a release:"
-	@echo "make test-all      run all tests, in two to three hours on two cores (PART=servers)"
+	@echo "make test-all      run all tests, in about three hours on two cores (PART=servers)"
 	@echo "make mutants       inject bugs and check that the tests catch them (MUTANTS='planner/ store/' PG=18)"
 	@echo "make faults        interrupt a run at every statement (PG=16,18)"
 	@echo "make load          start many runs concurrently (PG=16,18 LOAD_ROUNDS=40)"

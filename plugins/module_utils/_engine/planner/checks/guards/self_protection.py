@@ -42,7 +42,7 @@ _EFFECTS: Mapping[str, str] = {
 #: The units of idle_session_timeout in seconds. Without a unit, the value is in milliseconds.
 _SECONDS: Mapping[str, float] = {"us": 1e-6, "": 1e-3, "ms": 1e-3, "min": 60, "h": 3600, "d": 86400}
 
-_DURATION = re.compile(r"\s*(\d+\.?\d*|\.\d+)\s*([a-z]*)\s*")
+_DURATION = re.compile(r"(\d+(?:\.\d*)?|\.\d+)\s*([a-z]*)")
 
 _ADMIN_LOGIN = "which this run logs in as"
 _LAST_SUPERUSER = "without which no superuser could log in"
@@ -183,7 +183,7 @@ def _can_prevent_login(name: str, value: str) -> bool:
         return True
     if name != "idle_session_timeout":
         return False
-    match = _DURATION.fullmatch(value)
+    match = _DURATION.fullmatch(value.strip())
     if match is None:
         return False
     # With less than a second, the session might end before its first statement can override the timeout.

@@ -45,7 +45,7 @@ WORD_LISTS = frozenset(
 _WORD = re.compile(r"(?:[A-Za-z_]|[^\x00-\x7f])(?:[\w$]|[^\x00-\x7f])*", re.ASCII)
 
 #: One list element, either quoted or plain, and the comma or end of string that follows it.
-_ELEMENT = re.compile(r'\s*(?:"((?:[^"]|"")*)"|([^\s",][^,]*)|)\s*(,|\Z)')
+_ELEMENT = re.compile(r'\s*(?:"((?:[^"]|"")*)"|([^\s",][^,]*))\s*(,|\Z)')
 
 
 def fold_name(name: str) -> str:
@@ -116,12 +116,10 @@ def _split_list(name: str, text: str, *, folded: bool) -> Value | None:
         quoted, plain, comma = match.groups()
         if quoted is not None:
             element = quoted.replace('""', '"')
-        elif plain is not None:
+        else:
             element = plain.rstrip()
             if folded:
                 element = fold_name(element)
-        else:
-            return None
         elements.append(element)
         if not comma:
             return tuple(elements)

@@ -14,6 +14,9 @@ from __future__ import annotations
 
 import re
 from collections.abc import Iterable, Iterator
+from itertools import islice
+
+from .text_checks import NAME_BYTES
 
 _TOKEN = re.compile(r'"(?:[^"]|"")*"|\'(?:[^\']|\'\')*\'|[^\W\d][\w$]*|\d+|::|[^\s\w]', re.UNICODE)
 
@@ -33,7 +36,8 @@ def split_signature(text: str) -> Iterator[tuple[str, tuple[str, ...]]]:
     """
     if not text.endswith(")"):
         return
-    for match in re.finditer(r"\(", text):
+    # Even a name that consists only of parentheses cannot have more of them than NAME_BYTES.
+    for match in islice(re.finditer(r"\(", text), NAME_BYTES + 1):
         arguments = parse_arguments(text[match.end() : -1])
         if arguments is not None:
             yield text[: match.start()], arguments

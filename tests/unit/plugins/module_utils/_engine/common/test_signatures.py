@@ -71,6 +71,7 @@ def test_lone_out_keyword_is_parsed_as_a_type() -> None:
         ("f(integer)", ("f", ("integer",))),
         ("count(*)", ("count", ())),
         ("odd (name)(integer)", ("odd (name)", ("integer",))),
+        ("(" * 63 + "(integer)", ("(" * 63, ("integer",))),
         ("f", None),
         ("f(integer", None),
         ("f(,)", None),

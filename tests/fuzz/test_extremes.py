@@ -254,6 +254,37 @@ def test_enormous_values(number: int, arguments: dict[str, Any], monkeypatch: py
     check_paths(arguments, answer)
 
 
+#: Strings that a careless parser scans again from every position. A quadratic one needs minutes for each.
+REPETITIVE = {
+    "one word": "x" * 200_000,
+    "spaces": " " * 200_000 + '"',
+    "key prefixes": "finger" * 100_000,
+    "URI prefixes": "://a:" * 100_000,
+    "parentheses": "f" + "()" * 20_000,
+}
+
+#: The places in the arguments where a string is parsed or searched for secrets.
+PARSED: dict[str, Callable[[str], dict[str, Any]]] = {
+    "passwords": lambda text: {"passwords": text},
+    "roles": lambda text: {"roles": text},
+    "connect_params": lambda text: {"connect_params": text},
+    "login_db": lambda text: {"login_db": text},
+    "option name": lambda text: {text: MARKER},
+    "setting": lambda text: {"roles": [{"name": "app", "config": {"search_path": text}}]},
+    "signature": lambda text: {"grants": [{**GRANT, "object": {"type": "function", "schema": "s", "name": text}}]},
+}
+
+
+@pytest.mark.parametrize("text", REPETITIVE.values(), ids=REPETITIVE)
+@pytest.mark.parametrize("build_arguments", PARSED.values(), ids=PARSED)
+def test_repetitive_strings(
+    build_arguments: Callable[[str], dict[str, Any]], text: str, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("tests.support.fuzz.caller.SECONDS", 20)
+    answer = call_with_options(**build_arguments(text))
+    assert answer.outcome in ("manifest_invalid", "connection_failed"), answer.output[:2000]
+
+
 def test_omitted_problems_are_counted() -> None:
     result = call_with_options(grants=[{"role": "app"}] * 3000).result
     assert result["truncated"] is True

@@ -37,7 +37,11 @@ _WORD = re.compile(r"\(?[^\W\d]+\)?")
 #: Printable ASCII without quotes and backslashes, which no kind of quoting changes.
 _NEEDS_NO_ESCAPES = re.compile(r"[ !#-&(-\[\]-~]+")
 
-_CONNINFO_PASSWORD = re.compile(r"://[^:/@]*:([^@]+)@|password\s*=\s*('[^']*'|[^\s&]+)")
+#: The password in ``postgresql://user:password@host``.
+_URI_PASSWORD = re.compile(r"://[^:/@]*:([^@]+)@")
+
+#: The password in a keyword/value connection string, or in the query string of a URI.
+_KEYWORD_PASSWORD = re.compile(r"password\s*=\s*('[^']*'|[^\s&]+)")
 
 
 class Secrets:
@@ -138,6 +142,8 @@ def could_be_coincidence(secret: str) -> bool:
 
 def find_conninfo_passwords(text: str) -> Iterator[str]:
     """Yield the passwords in a libpq connection string or URI, which some users pass as a database name."""
-    for match in _CONNINFO_PASSWORD.finditer(text):
-        password = match.group(1) or match.group(2)
+    # Nothing after the last "@" can match, and searching there would take quadratic time.
+    credentials_end = text.rfind("@") + 1
+    passwords = _URI_PASSWORD.findall(text[:credentials_end]) + _KEYWORD_PASSWORD.findall(text)
+    for password in passwords:
         yield password.strip("'")

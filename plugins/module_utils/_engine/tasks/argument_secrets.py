@@ -26,14 +26,12 @@ SECRET_VARIABLES = ("PGPASSWORD", KEY_VARIABLE)
 #: The options that can hold secrets of the task's own login.
 _LOGIN_OPTIONS = ("login_password", "fingerprint_key", "connect_params")
 
-#: A key that suggests a secret, even if it is misspelled.
-_SECRET_KEY = re.compile(r"pass?w|secret|finger.*key$", re.IGNORECASE)
-
-#: Options that match ``_SECRET_KEY``, but are handled separately or hold no secret.
+#: Options whose names suggest a secret, but that are handled separately or hold no secret.
 _PASSWORD_OPTIONS = ("update_password", "passwords", "login_password")
 
-#: ``key=value``, which AnsibleModule accepts as a dict, or ``"key": "value"`` in malformed JSON.
-_PAIR = re.compile(r"""(\w+)["']?\s*[=:]\s*('[^']*'|"[^"]*"|[^\s,}]+)""")
+#: ``key=value``, which AnsibleModule accepts as a dict, or ``"key": "value"`` in malformed JSON. Without the word
+#: boundary, a long word would be scanned again from each of its characters.
+_PAIR = re.compile(r"""\b(\w+)["']?\s*[=:]\s*('[^']*'|"[^"]*"|[^\s,}]+)""")
 
 #: The keys whose values are names, which a result must show unmasked.
 _NAME_KEYS = frozenset(
@@ -126,7 +124,7 @@ def _find_entry_secrets(entry: Any, unknown: bool) -> Iterator[str]:
         for key, value in entry.items():
             if key in ROLE_KEYS:
                 continue
-            if unknown or _SECRET_KEY.search(str(key)):
+            if unknown or _suggests_secret(key):
                 yield from _iter_values(value)
 
 
@@ -172,8 +170,16 @@ def _find_connection_secrets(raw: Mapping[str, Any]) -> Iterator[str]:
 def _find_misspelled_secrets(raw: Mapping[str, Any]) -> Iterator[str]:
     """Yield the values under keys that look like a misspelled ``passwords`` or ``fingerprint_key``."""
     for key, value in raw.items():
-        if _SECRET_KEY.search(str(key)) and key not in _PASSWORD_OPTIONS:
+        if _suggests_secret(key) and key not in _PASSWORD_OPTIONS:
             yield from _iter_values(parse_collection(value))
+
+
+def _suggests_secret(key: Any) -> bool:
+    """Return whether a key looks like that of a password or another secret, even if it is misspelled."""
+    text = str(key).casefold().strip()
+    if "finger" in text and text.endswith("key"):
+        return True
+    return any(word in text for word in ("passw", "pasw", "secret"))
 
 
 def _list_inline_manifests(raw: Mapping[str, Any]) -> list[Mapping[str, Any]]:

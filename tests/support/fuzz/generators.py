@@ -71,6 +71,9 @@ _NUMBER = st.integers(0, 10**4)
 
 # Valid input
 
+#: A path under which not even root can create a file.
+_UNWRITABLE = "/dev/null"
+
 
 def valid_values(option: dict[str, Any]) -> st.SearchStrategy[Any]:
     """Generate values of the option's type. Most are valid."""
@@ -99,7 +102,7 @@ def valid_values(option: dict[str, Any]) -> st.SearchStrategy[Any]:
     if kind == "dict":
         return st.dictionaries(st.sampled_from(ROLES), st.sampled_from(TEXTS["password"]), max_size=2)
     if kind == "path":
-        return st.just("/nonexistent/file")
+        return st.just(f"{_UNWRITABLE}/file")
     return st.sampled_from(TEXTS.get(option.get("check"), TEXTS[None]))
 
 
@@ -306,6 +309,9 @@ def other_options(draw: Any) -> dict[str, Any]:
     options: dict[str, Any] = {}
     for name in draw(st.lists(st.sampled_from(sorted(_OTHERS)), max_size=4, unique=True)):
         options[name] = draw(_OTHERS[name] if draw(st.booleans()) else odd_values)
+    if options.get("output_dir") and isinstance(options["output_dir"], (str, int, float)):
+        # The task would create any directory that it is given, anywhere on this machine.
+        options["output_dir"] = f"{_UNWRITABLE}/{options['output_dir']}"
     if draw(st.integers(0, 5)) == 0:
         options["connect_params"] = draw(st.dictionaries(st.sampled_from(_PARAMETERS), _scalars, max_size=3))
     if draw(st.integers(0, 5)) == 0:

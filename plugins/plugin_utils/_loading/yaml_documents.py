@@ -26,6 +26,9 @@ from .yaml_nodes import TAG_PREFIX, TEMPLATE_HINT, NodeReader, get_children, get
 #: The number of values that aliases may add. A few lines of nested aliases can otherwise exhaust any memory.
 _MAX_ALIASED_VALUES = 500_000
 
+#: A long string counts as several values of this length, because every copy of it is processed.
+_CHARACTERS_PER_VALUE = 64
+
 #: Quoted input in one of PyYAML's messages, unless it is a single YAML indicator.
 _QUOTED_INPUT = re.compile(r"\s*'(?![,:?\[\]{}-]')[^']*'|\s*\"[^\"]*\"")
 
@@ -150,9 +153,12 @@ def _describe_syntax_error(error: yaml.YAMLError, text: str) -> tuple[str, str |
 def _count_aliased_values(root: Any) -> int:
     """Return how many values the aliases in a document add, without expanding them. Recursive aliases count as 0."""
     sizes: dict[int, int] = {}
+    aliased_size = 0
 
     def measure(node: Any) -> int:
+        nonlocal aliased_size
         if id(node) in sizes:
+            aliased_size += sizes[id(node)]
             return sizes[id(node)]
         sizes[id(node)] = 0
         size = 1
@@ -162,8 +168,10 @@ def _count_aliased_values(root: Any) -> int:
         elif isinstance(node, yaml.SequenceNode):
             for item in node.value:
                 size += measure(item)
+        else:
+            size += len(node.value) // _CHARACTERS_PER_VALUE
         sizes[id(node)] = size
         return size
 
-    expanded_size = measure(root)
-    return expanded_size - len(sizes)
+    measure(root)
+    return aliased_size

@@ -25,8 +25,9 @@ _MAX_CAUSES = 5
 
 _NAME = r'"(?:[^"]|"")+"(?:\."(?:[^"]|"")+")*'
 
-#: One statement at the start of a hint. A quoted name counts as one word, because it can contain a semicolon.
-_STATEMENT = re.compile(r"""((?:GRANT|ALTER ROLE) (?:"(?:[^"]|"")*"|'[^']*'|[^"';])+)(?:; |$)""")
+#: One statement at the start of a hint. A quoted name counts as one word, because it can contain a semicolon. A doubled
+#: quote simply starts another word: allowing it within a word as well would make a failed match exponential.
+_STATEMENT = re.compile(r"""((?:GRANT|ALTER ROLE) (?:"[^"]*"|'[^']*'|[^"';])+)(?:; |$)""")
 _GRANT = re.compile(rf"(GRANT (?:[A-Z ]+ ON [A-Z ]+ )?)({_NAME})( TO {_NAME})(?: WITH ([A-Z, ]+))?")
 _ALTER_ROLE = re.compile(rf"(ALTER ROLE {_NAME})((?: [A-Z]+)+)")
 

@@ -30,8 +30,16 @@ MAX_TEXT_LENGTH = 10_000
 #: A list in a message shows this many names and counts the rest.
 MAX_LISTED_NAMES = 20
 
-#: A manifest path within a message, such as ``access.yml: grants[3].object``.
-_ENTRY_PATH = re.compile(r"(?:[^\s:(]+: )?[a-z_]+\[\d+\][\w\[\].]*")
+#: A manifest path within a message, such as ``access.yml: grants[3].object``. The lookbehinds keep a long word from
+#: being scanned again from each of its characters.
+_ENTRY_PATH = re.compile(
+    r"""
+    (?: (?<![^\s:(]) [^\s:(]+ :[ ] )?  # a file name
+    (?<![a-z_]) [a-z_]+ \[\d+\]        # an entry in a section
+    [\w\[\].]*                         # a key within the entry
+    """,
+    re.VERBOSE,
+)
 
 #: Characters that Python considers printable, but that most fonts draw as nothing.
 _BLANK = re.compile("[\u034f\u115f\u1160\u17b4\u17b5\u180b-\u180f\u2800\u3164\ufe00-\ufe0f\uffa0\U000e0100-\U000e01ef]")

@@ -327,12 +327,18 @@ def _find_tables(text: str) -> list[TableReference]:
 def _list_privileges(table: TableReference, text: str) -> set[str]:
     if table.privilege != MERGE:
         return {table.privilege}
+    return set(_find_merge_privileges(text))
+
+
+@lru_cache(maxsize=1)
+def _find_merge_privileges(text: str) -> frozenset[str]:
+    """Return the privileges that a statement's MERGE actions need. It is cached because there can be many targets."""
     tokens = tokenize(text)
     privileges = set()
     for token, action in zip(tokens, tokens[1:]):
         if token.keyword == "then" and action.keyword in ("insert", "update", "delete"):
             privileges.add(action.keyword.upper())
-    return privileges
+    return frozenset(privileges)
 
 
 def _find_alias_activity(keywords: str, table_count: int) -> str:

@@ -167,7 +167,7 @@ BOMBS = {
     "merged into each other": _build_bomb("{x: x}", "{<<: " + _TEN + ", y: z}", "roles: [@]"),
     "long lists of long lists": "l: &l [" + "x, " * 3000 + "]\nm: &m {role: x, privileges: *l}\n"
     "grants: [" + "*m, " * 3000 + "]\n",
-    "long string in many roles": "roles:\n- {name: r, config: &c {search_path: '" + "a," * 50_000 + "a'}}\n"
+    "long string in many roles": f"roles:\n- {{name: r, config: &c {{search_path: '{'a,' * 50_000}a'}}}}\n"
     + "".join(f"- {{name: r{number}, config: *c}}\n" for number in range(1000)),
     "itself": "roles: &a [*a]\n",
     "itself in a dict": "roles: &a [{name: x, members: *a}]\n",

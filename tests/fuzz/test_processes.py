@@ -22,6 +22,7 @@ from tests.support.fuzz.caller import OUTCOMES
 from tests.support.fuzz.generators import (
     MARKER,
     SECRET_SPOTS,
+    SEEDS,
     broken_manifests,
     examples,
     hide_secret,
@@ -29,10 +30,12 @@ from tests.support.fuzz.generators import (
     other_options,
 )
 from tests.support.harness import MODULE, Runner, module_environment
-from tests.support.unit.arguments import build_internal_arguments
+from tests.support.unit.arguments import as_arguments, build_internal_arguments
 
 #: Any other address could reach another machine.
 _ADDRESS = ("login_host", "login_unix_socket", "connect_params", "ssl_mode", "ca_cert", "ssl_cert", "ssl_key")
+
+_NO_SERVER = {"login_db": "app", "login_unix_socket": "/nonexistent"}
 
 
 @st.composite
@@ -43,15 +46,15 @@ def inputs(draw: Any) -> dict[str, Any]:
         hide_secret(arguments, draw(st.sampled_from([spot for spot in SECRET_SPOTS if spot not in _ADDRESS])))
     for name in _ADDRESS:
         arguments.pop(name, None)
-    return {"login_db": "app", "login_unix_socket": "/nonexistent", "login_port": 1, **arguments}
+    return {**_NO_SERVER, **arguments}
 
 
-@examples(0.025)
-@given(inputs())
-def test_bad_input_to_processes(arguments: dict[str, Any]) -> None:
+def run_twice(arguments: dict[str, Any]) -> str:
+    """Run the module in two processes, check that they fail cleanly and identically, and return the error code."""
     for name in ("login_port", "login_user"):
         arguments.pop(name, None)
-    whole = {"ANSIBLE_MODULE_ARGS": {**arguments, **build_internal_arguments(verbosity=4, inject_invocation=True)}}
+    internal = build_internal_arguments(verbosity=4, inject_invocation=True)
+    whole = {"ANSIBLE_MODULE_ARGS": {**as_arguments(arguments), **internal}}
     hidden = MARKER in json.dumps(arguments)
     # Use two processes with different hash seeds, and therefore different set orders.
     programs = [Runner.start_process(whole, module_environment(PYTHONHASHSEED=seed), MODULE) for seed in ("1", "2")]
@@ -67,7 +70,18 @@ def test_bad_input_to_processes(arguments: dict[str, Any]) -> None:
         assert "Traceback" not in stdout, stdout[:3000]
         assert not hidden or MARKER not in stdout, stdout[:3000]
     assert answers[0] == answers[1]
-    OUTCOMES.setdefault("processes", Counter())[answers[0]["error_code"]] += 2
+    return str(answers[0]["error_code"])
+
+
+def test_valid_input_reaches_the_connection() -> None:
+    # Otherwise, the random inputs could all be rejected before their manifests are read.
+    assert run_twice({**SEEDS[0], **_NO_SERVER}) == "connection_failed"
+
+
+@examples(0.025)
+@given(inputs())
+def test_bad_input_to_processes(arguments: dict[str, Any]) -> None:
+    OUTCOMES.setdefault("processes", Counter())[run_twice(arguments)] += 2
 
 
 def test_invalid_arguments() -> None:

@@ -37,11 +37,11 @@ _WORD = re.compile(r"\(?[^\W\d]+\)?")
 #: Printable ASCII without quotes and backslashes, which no kind of quoting changes.
 _NEEDS_NO_ESCAPES = re.compile(r"[ !#-&(-\[\]-~]+")
 
-#: The password in ``postgresql://user:password@host``.
-_URI_PASSWORD = re.compile(r"://[^:/@]*:([^@]+)@")
-
 #: The password in a keyword/value connection string, or in the query string of a URI.
 _KEYWORD_PASSWORD = re.compile(r"password\s*=\s*('[^']*'|[^\s&]+)")
+
+#: The same, or the password in ``postgresql://user:password@host``, whichever comes first.
+_CONNINFO_PASSWORD = re.compile(rf"://[^:/@]*:([^@]+)@|{_KEYWORD_PASSWORD.pattern}")
 
 
 class Secrets:
@@ -142,8 +142,12 @@ def could_be_coincidence(secret: str) -> bool:
 
 def find_conninfo_passwords(text: str) -> Iterator[str]:
     """Yield the passwords in a libpq connection string or URI, which some users pass as a database name."""
-    # Nothing after the last "@" can match, and searching there would take quadratic time.
-    credentials_end = text.rfind("@") + 1
-    passwords = _URI_PASSWORD.findall(text[:credentials_end]) + _KEYWORD_PASSWORD.findall(text)
-    for password in passwords:
+    # A URI after the last "@" has no password, and trying each one would take quadratic time. Offsets do not change.
+    head, at_sign, tail = text.rpartition("@")
+    searchable = head + at_sign + tail.replace("://", "___")
+    for match in _CONNINFO_PASSWORD.finditer(searchable):
+        start, end = match.span(1 if match[1] else 2)
+        yield text[start:end].strip("'")
+    # In postgresql://host:5432/db?password=a@b, the search above takes the port for the start of a password.
+    for password in _KEYWORD_PASSWORD.findall(text):
         yield password.strip("'")

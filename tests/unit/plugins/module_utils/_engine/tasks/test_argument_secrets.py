@@ -146,6 +146,8 @@ def test_string_containing_a_list_or_dict_is_parsed(text: Any, meant: Any) -> No
         ({"login_db": "postgresql://app:hush@db/app"}, "hush"),
         ({"login_db": "postgresql://app:un://guess:able@db/app"}, "un://guess:able"),
         ({"login_db": "postgresql://db:5432/app?password=hu@sh"}, "hu@sh"),
+        ({"login_db": "postgresql://app:password=x@db/app?password=hush"}, "hush"),
+        ({"login_db": "password=http://a:b dbname=postgresql://app:hush@db"}, "hush"),
         ({"passwords": {"app": "hush"}}, "hush"),
         ({"passwords": {"app": 1234}}, "1234"),
         ({"passwords": {"app": ["hush"]}}, "hush"),

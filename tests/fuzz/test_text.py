@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Test that no statement text or message can make a run hang. Each input here takes minutes if a scan is not linear."""
+"""Test statement texts and messages that exceed the timeout unless they are scanned in linear time."""
 
 from __future__ import annotations
 

@@ -182,11 +182,12 @@ def fetch_jdbc_driver(log: TextIO) -> Path:
 
 
 def fetch_chromium(log: TextIO) -> Path:
-    """Return the path of a headless Chromium, which is unpacked with a font.
-
-    An installed Chromium is ignored, because its version and fonts would affect the tests.
-    """
-    packages = ("chromium-headless-shell", "fonts-dejavu-core")
+    """Return the path of the installed Chromium or Chrome. If there is none, unpack a headless Chromium and a font."""
+    for name in ("chromium-headless-shell", "google-chrome", "chromium", "chromium-browser"):
+        # A snap cannot read the tests' temporary files. On Ubuntu, chromium-browser is a script that starts one.
+        if (installed := shutil.which(name)) and not Path("/snap", name.removesuffix("-browser")).exists():
+            return Path(installed)
+    packages = ("chromium-headless-shell", "chromium-common", "fonts-dejavu-core")
     return _fetch_from_debian("usr/lib/chromium/chromium-headless-shell", packages, log)
 
 
@@ -222,7 +223,9 @@ def fetch_debian_postgresql(log: TextIO, parent: Path) -> Path:
 def _fetch_from_debian(program: str, packages: tuple[str, ...], log: TextIO, parent: Path = _DIRECTORY) -> Path:
     """Unpack Debian packages, which needs no root privileges, and return the path of a program in them.
 
-    Their versions are not locked, because Debian's archives keep only the newest ones.
+    Dependencies are unpacked only if they are not installed, which suffices for shared libraries. `packages` must
+    therefore name every package whose files the program expects next to its own. Their versions are not locked,
+    because Debian's archives keep only the newest ones.
     """
     name = packages[0]
     directory = parent / name

@@ -21,6 +21,8 @@ from pathlib import Path
 from types import TracebackType
 from typing import Any
 
+from layout import BUILD
+
 #: Seconds to wait for a response.
 PATIENCE = 60
 
@@ -45,23 +47,22 @@ class Chromium:
     def __init__(self, program: Path) -> None:
         self._scratch = tempfile.TemporaryDirectory(prefix="browser-")
         home = Path(self._scratch.name)
-        root = program.parents[3]
-        fonts = home / "fonts.conf"
-        fonts.write_text(FONTS.format(fonts=root / "usr/share/fonts", cache=home / "fonts"), encoding="utf-8")
-        libraries = root / "usr" / "lib" / f"{os.uname().machine}-linux-gnu"
-        environment = {
-            "HOME": str(home),
-            "PATH": os.environ["PATH"],
-            "LD_LIBRARY_PATH": os.pathsep.join(map(str, (libraries, libraries / "pulseaudio"))),
-            "FONTCONFIG_FILE": str(fonts),
-        }
+        environment = {"HOME": str(home), "PATH": os.environ["PATH"]}
+        if program.is_relative_to(BUILD):
+            root = program.parents[3]
+            fonts = home / "fonts.conf"
+            fonts.write_text(FONTS.format(fonts=root / "usr/share/fonts", cache=home / "fonts"), encoding="utf-8")
+            libraries = root / "usr" / "lib" / f"{os.uname().machine}-linux-gnu"
+            environment["LD_LIBRARY_PATH"] = os.pathsep.join(map(str, (libraries, libraries / "pulseaudio")))
+            environment["FONTCONFIG_FILE"] = str(fonts)
         theirs_in, ours_out = map(_move_descriptor, os.pipe())
         ours_in, theirs_out = map(_move_descriptor, os.pipe())
         # The protocol uses file descriptors 3 and 4, so have a shell redirect the pipes to them.
         command = [
             "bash", "-c", f'exec "$@" 3<&{theirs_in} 4>&{theirs_out}', "browser", str(program), "--headless",
             "--remote-debugging-pipe", "--no-sandbox", "--disable-gpu", "--disable-dev-shm-usage", "--hide-scrollbars=false",
-            "--no-first-run", "--disable-background-networking", f"--user-data-dir={home / 'profile'}", "about:blank",
+            "--no-first-run", "--disable-background-networking", "--disable-component-update", "--disable-sync",
+            "--disable-quic", f"--user-data-dir={home / 'profile'}", "about:blank",
         ]  # fmt: skip
         self._log = (home / "log").open("wb")
         self._process = subprocess.Popen(

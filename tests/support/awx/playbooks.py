@@ -55,6 +55,8 @@ class Playbooks:
             "ANSIBLE_NOCOLOR": "1",
             "ANSIBLE_PIPELINING": "1",
             "LC_ALL": "C.UTF-8",
+            # The modules of awx.awx load the trusted certificates for every request, even without TLS.
+            "SSL_CERT_FILE": os.devnull,
         }
         kept = {name: value for name, value in os.environ.items() if not name.startswith("ANSIBLE_")}
         self._zygote = Zygote({**kept, **self._settings}, directory)

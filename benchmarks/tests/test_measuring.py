@@ -83,7 +83,6 @@ def test_no_two_tables_have_the_same_readers() -> None:
     assert len(set(map(frozenset, readers.values()))) == 105
 
 
-@pytest.mark.skipif(VERSION < 18, reason="GRANT locks the objects that it names only in PostgreSQL 18 and later")
 def test_shape_that_overflows_the_lock_table_is_measured_with_more_locks(monkeypatch: pytest.MonkeyPatch) -> None:
     tiny_lock_table = "max_locks_per_transaction = 10\nmax_connections = 10\n"
     monkeypatch.setattr("benchmarks.cluster._SETTINGS", tiny_lock_table)

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import json
 import os
+import pwd
 from collections.abc import Callable
 from pathlib import Path
 from typing import Any
@@ -140,11 +141,18 @@ def test_special_files_are_refused(make: Callable[[Path], Path | str], tmp_path:
     assert call_with_file(make(tmp_path)).outcome == "manifest_invalid"
 
 
-@pytest.mark.skipif(os.geteuid() == 0, reason="root can read everything")
 def test_unreadable_file(tmp_path: Path) -> None:
     path = _write_file(b"roles: []")(tmp_path)
+    # This also imports the code while it is readable.
+    assert call_with_file(path).outcome == "connection_failed"
     path.chmod(0)
-    assert call_with_file(path).outcome == "manifest_invalid"
+    user = os.geteuid()
+    # Root can read everything.
+    os.seteuid(user or pwd.getpwnam("nobody").pw_uid)
+    try:
+        assert call_with_file(path).outcome == "manifest_invalid"
+    finally:
+        os.seteuid(user)
 
 
 # YAML bombs

@@ -32,8 +32,13 @@ WITH acls (object, acl) AS (
 SELECT object, grantee::regrole::text, privilege_type, is_grantable FROM acls, aclexplode(acl)
 """
 
+APPLICATIONS = (Partman, Cron, PostGis, LedgerSmb, Django)
 
-@pytest.fixture(params=[Partman, Cron, PostGis, LedgerSmb, Django])
+#: Only a superuser can manage objects that a superuser owns.
+ADMINS = [(each, "superuser") for each in APPLICATIONS] + [(each, "createrole") for each in APPLICATIONS if each.owners]
+
+
+@pytest.fixture(params=APPLICATIONS)
 def application(request: pytest.FixtureRequest, db: DebianDatabase) -> Application:
     """Install one application in `db`."""
     installed: Application = request.param()
@@ -75,12 +80,10 @@ def test_export_rebuilds_access_and_survives_maintenance(
     db.changes_nothing(manifest)
 
 
-@pytest.mark.parametrize("admin", ["superuser", "createrole"])
+@pytest.mark.parametrize(("application", "admin"), ADMINS, indirect=["application"])
 def test_short_manifest_survives_maintenance(application: Application, db: DebianDatabase, admin: str) -> None:
     options = {}
     if admin == "createrole":
-        if not application.owners:
-            pytest.skip("only a superuser can manage objects that a superuser owns")
         options = db.create_admin()
         db.sql(f"GRANT {', '.join(application.owners)} TO adm; ALTER DATABASE {db.name} OWNER TO adm")
     db.run_as("intern", application.intern_query)

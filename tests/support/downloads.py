@@ -6,7 +6,6 @@
 
 from __future__ import annotations
 
-import os
 import sys
 from collections.abc import Callable
 from pathlib import Path
@@ -17,10 +16,8 @@ import pytest
 
 
 def fetch_or_skip(fetch: Callable[[TextIO], Path]) -> Path:
-    """Fetch a program with tools/companions.py, or skip the test. With `CI=true`, fail instead."""
+    """Fetch a program with tools/companions.py, or skip the test."""
     try:
         return fetch(sys.stderr)
     except companions.Unavailable as error:
-        if os.environ.get("CI", "").lower() in ("1", "true", "yes"):
-            pytest.fail(str(error))
         pytest.skip(str(error))

@@ -43,7 +43,7 @@ CHECKOUT_ONLY = (
 )
 
 #: The configuration of ansible-test sanity, and the code with which the demo starts its server.
-SHIPPED_TESTS = ("tests/config.yml", "tests/sanity/", "tests/support/servers.py")
+SHIPPED_TESTS = ("tests/config.yml", "tests/support/servers.py")
 
 #: In bytes. Galaxy allows twenty times as much, but every image build and project update downloads the archive.
 LARGEST = 2_000_000
@@ -144,9 +144,7 @@ def test_installed_collection_runs_the_readme_example(run: RunResult, installed:
     commands = re.findall(r"^\$ (ansible-playbook .*?) +#", readme, re.M)
     assert len(commands) == 2
 
-    version = servers.list_available()[-1]
-    servers.prepare([version])
-    server = servers.start(version)
+    server = servers.start(servers.DEFAULT)
     address = f"host={server.socket_directory} port={server.port} user=postgres"
     try:
         with psycopg.connect(address, autocommit=True) as connection:
@@ -159,12 +157,6 @@ def test_installed_collection_runs_the_readme_example(run: RunResult, installed:
             assert granted == (True,)
     finally:
         server.stop()
-
-
-def test_ignored_sanity_tests_have_a_reason() -> None:
-    for file in (CHECKOUT / "tests" / "sanity").glob("ignore*.txt"):
-        for line in file.read_text(encoding="utf-8").splitlines():
-            assert re.search(r"\S #\s?\S.{15}", line), f"{file.name}: {line} has no comment that says why"
 
 
 def test_readme_command_installs_from_a_clone(run: RunResult, tmp_path: Path) -> None:

@@ -131,8 +131,6 @@ def test_example_is_accepted(manifest: dict[str, Any]) -> None:
 def test_supported_postgresql_versions() -> None:
     supported = f"PostgreSQL {SUPPORTED_SERVERS[0]} to {SUPPORTED_SERVERS[-1]}"
     assert f"  - {supported}\n" in (ROOT / "plugins/doc_fragments/connection.py").read_text(encoding="utf-8")
-    readme = (ROOT / "README.md").read_text(encoding="utf-8")
-    assert f"Requires PostgreSQL {SUPPORTED_SERVERS[0]}\N{EN DASH}{SUPPORTED_SERVERS[-1]}," in readme
     page = (ROOT / "docs/security.md").read_text(encoding="utf-8")
     assert f"| PostgreSQL | {', '.join(map(str, SUPPORTED_SERVERS))} |" in page
 

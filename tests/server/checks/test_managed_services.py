@@ -11,6 +11,7 @@ CREATEROLE and CREATEDB that belongs to a provider role, a superuser owned by th
 
 from __future__ import annotations
 
+import re
 from typing import NamedTuple
 
 import pytest
@@ -155,7 +156,8 @@ def test_declared_membership_replaces_createrole_self_grant(db: Database, settin
 def test_schema_privileges_are_queried_by_oid(db: Database) -> None:
     with db.statements() as sent:
         assert not db.reconcile('schemas: [{name: "*_*"}]', check=True).failed
-    assert not [statement for statement in sent if "has_schema_privilege(nspname" in statement.replace(" ", "")]
+    assert any("pg_namespace" in statement for statement in sent)
+    assert not [statement for statement in sent if re.search(r"has_schema_privilege\([^)]*nspname", statement)]
 
 
 def test_missing_privileges_are_reported_before_the_first_statement(db: Database) -> None:

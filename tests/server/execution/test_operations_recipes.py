@@ -127,7 +127,8 @@ def test_pull_request_cannot_bring_its_own_approval(db: Database, project: Proje
     smuggled = {"database": db.name, "digest": "sha256:another plan"}
     project.write("shop.plan", json.dumps({"localhost": {db.name: smuggled}}))
     project.run("pull-request.yml")
-    assert "another plan" not in (project.directory / "shop.plan").read_text(encoding="utf-8")
+    (saved,) = json.loads((project.directory / "shop.plan").read_text(encoding="utf-8"))["localhost"].values()
+    assert saved["digest"] != smuggled["digest"]
 
 
 def test_managed_service(db: Database, project: Project) -> None:

@@ -79,9 +79,10 @@ def test_settings_end_with_the_transaction(db: Database) -> None:
 def test_statements_are_not_prepared(db: Database) -> None:
     db.sql(f"ALTER DATABASE {db.name} SET log_statement = 'all'")
     start = len(db.server.log)
-    db.reconcile("roles: [{name: r}]")
+    assert db.reconcile("roles: [{name: r}]").changed
     log = db.server.log[start:]
-    assert "_pg3_" not in log, "psycopg's own prepared statements would not survive a transaction pooler"
+    # psycopg's own prepared statements would not survive a transaction pooler.
+    assert set(re.findall(r"LOG:  execute (\S+):", log)) == {"<unnamed>"}
 
 
 def test_connection_limit_of_one_is_enough(db: Database) -> None:

@@ -6,6 +6,7 @@
 
 from __future__ import annotations
 
+import json
 import time
 from pathlib import Path
 from typing import Any
@@ -338,6 +339,7 @@ def test_output_contains_no_secret_of_the_file(db: Database, tmp_path: Path) -> 
     file = write_file(tmp_path, format_resources(db))
     for more in ({"check": True}, {}, {"login_db": "nowhere"}):
         stdout, stderr, _code = db.run_module([file], diff=True, verbosity=4, **{**OPTIONS, **more})
+        assert json.loads(stdout)["changed"] is ("login_db" not in more), stdout
         assert "it is not this one" not in stdout + stderr
         assert "correct horse battery" not in stdout + stderr
 

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import copy
 import os
+import re
 import stat
 import tempfile
 from pathlib import Path
@@ -296,10 +297,8 @@ def test_script_contains_no_password(db: Database, output: OutputFiles) -> None:
     assert '-- \\password "app"' in output.plan.read_text()
     assert '-- \\password "old"' in output.plan.read_text()
     assert 'ALTER ROLE "gone" PASSWORD NULL;' in output.plan.read_text()
-    assert "-- - role old keeps its new password" in output.undo.read_text()
-    assert "-- - role gone has no password" in output.undo.read_text()
-    # The role is dropped with its password.
-    assert "password of role app" not in output.undo.read_text()
+    # The undo script drops app, so only the passwords of the other roles are listed as irreversible.
+    assert sorted(re.findall(r"^-- - role (\w+) .*password", output.undo.read_text(), re.M)) == ["gone", "old"]
 
 
 def test_secret_from_the_catalog_is_omitted(db: Database, output: OutputFiles) -> None:

@@ -227,7 +227,7 @@ def test_invalid_plpgsql_setting_does_not_stop_a_password(db: Database, setting:
 def test_missing_password_of_the_admin_login_is_not_reported(db: Database) -> None:
     db.sql("CREATE ROLE adm LOGIN CREATEROLE")
     result = db.reconcile("roles: [{name: adm, createrole: true}]", login_user="adm")
-    assert not [change for change in result.skipped_changes if "PASSWORD" in change["sql"]]
+    assert [change["sql"] for change in result.skipped_changes] == ['ALTER ROLE "adm" NOLOGIN']
 
 
 def test_password_removed_from_the_manifest_is_cleared(db: Database, admin_login: AdminLogin) -> None:

@@ -630,7 +630,7 @@ def test_run_writes_no_file(watch: Watch, tmp_path: Path, manifest: str) -> None
 def test_ansible_does_not_warn_about_missing_no_log(db: Database) -> None:
     """Ansible warns about options whose names suggest a secret unless they set no_log explicitly."""
     result = db.reconcile(declare_password(SECRET), check=True, update_password="always", fingerprint_key=KEY)
-    assert not [text for text in result.warnings if "no_log" in text]
+    assert (result.changed, result.warnings) == (True, []), result
 
 
 # Passwords that are ordinary words
@@ -855,4 +855,5 @@ def test_encrypted_manifest_file_leaves_the_plan_readable(db: Database, tmp_path
 
 def test_result_does_not_repeat_the_login_password(db: Database) -> None:
     result = db.reconcile("roles: [{name: r}]", check=True, login_password="s3cret-value")
+    assert result.changed, result
     assert "s3cret-value" not in str(result)

@@ -20,7 +20,7 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.reconc
 
 @pytest.mark.parametrize("version", [OLDEST_SERVER, *SUPPORTED_SERVERS])
 def test_tested_version_causes_no_warning(version: int) -> None:
-    assert not [text for text in _warn_about_server(World(version).state) if "newer" in text]
+    assert list(_warn_about_server(World(version).state)) == []
 
 
 def test_newer_version_causes_a_warning() -> None:

@@ -258,20 +258,20 @@ def test_many_objects_with_extra_privileges_are_each_listed_once() -> None:
 
 def test_an_object_that_two_changes_name_counts_once_for_all_in_schema() -> None:
     twice = [grant(table("t", "u")), grant(table("t"))]
-    assert "ALL" not in " ".join(written(*twice, version=18, inventory={("TABLES", "s"): 3}))
+    assert written(*twice, version=18, inventory={("TABLES", "s"): 3}) == written(*twice, version=17) != []
 
 
 def test_grant_options_and_set_role_are_excluded_from_all_in_schema() -> None:
     inventory = {("TABLES", "s"): 4}
     others = (grant(table("x", first=200), with_grant_option=True), grant(table("x", first=200), run_as=B))
     for other in others:
-        sql = written(grant(table("t", "u", "v")), other, version=18, inventory=inventory)
-        assert "ALL" not in " ".join(sql)
+        both = (grant(table("t", "u", "v")), other)
+        assert written(*both, version=18, inventory=inventory) == written(*both, version=17) != []
 
 
 def test_all_in_schema_is_never_used_for_columns() -> None:
     (statement,) = written(grant(table("t", "u", columns=["c"])), version=18, inventory={("TABLES", "s"): 2})
-    assert "ALL" not in statement
+    assert statement == 'GRANT SELECT ("c") ON TABLE "s"."t", "s"."u" TO "a"'
 
 
 def test_the_inventory_counts_relations_once_and_no_columns() -> None:

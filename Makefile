@@ -8,18 +8,19 @@ PART ?=
 PG ?=
 K ?=
 TARGETS ?=
+TESTS ?=
 MUTANTS ?=
 FUZZ_EXAMPLES ?= 12000
 BENCH_PART ?=
 export BENCH_PG BENCH_ROUNDS BENCH_SHAPES BENCH_SIZES BENCH_TOOLS
 
-comma = ,
-
-.PHONY: help test test-all lint units sanity playbooks server-tests generate mutants faults load fuzz bench bench-usage docs build \
-	dev servers demo demo-server screenshot update-tools clean
+.PHONY: help test test-rest test-all coverage lint units sanity playbooks server-tests generate mutants faults load fuzz bench bench-usage docs build \
+	dev demo demo-server screenshot update-tools clean
 
 help:
-	@echo "make test          run everything that CI runs, in 25 to 50 minutes on two cores (JOBS=2)"
+	@echo "make test          run the linters, the unit tests and the smoke tests, in about ten minutes (JOBS=2)"
+	@echo "make test-rest     run what CI runs after make test (PART=server-16)"
+	@echo "make coverage      measure the coverage of make test, or of other tests (TESTS=tests/server/output)"
 	@echo "make lint units    run the linters and the unit tests, in about two minutes"
 	@echo "make server-tests  run the tests against PostgreSQL (PG=16,18 K=expression)"
 	@echo "make playbooks     run ansible-test integration (TARGETS='name ...')"
@@ -34,7 +35,7 @@ help:
 	@echo "make update-tools  update tools/locks to the newest releases"
 	@echo "make clean         remove .build"
 	@echo
-	@echo "Before a release:"
+	@echo "On a schedule and before a release:"
 	@echo "make test-all      run all tests, in about three hours on two cores (PART=servers)"
 	@echo "make mutants       inject bugs and check that the tests catch them (MUTANTS='planner/ store/' PG=18)"
 	@echo "make faults        interrupt a run at every statement (PG=16,18)"
@@ -44,10 +45,13 @@ help:
 	@echo "make bench-usage   measure how many unused privileges are found with real clients"
 
 test:
-	@$(SUITE)
+	@TIER=smoke $(SUITE)
 
-test-all:
-	@TEST_ALL=1 $(SUITE) $(if $(PART),--tags $(PART))
+test-rest test-all:
+	@TIER=$(@:test-%=%) $(SUITE) $(if $(PART),--tags $(PART))
+
+coverage:
+	@$(NOX) -s coverage -- $(TESTS)
 
 dev lint sanity docs build:
 	@$(NOX) -s $@
@@ -61,22 +65,19 @@ playbooks:
 generate: dev
 	@$(BIN)/python tools/generate.py
 
-servers: dev
-	@$(BIN)/python tests/support/servers.py prepare $(subst $(comma), ,$(filter-out all,$(PG)))
-
-server-tests: servers
+server-tests: dev
 	@$(BIN)/pytest -q -n auto $(if $(PG),--pg $(PG)) $(if $(K),-k "$(K)") tests/server
 
-mutants: servers
+mutants: dev
 	@$(BIN)/python tools/mutants.py $(if $(PG),--pg $(PG)) $(MUTANTS)
 
-faults: servers
+faults: dev
 	@FAULTS=long $(BIN)/pytest -q --pg $(or $(PG),all) tests/server/resilience/test_faults.py
 
-load: servers
+load: dev
 	@LOAD=long $(BIN)/pytest -q --pg $(or $(PG),all) -k test_twenty_runs_at_once tests/server/resilience/test_load.py
 
-fuzz: servers
+fuzz: dev
 	@FUZZ=long FUZZ_EXAMPLES=$(FUZZ_EXAMPLES) $(BIN)/pytest -q -s --pg $(or $(PG),all) \
 		tests/fuzz tests/server/manifest/test_bad_input.py
 

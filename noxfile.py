@@ -2,9 +2,10 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""The checks behind `make test`, and the virtual environments that they run in.
+"""The checks of each test tier, and the virtual environments that they run in.
 
-`python3 tools/run_nox.py --list` shows the sessions. With TEST_ALL=1, it shows those of `make test-all`.
+TIER is `smoke` for `make test`, `rest` for `make test-rest`, and `all` for `make test-all`. It selects the default
+sessions, which `python3 tools/run_nox.py --list` marks, and the cases that they run.
 
 The sessions `dev`, `demo`, `job` and `core-*` only install an environment into `.build/venvs/`. The checks require and
 share them. nox starts sessions in the order of their definition, so the longest ones come first.
@@ -31,6 +32,7 @@ sys.path[:0] = [str(Path(__file__).parent), str(Path(__file__).parent / "tools")
 
 import bootstrap_pip
 import companions
+import skips
 import toolchain
 import tree
 import website
@@ -49,15 +51,23 @@ nox.options.envdir = os.path.relpath(VENVS, ROOT)
 
 SessionFunction = Callable[[nox.Session], None]
 
-TEST_ALL = bool(os.environ.get("TEST_ALL"))
+TIER = os.environ.get("TIER", "smoke")
 
-#: pytest's option for the fixed selection of versions and cases that `make test` runs.
-SELECTION = () if TEST_ALL else ("--share",)
+#: The tiers that a session can belong to. CI runs `smoke` and `rest`.
+SMOKE = ("smoke", "all")
+REST = ("rest", "all")
+ONLY_ALL = ("all",)
 
-#: The selection options for server tests. Every case on every version would make `make test-all` take too long.
-SERVER_SELECTION = ("--share", "--slow", "--each-version") if TEST_ALL else SELECTION
+#: pytest's option for the cases of the sessions that `make test` does not run.
+SELECTION = ("--tier", "all" if TIER == "all" else "rest")
 
-#: The integration targets of `make test`. `make test-all` runs every target.
+#: These need root, so they have a session of their own.
+SSH_TESTS = "tests/server/execution/test_ssh.py"
+
+#: pytest's options for using several cores. Each process starts its own server.
+IN_PARALLEL = ("--numprocesses", "auto", "--maxprocesses", "4", "--dist", "worksteal")
+
+#: The integration targets of `make test-rest`. `make test-all` runs every target.
 CI_TARGETS = (
     "pg_access_info",
     "pg_role_export",
@@ -74,7 +84,7 @@ CORE_TESTS = (
     "tests/server/passwords/test_secrets.py::test_playbook_shows_and_keeps_no_password",
 )
 
-#: The oldest supported release of psycopg, and the tests that `make test` runs with it.
+#: The oldest supported release of psycopg, and the tests that `make test-rest` runs with it.
 OLDEST_PSYCOPG = "3.1.7"
 PSYCOPG_TESTS = (
     "tests/server/execution/test_driver.py",
@@ -97,14 +107,13 @@ PSYCOPG_TESTS = (
 #: Sanity tests that only `make test-all` runs, because a faster tool covers them or they repeat for each Python.
 SLOW_SANITY_TESTS = ("changelog", "compile", "import", "pylint")
 
-SESSION_TIMEOUT_SECONDS = 7200 if TEST_ALL else 3600
+SESSION_TIMEOUT_SECONDS = 7200 if TIER == "all" else 3600
 
 COLLECTION = f"{NAMESPACE}.{NAME}"
 DEV = VENVS / "dev" / "bin"
 PYTHON = toolchain.require_python()
 UNSUPPORTED_SERVER = servers.VERSIONS[0]
 OLDEST_SERVER = servers.SUPPORTED[0]
-NEWEST_SERVER = servers.list_available()[-1]
 
 CORES = read_core_releases()
 RUNNABLE_CORES = [core for core in CORES if toolchain.find_python(core.python_minors)]
@@ -154,16 +163,17 @@ def abort_session(_signal: int, _frame: object) -> None:
 
 
 def check(
-    name: str, *, requires: tuple[str, ...] = ("dev",), default: bool = True, part: str = "other"
+    name: str, *, requires: tuple[str, ...] = ("dev",), tiers: tuple[str, ...] = REST, part: str = "other"
 ) -> Callable[[SessionFunction], None]:
     """Register a session that runs in the shared environments, with a timeout.
 
     Args:
         name: The name of the session, and of its log, tree and home directory.
         requires: The sessions that install its environments.
-        default: Whether `make test`, or `make test-all` if TEST_ALL is set, includes it.
-        part: The PART value that selects it in `make test-all`. The session's name is also a valid PART value.
+        tiers: The tiers that include it.
+        part: The PART value that selects it within a tier. The session's name is also a valid PART value.
     """
+    default = TIER in tiers
     tags = [part, name] if default else []
 
     def register(function: SessionFunction) -> None:
@@ -183,7 +193,9 @@ def check(
 
 
 def record_skip(session: nox.Session, reason: str) -> None:
-    """Report that the session continues without one of its tests."""
+    """Report that the session continues without some or all of its tests, or fail it if that is not allowed."""
+    if failure := skips.explain_forbidden_skip(reason):
+        session.error(failure)
     session.warn(f"skipped: {reason}")
     RESULTS.mkdir(exist_ok=True)
     (RESULTS / f"{session.name}.skipped").write_text(reason + "\n", encoding="utf-8")
@@ -196,10 +208,6 @@ def run_pytest(session: nox.Session, *arguments: str, bin_directory: Path = DEV)
     report = (f"--junitxml={RESULTS / session.name}.xml", "-o", f"junit_suite_name={os.path.relpath(pytest, ROOT)}")
     options = ("-q", "--continue-on-collection-errors", *report)
     session.run(pytest, *options, *arguments, *session.posargs, terminate_timeout=20)
-
-
-def prepare_servers(session: nox.Session, *versions: int) -> None:
-    session.run(DEV / "python", "tests/support/servers.py", "prepare", *map(str, sorted(set(versions))))
 
 
 def build_variables(home: Path, bin_directory: Path = DEV) -> dict[str, str]:
@@ -273,19 +281,24 @@ for core in RUNNABLE_CORES[:-1]:
 # Checks
 
 
+@check("smoke", tiers=("smoke",))
+def smoke(session: nox.Session) -> None:
+    """Run the main scenario of every feature on one version of PostgreSQL."""
+    run_pytest(session, "tests/server", "--tier", "smoke", *IN_PARALLEL)
+
+
 def define_server_check(version: int) -> None:
     @check(f"server-{version}", part="servers")
     def server(session: nox.Session) -> None:
         """Run the server tests on one version of PostgreSQL."""
-        # Some tests apply an export from one version to another.
-        prepare_servers(session, version, OLDEST_SERVER, NEWEST_SERVER)
         bin_directory = DEV
-        if TEST_ALL and version == OLDEST_SERVER:
+        if TIER == "all" and version == OLDEST_SERVER:
             try:
                 bin_directory = wrap_pytest_with_oldest_psycopg(session)
             except companions.Unavailable as error:
                 record_skip(session, f"psycopg {OLDEST_PSYCOPG}: {error}")
-        run_pytest(session, "tests/server", "--pg", str(version), *SERVER_SELECTION, bin_directory=bin_directory)
+        options = ("--ignore", SSH_TESTS, "--pg", str(version), *SELECTION)
+        run_pytest(session, "tests/server", *options, bin_directory=bin_directory)
 
 
 for version in reversed(servers.SUPPORTED):
@@ -309,35 +322,39 @@ def wrap_pytest_with_oldest_psycopg(session: nox.Session) -> Path:
     return script.parent
 
 
+@check("ssh", part="servers")
+def ssh(session: nox.Session) -> None:
+    """Run the modules on a managed host over SSH."""
+    run_pytest(session, SSH_TESTS, *SELECTION)
+
+
 @check("oldest-psycopg", part="servers")
 def oldest_psycopg(session: nox.Session) -> None:
     """Run the tests that depend most on the driver with the oldest psycopg."""
-    prepare_servers(session, OLDEST_SERVER, NEWEST_SERVER)
     try:
         bin_directory = wrap_pytest_with_oldest_psycopg(session)
     except companions.Unavailable as error:
-        session.skip(f"psycopg {OLDEST_PSYCOPG}: {error}")
+        record_skip(session, f"psycopg {OLDEST_PSYCOPG}: {error}")
+        return
     run_pytest(session, *PSYCOPG_TESTS, "--pg", str(OLDEST_SERVER), bin_directory=bin_directory)
 
 
-@check(f"server-{UNSUPPORTED_SERVER}", default=TEST_ALL, part="servers")
+@check(f"server-{UNSUPPORTED_SERVER}", tiers=ONLY_ALL, part="servers")
 def unsupported_server(session: nox.Session) -> None:
     """Run the version-dependent server tests on the unsupported version of PostgreSQL that a run still accepts."""
-    prepare_servers(session, UNSUPPORTED_SERVER, OLDEST_SERVER, NEWEST_SERVER)
     run_pytest(session, "tests/server", "--pg", str(UNSUPPORTED_SERVER), "-m", "each_version and not slow")
 
 
 @check("awx")
 def awx(session: nox.Session) -> None:
     """Test the AWX role against a simulated controller."""
-    prepare_servers(session, NEWEST_SERVER)
     run_pytest(session, "tests/awx", *SELECTION)
 
 
 @check("playbooks")
 def playbooks(session: nox.Session) -> None:
     """Run ansible-test integration. Arguments after `--` select the targets."""
-    prepare_servers(session, NEWEST_SERVER)
+    session.run(DEV / "python", "tests/support/servers.py", "prepare", str(servers.DEFAULT))
     collection = tree.refresh(session.name)
     companions.link_collections(collection.parents[1], companions.fetch_collections(DEV / "python", sys.stderr))
 
@@ -355,11 +372,11 @@ def playbooks(session: nox.Session) -> None:
         record_skip(session, f"community.general.passwordstore: {error}")
     (collection / tree.INTEGRATION_CONFIG).write_text(json.dumps(config), encoding="utf-8")
 
-    default_targets = () if TEST_ALL else CI_TARGETS
+    default_targets = () if TIER == "all" else CI_TARGETS
     run_ansible_test(session, "integration", "-v", *(session.posargs or default_targets))
 
 
-@check("real-databases", default=TEST_ALL)
+@check("real-databases", tiers=ONLY_ALL)
 def real_databases(session: nox.Session) -> None:
     """Manage the databases of other projects, which come from Debian's packages and Django."""
     run_pytest(session, "tests/real_databases")
@@ -367,22 +384,22 @@ def real_databases(session: nox.Session) -> None:
 
 def compare_with_tool(session: nox.Session, fetch: companions.Fetcher, module: str) -> None:
     """Let another tool apply its own files, and check that the collection then has nothing to change."""
-    prepare_servers(session, 18)
     try:
         program = fetch(sys.stderr)
     except companions.Unavailable as error:
-        session.skip(f"{session.name}: {error}")
+        record_skip(session, f"{session.name}: {error}")
+        return
     search_path = f"{tree.link_checkout()}{os.pathsep}{ROOT / 'tools'}"
     session.run(DEV / "python", "-m", module, program, env={"PYTHONPATH": search_path})
 
 
-@check("pgroles", default=TEST_ALL)
+@check("pgroles", tiers=ONLY_ALL)
 def pgroles(session: nox.Session) -> None:
     """Compare the collection with pgroles."""
     compare_with_tool(session, companions.fetch_pgroles, "tests.support.pgroles_recorded")
 
 
-@check("ldap2pg", default=TEST_ALL)
+@check("ldap2pg", tiers=ONLY_ALL)
 def ldap2pg(session: nox.Session) -> None:
     """Compare the collection with ldap2pg."""
     compare_with_tool(session, companions.fetch_ldap2pg, "tests.support.ldap2pg_recipe")
@@ -391,7 +408,7 @@ def ldap2pg(session: nox.Session) -> None:
 def define_full_sanity_check(core: CoreRelease) -> None:
     environment = name_environment(core)
 
-    @check(f"sanity-{core.series}", requires=(environment,), default=TEST_ALL, part="ansible")
+    @check(f"sanity-{core.series}", requires=(environment,), tiers=ONLY_ALL, part="ansible")
     def full_sanity(session: nox.Session) -> None:
         """Run every sanity test of one release of ansible-core."""
         bin_directory = VENVS / environment / "bin"
@@ -457,7 +474,6 @@ def package(session: nox.Session) -> None:
 @check("runner", requires=("dev", "job"))
 def runner(session: nox.Session) -> None:
     """Run jobs with ansible-runner, as AWX does."""
-    prepare_servers(session, NEWEST_SERVER)
     run_pytest(session, "tests/runner", *SELECTION)
 
 
@@ -508,7 +524,7 @@ def list_linters(collection: Path) -> list[tuple[Path, tuple[str, ...]]]:
     ]
 
 
-@check("lint")
+@check("lint", tiers=SMOKE)
 def lint(session: nox.Session) -> None:
     """Run every linter and type check, even after one has failed."""
     collection = tree.refresh(session.name)
@@ -525,7 +541,7 @@ def lint(session: nox.Session) -> None:
         raise CommandFailed
 
 
-@check("sanity", default=not TEST_ALL)
+@check("sanity", tiers=("rest",))
 def sanity(session: nox.Session) -> None:
     """Run the fast sanity tests of ansible-test, and import the modules with Python 3.9."""
     skip_options = [f"--skip-test={test}" for test in SLOW_SANITY_TESTS]
@@ -536,7 +552,7 @@ def sanity(session: nox.Session) -> None:
         record_skip(session, "importing the modules requires Python 3.9")
 
 
-@check("units")
+@check("units", tiers=SMOKE)
 def units(session: nox.Session) -> None:
     """Run the unit tests."""
     run_pytest(session, "tests/unit")
@@ -554,21 +570,19 @@ def fuzz(session: nox.Session) -> None:
     run_pytest(session, "tests/fuzz", *SELECTION)
 
 
-@check("benchmarks", default=TEST_ALL)
+@check("benchmarks", tiers=ONLY_ALL)
 def benchmarks(session: nox.Session) -> None:
     """Test the benchmark's own code. `make bench` takes the measurements."""
-    prepare_servers(session, OLDEST_SERVER, NEWEST_SERVER)
     run_pytest(session, "benchmarks/tests")
 
 
 def define_core_check(core: CoreRelease) -> None:
     environment = name_environment(core)
-    included = TEST_ALL or core is RUNNABLE_CORES[0]
+    tiers = REST if core is RUNNABLE_CORES[0] else ONLY_ALL
 
-    @check(f"ansible-{core.series}", requires=("dev", environment), default=included, part="ansible")
+    @check(f"ansible-{core.series}", requires=("dev", environment), tiers=tiers, part="ansible")
     def core_tests(session: nox.Session) -> None:
         """Run the tests that depend on ansible-core with one release of it."""
-        prepare_servers(session, NEWEST_SERVER)
         run_pytest(session, *CORE_TESTS, bin_directory=VENVS / environment / "bin")
 
 
@@ -577,7 +591,7 @@ def define_skipped_core_check(core: CoreRelease) -> None:
     def skip_core(session: nox.Session) -> None:
         """Report that this machine has no Python for a release of ansible-core."""
         minors = core.python_minors
-        session.skip(f"ansible-core {core.series} requires Python 3.{minors[0]} to 3.{minors[-1]}")
+        record_skip(session, f"ansible-core {core.series} requires Python 3.{minors[0]} to 3.{minors[-1]}")
 
 
 for core in CORES:
@@ -587,7 +601,24 @@ for core in CORES:
         define_skipped_core_check(core)
 
 
-@check("build", default=False)
+@check("coverage", tiers=())
+def coverage(session: nox.Session) -> None:
+    """Measure the coverage of plugins/. Arguments after `--` go to pytest, and replace the tests of `make test`."""
+    directory = BUILD / "coverage"
+    shutil.rmtree(directory, ignore_errors=True)
+    # Absolute paths, because subprocesses run in other directories.
+    variables = {"COVERAGE_CHECKOUT": str(ROOT), "COVERAGE_FILE": str(directory / "data")}
+    suites = [session.posargs] if session.posargs else [["tests/unit"], ["tests/server", "--tier", "smoke"]]
+    try:
+        for arguments in suites:
+            session.run(DEV / "coverage", "run", "-m", "pytest", "-q", *IN_PARALLEL, *arguments, env=variables)
+    finally:
+        session.run(DEV / "coverage", "combine", "--quiet", env=variables)
+        session.run(DEV / "coverage", "report", env=variables)
+        session.run(DEV / "coverage", "html", "--directory", directory / "html", env=variables)
+
+
+@check("build", tiers=())
 def build(session: nox.Session) -> None:
     """Build the collection's archive in .build/dist."""
     print(build_archive(session, BUILD / "dist"))

@@ -6,7 +6,7 @@
 """Inject the bugs in `mutants.yml` into the code, one at a time, and check that the tests catch each of them.
 
 For each mutant, only the tests that it names run, up to the first failure. They run once without any mutant first. The
-tests use this script's Python, and the servers that `make servers` installs.
+tests use this script's Python.
 """
 
 from __future__ import annotations
@@ -151,7 +151,7 @@ class Sandbox:
 
     Args:
         name: The name of its tree.
-        pg_version: The PostgreSQL version for server tests. By default, they use the same ones as in `make test`.
+        pg_version: The PostgreSQL version for server tests. By default, named tests run as in `make test-all`.
     """
 
     def __init__(self, name: str, pg_version: str | None) -> None:
@@ -204,7 +204,8 @@ class Sandbox:
         # Each attempt is a set of pytest options. If no test supports the requested version, the next one is used.
         attempts: list[list[str]] = [[]]
         if suite == "tests/server":
-            attempts = [["--share", "--slow"]]
+            # A bug may show on only some versions, but the whole suite takes too long on all of them.
+            attempts = [[] if suite in arguments else ["--tier", "all"]]
             if self._pg_version:
                 attempts.insert(0, ["--pg", self._pg_version])
 

@@ -140,7 +140,7 @@ def count_tests(result: SessionResult, junit_report: Path) -> None:
 
 def describe_failed_test(case: ElementTree.Element, problem: ElementTree.Element, pytest: str) -> Failure:
     lines = (problem.text or "").splitlines()
-    error_lines = [line for line in lines if line.startswith("E ")]
+    error_lines = [line for line in lines if line.startswith("E ")] or lines
     module = case.get("classname")
     if module:
         test_id = f"{module.replace('.', '/')}.py::{case.attrib['name']}"
@@ -160,18 +160,16 @@ def read_result(session: dict[str, Any]) -> SessionResult:
         count_tests(result, junit_report)
 
     only_installs = (VENVS / name).is_dir()
-    if session["result"] == "skipped":
-        result.skip_reasons.append(session["reason"])
-    elif session["result"] == "success":
-        if not junit_report.is_file() and not only_installs:
+    if session["result"] == "success":
+        if not (junit_report.is_file() or only_installs or result.skip_reasons):
             result.passed = 1
     elif not result.failures:
         excerpt = read_lines(LOGS / f"{name}.log")[-LOG_EXCERPT_LINES:]
         if session["reason"]:
             excerpt.append(session["reason"])
         rerun = f"python3 tools/run_nox.py -s {name}"
-        if os.environ.get("TEST_ALL"):
-            rerun = f"TEST_ALL=1 {rerun}"
+        if os.environ.get("TIER") == "all":
+            rerun = f"TIER=all {rerun}"
         result.failures.append(Failure(excerpt, rerun))
     return result
 
@@ -199,9 +197,12 @@ def format_summary(results: list[SessionResult]) -> list[str]:
 def main() -> int:
     os.umask(0o022)
     check_tags(sys.argv[1:])
-    for directory in (LOGS, RESULTS):
-        shutil.rmtree(directory, ignore_errors=True)
-        directory.mkdir(parents=True)
+    shutil.rmtree(RESULTS, ignore_errors=True)
+    RESULTS.mkdir(parents=True)
+    # The logs of the other tiers stay.
+    LOGS.mkdir(exist_ok=True)
+    summary_log = LOGS / f"summary-{os.environ.get('TIER', 'smoke')}.log"
+    summary_log.unlink(missing_ok=True)
 
     report = RESULTS / "nox.json"
     status = run_nox(["--parallel", os.environ.get("JOBS") or "auto", "--report", str(report), *sys.argv[1:]])
@@ -211,7 +212,7 @@ def main() -> int:
     sessions = json.loads(report.read_text(encoding="utf-8"))["sessions"]
     results = [read_result(session) for session in sessions]
     summary = "\n".join(format_summary(results))
-    (LOGS / "summary.log").write_text(summary + "\n", encoding="utf-8")
+    summary_log.write_text(summary + "\n", encoding="utf-8")
     print(f"\n{summary}")
     return status
 

@@ -44,9 +44,9 @@ CHANGES = [
 ]  # fmt: skip
 
 
-@pytest.fixture(scope="module", params=sorted({*servers.list_installed()[:1], *servers.list_installed()[-1:]}))
+@pytest.fixture(scope="module", params=[servers.SUPPORTED[0], servers.list_available()[-1]])
 def connection(request: pytest.FixtureRequest) -> Iterator[psycopg.Connection[Any]]:
-    """Connect to the oldest and to the newest installed server, with the end state of the scenario."""
+    """Connect to the oldest and to the newest server, with the end state of the scenario."""
     server = servers.start(request.param)
     try:
         with psycopg.connect(

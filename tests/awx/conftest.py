@@ -38,15 +38,6 @@ def playbooks(collections: Path, tmp_path_factory: pytest.TempPathFactory) -> It
     playbooks.close()
 
 
-@pytest.fixture(scope="session")
-def newest() -> int:
-    """Return the newest installed PostgreSQL version."""
-    ready = servers.list_installed()
-    if not ready:
-        pytest.fail("no PostgreSQL is there: run python tests/support/servers.py prepare 18")
-    return ready[-1]
-
-
 @pytest.fixture(scope="session", autouse=True)
 def _no_server_is_left() -> Iterator[None]:
     yield

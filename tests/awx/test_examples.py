@@ -111,14 +111,14 @@ def test_execution_environment_example_matches_the_repository() -> None:
 
 
 @pytest.mark.slow
-def test_project_is_planned_and_applied(playbooks: Playbooks, newest: int, tmp_path: Path) -> None:
+def test_project_is_planned_and_applied(playbooks: Playbooks, tmp_path: Path) -> None:
     """Run the example project as the job templates would, followed by the multi-database and multi-host examples."""
     values: dict[str, Any] = {
         "awx_job_template_project": {"name": "Access"},
         "awx_job_template_databases": ["shop", "billing"],
     }
     objects = playbooks.objects(values)
-    server = servers.start(newest)
+    server = servers.start(servers.DEFAULT)
     for name in PROJECT:
         (tmp_path / name).parent.mkdir(exist_ok=True)
         text = re.sub(r"db\d\.example\.com", str(server.socket_directory), EXAMPLES[name])

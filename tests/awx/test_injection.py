@@ -49,7 +49,7 @@ class TlsServer:
 
 
 @pytest.fixture(scope="module")
-def tls(newest: int) -> Iterator[TlsServer]:
+def tls() -> Iterator[TlsServer]:
     directory = Path(os.path.realpath("/tmp")) / f"pgar-{os.getpid()}-awx"
     directory.mkdir(mode=0o755)
     try:
@@ -61,7 +61,7 @@ def tls(newest: int) -> Iterator[TlsServer]:
         (directory / "server.key").chmod(0o600)
         servers.hand_over(directory / "server.key", directory / "server.crt")
         settings = f"ssl = on\nssl_cert_file = '{directory}/server.crt'\nssl_key_file = '{directory}/server.key'\n"
-        server = servers.start(newest, settings)
+        server = servers.start(servers.DEFAULT, settings)
         with psycopg.connect(
             host=server.socket_directory, port=server.port, user="postgres", dbname="postgres", autocommit=True
         ) as connection:
@@ -156,7 +156,7 @@ def test_certificate_bundle_is_read_unchanged(credential_type: dict[str, Any], t
     assert not second.failed and not second.changed, second
 
 
-def test_login_by_certificate(credential_type: dict[str, Any], newest: int, tls: TlsServer, tmp_path: Path) -> None:
+def test_login_by_certificate(credential_type: dict[str, Any], tls: TlsServer, tmp_path: Path) -> None:
     """The certificate and private key are injected as files that only the job can read."""
     text, key = certificate(tmp_path, "/CN=access_admin")
     directory = tls.standard_port.parent
@@ -164,7 +164,7 @@ def test_login_by_certificate(credential_type: dict[str, Any], newest: int, tls:
     (directory / "hba.conf").write_text("local all all trust\nhostssl all access_admin 127.0.0.1/32 cert\n")
     servers.hand_over(directory / "clients.crt", directory / "hba.conf")
     server = servers.start(
-        newest,
+        servers.DEFAULT,
         f"ssl = on\nssl_cert_file = '{directory}/server.crt'\nssl_key_file = '{directory}/server.key'\n"
         f"ssl_ca_file = '{directory}/clients.crt'\nhba_file = '{directory}/hba.conf'\n",
     )
@@ -244,8 +244,8 @@ def test_server_certificate_is_verified(
         assert environment["PGSSLROOTCERT"] == "system"
 
 
-def test_default_mode_requires_tls(credential_type: dict[str, Any], newest: int, tmp_path: Path) -> None:
-    server = servers.start(newest)
+def test_default_mode_requires_tls(credential_type: dict[str, Any], tmp_path: Path) -> None:
+    server = servers.start(servers.DEFAULT)
     inputs = {"host": "127.0.0.1", "port": str(server.port), "username": "postgres", "password": servers.PASSWORD}
     try:
         environment = injection.inject(credential_type, {**inputs, "sslmode": ""}, tmp_path)

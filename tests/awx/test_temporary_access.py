@@ -42,8 +42,8 @@ JOB = {
 
 
 @pytest.fixture(scope="module")
-def server(newest: int) -> Iterator[servers.Server]:
-    server = servers.start(newest)
+def server() -> Iterator[servers.Server]:
+    server = servers.start(servers.DEFAULT)
     with psycopg.connect(**_address(server), autocommit=True) as connection:
         for role in ("shop_editor", "oncall", "alice LOGIN", "mallory LOGIN"):
             connection.execute(f"CREATE ROLE {role}")  # type: ignore[arg-type]

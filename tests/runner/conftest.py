@@ -115,10 +115,7 @@ def controller(programs: Path, collections: Path, project: Path) -> Controller:
 
 @pytest.fixture(scope="session")
 def cluster() -> Iterator[Cluster]:
-    ready = servers.list_installed()
-    if not ready:
-        pytest.fail("PostgreSQL is not installed: run python tests/support/servers.py prepare 18")
-    with start_another_server(ready[-1], "log_statement = all\n") as cluster:
+    with start_another_server(servers.DEFAULT, "log_statement = all\n") as cluster:
         yield cluster
 
 

@@ -4,14 +4,9 @@
 
 """Choose the PostgreSQL versions for each test, and provide fixtures.
 
-A test that uses ``db`` runs on the newest version it supports. Select others with ``--pg 15,18`` or with a test name
-that contains a version. With ``--share``, as in ``make test``, each test runs on one supported version, which depends
-only on its ID. Tests marked ``each_version`` run on all of them, and ``--pg`` narrows the selection.
-With ``--each-version``, as in ``make test-all``, so do all tests that are not marked ``slow``.
-``@pytest.mark.versions(min=15, max=16)`` limits a test to some versions.
-
-If the newest version cannot be installed on this machine, its tests move to the newest one that can. Those that need
-it, or run on each version, are reported as skipped.
+A test that uses ``db`` runs on ``servers.DEFAULT``, or else on the newest version that it supports. Select others with
+``--pg 15,18`` or with a test name that contains a version. ``@pytest.mark.versions(min=15, max=16)`` limits a test to
+some versions. With ``--tier``, the versions depend only on the test's marks and ID, and ``--pg`` narrows them.
 """
 
 from __future__ import annotations
@@ -31,9 +26,6 @@ from tests.support.harness import Cluster, Database, Runner, start_another_serve
 from tests.support.other_databases import Others, Session
 from tests.support.output_files import OutputFiles
 from tests.support.selection import derive_number
-
-_AVAILABLE_VERSIONS = servers.list_available()
-_NEWEST_AVAILABLE = _AVAILABLE_VERSIONS[-1]
 
 _clusters: dict[int, Cluster] = {}
 
@@ -69,42 +61,32 @@ def _choose_versions(metafunc: pytest.Metafunc) -> list[int]:
     """Return the versions that a test runs on."""
     test = metafunc.definition
     requested = _requested(metafunc.config)
-    if metafunc.config.getoption("--share"):
-        return [version for version in _assign_versions(test) if version in requested or not requested]
+    if tier := metafunc.config.getoption("--tier"):
+        return [version for version in _assign_versions(test, tier) if version in requested or not requested]
     if requested:
         return _list_fitting(requested, test)
-    if _fits(_NEWEST_AVAILABLE, test.iter_markers()):
-        return [_NEWEST_AVAILABLE]
-    return _list_fitting(servers.SUPPORTED, test)[-1:]
+    return _list_fitting([servers.DEFAULT], test) or _list_fitting(servers.SUPPORTED, test)[-1:]
 
 
 def _list_fitting(versions: Iterable[int], test: pytest.Item) -> list[int]:
     return [version for version in versions if _fits(version, test.iter_markers())]
 
 
-def _runs_on_each_version(test: pytest.Item) -> bool:
-    if test.get_closest_marker("each_version"):
-        return True
-    return test.config.getoption("--each-version") and not test.get_closest_marker("slow")
-
-
-def _assign_versions(test: pytest.Item) -> list[int]:
-    """Return the versions that a test runs on with ``--share``."""
+def _assign_versions(test: pytest.Item, tier: str) -> list[int]:
+    """Return the versions that a test runs on in a tier. `smoke` and `rest` have none in common."""
     fitting = _list_fitting(servers.SUPPORTED, test)
-    if not fitting or _runs_on_each_version(test):
-        return fitting
-    assigned = fitting[derive_number(test.nodeid) % len(fitting)]
-    if assigned not in _AVAILABLE_VERSIONS and _NEWEST_AVAILABLE in fitting:
-        # Keep the assigned version so that the cases that need it are reported as skipped.
-        return [_NEWEST_AVAILABLE, assigned]
-    return [assigned]
+    marks = {mark.name for mark in test.iter_markers()}
+    in_smoke = [servers.DEFAULT] if "smoke" in marks and servers.DEFAULT in fitting else []
+    if tier == "smoke":
+        return in_smoke
 
-
-def _has_moved(item: pytest.Item, version: int) -> bool:
-    """Return whether ``make test`` runs this case on another version because its own is unavailable."""
-    if version in _AVAILABLE_VERSIONS or not item.config.getoption("--share"):
-        return False
-    return not _runs_on_each_version(item) and _fits(_NEWEST_AVAILABLE, item.iter_markers())
+    if "each_version" in marks or not fitting or (tier == "all" and "slow" not in marks):
+        versions = fitting
+    else:
+        versions = in_smoke or [fitting[derive_number(test.nodeid) % len(fitting)]]
+    if tier == "rest":
+        return [version for version in versions if version not in in_smoke]
+    return versions
 
 
 def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:
@@ -115,19 +97,19 @@ def pytest_generate_tests(metafunc: pytest.Metafunc) -> None:
 
 
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
-    """Deselect tests that support none of these versions, and tests without a server if another version's job runs
-    them.
-    """
-    asked = _requested(config)
-    elsewhere = config.getoption("--share") and asked and servers.SUPPORTED[-1] not in asked
+    """Deselect the tests that have no version to run on. In a tier, a test without a server runs with the default one."""
+    tier = config.getoption("--tier")
+    requested = _requested(config)
 
     def runs(item: pytest.Item) -> bool:
         parameters = getattr(getattr(item, "callspec", None), "params", {})
-        if "server" not in parameters:
-            return not elsewhere
-        version = parameters["server"]
-        # For a test without versions, pytest passes a placeholder.
-        return isinstance(version, int) and _fits(version, item.iter_markers()) and not _has_moved(item, version)
+        if "server" in parameters:
+            # For a test without versions, pytest passes a placeholder.
+            return isinstance(parameters["server"], int) and _fits(parameters["server"], item.iter_markers())
+        if tier is None or not item.path.is_relative_to(Path(__file__).parent):
+            return True
+        own_tier = "smoke" if item.get_closest_marker("smoke") else "rest"
+        return tier in (own_tier, "all") and (servers.DEFAULT in requested or not requested)
 
     dropped = [item for item in items if not runs(item)]
     if dropped:

@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Select one fixed case of each ``slow`` test for CI, and seed Hypothesis from the test ID."""
+"""Select the cases of a tier, and seed Hypothesis from the test ID. tests/server/conftest.py selects the versions."""
 
 from __future__ import annotations
 
@@ -22,18 +22,18 @@ def derive_number(test_id: str) -> int:
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
-    parser.addoption("--share", action="store_true", help="run the fixed selection of versions and cases of make test")
-    parser.addoption("--slow", action="store_true", help="with --share, run every case of the slow tests")
     parser.addoption(
-        "--each-version", action="store_true", help="with --share, run the tests that are not slow on every version"
+        "--tier",
+        choices=("smoke", "rest", "all"),
+        help="select the tests of make test, make test-rest or make test-all",
     )
 
 
 # Runs last, so that it never picks a case that the PostgreSQL version rules out.
 @pytest.hookimpl(trylast=True)
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
-    """With ``--share``, keep one case of each slow test function on each of its PostgreSQL versions."""
-    if not config.getoption("--share") or config.getoption("--slow"):
+    """Except in the tier ``all``, keep one case of each slow test function on each of its PostgreSQL versions."""
+    if config.getoption("--tier") in (None, "all"):
         return
 
     cases_by_test: dict[tuple[str, int | None], list[pytest.Item]] = defaultdict(list)

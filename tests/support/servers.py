@@ -6,7 +6,7 @@
 """Install PostgreSQL servers from conda-forge for the tests and the demo, and start and stop them quickly.
 
 ``python tests/support/servers.py prepare [18 19]`` installs servers. ``python tests/support/servers.py run 18`` runs one
-until Ctrl-C and prints how to connect. Tests call ``start(version)``.
+until Ctrl-C and prints how to connect. Tests call ``start(version)``, which installs a missing server.
 
 Servers are installed to ``.build/postgresql`` or ``PG_SERVERS_DIR``.
 """
@@ -40,6 +40,9 @@ _known = runpy.run_path(str(_ROOT / "plugins/module_utils/_engine/common/version
 #: The supported major versions, and all versions that the collection works with.
 SUPPORTED: tuple[int, ...] = tuple(_known["SUPPORTED_SERVERS"])
 VERSIONS: tuple[int, ...] = (_known["OLDEST_SERVER"], *SUPPORTED)
+
+#: The version for tests that need no particular one: the newest that can be installed without npm.
+DEFAULT = 18
 
 #: The release of each version.
 LOCK = _ROOT / "tools" / "locks" / "postgresql.txt"
@@ -191,11 +194,6 @@ def find_binaries(version: int) -> Path | None:
     return home / "bin" if (home / "template").exists() else None
 
 
-def list_installed() -> list[int]:
-    """Return the installed major versions."""
-    return [version for version in VERSIONS if find_binaries(version)]
-
-
 def explain_unavailable(version: int) -> str | None:
     """Return why this machine cannot run a major version, or None if it is installed or can be installed."""
     if find_binaries(version) or not _comes_from_npm(_choose_release(version)):
@@ -216,8 +214,8 @@ def _comes_from_npm(release: str) -> bool:
 
 def install_psql() -> Path:
     """Install the newest psql from conda-forge, which works with every server, and return its path."""
-    prepare([18])
-    return _get_home(18) / "bin" / "psql"
+    prepare([DEFAULT])
+    return _get_home(DEFAULT) / "bin" / "psql"
 
 
 def find_openssl() -> str:
@@ -441,6 +439,7 @@ def upgrade(old: Server, version: int) -> Server:
     directory = Path(tempfile.mkdtemp(prefix=f"pgar-{os.getpid()}-", dir=_choose_scratch()))
     hand_over(directory)
     directory.chmod(0o755)
+    prepare([version])
     programs = _get_home(version) / "bin"
     initdb = [str(programs / "initdb"), "-N", "-D", "data", "-U", "postgres", "-E", "UTF8", "--locale=C"]
     if old.version < 18 <= version:
@@ -459,10 +458,8 @@ def upgrade(old: Server, version: int) -> Server:
 def _launch(
     version: int, settings: str, hba: str, signals: tuple[str, ...] = (), scratch: Path | None = None
 ) -> Server:
-    programs = find_binaries(version)
-    if programs is None:
-        raise ServerError(f"PostgreSQL {version} is not there: run python tests/support/servers.py prepare {version}")
-    return launch_programs(programs, version, settings, hba, signals, scratch)
+    prepare([version])
+    return launch_programs(_get_home(version) / "bin", version, settings, hba, signals, scratch)
 
 
 def launch_programs(

@@ -2,13 +2,19 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Check that tests do not affect each other, and that a snapshot contains everything that a run can change."""
+"""Check the harness itself: the isolation of tests, its snapshots, the tiers and the rule for skipped tests."""
 
 from __future__ import annotations
+
+import os
+import subprocess
+import sys
+from pathlib import Path
 
 import pytest
 
 from tests.support.harness import Cluster, Database, Runner
+from tests.support.paths import CHECKOUT
 
 
 def test_harness_removes_everything_after_a_test(server: Cluster, runner: Runner) -> None:
@@ -70,3 +76,47 @@ def test_statements_of_other_sessions_are_recorded(db: Database) -> None:
         other.execute("SELECT %s::int", [2])
         other.close()
     assert sent == ["SELECT 1", "SELECT $1::int"]
+
+
+def run_pytest(*arguments: str, **variables: str) -> subprocess.CompletedProcess[str]:
+    command = [sys.executable, "-m", "pytest", "-q", *arguments]
+    environment = {**os.environ, "PG": "", **variables}
+    return subprocess.run(command, cwd=CHECKOUT, env=environment, check=False, capture_output=True, text=True)
+
+
+@pytest.mark.parametrize(
+    "source",
+    [
+        "def test_it(): pytest.skip('no sshd')",
+        "@pytest.mark.skipif(True, reason='no sshd')\ndef test_it(): pass",
+        "pytest.importorskip('missing', reason='no sshd')",
+    ],
+    ids=["call", "mark", "import"],
+)
+def test_skip_fails_only_in_ci(tmp_path: Path, source: str) -> None:
+    (tmp_path / "test_skipping.py").write_text(f"import pytest\n{source}\n", encoding="utf-8")
+    (tmp_path / "test_passing.py").write_text("def test_it(): pass\n", encoding="utf-8")
+    arguments = ("-c", "pyproject.toml", "-p", "tests.conftest", str(tmp_path))
+    assert run_pytest(*arguments, CI="").returncode == 0
+    in_ci = run_pytest(*arguments, CI="true")
+    assert in_ci.returncode != 0
+    assert "no sshd" in in_ci.stdout
+
+
+def test_ci_runs_every_server_test_and_repeats_none() -> None:
+    def collect(*arguments: str) -> set[str]:
+        process = run_pytest("--collect-only", "tests/server", *arguments)
+        assert process.returncode == 0, process.stdout
+        return {line for line in process.stdout.splitlines() if "::" in line}
+
+    def name_functions(cases: set[str]) -> set[str]:
+        return {case.partition("[")[0] for case in cases}
+
+    smoke = collect("--tier", "smoke")
+    rest = collect("--tier", "rest")
+    assert smoke & rest == set()
+    assert name_functions(smoke | rest) == name_functions(collect("--tier", "all", "-m", "not slow(ci=False)"))
+    # This also catches a mark on a test that does not support the default version.
+    assert name_functions(smoke) == name_functions(collect("--tier", "all", "-m", "smoke"))
+    topics = {path.parent.name for path in (CHECKOUT / "tests/server").glob("*/test_*.py")}
+    assert {case.split("/")[2] for case in smoke} == topics

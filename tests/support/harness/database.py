@@ -16,14 +16,14 @@ import yaml
 from tests.support import side_effects
 from tests.support.harness.results import Result
 from tests.support.harness.tasks import Manifest, TaskDatabase
-from tests.support.servers import VERSIONS, list_available
+from tests.support.servers import DEFAULT, VERSIONS
 
 #: Versions on which `converge` also repeats check mode. The apply is repeated on all of them.
-CHECKED_AGAIN = frozenset({VERSIONS[0], list_available()[-1]})
+CHECKED_AGAIN = frozenset({VERSIONS[0], DEFAULT})
 
 
 #: For input that is rejected before connecting, the PostgreSQL version is irrelevant, so test only one.
-UNCONNECTED = pytest.mark.versions(min=list_available()[-1])
+UNCONNECTED = pytest.mark.versions(min=DEFAULT, max=DEFAULT)
 
 
 def list_export_warnings(result: Result) -> list[str]:

@@ -612,6 +612,11 @@ planner/sql/memberships.py:
     tests: tests/unit/plugins/module_utils/_engine/planner/diff/test_memberships.py::test_memberships_that_depend_on_an_early_removal_are_revoked_before_it
 
 planner/sql/digest.py:
+  - fault: Removing a password needs no approval
+    in: needs_approval
+    replace: ' or change.clear'
+    with: ''
+    tests: tests/server/output/test_reported_changes.py::test_plan_and_approval
   - fault: An approved plan is applied with different options than it was created with
     in: compute_digest
     replace: ', options.adopt_schema_owners]'
@@ -1169,6 +1174,11 @@ reconcile/inspect/objects.py:
     tests: tests/server/resilience/test_unattended.py::test_run_on_an_unexpected_cluster_is_refused
 
 plugin_utils/_controller/plans.py:
+  - fault: Hosts that are checked in parallel overwrite each other's plans
+    in: _edit
+    replace: 'fcntl.flock(file, fcntl.LOCK_EX)'
+    with: 'pass'
+    tests: tests/unit/plugins/plugin_utils/_controller/test_plans.py::test_parallel_hosts_keep_their_plans
   - fault: The plan of a dropped database stays approved
     in: remove_plans_of_missing_databases
     replace: not _may_be_for(plan, server)
@@ -1304,6 +1314,11 @@ planner/diff/privileges/binding.py:
     tests: tests/server/privileges/test_if_exists.py::test_pending_column_does_not_cost_the_existing_ones
 
 expiry/planning.py:
+  - fault: A grant outlives its expired role
+    in: _limit_to_role
+    replace: min(until, role.until)
+    with: until
+    tests: tests/server/expiry/test_expiry.py::test_grant_expires_with_its_role
   - fault: A skipped entry makes expiring USAGE permanent
     in: _index_schema_entries
     replace: entry not in rules.unbound
@@ -1335,3 +1350,34 @@ plugin_utils/_controller/reconcile.py:
     replace: directory.discard_provisional(output.scripts)
     with: pass
     tests: tests/server/output/test_undo_before_commit.py::test_refused_plan_leaves_no_script
+
+summary/events.py:
+  - fault: The summary omits the policies that a retirement drops
+    in: _describe_drop_owned
+    replace: 'if change.policies'
+    with: 'if False'
+    tests: tests/server/output/test_reported_changes.py::test_plan_and_approval
+  - fault: The summary swaps the previous and the new owner of a schema
+    in: _list_schemas
+    replace: 'from {quote_role(old)} to {quote_role(new)}'
+    with: 'from {quote_role(new)} to {quote_role(old)}'
+    tests: tests/server/output/test_reported_changes.py::test_plan_and_approval
+
+summary/output.py:
+  - fault: A name can erase lines of the plan on a terminal
+    in: render
+    replace: 'escape_invisible(" ".join(parts))'
+    with: '" ".join(parts)'
+    tests: tests/server/output/test_summary_attacks.py::test_summary_has_no_control_characters
+  - fault: A truncated summary omits a grant to PUBLIC
+    in: rank_importance
+    replace: 'elif PUBLIC in line.roles'
+    with: 'elif False'
+    tests: tests/server/output/test_summary_attacks.py::test_truncated_summary_keeps_a_grant_to_public
+
+planner/diff/expiries.py:
+  - fault: An expired role still gets privileges on future objects
+    in: resolve_expiries
+    replace: ' if entry.role not in all_expired_roles'
+    with: ''
+    tests: tests/server/expiry/test_expiry.py::test_expired_role_gets_no_default_privileges

@@ -351,3 +351,21 @@ def test_temporary_access_expires_after_its_grantor_is_reinstated(db: Database) 
     pass_expiries(db)
     db.converge({}, state_owner="adm", **EXPIRED_ONLY)
     assert not has(db, "membership")
+
+
+def test_expired_role_gets_no_default_privileges(db: Database, admin: dict[str, Any]) -> None:
+    grants = [{"role": name, "privileges": "SELECT", "on_type": "table"} for name in ("ann", "ben")]
+    manifest = {
+        "roles": [{"name": "ann", "login": True, "until": PAST}],
+        "default_privileges": [{"owner": "owner", "schema": "s", "grant": grants}],
+    }
+    db.converge(manifest, approve=True, **admin)
+    assert db.defaults() == {("owner", "s", "r"): {"ben=r/owner"}}
+
+
+def test_grant_expires_with_its_role(db: Database, admin: dict[str, Any]) -> None:
+    db.converge({"roles": [{"name": "team", "until": SOON}], "grants": [select_entry("team", "t", LATER)]}, **admin)
+    assert db.value("SELECT has_table_privilege('team', 's.t', 'SELECT')")
+    pass_expiries(db, SOON)
+    assert db.reconcile(**EXPIRED_ONLY, **admin).changed
+    assert not db.value("SELECT has_table_privilege('team', 's.t', 'SELECT')")

@@ -153,8 +153,9 @@ def test_name_cannot_forge_an_expiry(db: Database) -> None:
     db.sql("CREATE ROLE mallory LOGIN; CREATE ROLE team")
     members = ["mallory", {"name": "bob, mallory", "until": "2099-01-01 00:00+00"}]
     manifest = {"roles": [{"name": "bob, mallory"}], "memberships": [{"role": "team", "members": members}]}
-    text = show(db.reconcile(manifest, check=True))
-    assert "for bob, mallory at" not in text, text
+    (expiry,) = [change for change in db.reconcile(manifest, check=True).state_changes if change["roles"]]
+    assert expiry["roles"] == ["bob, mallory"]
+    assert '"bob, mallory"' in expiry["text"]
 
 
 def test_secret_with_a_line_break_does_not_mask_the_console(db: Database, tmp_path: Path) -> None:
@@ -256,3 +257,28 @@ def test_result_with_many_guard_findings_stays_small(db: Database) -> None:
     db.sql("CREATE SCHEMA s; GRANT USAGE ON SCHEMA s TO PUBLIC", ";".join(each.format(n) for n in range(count)))
     result = db.reconcile({"schemas": [{"name": "s"}]}, check=True)
     assert len(result.warnings) < count and not result.get("truncated")
+
+
+def test_truncated_summary_keeps_a_grant_to_public(db: Database) -> None:
+    db.sql("CREATE SCHEMA s; GRANT USAGE ON SCHEMA s TO PUBLIC; CREATE TABLE s.t ()")
+    db.sql(*(f"CREATE TABLE s.t{n} (); CREATE ROLE a{n}; GRANT SELECT ON s.t{n} TO a{n}" for n in range(20)))
+    manifest = {
+        "roles": [{"name": f"a{n}"} for n in range(20)],
+        "schemas": [{"name": "s"}],
+        "grants": [grant("PUBLIC", "DELETE", "s", "t")],
+    }
+    result = db.reconcile(manifest, check=True, patch=partial(patches.limit_summary_length, 300))
+    (to_public,) = [
+        item for item in result.access_changes if item["privileges"] == ["DELETE"] and "PUBLIC" in item["roles"]
+    ]
+    printed = [item for item in result.access_changes if item["text"] in "\n".join(result.summary)]
+    assert to_public in printed
+    assert len(printed) < 20
+
+
+def test_summary_has_no_control_characters(db: Database) -> None:
+    db.sql('CREATE ROLE old; CREATE TABLE "wiped\x1b[2K\n" (); ALTER TABLE "wiped\x1b[2K\n" OWNER TO old')
+    result = db.reconcile({"retirements": [{"role": "old", "drop_owned": True}]}, check=True)
+    lines = [*result.summary, *(item["text"] for item in result.access_changes)]
+    assert any("wiped" in line for line in result.summary)
+    assert all(line.isprintable() for line in lines), lines

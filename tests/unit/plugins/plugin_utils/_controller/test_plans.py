@@ -6,6 +6,7 @@
 
 from __future__ import annotations
 
+import multiprocessing
 from pathlib import Path
 from typing import Any
 
@@ -82,3 +83,21 @@ def test_names_that_awx_converted_to_numbers_are_found() -> None:
 def test_anything_else_is_refused(saved: Any) -> None:
     with pytest.raises(ValueError, match="it has no plans"):
         find_plan(saved, "db1")
+
+
+def test_parallel_hosts_keep_their_plans(tmp_path: Path) -> None:
+    path = tmp_path / "shop.plan"
+    hosts = ("db1", "db2", "db3", "db4")
+
+    def save(host: str) -> None:
+        run = RunCounter(str(tmp_path / host))
+        for number in range(60):
+            save_plans(str(path), host, make_plan(str(number), f"database{number}"), run)
+
+    # Ansible forks a worker for each host.
+    workers = [multiprocessing.get_context("fork").Process(target=save, args=[host]) for host in hosts]
+    for worker in workers:
+        worker.start()
+    for worker in workers:
+        worker.join()
+    assert [len(list_digests(path, host)) for host in hosts] == [60] * 4

@@ -6,33 +6,47 @@ name: CI
 "on":
   push:
     branches: [main]
-    tags: ["*"]
   pull_request:
-  # A run that a maintainer starts manually uses `make test-all`.
-  workflow_dispatch:
+  workflow_call:
 permissions:
   contents: read
 jobs:
-  checks:
-    name: Checks
-    runs-on: ubuntu-24.04
-    timeout-minutes: 350
-    steps:
-      - uses: actions/checkout@v4
-        with:
-          persist-credentials: false
-      # The oldest ansible-core needs Python 3.12 or earlier, and the newest needs 3.13 or later.
-      - uses: actions/setup-python@v5
-        with:
-          python-version: |
-            3.12
-            3.13
-      - name: Run all checks
-        run: ${{ github.event_name == 'workflow_dispatch' && 'make test-all' || '.ci/run' }}
-      - name: Upload the session logs
-        if: always()
-        uses: actions/upload-artifact@v4
-        with:
-          name: logs
-          path: .build/logs
-          include-hidden-files: true
+  # The README's two commands, as an ordinary user.
+  readme:
+    uses: ./.github/workflows/run-on-ubuntu.yml
+    with:
+      make: demo test
+
+  ansible-core:
+    strategy:
+      fail-fast: false
+      matrix:
+        version: ["2.16", "2.17", "2.18", "2.19", "2.20", "2.21", "2.22"]
+        # The tests of the controller's code, and every sanity test.
+        session: [ansible, sanity]
+    uses: ./.github/workflows/run-on-ubuntu.yml
+    with:
+      make: test-all PART=${{ matrix.session }}-${{ matrix.version }}
+
+  postgresql:
+    strategy:
+      fail-fast: false
+      matrix:
+        version: [15, 16, 17, 18, 19]
+    uses: ./.github/workflows/run-on-debian.yml
+    with:
+      make: test-rest PART=server-${{ matrix.version }}
+
+  other:
+    strategy:
+      fail-fast: false
+      matrix:
+        make:
+          - test-rest PART='ssh oldest-psycopg'
+          - test-rest PART='awx runner'
+          - test-rest PART='package docs browser fuzz'
+          - test-rest PART=playbooks
+          - playbooks TARGETS='secret_output password_lookups'
+    uses: ./.github/workflows/run-on-debian.yml
+    with:
+      make: ${{ matrix.make }}

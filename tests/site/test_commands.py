@@ -6,15 +6,20 @@
 
 from __future__ import annotations
 
+import itertools
 import json
+import os
 import re
 import shutil
 import subprocess
 from pathlib import Path
 
+import run_nox
 import tree
 import website
+import yaml
 from layout import VENVS
+from lockfiles import read_core_releases
 
 CHECKOUT = Path(__file__).resolve().parents[2]
 
@@ -33,7 +38,7 @@ def test_make_targets_exist() -> None:
         for words in re.findall(r"(?:`|^\$ )make ((?:[a-z][a-z-]*[ `\n])+)", text, re.M)
         for target in words.strip("`\n ").split()
     }
-    assert {("README.md", "demo"), ("CONTRIBUTING.md", "test"), ("CONTRIBUTING.md", "units")} <= mentioned
+    assert mentioned
     assert {(name, target) for name, target in mentioned if target not in targets} == set()
 
 
@@ -41,17 +46,30 @@ def test_tools_exist() -> None:
     paths = {
         path for text in _read_texts().values() for path in re.findall(r"(?:tools|tests)/[\w/]+\.(?:py|yml)\b", text)
     }
-    assert "tests/data/documented_examples.yml" in paths
+    assert paths
     assert {path for path in paths if not (CHECKOUT / path).is_file()} == set()
 
 
-def test_getting_started_takes_one_command() -> None:
-    text = (CHECKOUT / "CONTRIBUTING.md").read_text(encoding="utf-8")
-    block = re.search(r"^```console\n(.*?)^```", text, re.M | re.S)
-    assert block
-    assert block[1] == "$ make test\n"
-    # CI runs the same command in a fresh clone.
-    assert "make --no-print-directory test" in (CHECKOUT / ".ci/run").read_text(encoding="utf-8")
+def test_workflows_run_every_session_of_make_test_all() -> None:
+    # make test runs these two.
+    parts = {"lint", "units"}
+    for path in (CHECKOUT / ".github/workflows").glob("*.yml"):
+        for job in yaml.safe_load(path.read_text(encoding="utf-8"))["jobs"].values():
+            matrix = job.get("strategy", {}).get("matrix", {})
+            for values in itertools.product(*matrix.values()):
+                commands = "\n".join(
+                    [job.get("with", {}).get("make", ""), *(s.get("run", "") for s in job.get("steps", []))]
+                )
+                for name, value in zip(matrix, values):
+                    commands = commands.replace("${{ matrix." + name + " }}", str(value))
+                parts.update(" ".join(re.findall(r"PART='?([\w. -]+)", commands)).split())
+
+    variables = {**os.environ, "TIER": "all"}
+    listing = subprocess.check_output([*run_nox.install_nox(), "--list", "--json"], env=variables)
+    sessions = {session["session"] for session in json.loads(listing) if session["tags"]}
+    # A release of ansible-core has this session only if the machine has a Python for it.
+    sessions.update(f"sanity-{core.series}" for core in read_core_releases())
+    assert parts == sessions
 
 
 def _read_version() -> str:

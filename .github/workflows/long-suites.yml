@@ -1,0 +1,48 @@
+---
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+name: Long suites
+"on":
+  schedule:
+    - cron: 17 2 * * 6
+  workflow_dispatch:
+permissions:
+  contents: read
+jobs:
+  postgresql:
+    strategy:
+      fail-fast: false
+      matrix:
+        version: [14, 15, 16, 17, 18, 19]
+    uses: ./.github/workflows/run-on-debian.yml
+    with:
+      make: test-all PART=server-${{ matrix.version }}
+      timeout-minutes: 150
+
+  other:
+    strategy:
+      fail-fast: false
+      matrix:
+        make:
+          - test-all PART='ssh awx runner playbooks'
+          - test-all PART='browser fuzz real-databases benchmarks'
+          - mutants
+          - faults PG=18
+          - load
+          - fuzz PG=18
+    uses: ./.github/workflows/run-on-debian.yml
+    with:
+      make: ${{ matrix.make }}
+      timeout-minutes: 350
+
+  other-tools:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 45
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      # ldap2pg needs micromamba. pgroles needs cargo, which the runner has.
+      - uses: mamba-org/setup-micromamba@v2
+      - run: make test-all PART='pgroles ldap2pg'

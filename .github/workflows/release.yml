@@ -1,0 +1,47 @@
+---
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+# Attaches the archive to a draft release. A maintainer publishes it, as docs/contributing/release.md describes.
+name: Release
+"on":
+  push:
+    tags: ["[0-9]+.[0-9]+.[0-9]+*"]
+permissions:
+  contents: read
+jobs:
+  checks:
+    uses: ./.github/workflows/ci.yml
+
+  build:
+    needs: checks
+    runs-on: ubuntu-24.04
+    timeout-minutes: 15
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - run: make build
+      - name: Check that the tag is the version in galaxy.yml
+        run: ls ".build/dist/pg_access-reconcile-$GITHUB_REF_NAME.tar.gz"
+      - uses: actions/upload-artifact@v4
+        with:
+          name: archive
+          path: .build/dist/*.tar.gz
+          include-hidden-files: true
+
+  # A separate job, so that the build tools never run with a token that can write.
+  draft:
+    needs: build
+    runs-on: ubuntu-24.04
+    timeout-minutes: 5
+    permissions:
+      contents: write
+    steps:
+      - uses: actions/download-artifact@v4
+        with:
+          name: archive
+      - run: gh release create "$GITHUB_REF_NAME" ./*.tar.gz --draft --verify-tag --notes "See CHANGELOG.md."
+        env:
+          GH_REPO: ${{ github.repository }}
+          GH_TOKEN: ${{ github.token }}

@@ -1,0 +1,35 @@
+---
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+# For the checks that need several versions of Python, but neither Debian's packages nor root.
+name: Run make on Ubuntu
+"on":
+  workflow_call:
+    inputs:
+      make:
+        description: The arguments for make.
+        type: string
+        required: true
+permissions:
+  contents: read
+jobs:
+  make:
+    name: make ${{ inputs.make }}
+    runs-on: ubuntu-24.04
+    timeout-minutes: 45
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      # The modules run on Python 3.9, the oldest ansible-core needs 3.12 or earlier, and the newest 3.13 or later.
+      - uses: actions/setup-python@v5
+        with:
+          python-version: |
+            3.9
+            3.12
+            3.13
+      - run: make ${{ inputs.make }}
+      - name: Print the logs
+        if: cancelled()
+        run: tail -n 100 .build/logs/*.log

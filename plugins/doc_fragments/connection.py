@@ -81,6 +81,7 @@ options:
   session_role:
     description:
       - The role to switch to with C(SET ROLE) after connecting. O(login_user) must be a member of this role.
+      - The task then switches only to roles that this role could become, even if O(login_user) is a superuser.
     type: str
 requirements:
   - Python 3.9 or later on the host where the module runs

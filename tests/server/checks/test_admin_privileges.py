@@ -321,8 +321,9 @@ def test_member_of_the_owner_creates_and_transfers_schemas(db: Database) -> None
 
 def test_session_role_is_restored_after_acting_as_an_owner(db: Database) -> None:
     db.sql(
-        'CREATE ROLE lo LOGIN NOINHERIT; CREATE ROLE "Bo""ss"; CREATE ROLE o; GRANT "Bo""ss", o TO lo',
-        f'GRANT CREATE ON DATABASE {db.name} TO o, "Bo""ss"',
+        'CREATE ROLE lo LOGIN NOINHERIT; CREATE ROLE "Bo""ss" NOINHERIT; CREATE ROLE o',
+        'GRANT "Bo""ss" TO lo; GRANT o TO "Bo""ss"',
+        f"GRANT CREATE ON DATABASE {db.name} TO o",
     )
     result = db.converge(
         "roles: [{name: o, external: true}]\nschemas: [{name: s, owner: o}]", login_user="lo", session_role='Bo"ss'
@@ -538,3 +539,28 @@ def test_run_does_not_grant_with_an_option_that_it_revokes(db: Database, how: st
     else:
         db.sql(f"GRANT USAGE ON SCHEMA s TO {'o2' if how == 'inherited' else 'adm'} WITH GRANT OPTION")
     db.fails(manifest, "insufficient_privilege", login_user="adm")
+
+
+#: Changes that only the role o can make, each of which a run makes by switching to it.
+AS_OWNER = {
+    "grant": "grants: [{role: web, privileges: SELECT, object: {type: table, schema: s, name: t}}]",
+    "revoke": "grants: [{role: web, privileges: INSERT, object: {type: table, schema: s, name: t}, state: absent}]",
+    "default": "default_privileges: [{owner: o, grant: [{role: web, privileges: SELECT, on_type: table}]}]",
+    "schema": "schemas: [{name: fresh, owner: o}]",
+}
+
+
+@pytest.mark.smoke
+@pytest.mark.each_version
+@pytest.mark.parametrize("login", ["SUPERUSER", "CREATEROLE IN ROLE o"])
+@pytest.mark.parametrize("change", AS_OWNER)
+def test_run_switches_only_to_roles_that_the_session_role_can_become(db: Database, change: str, login: str) -> None:
+    db.sql(
+        f"CREATE ROLE o; CREATE ROLE web; CREATE ROLE team NOINHERIT; CREATE ROLE lo LOGIN {login}; GRANT team TO lo",
+        f"GRANT CREATE ON DATABASE {db.name} TO o; CREATE SCHEMA s AUTHORIZATION o",
+        "SET ROLE o; CREATE TABLE s.t (); GRANT INSERT ON s.t TO web; RESET ROLE",
+    )
+    options = {"login_user": "lo", "session_role": "team"}
+    db.fails(AS_OWNER[change], "insufficient_privilege", '"team"', **options)
+    db.sql("GRANT o TO team")
+    assert db.converge(AS_OWNER[change], **options).sql[0] == 'SET LOCAL ROLE "o"'

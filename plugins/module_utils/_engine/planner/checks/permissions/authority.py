@@ -75,8 +75,11 @@ class Authority(Memberships):
         return self.is_superuser(role) or other in self.find_settable(role)
 
     def can_become(self, role: int) -> bool:
-        """Return whether the admin login can SET ROLE to a role. That depends only on the session user."""
-        return self.can_set_role(self._state.server.session_user, role)
+        """Return whether the run may SET ROLE to a role.
+
+        The server only asks whether the login can. ``session_role`` is a ceiling, so that role must be able to as well.
+        """
+        return all(self.can_set_role(admin, role) for admin in self._state.running_as)
 
     def has_admin_option(self, role: int, group: int) -> bool:
         """Return whether a role has ADMIN OPTION on a group, directly or through any membership (is_admin_of_role)."""

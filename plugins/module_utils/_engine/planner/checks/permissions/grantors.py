@@ -327,8 +327,8 @@ class _ChainResolver:
 
     def _report_circular(self, change: Revoke) -> Problem:
         # Revoking as each grantor would work, because the owner's grant still supports the others at that point.
-        login = self._state.ref(self._state.server.session_user)
-        hint = suggest_membership(login, change.grantor, "set", self._state, self._authority)
+        admin = self._state.ref(self._state.server.current_user)
+        hint = suggest_membership(admin, change.grantor, "set", self._state, self._authority)
         return _report_irrevocable(change, "its grantors have their grant options from each other", hint)
 
     def _report_unmanaged(self, entry: Entry) -> Problem:

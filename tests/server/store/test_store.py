@@ -289,3 +289,38 @@ def test_version_table_is_checked_before_it_is_read(db: Database) -> None:
     start = len(db.server.log)
     db.fails(declare("login", LATER), "state_store_unusable", "schema_version has an expression index")
     assert "trap sprung" not in db.server.log[start:]
+
+
+@pytest.mark.smoke
+@pytest.mark.parametrize(
+    "control",
+    [
+        "ALTER SCHEMA role_reconcile OWNER TO dba",
+        "ALTER TABLE role_reconcile.entry_expiry OWNER TO dba",
+        "GRANT CREATE ON SCHEMA role_reconcile TO dba",
+        "GRANT TRIGGER ON role_reconcile.entry_expiry TO dba",
+    ],
+)
+def test_plan_cannot_make_the_store_untrusted(db: Database, control: str) -> None:
+    db.sql("CREATE ROLE dba LOGIN SUPERUSER; CREATE ROLE other SUPERUSER")
+    db.converge(declare("login", SOON))
+    db.state.execute(control)
+    db.converge({"roles": [{"name": "other", "superuser": False}]})
+
+    demoted = {"roles": [{"name": "dba", "login": True, "superuser": False}]}
+    (problem,) = db.fails(demoted, "self_protection", "state store", approve=True).problems
+    assert problem["role"] == "dba"
+    db.converge(demoted, state_owner="dba")
+    pass_expiries(db)
+    db.converge({}, state_owner="dba", **EXPIRED_ONLY)
+    assert not has(db, "login")
+
+
+def test_store_is_not_reassigned_to_a_role_that_the_plan_demotes(db: Database) -> None:
+    db.sql("CREATE ROLE old; CREATE ROLE dba SUPERUSER")
+    db.converge(declare("login", SOON), state_owner="old")
+    manifest = {
+        "roles": [{"name": "dba", "superuser": False}],
+        "retirements": [{"role": "old", "reassign_owned_to": "dba"}],
+    }
+    db.fails(manifest, "drop_blocked", "owns the state store", state_owner="old")

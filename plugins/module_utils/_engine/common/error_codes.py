@@ -38,7 +38,7 @@ ERROR_CODES: Mapping[str, tuple[str, str]] = {
         "Correct the manifest or the assertion.",
     ),
     "self_protection": (
-        "The plan would lock out the admin login or the last superuser.",
+        "The plan would lock out the admin login or the last superuser, or make the state store untrusted.",
         "Keep that role's access in the manifest, or connect as another role.",
     ),
     "insufficient_privilege": (

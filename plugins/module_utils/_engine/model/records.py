@@ -168,7 +168,9 @@ class StoreStatus:
         fingerprint_problem: Why the values of the fingerprints cannot be read.
         write_problem: Why the store cannot be created or written to.
         owners: The owners of the schema and its objects.
-        trusted: The roles that may own them.
+        code_grantees: The roles whose privileges let them add code to it.
+        superusers: The cluster's superusers, all of which are trusted.
+        trusted_by_name: The other trusted roles: the admin login, its ``session_role`` and ``state_owner``.
         publications: The publications that would include new state tables.
         shares_database: Whether the database also holds application tables.
     """
@@ -181,9 +183,16 @@ class StoreStatus:
     fingerprint_problem: Problem | None = None
     write_problem: Problem | None = None
     owners: frozenset[str] = frozenset()
-    trusted: frozenset[str] = frozenset()
+    code_grantees: frozenset[str] = frozenset()
+    superusers: frozenset[str] = frozenset()
+    trusted_by_name: frozenset[str] = frozenset()
     publications: tuple[str, ...] = ()
     shares_database: bool = False
+
+    @property
+    def trusted(self) -> frozenset[str]:
+        """The roles that may own the store or add code to it."""
+        return self.superusers | self.trusted_by_name
 
 
 @dataclass(frozen=True)

@@ -45,8 +45,9 @@ _IS_PRIVILEGED = """EXISTS (
 # gain administrative privileges from the reviewer.
 _ENVIRONMENT = f"""
 SELECT current_user::text, writer.rolname::text, reader.rolcreaterole,
+       ARRAY(SELECT rolname::text FROM pg_roles WHERE rolsuper),
        ARRAY(SELECT rolname::text FROM pg_roles
-             WHERE rolsuper OR rolname IN (session_user, current_user, %s)
+             WHERE rolname IN (session_user, current_user, %s)
                 OR rolname IN (%s, writer.rolname) AND NOT {_IS_PRIVILEGED}),
        n.oid IS NOT NULL,
        coalesce(has_schema_privilege(writer.oid, n.oid, 'CREATE') AND has_schema_privilege(writer.oid, n.oid, 'USAGE'),
@@ -141,7 +142,8 @@ class _Environment(NamedTuple):
     login: str
     writer: str
     createrole: bool
-    trusted: list[str]
+    superusers: list[str]
+    trusted_by_name: list[str]
     has_schema: bool
     may_create: bool
     has_plpgsql: bool
@@ -183,7 +185,8 @@ def check_store(
     environment = _Environment(*row)
     status = StoreStatus(
         database=database,
-        trusted=frozenset(environment.trusted),
+        superusers=frozenset(environment.superusers),
+        trusted_by_name=frozenset(environment.trusted_by_name),
         publications=tuple(sorted(name for (name,) in publications)),
         shares_database=environment.shares_database,
     )
@@ -208,7 +211,8 @@ def _check_schema(connection: Connection, status: StoreStatus, environment: _Env
     for row in table_rows:
         table = _Table(*row)
         tables[table.name] = table
-    status = replace(status, exists=bool(tables), owners=owners)
+    code_grantees = frozenset(grantee for grantee, _privilege, _target in grants if grantee is not None)
+    status = replace(status, exists=bool(tables), owners=owners, code_grantees=code_grantees)
 
     problem = _check_owners(status) or _check_grants(status, grants)
     if problem is None and tables:
@@ -297,7 +301,7 @@ def _check_version(connection: Connection, database: str) -> Problem | None:
 
 def _check_creation(database: str, environment: _Environment, state_owner: str | None) -> Problem | None:
     """Return a problem if the admin login cannot create the store."""
-    if state_owner and state_owner not in environment.trusted:
+    if state_owner and state_owner not in environment.trusted_by_name:
         message = f'role "{state_owner}" does not exist'
         return Problem(path="state_owner", message=message, hint="Correct the name.", code="object_missing")
     runner = SUPERUSER

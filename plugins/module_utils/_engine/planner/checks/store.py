@@ -17,6 +17,7 @@ from ...common.problems import Problem, join_names
 from ...model.changes import DropRole, Plan, ReassignOwned, SetPassword
 from ...model.options import DEFAULT_STATE_DB, EXPIRY_MODE
 from ...model.records import StoreStatus
+from ...model.snapshot import Snapshot
 from ...model.state_changes import CreateStore, StateChange
 from ..decision import Decision
 from ..diff.roles.passwords import get_declared_passwords
@@ -44,7 +45,7 @@ def check_store_use(
         assumed: In check mode, the state changes that an apply would commit before this plan.
     """
     plan = decision.plan
-    problems = _check_retirements(plan, status)
+    problems = _check_planned_trust(plan, status, decision.after)
     is_review = decision.after.server.reviewer is not None
     warnings = []
     if not keyed:
@@ -145,20 +146,36 @@ def find_publication_guards(plan: Plan) -> list[Problem]:
     return problems
 
 
-def _check_retirements(plan: Plan, status: StoreStatus) -> list[Problem]:
-    """Refuse a retirement that would drop the store, make it untrusted, or make an untrusted one trusted."""
+def _check_planned_trust(plan: Plan, status: StoreStatus, after: Snapshot) -> list[Problem]:
+    """Refuse a plan that would drop the store or make it untrusted, or that reassigns an untrusted one.
+
+    No run enforces the expiries in an untrusted store, so an approval cannot override this.
+    """
+    if not (plan.changes and status.owners):
+        return []
+    superusers = frozenset(role.name for role in after.roles.values() if role.superuser)
+    trusted_after = replace(status, superusers=superusers).trusted
+    store = f'the state store (schema {STORE_SCHEMA} in database "{status.database}")'
     new_owners = {change.role.name: change.new_owner.name for change in select(plan.changes, ReassignOwned)}
+    dropped = {change.role.name: change for change in select(plan.changes, DropRole)}
+
     problems = []
-    for change in select(plan.changes, DropRole):
-        name = change.role.name
-        if name not in status.owners:
-            continue
+    for name in sorted(status.owners & dropped.keys()):
         if name not in status.trusted:
             hint = f'If "{name}" was your admin login, set state_owner: {name}. Otherwise, inspect and drop the schema.'
-        elif new_owners.get(name) not in status.trusted:
+        elif new_owners.get(name) not in trusted_after:
             hint = "Set reassign_owned_to to the admin login, or first transfer the schema and its objects to it."
         else:
             continue
-        message = f'role "{name}" owns the state store (schema {STORE_SCHEMA} in database "{status.database}")'
-        problems.append(Problem(path=change.source, role=name, message=message, hint=hint, code="drop_blocked"))
+        message = f'role "{name}" owns {store}'
+        problems.append(Problem(path=dropped[name].source, role=name, message=message, hint=hint, code="drop_blocked"))
+
+    demoted = status.trusted - trusted_after - dropped.keys()
+    for name in sorted(demoted & (status.owners | status.code_grantees)):
+        message = f'without SUPERUSER, role "{name}" would make {store} untrusted, and no access would expire'
+        hint = (
+            f'First transfer the schema and its objects to the admin login, and revoke the privileges of "{name}" on'
+            f" them. Or set state_owner: {name} in every task."
+        )
+        problems.append(Problem(role=name, message=message, hint=hint, code="self_protection"))
     return problems

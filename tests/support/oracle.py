@@ -673,7 +673,7 @@ def _expect_membership(
     if declared is None:
         claimed = group in flat.exclusive or (group in flat.roles and not flat.is_external(group))
         remaining = rows
-        may_go = claimed and mode != "additive" and member != admin_login and member != BOOTSTRAP and group != BOOTSTRAP
+        may_go = claimed and mode != "additive" and member != admin_login and member != BOOTSTRAP
         if flat.is_ignored(group) or flat.is_ignored(member) or member.startswith("pg_"):
             may_go = False
         if may_go:

@@ -200,10 +200,9 @@ CASES = {
     ),
     "provider roles": Case(
         "provider",
-        "CREATE ROLE rds_superuser;" + GIVEN.replace("GIVEN", "rds_superuser") + "GRANT m TO rds_superuser; GRANT rds_superuser TO p",
+        "CREATE ROLE rds_superuser;" + GIVEN.replace("GIVEN", "rds_superuser") + "GRANT m TO rds_superuser",
         "roles: [{name: m}, {name: p, member_of: []}]\nschemas: [{name: s, owner: p}]",
         """
-        revoke_membership p role rds_superuser []: REVOKE "rds_superuser" FROM "p" GRANTED BY "postgres"
         revoke_default_privilege rds_superuser table s of p [SELECT]: ALTER DEFAULT PRIVILEGES FOR ROLE "p" IN SCHEMA "s" \
 REVOKE SELECT ON TABLES FROM "rds_superuser"
         revoke rds_superuser table s.t [SELECT]: REVOKE SELECT ON TABLE "s"."t" FROM "rds_superuser"

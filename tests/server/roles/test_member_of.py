@@ -98,15 +98,14 @@ def test_member_of_works_for_external_roles(db: Database) -> None:
 
 
 def test_member_of_and_members_keep_protected_memberships(db: Database) -> None:
-    db.sql("CREATE ROLE rds_superuser; CREATE ROLE m; CREATE ROLE g; CREATE ROLE ex SUPERUSER LOGIN")
-    db.sql("GRANT rds_superuser TO m; GRANT g TO rds_superuser, postgres, ex, pg_monitor")
+    db.sql("CREATE ROLE rds_superuser; CREATE ROLE g; CREATE ROLE ex SUPERUSER LOGIN")
+    db.sql("GRANT g TO rds_superuser, postgres, ex, pg_monitor")
     result = db.changes_nothing(
-        "roles: [{name: g}, {name: m, member_of: []}, {name: ex, external: true, member_of: []}]",
+        "roles: [{name: g}, {name: ex, external: true, member_of: []}]",
         login_user="ex",
     )
     reasons = {(change["role"], change["object"]["name"]): change["reason"] for change in result.skipped_changes}
     assert reasons == {
-        ("m", "rds_superuser"): "provider",
         ("rds_superuser", "g"): "provider",
         ("postgres", "g"): "predefined",
         ("pg_monitor", "g"): "predefined",

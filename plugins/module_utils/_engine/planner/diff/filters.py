@@ -159,13 +159,12 @@ def _filter_default_revoke(change: RevokeDefault) -> str | None:
 
 def _filter_member_removal(change: RemoveMember, context: FilterContext) -> str | None:
     if change.claimed:
-        if BOOTSTRAP_OID in (change.member.oid, change.group.oid):
+        # Reserved roles keep their own memberships. Their members are ordinary roles.
+        if change.member.oid == BOOTSTRAP_OID:
             return "predefined"
         reserved = _classify_reserved_role(change.member)
         if reserved is not None:
             return reserved
-        if is_provider(change.group.name):
-            return "provider"
     if change.automatic:
         return "automatic_membership"
     if not change.claimed:

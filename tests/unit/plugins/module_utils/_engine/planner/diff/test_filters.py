@@ -109,14 +109,14 @@ def test_declared_provider_role_follows_the_manifest() -> None:
     ("member", "group", "reason"),
     [
         ("postgres", "m", "predefined"),
-        ("m", "postgres", "predefined"),
+        ("m", "postgres", None),
         ("pg_monitor", "m", "predefined"),
         ("rdsadmin", "m", "provider"),
-        ("m", "rds_superuser", "provider"),
+        ("m", "rds_superuser", None),
         ("stranger", "m", None),
     ],
 )
-def test_memberships_of_reserved_roles_are_never_removed(member: str, group: str, reason: str | None) -> None:
+def test_reserved_roles_keep_their_groups_but_not_their_members(member: str, group: str, reason: str | None) -> None:
     world_case = Case()
     world_case.world = World(admin_login="robot")
     assert world_case.reason(world_case.remove(member, group)) == reason

@@ -369,3 +369,22 @@ def test_grant_expires_with_its_role(db: Database, admin: dict[str, Any]) -> Non
     pass_expiries(db, SOON)
     assert db.reconcile(**EXPIRED_ONLY, **admin).changed
     assert not db.value("SELECT has_table_privilege('team', 's.t', 'SELECT')")
+
+
+@pytest.mark.smoke
+@pytest.mark.parametrize("expiring", ["grant", "role"])
+def test_expiry_removes_an_existing_grant_option(db: Database, admin: dict[str, Any], expiring: str) -> None:
+    """With the option, the grantee could block the revocation by granting the privilege to another role."""
+    db.sql("GRANT SELECT ON s.t TO editors, ben WITH GRANT OPTION")
+    manifests = {
+        "grant": {"grants": [select_entry("editors", "t", SOON), select_entry("ben", "t")]},
+        "role": {
+            "roles": [{"name": "editors", "until": SOON}],
+            "grants": [{**select_entry("editors", "t"), "role": ["editors", "ben"]}],
+        },
+    }
+    db.converge(manifests[expiring], **admin)
+    assert db.acl("s.t") == {f"owner={db.full}/owner", "editors=rw/owner", "ben=r*/owner"}
+    pass_expiries(db)
+    db.converge({}, **EXPIRED_ONLY, **admin)
+    assert not db.value("SELECT has_table_privilege('editors', 's.t', 'SELECT')")

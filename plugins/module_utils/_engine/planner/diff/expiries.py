@@ -68,8 +68,9 @@ def resolve_expiries(
 
     memberships, expired_memberships = _expire_memberships(desired, snapshot, all_expired_roles, expiries)
     grants: list[GrantEntry] = []
+    expiring_roles = {name for name, role in roles.items() if role.until is not None}
     for entry in desired.grants:
-        grants += _expire_grant(entry, all_expired_roles, expiries)
+        grants += _expire_grant(entry, all_expired_roles, expiring_roles, expiries)
     defaults = tuple(entry for entry in desired.default_privileges if entry.role not in all_expired_roles)
     assertions = tuple(_expire_exemptions(assertion, expiries) for assertion in desired.assertions)
 
@@ -118,20 +119,30 @@ def _expire_memberships(
     return remaining, expired
 
 
-def _expire_grant(entry: GrantEntry, expired_roles: Collection[str], expiries: _Expiries) -> Iterator[GrantEntry]:
-    """Yield the entry, as a revocation if it has expired. Its expired grantees are split off into a revocation."""
+def _expire_grant(
+    entry: GrantEntry, expired_roles: Collection[str], expiring_roles: Collection[str], expiries: _Expiries
+) -> Iterator[GrantEntry]:
+    """Yield the entry as a revocation if it has expired, and otherwise split by what becomes of its grantees.
+
+    Grantees whose privileges will expire lose the grant option, with which they could block the revocation.
+    """
     if expiries.check(entry.until, entry.source):
         yield replace(entry, expired=True, present=False)
         return
     expired = []
+    expiring = []
     active = []
     for role in entry.roles:
         if entry.present and role in expired_roles:
             expired.append(role)
+        elif entry.present and (entry.until is not None or role in expiring_roles):
+            expiring.append(role)
         else:
             active.append(role)
     if expired:
         yield replace(entry, roles=tuple(expired), expired=True, present=False, with_grant_option=False)
+    if expiring:
+        yield replace(entry, roles=tuple(expiring), with_grant_option=False)
     if active or not entry.roles:
         yield replace(entry, roles=tuple(active))
 

@@ -206,11 +206,11 @@ class CollectionAction(ActionBase):  # type: ignore[misc]
         _label_summaries(result, label)
         if self._task.no_log:
             return
-        show("\n".join(result["summary"]))
+        show(*result["summary"])
         # Ansible shows a diff only if the task has changed something.
         for diff in result.get("diff", ()):
             if "suppressed" in diff:
-                show(diff["suppressed"])
+                show(*diff["suppressed"].splitlines())
 
 
 def load_manifest_files(manifest: Any, loader: Any, search_path: Sequence[str]) -> list[Any]:

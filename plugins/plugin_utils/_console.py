@@ -16,6 +16,8 @@ import os
 from ansible import constants, context
 from ansible.utils.display import Display
 
+from ..module_utils._engine.common.problems import escape_invisible
+
 #: The stdout callbacks that print free-form text. A callback does not declare its format, so any other one could be
 #: feeding a parser.
 _TEXT_CALLBACKS = {
@@ -26,9 +28,12 @@ _TEXT_CALLBACKS = {
 }
 
 
-def show(text: str) -> None:
-    """Print text on standard output if the stdout callback prints text too, and otherwise on standard error."""
-    Display().display(text, stderr=not _callback_prints_text())
+def show(*lines: str) -> None:
+    """Print lines on standard output if the stdout callback prints text too, and otherwise on standard error.
+
+    Invisible characters are escaped, because a line can come from a managed host.
+    """
+    Display().display("\n".join(map(escape_invisible, lines)), stderr=not _callback_prints_text())
 
 
 def show_verbose(text: str, host: str) -> None:

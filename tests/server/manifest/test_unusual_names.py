@@ -6,11 +6,17 @@
 
 from __future__ import annotations
 
+import os
+import tempfile
+from collections.abc import Callable
+from typing import Any
+
 import psycopg
 import pytest
 from psycopg import sql
 
 from tests.support.harness import UNCONNECTED, Database
+from tests.support.output_files import OutputFiles
 
 
 def test_names_with_hyphens_work_everywhere(db: Database) -> None:
@@ -343,3 +349,54 @@ def test_characters_missing_from_the_database_encoding_are_reported_before_chang
     result = db.fails({"roles": roles, "schemas": schemas}, "not_supported", "LATIN1", "łucja", "10 €", login_db=other)
     assert len(result.problems) == 2
     assert db.converge({"schemas": schemas}, login_db=other).changed
+
+
+#: A name with which psql would create a file, if a script did not escape it.
+SHELL = '"t\n\\! touch {directory}/ran\n\x1b[2K\u202e"'
+
+
+@pytest.mark.smoke
+@pytest.mark.parametrize("commented_out", [False, True])
+def test_argument_types_are_escaped_like_other_names(
+    db: Database, admin_login: Callable[..., dict[str, Any]], output: OutputFiles, commented_out: bool
+) -> None:
+    with tempfile.TemporaryDirectory(dir="/tmp") as directory:
+        name = "app." + SHELL.format(directory=directory)
+        db.sql(
+            "CREATE ROLE o; CREATE ROLE stray; CREATE ROLE auditor; CREATE SCHEMA app AUTHORIZATION o",
+            f"GRANT USAGE, CREATE ON SCHEMA app TO stray; SET ROLE stray; CREATE TYPE {name} AS ENUM ()",
+            f"CREATE FUNCTION app.total({name}[], int) RETURNS int RETURN 1; CREATE FUNCTION app.total() RETURNS int RETURN 1",
+            f"CREATE OPERATOR app.+ (LEFTARG = {name}[], RIGHTARG = int, FUNCTION = app.total)",
+            "GRANT EXECUTE ON ALL FUNCTIONS IN SCHEMA app TO auditor; RESET ROLE",
+        )
+        login = admin_login("auditor")
+        if login:
+            db.sql("GRANT o, stray, pg_signal_backend TO adm")
+        # A script cannot record an expiry, so its statements are commented out.
+        until = {"until": "2090-01-01"} if commented_out else {}
+        manifest = {
+            "schemas": [{"name": "app", "owner": "o", "enforce_owner": True}],
+            "grants": [
+                {"role": "auditor", "privileges": "USAGE", "object": {"type": "schema", "name": "app"}, **until}
+            ],
+        }
+        result = db.reconcile(manifest, approve=True, output_dir=output.output_dir, **login)
+        assert len(result.find_statements("touch")) >= 3
+        for line in (
+            *result.sql,
+            *result.summary,
+            *output.plan.read_text().split("\n"),
+            *output.undo.read_text().split("\n"),
+        ):
+            assert line.isprintable(), line
+        db.runs(output.undo)
+        db.runs(output.plan)
+        assert db.reconcile(manifest, check=True, **login).changed is commented_out
+        assert os.listdir(directory) == []
+
+
+def test_names_in_the_comments_of_statements_are_escaped(db: Database) -> None:
+    db.sql('CREATE ROLE old; CREATE TABLE "wiped\x1b[2K\n" (); ALTER TABLE "wiped\x1b[2K\n" OWNER TO old')
+    result = db.converge({"retirements": [{"role": "old", "drop_owned": True}]})
+    (statement,) = result.find_statements("wiped")
+    assert statement.isprintable()

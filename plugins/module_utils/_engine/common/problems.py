@@ -187,6 +187,18 @@ def escape_invisible(text: str) -> str:
     return "".join(pieces)
 
 
+def require_visible(line: str) -> str:
+    """Return a statement or a line of a script, after checking that its names have been escaped.
+
+    Raises:
+        ValueError: It contains a line break, or a character that could control a terminal or hide text. That is a bug.
+    """
+    if not is_visible(line) and not all(is_visible(char) or char in _JOINERS for char in line):
+        # The line could contain a secret.
+        raise ValueError("a line of output contains a control character")
+    return line
+
+
 def _is_harmless(char: str, previous: str) -> bool:
     # Joiners shape emoji and the letters of scripts from Hebrew upward.
     is_needed_joiner = char in _JOINERS and previous > "\u0590"

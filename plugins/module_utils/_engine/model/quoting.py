@@ -73,10 +73,26 @@ def _escape(part: Any) -> str:
     if isinstance(part, sql.SQL) or is_visible(plain):
         return plain
     if isinstance(part, sql.Identifier):
-        return re.sub('"(?:[^"]|"")*"', lambda match: _escape_name(match[0]), plain)
+        return escape_names(plain)
     # psycopg adds the E prefix, and doubles backslashes, only if the literal contains a backslash.
     prefix, _quote, rest = plain.partition("'")
     return (prefix or "E") + "'" + escape_invisible(rest)
+
+
+def escape_names(text: str) -> str:
+    """Return SQL with Unicode escapes for the invisible characters in its quoted identifiers.
+
+    Every name in a statement passes through here, including those that the server has quoted, as format_type() does.
+
+    Args:
+        text: Names, keywords and punctuation, but no string literals or comments.
+
+    Raises:
+        UnicodeEncodeError: A name is not valid UTF-8.
+    """
+    if is_visible(text):
+        return text
+    return re.sub('"(?:[^"]|"")*"', lambda match: _escape_name(match[0]), text.encode().decode())
 
 
 def _escape_name(quoted: str, also: str = "") -> str:
@@ -102,7 +118,7 @@ def _escape_character(char: str) -> str:
 def make_comment(text: str) -> Any:
     """Return an SQL block comment that no name in ``text`` can break out of."""
     # Block comments nest in PostgreSQL, so opening delimiters must be defused too.
-    safe = text.replace("*/", "* /").replace("/*", "/ *")
+    safe = escape_invisible(text).replace("*/", "* /").replace("/*", "/ *")
     return sql.SQL("/* {} */").format(sql.SQL(safe))
 
 

@@ -21,7 +21,7 @@ from itertools import groupby
 
 from ..common.driver import sql
 from ..common.grouping import select
-from ..common.problems import Problem, escape_invisible
+from ..common.problems import Problem, escape_invisible, require_visible
 from ..db.settings import ConnectionSettings
 from ..model.changes import AlterOwner, ReassignOwned, select_sent_passwords
 from ..model.options import Planning
@@ -124,7 +124,7 @@ def make_plan_script(
     elif not statements:
         lines.append("-- There is nothing to do.")
     elif hazard is not None:
-        lines += ["", *_compose_commented_out(statements)]
+        lines += ["", *_comment(_compose_body(statements))]
     else:
         lines += _compose_transactions(context, statements)
     return Script(context.snapshot.server.database, ".sql", _join_lines(lines))
@@ -200,15 +200,6 @@ def _find_hazard(
     return None
 
 
-def _compose_commented_out(statements: Sequence[Statement]) -> list[str]:
-    lines = []
-    for line in _compose_body(statements):
-        if line:
-            line = f"-- {line}"
-        lines.append(line)
-    return lines
-
-
 def _compose_transactions(context: ScriptContext, statements: Sequence[Statement]) -> list[str]:
     """Compose one transaction for each database, with the commands that connect to it."""
     lines = []
@@ -232,7 +223,7 @@ def _comment(texts: Iterable[str]) -> list[str]:
 
 
 def _join_lines(lines: Iterable[str]) -> str:
-    return "\n".join(lines) + "\n"
+    return "\n".join(map(require_visible, lines)) + "\n"
 
 
 def _compose_header(context: ScriptContext, title: str) -> list[str]:

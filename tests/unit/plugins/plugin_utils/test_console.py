@@ -52,3 +52,8 @@ def test_no_other_plugin_prints() -> None:
         if "Display()" in path.read_text(encoding="utf-8").replace("Display().warning", ""):
             printing.append(path.name)
     assert printing == ["_console.py"]
+
+
+def test_line_from_a_managed_host_cannot_control_the_terminal(capsys: pytest.CaptureFixture[str]) -> None:
+    _console.show("first\x1b[2K\nforged", "second")
+    assert "".join(capsys.readouterr()) == "first\\u001b[2K\\nforged\nsecond\n"

@@ -189,7 +189,7 @@ def _collect_names(changes: Iterable[Change]) -> set[str]:
     for target in targets.values():
         names.add(target.schema or "")
         for item in target.objects:
-            names.add(item.name)
+            names.add(item.label)
     return names
 
 

@@ -15,6 +15,7 @@ from typing import Callable
 
 from ...common.grouping import group_by
 from ...common.privileges import KINDS
+from ...common.problems import require_visible
 from ...model import changes as model
 from ...model.changes import Change
 from ...model.quoting import compose, make_database_comment, to_text
@@ -96,7 +97,10 @@ def compose_statements(
 
     if version < LOCKS_NAMED_OBJECTS:
         inventory = {}  # The only purpose of ALL ... IN SCHEMA is to avoid locks.
-    return statements + _compose_database(local_changes, inventory, session_role)
+    statements += _compose_database(local_changes, inventory, session_role)
+    for statement in statements:
+        require_visible(statement.text)
+    return statements
 
 
 def _assign_to_database(statement: Statement, database: str) -> Statement:

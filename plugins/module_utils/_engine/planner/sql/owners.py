@@ -14,7 +14,7 @@ from ...common.driver import sql
 from ...common.owned_kinds import OWNED_KINDS
 from ...common.problems import join_names
 from ...model.changes import AlterOwner, Target
-from ...model.quoting import make_comment, quote, to_text
+from ...model.quoting import escape_names, make_comment, quote, to_text
 from ...model.snapshot import Object
 from ...model.statement import ByKind, Section, Statement, sort_by_role
 from .privileges import Inventory, quote_object
@@ -48,7 +48,7 @@ def _format_name(target: Target, item: Object) -> str:
     schema = str(target.schema)
     if target.kind == "operator":
         # The name of an operator cannot be quoted, and consists only of operator characters.
-        return f"{to_text(quote(schema))}.{item.name} ({item.arguments})"
+        return f"{to_text(quote(schema))}.{item.name} ({escape_names(str(item.arguments))})"
     if target.kind in ("operator_class", "operator_family"):
         return f"{to_text(sql.Identifier(schema, item.name))} USING {to_text(quote(item.arguments))}"
     return quote_object(OWNED_KINDS[target.kind].keyword, schema, item)

@@ -17,7 +17,7 @@ from ...common.driver import sql
 from ...common.grouping import group_by
 from ...common.privileges import KINDS, sort_privileges
 from ...model.changes import BATCH, Grant, PrivilegeChange, Revoke
-from ...model.quoting import quote, quote_setting, to_text
+from ...model.quoting import escape_names, quote, quote_setting, to_text
 from ...model.snapshot import Object, RoleRef, Snapshot
 from ...model.statement import SHOWN, ByKind, Section, Statement, sort_by_role, sort_roles
 
@@ -347,6 +347,7 @@ def quote_object(keyword: str, schema: str | None, item: Object) -> str:
         return name
     # The server has already quoted and qualified the types. Without a mode, they could also match all arguments of
     # another routine, including its output arguments (LookupFuncWithArgs in parse_func.c).
-    if item.arguments and item.overloaded:
-        return f"{name}(IN {item.arguments})"
-    return f"{name}({item.arguments})"
+    arguments = escape_names(item.arguments)
+    if arguments and item.overloaded:
+        return f"{name}(IN {arguments})"
+    return f"{name}({arguments})"

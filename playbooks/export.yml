@@ -15,6 +15,12 @@
     # The prefix keeps the default from overwriting a handwritten manifest.
     _dest: "{{ dest | default('exported-' ~ _host ~ '{database}.yml') }}"
   tasks:
+    - name: Reject facts that are named like variables
+      ansible.builtin.import_tasks: tasks/reject_facts.yml
+      vars:
+        _inputs: [dest, ignore_roles, login_db, login_host, login_port, login_user, pg_access_hosts, roles, schemas,
+                  state_db, state_owner]
+
     - name: Export roles and privileges
       pg_access.reconcile.pg_role_export:
         login_host: "{{ login_host | default(omit) }}"

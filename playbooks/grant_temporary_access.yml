@@ -19,6 +19,12 @@
       {{ '' if lookup('ansible.builtin.env', 'PGDATABASE') or lookup('ansible.builtin.env', 'PGSERVICE')
          else _manifests | first | regex_replace('/$', '') | basename | splitext | first }}
   tasks:
+    - name: Reject facts that are named like variables
+      ansible.builtin.import_tasks: tasks/reject_facts.yml
+      vars:
+        _inputs: [approved_by, awx_job_id, duration, group, login_db, login_host, login_port, login_user, manifest,
+                  member, pg_access_hosts, reason, requested_by, state_db, state_owner]
+
     - name: Grant the temporary membership
       connection: "{{ omit if pg_access_hosts is defined else 'local' }}"
       pg_access.reconcile.pg_temporary_access:

@@ -15,6 +15,13 @@
       {{ [manifest | mandatory('The manifest variable is required. Add -e manifest=FILE.')]
          | flatten | map('regex_replace', '^(?!/)', _cwd) }}
   tasks:
+    - name: Reject facts that are named like variables
+      ansible.builtin.import_tasks: tasks/reject_facts.yml
+      vars:
+        _inputs: [ldap_base, ldap_bind_dn, ldap_groups, ldap_ignore, ldap_python, ldap_terminate_sessions, ldap_uri,
+                  ldap_users_group, login_db, login_host, login_port, login_user, manifest, max_member_removals,
+                  output_dir, pg_access_hosts, plan, state_db, state_owner]
+
     - name: Search for users and groups
       community.general.ldap_search:
         server_uri: "{{ ldap_uri }}"

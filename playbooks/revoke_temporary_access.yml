@@ -8,6 +8,12 @@
   hosts: "{{ pg_access_hosts | default('localhost') }}"
   gather_facts: false
   tasks:
+    - name: Reject facts that are named like variables
+      ansible.builtin.import_tasks: tasks/reject_facts.yml
+      vars:
+        _inputs: [awx_job_id, group, login_db, login_host, login_port, login_user, member, pg_access_hosts, state_db,
+                  state_owner]
+
     - name: Revoke the temporary membership
       connection: "{{ omit if pg_access_hosts is defined else 'local' }}"
       pg_access.reconcile.pg_temporary_access:

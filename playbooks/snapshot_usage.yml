@@ -8,6 +8,11 @@
   hosts: "{{ pg_access_hosts | default('localhost') }}"
   gather_facts: false
   tasks:
+    - name: Reject facts that are named like variables
+      ansible.builtin.import_tasks: tasks/reject_facts.yml
+      vars:
+        _inputs: [login_db, login_host, login_port, login_user, pg_access_hosts, standbys, state_db, state_owner]
+
     - name: Record privilege usage in the state store
       pg_access.reconcile.pg_usage_snapshot:
         login_host: "{{ login_host | default(omit) }}"

@@ -9,6 +9,11 @@
   hosts: "{{ pg_access_hosts | default('localhost') }}"
   gather_facts: false
   tasks:
+    - name: Reject facts that are named like variables
+      ansible.builtin.import_tasks: tasks/reject_facts.yml
+      vars:
+        _inputs: [login_db, login_host, login_port, login_user, pg_access_hosts, role, state_db, state_owner, table]
+
     - name: List privileges and their sources
       pg_access.reconcile.pg_access_info:
         login_host: "{{ login_host | default(omit) }}"

@@ -23,6 +23,7 @@ from ansible import constants
 from ansible.errors import AnsibleActionFail
 from ansible.plugins.action import ActionBase
 
+from ..module_utils._engine.common.problems import escape_invisible
 from ..module_utils._engine.tasks.argument_secrets import find_maskable_secrets
 from ..module_utils._engine.tasks.protocol import Request, Response
 from ._console import show, show_verbose
@@ -38,6 +39,12 @@ except ImportError:  # Before ansible-core 2.22, the controller masks nothing.
 
 _COLLECTION = Path(__file__).absolute().parents[2]
 _WORKER = Path(__file__).absolute().with_name("_worker.py")
+
+#: How the names of the variables begin that the action plugins and the reconcile role read.
+_SETTING_PREFIXES = ("pg_access_", "reconcile_", "awx_job_")
+
+#: The facts that a module may set: our own, and the one that Ansible adds after looking for the host's Python.
+_FACTS = ("pg_role_reconcile", "discovered_interpreter_python")
 
 
 class CollectionAction(ActionBase):  # type: ignore[misc]
@@ -59,6 +66,7 @@ class CollectionAction(ActionBase):  # type: ignore[misc]
         variables = task_vars or {}
         super().run(tmp, variables)
         host = str(variables.get("inventory_hostname", "localhost"))
+        _reject_facts_as_settings(variables, host)
         arguments = self.prepare_arguments(dict(self._task.args), variables, host)
         arguments = json.loads(json.dumps(self._resolve_files(arguments), default=_to_text))
 
@@ -213,6 +221,28 @@ class CollectionAction(ActionBase):  # type: ignore[misc]
                 show(*diff["suppressed"].splitlines())
 
 
+def _reject_facts_as_settings(variables: Mapping[str, Any], host: str) -> None:
+    """Raise AnsibleActionFail if a fact has the name of a setting.
+
+    Any module on a managed host can return any fact, which Ansible turns into a variable that overrides the inventory.
+    """
+    names = sorted(name for name in variables.get("ansible_facts", {}) if name.startswith(_SETTING_PREFIXES))
+    if names:
+        raise AnsibleActionFail(
+            f'facts of host "{host}" cannot set variables of this collection: {escape_invisible(", ".join(names))}\n'
+            "Hint: Unless you cached these facts with set_fact, check whether the host is compromised."
+        )
+
+
+def _keep_only_data(result: Mapping[str, Any]) -> dict[str, Any]:
+    """Return a host's result without the keys that Ansible acts on, such as ``ansible_stats`` for AWX's artifacts."""
+    data = {key: value for key, value in result.items() if not key.startswith("ansible_") or key == "ansible_job_id"}
+    facts = {name: value for name, value in result.get("ansible_facts", {}).items() if name in _FACTS}
+    if facts:
+        data["ansible_facts"] = facts
+    return data
+
+
 def load_manifest_files(manifest: Any, loader: Any, search_path: Sequence[str]) -> list[Any]:
     """Return the result of ``read_manifest_files``, using Ansible's DataLoader to find and decrypt the files."""
 
@@ -243,7 +273,7 @@ class _ModuleExecutor:
         wrap_async = action.is_async and not action._connection.has_native_async
         arguments = request.to_module_arguments()
         result = action._execute_module(module_args=arguments, task_vars=self._variables, wrap_async=wrap_async)
-        return Response.from_module_result(result)
+        return Response.from_module_result(_keep_only_data(result))
 
 
 class _WorkerExecutor:

@@ -1,0 +1,10 @@
+---
+# Any module on a managed host can return any fact, which Ansible turns into a variable. Facts reach these playbooks from
+# an earlier play or from the fact cache. _inputs lists the variables that the playbook reads.
+- name: Check that no fact sets a variable of this playbook
+  ansible.builtin.assert:
+    that: ansible_facts | list | intersect(_inputs) | length == 0
+    fail_msg: >-
+      facts of host "{{ inventory_hostname }}" cannot set variables of this playbook:
+      {{ ansible_facts | list | intersect(_inputs) | sort | join(', ') }}
+    quiet: true

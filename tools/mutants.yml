@@ -420,39 +420,27 @@ planner/checks/guards/access_loss.py:
     with: ""
     tests: tests/unit/plugins/module_utils/_engine/planner/checks/test_guards.py::test_a_declared_login_is_guarded_while_it_is_connected
 
-db/queries.py:
-  - fault: The plan runs in a subtransaction, which hides code that changed before its owner did
-    in: fetch
-    replace: "if recover:\n                connection.execute(\"RELEASE queries\")"
-    with: "if recover:\n                pass"
-    tests: tests/server/checks/test_transferred_code.py::test_savepoint_does_not_hide_code_that_changes_during_the_run
-
 planner/checks/new_owners.py:
-  - fault: A retired role's function runs as a superuser for anyone with EXECUTE
+  - fault: A retired role's objects go to a superuser
     in: check_new_owners
-    replace: if group.elevates
-    with: if not group.elevates
-    tests: tests/server/checks/test_owner_code.py::test_code_that_others_can_run_is_not_transferred_to_a_superuser
-  - fault: A table calls its previous owner's function as the new owner, because an earlier run transferred the function
-    in: _substitute_owner
-    replace: code.rows | {(code.role, "EXECUTE", 0)}
-    with: code.rows
-    tests: tests/server/checks/test_transferred_code.py::test_table_does_not_call_code_that_its_previous_owner_chose
-  - fault: The owner of a schema receives the function of an event trigger without approval
-    in: find_transfer_guards
-    replace: if change.shared_functions
+    replace: change.owns_objects and change.relation.escalation
+    with: "False"
+    tests: tests/server/checks/test_new_owners.py::test_privileged_role_never_receives_objects
+  - fault: Objects are transferred between ordinary roles without approval
+    in: _guard_transfer
+    replace: if not change.relation.trusted
     with: if False
-    tests: tests/server/checks/test_transferred_code.py::test_new_owner_does_not_receive_functions_that_run_as_other_roles
-  - fault: enforce_owner gives another role's SECURITY DEFINER function to the schema's owner without approval
-    in: find_transfer_guards
-    replace: not change.acts_as_owner
-    with: change.acts_as_owner
-    tests: tests/server/privileges/test_object_owners.py::test_code_does_not_gain_privileges_unnoticed
-  - fault: A superuser becomes the owner of tables whose functions PostgreSQL calls implicitly
-    in: _list_transferred_code
-    replace: "elif table_creators is not None"
-    with: "elif table_creators is None"
-    tests: tests/server/checks/test_owner_code.py::test_superuser_does_not_receive_tables_that_run_code_automatically
+    tests: tests/server/checks/test_new_owners.py::test_transfer_between_ordinary_roles_needs_approval
+  - fault: Routines are transferred without approval
+    in: _guard_transfer
+    replace: if routines
+    with: if False
+    tests: tests/server/checks/test_new_owners.py::test_member_of_the_new_owner_needs_approval_only_for_routines
+  - fault: A role that only inherits from a superuser can hand it objects
+    in: OwnerComparer._compare
+    replace: before.can_set_role
+    with: before.has_privileges_of
+    tests: tests/server/checks/test_new_owners.py::test_inheriting_from_a_superuser_is_not_enough
 
 planner/diff/owners.py:
   - fault: The new owner of a hypertable loses its own privileges on the chunks
@@ -471,12 +459,12 @@ planner/diff/owners.py:
     with: enforced=True
     tests: tests/server/privileges/test_object_owners.py::test_objects_of_other_roles_are_reported_without_warnings
 
-reconcile/apply/reassigned_code.py:
-  - fault: A function that replaces the planned one during the run is transferred
-    in: _read_actual_code
-    replace: if not transfers
-    with: if transfers
-    tests: tests/server/privileges/test_object_owners.py::test_code_that_changes_after_the_plan_is_not_transferred
+reconcile/apply/statements.py:
+  - fault: A function that a retired role creates during the run goes to a superuser
+    in: _check_nothing_was_reassigned
+    replace: if not roles
+    with: if True
+    tests: tests/server/checks/test_new_owners.py::test_role_that_owns_nothing_is_retired_unless_it_creates_an_object
 
 planner/checks/guards/limits.py:
   - fault: max_revokes does not count default privileges
@@ -576,7 +564,7 @@ planner/sql/privileges.py:
     tests: tests/unit/plugins/module_utils/_engine/planner/sql/test_statements.py::test_statements_follow_the_documented_order
   - fault: A function cannot be granted if it has an overload with result columns
     in: quote_object
-    replace: if item.arguments and item.overloaded
+    replace: if arguments and item.overloaded
     with: if False
     tests: tests/server/privileges/test_functions.py::test_overloads_with_result_columns_are_granted_and_revoked
   - fault: On PostgreSQL 18, a grant on all tables in a schema includes an extension's tables

@@ -286,7 +286,7 @@ def test_every_error_code_before_connecting_has_a_complete_result(
 
 def test_every_error_code_is_tested() -> None:
     # Tested with the retirements, the assertions and the owners of objects.
-    elsewhere = {"drop_blocked", "partially_applied", "assertion_failed", "unsafe_owner"}
+    elsewhere = {"drop_blocked", "partially_applied", "assertion_failed"}
     assert {function.__name__ for function in [*PROVOKED, *ANYWHERE]} | elsewhere == ERROR_CODES.keys()
     assert PASSWORD != SECRET
 

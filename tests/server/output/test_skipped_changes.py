@@ -250,6 +250,7 @@ REVOKE SELECT ON TABLES FROM "rds_superuser"
         "additive_owner", STRAY, ENFORCED + "roles: [{name: x, privilege_reconciliation: additive}]", TRANSFER
     ),
     "an ignored owner": Case("ignored_owner", STRAY, ENFORCED + "ignore_roles: [x]", TRANSFER),
+    "a privileged owner": Case("privileged_owner", STRAY + "; ALTER ROLE p BYPASSRLS", ENFORCED, TRANSFER),
     "an unmanaged schema": Case(
         "unmanaged_privilege", "CREATE ROLE r; CREATE SCHEMA s; GRANT USAGE ON SCHEMA s TO r", "roles: [{name: r}]",
         'revoke r schema s [USAGE]: REVOKE USAGE ON SCHEMA "s" FROM "r"',

@@ -10,14 +10,12 @@ from functools import partial
 from pathlib import Path
 from typing import Any
 
-import psycopg
 import pytest
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.catalog.owners import (
     ExpectedOwner,
     read_stray_objects,
 )
 
-from tests.support import patches
 from tests.support.harness import UNCONNECTED, Database
 from tests.support.interference import holder
 from tests.support.output_files import OutputFiles
@@ -129,7 +127,7 @@ def test_privileges_are_planned_against_the_rewritten_acls(db: Database, output:
     assert "  - old will lose SELECT on s.t (row security: all rows become hidden)" in planned.summary
     assert "object_owners: {table t: app}" in planned["diff"][0]["after"]
 
-    db.converge(manifest, output_dir=output.output_dir)
+    db.converge(manifest, approve=True, output_dir=output.output_dir)
     assert db.acl("s.t") == {f"app={db.full}/app", "reader=r/app", "old=r/app"}
     assert db.column_acl("s.t", "a") == {"app=w/app"}
     assert {owner for owner, _schema, _kind in db.defaults()} == {"app"}
@@ -141,12 +139,9 @@ def test_privileges_are_planned_against_the_rewritten_acls(db: Database, output:
 def test_restored_objects_go_to_an_owner_that_the_plan_creates(db: Database, output: OutputFiles) -> None:
     db.sql("CREATE SCHEMA s; CREATE TABLE s.items (id serial)", DEFINER)
     manifest = declare(roles=[{"name": "app", "login": True}], ignore_roles=["*"])
-    db.fails(manifest, "plan_too_large", "new owner counts as a revoke", max_revokes=1, check_too=False)
+    db.fails(manifest, "plan_too_large", "new owner counts as a revoke", max_revokes=1, approve=True, check_too=False)
     before = read_access(db)
-    result = db.converge(manifest, output_dir=output.output_dir)
-    assert "  ~ code of postgres now runs with the privileges of app: function s.run() (usable by PUBLIC)" in (
-        result.summary
-    )
+    db.converge(manifest, approve=True, output_dir=output.output_dir)
     with db.connect(user="app") as session:
         session.execute("ALTER TABLE s.items ALTER id SET NOT NULL")
     db.runs(output.undo)
@@ -173,7 +168,7 @@ def test_modes_and_protected_roles_keep_objects_with_their_owner(db: Database) -
     assert get_owner(db, "s.t") == "rdsadmin"
 
     db.sql("ALTER ROLE rdsadmin RENAME TO old")
-    db.reconcile(declare(), reconciliation_mode="adopt", adopt_schema_owners=True)
+    db.reconcile(declare(), reconciliation_mode="adopt", adopt_schema_owners=True, approve=True)
     assert get_owner(db, "s.t") == "app"
 
 
@@ -192,60 +187,6 @@ def test_missing_permissions_are_predicted(db: Database) -> None:
     db.sql("GRANT app TO old; GRANT old TO adm")
     result = db.reconcile(declare(), approve=True, **admin)
     assert result.sql[:2] == ['SET LOCAL ROLE "old"', 'ALTER TABLE "s"."t" OWNER TO "app"']
-
-
-CODE = {
-    "function s.run()": DEFINER,
-    "view s.v": "CREATE VIEW s.v AS SELECT * FROM public.secrets; GRANT SELECT ON s.v TO PUBLIC",
-    "function s.key(integer)": (
-        "CREATE FUNCTION s.key(int) RETURNS int IMMUTABLE LANGUAGE sql AS 'SELECT 1';"
-        " CREATE TABLE s.t (a int); CREATE INDEX ON s.t (s.key(a))"
-    ),
-    "partition s.child": (
-        "CREATE TABLE public.parent (a int) PARTITION BY LIST (a); CREATE TABLE s.child PARTITION OF public.parent DEFAULT"
-    ),
-}
-
-
-@pytest.mark.parametrize("name", CODE)
-def test_code_does_not_gain_privileges_unnoticed(db: Database, name: str) -> None:
-    db.sql(ROLES, "CREATE TABLE public.secrets (); GRANT CREATE ON SCHEMA public TO old")
-    create_as_old(db, CODE[name])
-    grants = [{"role": "PUBLIC", "privileges": "SELECT", "object": {"type": "view", "schema": "s", "name": "*"}}]
-    manifest = declare(grants=grants)
-    db.fails(manifest, "unsafe_plan", 'through code of "old"', name, check_too=False)
-    db.sql("ALTER ROLE app SUPERUSER")
-    db.fails(manifest, "unsafe_owner", "which is a superuser", name, approve=True, check_too=False)
-    db.sql("ALTER ROLE app NOSUPERUSER")
-    assert db.reconcile(manifest, approve=True).changed
-
-
-def test_code_that_changes_after_the_plan_is_not_transferred(db: Database) -> None:
-    db.sql(ROLES)
-    create_as_old(db, DEFINER)
-    digest = db.reconcile(declare(), check=True).plan_digest
-    db.sql(DEFINER.replace("CREATE", "CREATE OR REPLACE").replace("SELECT 1", "SELECT 2"))
-    db.fails(declare(), "not_approved", approve=digest)
-
-    # The statement finds the function by name, so it would transfer one that replaces it during the run.
-    db.sql("ALTER FUNCTION s.run() SECURITY INVOKER; ALTER ROLE app SUPERUSER")
-    conninfo = psycopg.conninfo.make_conninfo(**db.cluster.address(db.name))
-    swap = f"SET ROLE old; DROP FUNCTION s.run(); {DEFINER}"
-    result = db.reconcile(declare(), patch=partial(patches.run_sql_before_apply, conninfo, swap))
-    assert result.error_code == "unsafe_owner"
-    assert db.value("SELECT pg_get_userbyid(proowner) FROM pg_proc WHERE proname = 'run'") == "old"
-
-
-@pytest.mark.versions(min=17)
-def test_grants_of_the_same_plan_are_not_mistaken_for_concurrent_changes(db: Database) -> None:
-    db.sql(
-        ROLES,
-        "CREATE FUNCTION public.f() RETURNS int RETURN 1; CREATE TABLE s.t (a int DEFAULT public.f())",
-        "CREATE MATERIALIZED VIEW s.m AS SELECT public.f()",
-    )
-    grants = [{"role": "old", "privileges": "ALL", "object": {"type": "table", "schema": "s", "name": "*"}}]
-    result = db.reconcile(declare(grants=grants))
-    assert result.changed, result
 
 
 @pytest.mark.each_version
@@ -273,7 +214,7 @@ def test_partitions_that_keep_another_owner_are_reported(db: Database) -> None:
     both = declare()
     both["schemas"].append({"name": "parts", "owner": "app", "enforce_owner": True})
     assert line not in db.reconcile(both, check=True).summary
-    assert line in db.reconcile(declare()).summary
+    assert line in db.reconcile(declare(), approve=True).summary
     assert line in db.reconcile(declare()).summary
     db.sql("GRANT old TO app")
     assert line not in db.reconcile(declare(), check=True).summary
@@ -287,8 +228,20 @@ def test_guards_ignore_the_code_and_keys_that_the_previous_owner_gives_up(db: Da
         CREATE TABLE s.t (a int PRIMARY KEY, b int REFERENCES s.t); CREATE TABLE s.u (a int);
         CREATE RULE r AS ON DELETE TO s.u DO ALSO DELETE FROM s.t""",
     )
-    result = db.reconcile(declare())
-    assert result.changed, result
+    # Only the guards about the transfer itself remain.
+    assert [problem["path"] for problem in db.fails(declare(), "unsafe_plan", check_too=False).problems] == [
+        "schemas[0]"
+    ] * 2
+
+
+def test_named_objects_keep_their_owner(db: Database) -> None:
+    db.sql(ROLES, "CREATE TABLE s.moved (); CREATE TABLE s.kept (id serial)", DEFINER)
+    manifest = declare()
+    manifest["schemas"][0]["keep_owner"] = ["kept", "run"]
+    result = db.converge(manifest)
+    assert result.find_statements("OWNER TO") == ['ALTER TABLE "s"."moved" OWNER TO "app"']
+    assert result.find_skipped(change="alter_owner") == []
+    assert get_owner(db, "s.kept_id_seq") == "postgres"
 
 
 def test_reader_such_as_pg_dump_delays_only_a_transfer(db: Database) -> None:
@@ -307,11 +260,12 @@ def test_lock_estimate_matches_the_server(db: Database) -> None:
     session = holder(db, "ALTER TABLE s.t OWNER TO app; ALTER VIEW s.v OWNER TO app")
     locked = "SELECT count(DISTINCT relation) FROM pg_locks WHERE pid = %s AND relation >= 16384"
     with db.connection.transaction():
-        (stray,) = read_stray_objects(db.connection, [expected], set())
+        (stray,) = read_stray_objects(db.connection, [expected])
     assert stray.locks == db.value(locked, session.info.backend_pid)
 
 
 @UNCONNECTED
 def test_enforce_owner_requires_an_owner_and_a_name(db: Database) -> None:
     schemas = "schemas: [{name: s, enforce_owner: true}, {name: 't*', owner: app, enforce_owner: true}]"
+    db.rejects("schemas: [{name: s, keep_owner: t}]", "keep_owner: requires owner")
     db.rejects(schemas, "requires owner", "is not allowed for a pattern")

@@ -32,7 +32,6 @@ from ..model.dependencies import (
     ServerSubscription,
     Wrapper,
 )
-from .owner_code import compose_code_query, decode_code
 
 #: For each catalog that pg_shdepend refers to: the ACL column, the owner column, and the catalog that has them.
 _ACLS = {
@@ -299,7 +298,6 @@ def read_role_dependencies(
         dependents=dependents,
         reassign_locks=dict(rows["reassign_locks"]),
         drop_locks=drop_locks,
-        code=decode_code(rows["code"]),
     )
 
 
@@ -315,7 +313,6 @@ def _compose_queries(roles: list[int], destroyed: list[int], version: int) -> di
         "superuser_objects": (_compose_superuser_objects_query(version), (roles,)),
         "wrappers": (_WRAPPERS, (roles,)),
         "reassign_locks": (_REASSIGN_LOCKS, (roles,)),
-        "code": (compose_code_query(_DEPENDENCIES, version), (roles,)),
     }
     if version >= 19:
         queries["server_subscriptions"] = (_SERVER_SUBSCRIPTIONS, (roles,))

@@ -11,18 +11,16 @@ No query opens a relation, so locks on tables do not delay them.
 
 from __future__ import annotations
 
-from collections import defaultdict
-from collections.abc import Iterable, Mapping, Sequence, Set
+import json
+from collections.abc import Sequence
 from typing import Any, NamedTuple
 
 from ..common.driver import Connection
 from ..common.grouping import group_by
 from ..common.owned_kinds import OWNED_KINDS
-from ..db.queries import Query, fetch
-from ..model.dependencies import OwnedCode
+from ..db.queries import fetch
 from ..model.inheritance import TIMESCALEDB_SCHEMA
-from ..model.snapshot import Caller, Object, StrayObjects
-from .owner_code import compose_code_query, decode_code
+from ..model.snapshot import Object, StrayObjects, SubscribedTable
 
 
 class ExpectedOwner(NamedTuple):
@@ -33,12 +31,14 @@ class ExpectedOwner(NamedTuple):
         owner: The role's OID, or 0 if it does not exist yet.
         alias: The OID of another role whose objects count as the owner's, or 0.
         enforced: Whether the run can transfer the objects of other roles.
+        exempt: The names of the objects that may have any owner.
     """
 
     schema: int
     owner: int
     alias: int
     enforced: bool
+    exempt: Sequence[str] = ()
 
 
 class _Catalog(NamedTuple):
@@ -114,11 +114,12 @@ _CATALOGS = {
 }
 
 _BRANCH = """
-    SELECT '{catalog}'::regclass AS classid, o.oid, e.nsp, o.{owner} AS owner, e.enforced, {kind} AS kind,
+    SELECT '{catalog}'::regclass AS classid, o.oid, e.schema AS nsp, o.{owner} AS owner, e.enforced, {kind} AS kind,
            o.{name} AS name, {arguments} AS arguments, {overloaded} AS overloaded
     FROM {catalog} AS o
-    JOIN expected AS e ON e.nsp = o.{schema} AND o.{owner} NOT IN (e.owner, e.alias)
+    JOIN expected AS e ON e.schema = o.{schema} AND o.{owner} NOT IN (e.owner, e.alias)
     WHERE {condition}
+      AND o.{name}::text <> ALL (e.exempt)
       AND NOT EXISTS (SELECT FROM pg_depend AS x
                       WHERE x.classid = '{catalog}'::regclass AND x.objid = o.oid AND x.deptype = 'e')
 """
@@ -133,7 +134,7 @@ _ROW_SECURITY = "row security"
 # tablecmds.c). Any other object takes at most one lock.
 _STRAY_OBJECTS = f"""
 WITH expected AS (
-    SELECT * FROM unnest(%s::oid[], %s::oid[], %s::oid[], %s::bool[]) AS e(nsp, owner, alias, enforced)
+    SELECT * FROM json_to_recordset(%s::json) AS e(schema oid, owner oid, alias oid, enforced bool, exempt text[])
 ), stray AS ({_BRANCHES}), relations AS (
     SELECT s.*, c.reltoastrelid, c.relrowsecurity AND NOT c.relforcerowsecurity AS bypassed
     FROM stray AS s JOIN pg_class AS c ON c.oid = s.oid
@@ -161,36 +162,21 @@ WITH expected AS (
            (SELECT count(*) FROM pg_index WHERE indrelid = r.oid) + CASE WHEN reltoastrelid = 0 THEN 0 ELSE 2 END
     FROM relations AS r
 )
-SELECT nsp::int8, (SELECT quote_ident(nspname) FROM pg_namespace AS n WHERE n.oid = nsp), owner::int8, kind,
-       coalesce(json_agg(item) FILTER (WHERE item IS NOT NULL), '[]'), sum(locks)::int8
+SELECT nsp::int8, owner::int8, kind, coalesce(json_agg(item) FILTER (WHERE item IS NOT NULL), '[]'), sum(locks)::int8
 FROM items
 GROUP BY nsp, owner, kind
 """
 
-_LISTED_OBJECTS = """
-WITH RECURSIVE owned AS (
-    SELECT role, catalog::regclass AS classid, objid
-    FROM unnest(%s::oid[], %s::text[], %s::oid[]) AS o(role, catalog, objid)
-)"""
+_SUBSCRIBED_TABLES = """
+SELECT s.subname, s.subowner::int8, c.oid::int8, c.relowner::int8
+FROM pg_subscription_rel AS r JOIN pg_subscription AS s ON s.oid = r.srsubid JOIN pg_class AS c ON c.oid = r.srrelid
+ORDER BY 1, 3
+"""
 
-# A function that a table calls runs as the roles that write to the table, and as its owner during maintenance.
-_CALLERS = """
-SELECT DISTINCT p.pronamespace::int8, p.proowner::int8, p.oid::regprocedure::text,
-       coalesce('event trigger ' || quote_ident(e.evtname), c.oid::regclass::text), c.oid::int8,
-       coalesce(e.evtowner, c.relowner)::int8
-FROM pg_proc AS p
-JOIN pg_depend AS d ON d.refclassid = 'pg_proc'::regclass AND d.refobjid = p.oid AND d.deptype = 'n'
-LEFT JOIN pg_event_trigger AS e ON d.classid = 'pg_event_trigger'::regclass AND e.oid = d.objid
-LEFT JOIN pg_class AS c ON c.relkind <> 'v' AND c.oid = CASE d.classid
-    WHEN 'pg_class'::regclass THEN coalesce((SELECT indrelid FROM pg_index WHERE indexrelid = d.objid), d.objid)
-    WHEN 'pg_attrdef'::regclass THEN (SELECT adrelid FROM pg_attrdef WHERE oid = d.objid)
-    WHEN 'pg_constraint'::regclass THEN (SELECT conrelid FROM pg_constraint WHERE oid = d.objid)
-    WHEN 'pg_policy'::regclass THEN (SELECT polrelid FROM pg_policy WHERE oid = d.objid)
-    WHEN 'pg_rewrite'::regclass THEN (SELECT ev_class FROM pg_rewrite WHERE oid = d.objid)
-    WHEN 'pg_statistic_ext'::regclass THEN (SELECT stxrelid FROM pg_statistic_ext WHERE oid = d.objid)
-    WHEN 'pg_trigger'::regclass THEN (SELECT tgrelid FROM pg_trigger WHERE oid = d.objid)
-END
-WHERE p.oid IN (SELECT unnest(%s::oid[])) AND (e.oid IS NOT NULL OR c.oid IS NOT NULL)
+_OWNED_OBJECTS = """
+SELECT classid::regclass::text, objid::int8 FROM pg_shdepend
+WHERE refclassid = 'pg_authid'::regclass AND refobjid = ANY(%s::oid[]) AND deptype = 'o'
+  AND dbid IN (0, (SELECT oid FROM pg_database WHERE datname = current_database()))
 """
 
 
@@ -198,40 +184,31 @@ class _Row(NamedTuple):
     """The columns of ``_STRAY_OBJECTS``."""
 
     schema: int
-    quoted_schema: str
     owner: int
     kind: str
     items: Sequence[Sequence[Any]]
     locks: int
 
 
-def read_stray_objects(
-    connection: Connection, expected: Sequence[ExpectedOwner], superusers: Set[int]
-) -> tuple[StrayObjects, ...]:
-    """Return the objects that do not have the expected owner, by schema and owner.
-
-    This takes one round trip, and up to two more if objects can be transferred.
-
-    Args:
-        connection: A connection with an open transaction.
-        expected: The schemas to examine, of which there must be at least one.
-        superusers: The OIDs of all superusers.
-    """
-    (results,) = fetch(connection, [(_STRAY_OBJECTS, [list(column) for column in zip(*expected)])])
+def read_stray_objects(connection: Connection, expected: Sequence[ExpectedOwner]) -> tuple[StrayObjects, ...]:
+    """Return the objects that do not have the expected owner, by schema and owner."""
+    records = json.dumps([schema._asdict() for schema in expected], ensure_ascii=False)
+    (results,) = fetch(connection, [(_STRAY_OBJECTS, (records,))])
     rows = [_Row(*row) for row in results]
     by_schema_and_owner = group_by(rows, lambda row: (row.schema, row.owner))
-    found = [_decode_objects(by_schema_and_owner[key]) for key in sorted(by_schema_and_owner)]
+    return tuple(_decode_objects(by_schema_and_owner[key]) for key in sorted(by_schema_and_owner))
 
-    enforced = {item.schema for item in expected if item.enforced}
-    transferable = [stray for stray in found if stray.schema in enforced]
-    code = _read_code(connection, transferable, superusers)
-    callers = _read_callers(connection, transferable)
-    quoted_names = {row.schema: row.quoted_schema for row in rows}
-    strays = []
-    for stray in found:
-        its_code = tuple(code[stray.owner, quoted_names[stray.schema]])
-        strays.append(stray._replace(code=its_code, callers=tuple(callers[stray.schema, stray.owner])))
-    return tuple(strays)
+
+def read_subscribed_tables(connection: Connection) -> tuple[SubscribedTable, ...]:
+    """Return the tables that the subscriptions of the connected database write to."""
+    (rows,) = fetch(connection, [(_SUBSCRIBED_TABLES, ())])
+    return tuple(SubscribedTable(*row) for row in rows)
+
+
+def read_owned_objects(connection: Connection, roles: Sequence[int]) -> set[tuple[str, int]]:
+    """Return the catalog and OID of the objects that these roles own, in the connected database or shared."""
+    (rows,) = fetch(connection, [(_OWNED_OBJECTS, (list(roles),))])
+    return {(catalog, oid) for catalog, oid in rows}
 
 
 def _decode_objects(rows: Sequence[_Row]) -> StrayObjects:
@@ -249,38 +226,3 @@ def _decode_objects(rows: Sequence[_Row]) -> StrayObjects:
         row_security=by_kind.get(_ROW_SECURITY, ()),
         locks=sum(row.locks for row in rows),
     )
-
-
-def _read_callers(connection: Connection, strays: Iterable[StrayObjects]) -> Mapping[tuple[int, int], list[Caller]]:
-    """Return the callers of the functions among the objects by schema and owner. Other keys map to an empty list."""
-    functions: list[int] = []
-    for stray in strays:
-        functions += [item.oid for item in stray.objects.get("function", ())]
-    callers: dict[tuple[int, int], list[Caller]] = defaultdict(list)
-    if functions:
-        (rows,) = fetch(connection, [(_CALLERS, (functions,))])
-        for schema, owner, *values in rows:
-            callers[schema, owner].append(Caller(*values))
-    return callers
-
-
-def _read_code(
-    connection: Connection, strays: Iterable[StrayObjects], superusers: Set[int]
-) -> Mapping[tuple[int, str | None], list[OwnedCode]]:
-    """Return the code among the objects by owner and quoted schema name. Other keys map to an empty list."""
-    query = compose_code_query(_LISTED_OBJECTS, connection.info.server_version // 10000)
-    queries: list[Query] = []
-    # The query distrusts the functions of every owner in its list, so superusers get a list of their own.
-    for part in group_by(strays, lambda stray: stray.owner in superusers).values():
-        rows = []
-        for stray in part:
-            for kind, objects in stray.objects.items():
-                rows += [(stray.owner, OWNED_KINDS[kind].catalog, item.oid) for item in objects]
-        queries.append((query, [list(column) for column in zip(*rows)]))
-
-    code: dict[tuple[int, str | None], list[OwnedCode]] = defaultdict(list)
-    if queries:
-        for result in fetch(connection, queries):
-            for group in decode_code(result):
-                code[group.role, group.schema].append(group)
-    return code

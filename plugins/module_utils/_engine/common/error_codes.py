@@ -53,10 +53,6 @@ ERROR_CODES: Mapping[str, tuple[str, str]] = {
         "A retired role cannot be dropped.",
         "Follow the hint. [Remove a role](logins.md#remove-a-role) lists the possible reasons.",
     ),
-    "unsafe_owner": (
-        "`enforce_owner` would make code run as a role that bypasses privileges, such as a superuser.",
-        "Follow the hint, or see [Object ownership](manifest.md#object-ownership).",
-    ),
     "fingerprint_key_missing": (
         "The admin login cannot tell whether a password has changed.",
         "Set [`fingerprint_key`](logins.md#the-fingerprint-key).",

@@ -72,8 +72,7 @@ def fetch(connection: Connection, queries: Sequence[Query], *, recover: bool = F
     Args:
         connection: A connection in an open transaction.
         queries: The queries, with their parameters.
-        recover: Whether to keep the transaction usable after an error, by means of a savepoint. It is released either
-            way, because ``catalog/owner_code.py`` would not recognize the rows that a subtransaction writes.
+        recover: Whether to keep the transaction usable after an error, by means of a savepoint.
 
     Raises:
         psycopg.Error: A query failed, or the connection was lost.

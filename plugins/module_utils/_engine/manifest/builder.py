@@ -113,9 +113,18 @@ class Builder:
         owner_path = fields.path_of("owner")
         missing_owner_path = owner_path if fields.is_omitted("owner") else None
         enforce_owner = self._read_enforce_owner(fields)
+        keep_owner = tuple(fields.elements("keep_owner"))
+        if keep_owner and fields.is_omitted("owner"):
+            self._report.add(fields.path_of("keep_owner"), "requires owner", "Declare the owner in the same entry.")
         for name in fields.elements("name"):
             schema = DesiredSchema(
-                name, fields.path, owner, creators=creators, spares_public=self.foreign, enforce_owner=enforce_owner
+                name,
+                fields.path,
+                owner,
+                creators=creators,
+                spares_public=self.foreign,
+                enforce_owner=enforce_owner,
+                keep_owner=keep_owner,
             )
             self._declared.add_schema(schema, owner_path)
             if "role_pattern" in fields.invalid:

@@ -168,7 +168,9 @@ class Declarations:
             return
         self.declare_once("owner of schema", schema.name, owner_path, schema.owner)
         if first.owner is None:
-            self.schemas[schema.name] = replace(first, owner=schema.owner, enforce_owner=schema.enforce_owner)
+            self.schemas[schema.name] = replace(
+                first, owner=schema.owner, enforce_owner=schema.enforce_owner, keep_owner=schema.keep_owner
+            )
 
     def add_membership(self, membership: DesiredMembership) -> None:
         """Add a membership. It may be repeated with the same options, but only within one file."""

@@ -53,6 +53,16 @@ _SCHEMA_OPTIONS: Options = {
         "Whether to transfer the objects in the schema to O(schemas[].owner), which is then required. Each transferred"
         " table is locked in C(ACCESS EXCLUSIVE) mode until the commit. This key is not allowed for a pattern."
     ),
+    "keep_owner": one_or_more(
+        {
+            "type": "str",
+            "check": "name",
+            "description": [
+                "The names of objects in the schema that may belong to any role, and are neither transferred nor"
+                " reported. Patterns are not supported. Name a routine without its arguments.",
+            ],
+        }
+    ),
     "creators": one_or_more(
         {
             "type": "str",

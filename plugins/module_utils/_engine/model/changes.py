@@ -22,7 +22,7 @@ from .change_kinds.base import BATCH, Change, ChangeSubject
 from .change_kinds.memberships import AddMember, RemoveMember
 from .change_kinds.owners import AlterOwner
 from .change_kinds.privileges import Grant, GrantDefault, Revoke, RevokeDefault, Target, TransientUsage
-from .change_kinds.retirements import FEW_OBJECTS, DropOwned, DropRole, ReassignedCode, ReassignOwned, describe_objects
+from .change_kinds.retirements import DropOwned, DropRole, OwnerRelation, ReassignOwned
 from .change_kinds.roles import AlterRole, CommentRole, CreateRole, RoleChange, SetConfig, SetPassword, Value
 from .change_kinds.schemas import AlterSchemaOwner, CreateSchema
 from .snapshot import RoleRef
@@ -30,7 +30,6 @@ from .state_changes import StateChange
 
 __all__ = [
     "BATCH",
-    "FEW_OBJECTS",
     "AddMember",
     "AlterOwner",
     "AlterRole",
@@ -45,10 +44,10 @@ __all__ = [
     "Grant",
     "GrantDefault",
     "MemberChange",
+    "OwnerRelation",
     "Plan",
     "PrivilegeChange",
     "ReassignOwned",
-    "ReassignedCode",
     "RemoveMember",
     "Revoke",
     "RevokeDefault",
@@ -61,7 +60,6 @@ __all__ = [
     "TransientUsage",
     "Value",
     "count_privileges",
-    "describe_objects",
     "select_sent_passwords",
 ]
 

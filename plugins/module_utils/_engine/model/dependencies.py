@@ -31,9 +31,6 @@ ObjectAddress = tuple[str, int, int]
 #: The values of pg_shdepend.deptype for roles.
 INITIAL_ACL, OWNER, ACL, POLICY = "i", "o", "a", "r"
 
-#: The values of ``OwnedCode.kind`` whose code PostgreSQL runs automatically as the owner of a table.
-AUTOMATIC = frozenset({"automatically called function", "automatically checked domain", "partition", "table"})
-
 
 @dataclass(frozen=True)
 class Dependency:
@@ -159,28 +156,6 @@ class ServerSubscription(NamedTuple):
     mapped: frozenset[int]
 
 
-class OwnedCode(NamedTuple):
-    """A role's objects in one schema that run code as their owner and are usable by the same roles.
-
-    Attributes:
-        role: The owner's OID.
-        kind: The kind of object, as messages name it. Empty for other routines, which such objects may call.
-        schema: The quoted name of the schema. For code that a table calls automatically, it is the table's schema.
-        elevating_privileges: The privileges through which other roles could escalate to a new owner's privileges:
-            EXECUTE on a SECURITY DEFINER routine, or SELECT on a view of relations that the owner cannot read.
-        rows: The ACL entries of the roles that can use the objects. For ``AUTOMATIC`` kinds, those of the roles that
-            wrote the code or can replace it. None if only the owner's own statements run it.
-        objects: The OID, the name and a hash of the definition of each object.
-    """
-
-    role: int
-    kind: str
-    schema: str | None
-    elevating_privileges: frozenset[str]
-    rows: frozenset[Row] | None
-    objects: tuple[tuple[int, str, str], ...]
-
-
 class OpenSession(NamedTuple):
     """A row of pg_stat_activity, limited to the columns that every login can read."""
 
@@ -232,7 +207,6 @@ class RoleDependencies:
             and the first few of them.
         reassign_locks: The number of relations that REASSIGN OWNED locks.
         drop_locks: The number of objects that DROP OWNED locks and drops.
-        code: The roles' objects that run code as their owner.
     """
 
     dependencies: tuple[Dependency, ...] = ()
@@ -250,4 +224,3 @@ class RoleDependencies:
     dependents: Mapping[int, tuple[int, tuple[DependentObject, ...]]] = field(default_factory=dict)
     reassign_locks: Mapping[int, int] = field(default_factory=dict)
     drop_locks: Mapping[int, int] = field(default_factory=dict)
-    code: tuple[OwnedCode, ...] = ()

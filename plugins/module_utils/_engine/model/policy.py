@@ -186,6 +186,7 @@ class DesiredSchema:
         create_owner: The owner to use if the run creates the schema.
         object_owner: The role that should own the objects in it. Unlike ``owner``, a pattern passes it on.
         enforce_owner: Whether objects of other roles are transferred to that role, and not only reported.
+        keep_owner: The names of the objects that may belong to any role.
         creators: The roles that create objects in it, if the entry lists them.
         spares_public: Whether PUBLIC keeps its privileges in it, as other tools' formats require.
     """
@@ -198,6 +199,7 @@ class DesiredSchema:
     spares_public: bool = False
     object_owner: str | None = None
     enforce_owner: bool = False
+    keep_owner: tuple[str, ...] = ()
 
 
 @dataclass(frozen=True)

@@ -19,7 +19,7 @@ from ..common.privileges import BOOTSTRAP_OID, PUBLIC_OID
 from ..common.timestamps import EPOCH, INFINITY, Timestamp
 from .acl import Acl
 from .code_use import CodeUse
-from .dependencies import OpenSession, OwnedCode, RoleDependencies
+from .dependencies import OpenSession, RoleDependencies
 from .inheritance import Inheritance
 
 
@@ -186,19 +186,19 @@ class ObjectGroup:
     column: str | None = None
 
 
-class Caller(NamedTuple):
-    """A table or an event trigger that calls a function.
+class SubscribedTable(NamedTuple):
+    """A table that a subscription writes to.
 
     Attributes:
-        function: The function's signature.
-        name: The caller, as messages name it.
-        table: The table's OID, or None for an event trigger, which runs as any role that executes DDL.
-        owner: The OID of the caller's owner.
+        subscription: The subscription's name.
+        subscriber: The OID of the subscription's owner.
+        oid: The table's OID.
+        owner: The OID of the table's owner.
     """
 
-    function: str
-    name: str
-    table: int | None
+    subscription: str
+    subscriber: int
+    oid: int
     owner: int
 
 
@@ -215,8 +215,6 @@ class StrayObjects(NamedTuple):
         aggregates: The views among the objects that are continuous aggregates of TimescaleDB.
         row_security: The tables whose row security does not apply to their owner.
         locks: The number of locks that a transfer takes.
-        code: The objects that run code as their owner.
-        callers: The tables and event triggers that call functions among the objects.
     """
 
     schema: int
@@ -226,8 +224,6 @@ class StrayObjects(NamedTuple):
     aggregates: tuple[Object, ...] = ()
     row_security: tuple[Object, ...] = ()
     locks: int = 0
-    code: tuple[OwnedCode, ...] = ()
-    callers: tuple[Caller, ...] = ()
 
 
 @dataclass(frozen=True)
@@ -449,6 +445,7 @@ class Snapshot:
         groups: The objects in the inspected schemas.
         named: The objects outside schemas that entries name, other than schemas and databases, in one group each.
         stray_objects: The objects that do not belong to the declared owner of their schema.
+        subscribed_tables: The tables of all subscriptions, if the plan may change the owner of an object.
         default_acls: The default privileges.
         triggers: The triggers whose function has a different owner than their table.
         code_use: Indirect access. It is read only for a nonempty plan or to explain access.
@@ -485,6 +482,7 @@ class Snapshot:
     unreadable_databases: Mapping[str, str] = field(default_factory=dict)
     uninspected: Uninspected | None = None
     stray_objects: tuple[StrayObjects, ...] = ()
+    subscribed_tables: tuple[SubscribedTable, ...] = ()
     inheritance: Inheritance = field(default_factory=Inheritance, compare=False)
     extension_schemas: frozenset[int] = frozenset()
     _names: dict[str, int] = field(default_factory=dict, compare=False, repr=False)

@@ -33,6 +33,7 @@ from ..model.options import EXPIRY_MODE, PasswordOptions, PolicyOptions
 from ..model.snapshot import Snapshot
 from .check_changes import check_changes
 from .checks.feasibility import CheckedChanges
+from .checks.new_owners import OwnerComparer
 from .checks.passwords import check_passwords
 from .decision import Decision, Differences
 from .diff.databases import check_databases
@@ -166,8 +167,13 @@ def find_differences(
     with_roles = apply_role_changes(snapshot, roles)
     context = FilterContext(desired, with_roles, options)
 
+    # Memberships.
+    membership_problems = check_options(desired, with_roles)
+    members, skipped_members = apply_filters(compare_memberships(desired, with_roles), context)
+
     # The owners of objects, which determine their ACLs and what is left for the retirements.
-    transfers, skipped_transfers = apply_filters(find_owner_changes(desired, with_roles), context)
+    owners = OwnerComparer(snapshot, with_roles, members)
+    transfers, skipped_transfers = apply_filters(map(owners.annotate, find_owner_changes(desired, with_roles)), context)
     with_owners = apply_owner_changes(with_roles, transfers)
 
     # Retirements run last, but are planned now, because whatever disappears with a role needs no change of its own.
@@ -175,13 +181,9 @@ def find_differences(
     drops, skipped_drops = apply_filters(select(retirements, DropRole), context)
     skipped += skipped_drops
     dropped = {change.role for change in select(drops, DropRole)}
-    retired = [change for change in retirements if change.role in dropped]
+    retired = [owners.annotate(change) for change in retirements if change.role in dropped]
     retiring = RetiringRoles.from_changes(retired)
     skipped += _exclude_retired(skipped_transfers, retiring)
-
-    # Memberships.
-    membership_problems = check_options(desired, with_roles)
-    members, skipped_members = apply_filters(compare_memberships(desired, with_roles), context)
     skipped += _exclude_retired(skipped_members, retiring)
 
     # Schemas.

@@ -19,6 +19,7 @@ from dataclasses import replace
 from ..catalog.admin_login import assume_admin_login
 from ..catalog.cluster import read_cluster
 from ..catalog.dependencies import read_role_dependencies
+from ..catalog.owners import read_subscribed_tables
 from ..common.failure import Failure
 from ..common.grouping import select
 from ..common.problems import Problem
@@ -33,7 +34,6 @@ from ..model.snapshot import RoleRef, Snapshot
 from ..model.statement import Statement
 from ..planner.checks.other_databases import exclude_shared_objects, find_databases_to_clean, plan_database_cleanup
 from ..planner.diff.roles.retirements import find_retired_roles
-from .apply.reassigned_code import verify_reassigned_code
 from .apply.sessions import watch_plan
 from .progress import Progress
 from .proposal import Proposal
@@ -120,7 +120,6 @@ def _run_and_verify(
 
     with watch_plan(other, current.server, all_changes):
         run_plan(other.connection, sql, {}, other.journal.activity.count_statement)
-    verify_reassigned_code(other.connection, changes, current)
     _check_nothing_remains(_read_dependencies(other, database, roles, policy), proposal.plan)
 
 
@@ -144,7 +143,11 @@ def _read_dependencies(db: Database, database: str, roles: Sequence[RoleRef], po
     losing_objects = [role.oid for role in roles if policy.retirements[role.name].destroys]
     snapshot = assume_admin_login(db.connection, read_cluster(db.connection, []), db.settings.plan_for)
     dependencies = read_role_dependencies(db.connection, [role.oid for role in roles], losing_objects)
-    return replace(snapshot, role_dependencies=exclude_shared_objects(dependencies, database))
+    return replace(
+        snapshot,
+        role_dependencies=exclude_shared_objects(dependencies, database),
+        subscribed_tables=read_subscribed_tables(db.connection),
+    )
 
 
 def _check_nothing_remains(snapshot: Snapshot, plan: Plan) -> None:

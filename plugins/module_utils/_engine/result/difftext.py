@@ -22,8 +22,11 @@ from ..common.privileges import KINDS, sort_privileges
 from ..common.problems import escape_invisible
 from ..common.secrets import MASK
 from ..common.yaml_text import RESERVED_WORDS, format_flow
-from ..model.changes import FEW_OBJECTS, Change, Grant, GrantDefault, Plan, Revoke, RevokeDefault
+from ..model.changes import Change, Grant, GrantDefault, Plan, Revoke, RevokeDefault
 from ..model.snapshot import Snapshot
+
+#: Up to this many objects are named, even if they make up a whole schema.
+_FEW_OBJECTS = 5
 from .state_changes import describe_state_changes
 
 #: Strings that need no quotes: words, and numbers with one of PostgreSQL's units.
@@ -249,7 +252,7 @@ def _describe_objects(line: _GrantLine, names: set[str], totals: _Totals) -> str
     kind = _KIND_ORDER[line.kind_rank]
     noun = kind.replace("_", " ")
     is_entire_schema = not line.database and len(names) == totals.get((kind, line.schema))
-    if is_entire_schema and len(names) > FEW_OBJECTS:
+    if is_entire_schema and len(names) > _FEW_OBJECTS:
         return f"all {len(names)} {noun}s in {line.schema}"
     prefix = f"{line.schema}." if line.schema else ""
     return f"{noun} " + ", ".join(prefix + name for name in sorted(names))

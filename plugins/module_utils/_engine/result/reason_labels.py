@@ -21,6 +21,7 @@ REASON_LABELS = {
     "mode": "differences that this reconciliation_mode does not correct",
     "other_owner": "transfers of objects to the owner of their schema, which require enforce_owner",
     "predefined": "differences that involve a predefined role or the bootstrap superuser",
+    "privileged_owner": "transfers of objects to an owner that is a superuser or has a similar capability",
     "provider": "differences that involve a cloud provider's role",
     "self_protection": "privileges or attributes that the admin login needs",
     "shared_object": "undeclared privileges on other databases, tablespaces or parameters",

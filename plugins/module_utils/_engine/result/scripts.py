@@ -23,7 +23,7 @@ from ..common.driver import sql
 from ..common.grouping import select
 from ..common.problems import Problem, escape_invisible, require_visible
 from ..db.settings import ConnectionSettings
-from ..model.changes import AlterOwner, ReassignOwned, select_sent_passwords
+from ..model.changes import ReassignOwned, select_sent_passwords
 from ..model.options import Planning
 from ..model.quoting import compose, quote, to_text
 from ..model.scripts import Script
@@ -188,13 +188,8 @@ def _find_hazard(
         return "The plan is incomplete"
     for statement in statements:
         for change in select(statement.changes, ReassignOwned):
-            if change.escalation:
-                return f"A script cannot check the code that {change.new_owner.name} would get from {change.role.name}"
-        for transfer in select(statement.changes, AlterOwner):
-            if transfer.escalation:
-                return (
-                    f"A script cannot check the code that {transfer.owner.name} would get from {transfer.before.name}"
-                )
+            if change.relation.escalation:
+                return f"A script cannot check that {change.role.name} still owns nothing"
     if any(isinstance(change, (SetExpiry, OpenTemporaryAccess)) for change in state_changes):
         return "A script cannot record the plan's expiries"
     return None

@@ -26,7 +26,6 @@ from ..model.changes import (
     CreateSchema,
     DropOwned,
     DropRole,
-    ReassignedCode,
     ReassignOwned,
     RemoveMember,
     SetConfig,
@@ -261,18 +260,9 @@ def _describe_reassignment(change: ReassignOwned, dependencies: Sequence[Depende
     if change.database is not None:
         owned = _name_objects(dependency for dependency in dependencies if dependency.is_reassigned)
         participle += f": {owned or 'none'}"
-    if change.code:
-        code = "; ".join(name_code(item) for item in change.code)
-        participle += f", including code that runs with the new owner's privileges: {code}"
     subject = f"objects owned by {quote_role(role)}"
     predicate = _passive(participle, plural=True)
     return EventLine(Action.ALTER, subject, predicate, (role, owner), lost=True, database=change.database or "")
-
-
-def name_code(code: ReassignedCode) -> str:
-    """Return a phrase that names every object and the roles that can use it."""
-    users = f" (usable by {', '.join(code.users)})" if code.users else ""
-    return f"{code.kind} {', '.join(code.names)}{users}"
 
 
 def _describe_drop_owned(

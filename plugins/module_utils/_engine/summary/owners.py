@@ -16,7 +16,6 @@ from ..common.grouping import group_by, select
 from ..common.owned_kinds import OWNED_KINDS
 from ..model.changes import AlterOwner, Change
 from ..model.snapshot import Object, Snapshot
-from .events import name_code
 from .grouping import Inventory
 from .lines import Action, EventLine, SchemaObjects, Tenses
 from .names import quote_role
@@ -46,7 +45,7 @@ def list_transfers(changes: Sequence[Change], before: Snapshot) -> list[EventLin
             lock = " (takes ACCESS EXCLUSIVE locks)" if OWNED_KINDS[kind].catalog == "pg_class" else ""
             predicate = Tenses(f"owner will change {roles}{lock}", f"owner changed {roles}")
             lines.append(_make_line(Action.ALTER, kind, names, predicate, owners, inventory))
-        lines += _list_side_effects(same, owners, inventory)
+        lines += _list_row_security(same, owners, inventory)
     return lines
 
 
@@ -76,8 +75,8 @@ def _index_objects(changes: Iterable[AlterOwner]) -> list[tuple[str, _Names]]:
     return [(kind, by_kind[kind]) for kind in OWNED_KINDS if kind in by_kind]
 
 
-def _list_side_effects(changes: Sequence[AlterOwner], owners: _Owners, inventory: Inventory) -> Iterator[EventLine]:
-    """Yield the lines about row security, code that runs as its owner, and functions that run as other roles."""
+def _list_row_security(changes: Sequence[AlterOwner], owners: _Owners, inventory: Inventory) -> Iterator[EventLine]:
+    """Yield the line about row security, if a table has it."""
     old = quote_role(owners.old)
     new = quote_role(owners.new)
     tables = {change.schema: _collect_labels(change.row_security) for change in changes if change.row_security}
@@ -85,20 +84,6 @@ def _list_side_effects(changes: Sequence[AlterOwner], owners: _Owners, inventory
         exempt = f"{new} instead of {old} as the owner"
         predicate = Tenses(f"row security will exempt {exempt}", f"row security now exempts {exempt}")
         yield _make_line(Action.ALTER, "table", tables, predicate, owners, inventory)
-
-    code: list[str] = []
-    shared: list[str] = []
-    for change in changes:
-        code += map(name_code, change.code)
-        shared += change.shared_functions
-    if shared:
-        ability = f"replace functions that run as other roles: {'; '.join(shared)}"
-        yield EventLine(Action.ALTER, new, Tenses(f"will be able to {ability}", f"can now {ability}"), owners)
-    if code:
-        privileges = f"with the privileges of {new}: {'; '.join(code)}"
-        yield EventLine(
-            Action.ALTER, f"code of {old}", Tenses(f"will run {privileges}", f"now runs {privileges}"), owners
-        )
 
 
 def _collect_labels(objects: Iterable[Object]) -> set[str]:

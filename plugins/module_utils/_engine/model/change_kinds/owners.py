@@ -15,7 +15,7 @@ from ...common.owned_kinds import OWNED_KINDS
 from ..snapshot import Object, RoleRef
 from .base import Change, ChangeSubject, Sides
 from .privileges import Target
-from .retirements import ReassignedCode
+from .retirements import OwnerRelation
 
 
 @dataclass(frozen=True)
@@ -31,11 +31,6 @@ class AlterOwner(Change):
         aggregates: The OIDs of the views that are continuous aggregates of TimescaleDB.
         row_security: The tables whose row security does not apply to their owner.
         lock_count: The number of locks that the statements take on objects.
-        code: The objects that will run code as the new owner.
-        code_hash: A hash of their definitions.
-        escalation: A phrase for a capability that the new owner has and the previous one lacks, or None.
-        acts_as_owner: Whether the previous owner can use the new owner's privileges anyway.
-        shared_functions: A description of each function through which the new owner could run code as another role.
     """
 
     schema: str
@@ -49,11 +44,7 @@ class AlterOwner(Change):
     aggregates: frozenset[int] = frozenset()
     row_security: tuple[Object, ...] = ()
     lock_count: int = 0
-    code: tuple[ReassignedCode, ...] = ()
-    code_hash: str = ""
-    escalation: str | None = None
-    acts_as_owner: bool = False
-    shared_functions: tuple[str, ...] = ()
+    relation: OwnerRelation = field(default=OwnerRelation())
     run_as: RoleRef | None = None
 
     result_name = "alter_owner"

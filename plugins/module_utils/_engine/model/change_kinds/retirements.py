@@ -12,58 +12,31 @@ covers them too.
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
-from dataclasses import dataclass, field
+from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import dataclass, field, replace
 from typing import Any, NamedTuple
 
 from ...common.grouping import group_by
 from ...common.problems import join_names
+from ..dependencies import Dependency
 from ..quoting import compose, make_comment
 from ..snapshot import RoleRef
 from .base import BATCH, Composed, Sides
 from .roles import RoleChange
 
 #: The maximum number of objects of one kind and schema that a description names.
-FEW_OBJECTS = 5
 
 
-def describe_objects(kind: str, schema: str | None, names: Sequence[str]) -> str:
-    """Describe objects of one kind and schema by name or, if there are many, by their number."""
-    if len(names) <= FEW_OBJECTS:
-        return f"{kind} {', '.join(names)}"
-    if schema:
-        return f"{kind} {schema}.* ({len(names)})"
-    return f"{kind} * ({len(names)})"
-
-
-class ReassignedCode(NamedTuple):
-    """Objects of one kind and schema that will run code as their new owner. See also ``OwnedCode``.
+class OwnerRelation(NamedTuple):
+    """How the previous owner of transferred objects relates to the new one. See ``planner/checks/new_owners.py``.
 
     Attributes:
-        kind: The kind of object, as messages name it.
-        schema: The schema, if the kind has one.
-        names: The names of the objects.
-        users: The roles that can run the code, or None if only the owner's own statements do.
-        elevates: Whether the code would let these roles use privileges that the new owner never granted them.
+        trusted: Whether the previous owner is a superuser or can SET ROLE to the new one.
+        escalation: If not, a phrase such as "is a superuser" for a capability that only the new owner has.
     """
 
-    kind: str
-    schema: str | None
-    names: tuple[str, ...]
-    users: tuple[str, ...] | None
-    elevates: bool
-
-    def __str__(self) -> str:
-        return describe_objects(self.kind, self.schema, self.names) + self._describe_users()
-
-    def describe_all(self) -> str:
-        """Return a description that names every object."""
-        return f"{self.kind} {', '.join(self.names)}{self._describe_users()}"
-
-    def _describe_users(self) -> str:
-        if not self.users:
-            return ""
-        return f" for {', '.join(self.users)}"
+    trusted: bool = False
+    escalation: str | None = None
 
 
 class _OwnedObjectsChange(RoleChange):
@@ -80,18 +53,17 @@ class ReassignOwned(_OwnedObjectsChange):
     """Transfer a role's objects in one database, and its databases and tablespaces, to a new owner.
 
     Attributes:
-        code: The objects that will run code as the new owner.
-        code_hash: A hash of their definitions.
-        escalation: A phrase for a capability that the new owner has and the retired role lacks, or None.
+        owns_objects: Whether the role owns any such object.
+        routines: The descriptions of the routines among them.
     """
 
     role: RoleRef
     new_owner: RoleRef
     source: str = field()
     database: str | None = None
-    code: tuple[ReassignedCode, ...] = ()
-    code_hash: str = ""
-    escalation: str | None = None
+    relation: OwnerRelation = field(default=OwnerRelation())
+    owns_objects: bool = False
+    routines: tuple[str, ...] = ()
 
     result_name = "reassign_owned"
     locks = ("new_owner",)
@@ -100,29 +72,23 @@ class ReassignOwned(_OwnedObjectsChange):
     def compose_all(cls, changes: Sequence[ReassignOwned]) -> Composed:
         """Yield one statement per new owner."""
         for new_owner, owner_changes in group_by(changes, lambda change: change.new_owner).items():
-            roles = []
-            descriptions: list[str] = []
-            hashes = []
-            for change in owner_changes:
-                roles.append(change.role)
-                descriptions.extend(map(str, change.code))
-                if change.code_hash:
-                    hashes.append(change.code_hash)
-            statement = compose("REASSIGN OWNED BY {} TO {}", roles, new_owner)
-            if descriptions:
-                code = join_names(descriptions, comma="; ")
-                comment = f"can run with the privileges of {new_owner.name}: {code} ({', '.join(hashes)})"
-                statement = compose("{} {}", statement, make_comment(comment))
-            yield statement, owner_changes
+            roles = [change.role for change in owner_changes]
+            yield compose("REASSIGN OWNED BY {} TO {}", roles, new_owner), owner_changes
+
+    def with_objects(self, dependencies: Iterable[Dependency]) -> ReassignOwned:
+        """Return the change with ``owns_objects`` and ``routines``, given the dependencies that it affects."""
+        owned = [dependency for dependency in dependencies if dependency.is_reassigned]
+        routines: list[str] = []
+        for dependency in owned:
+            if dependency.catalog == "pg_proc":
+                routines += [label for _address, label in dependency.describe()]
+        return replace(self, owns_objects=bool(owned), routines=tuple(sorted(routines)))
 
     def describe_irreversible(self) -> str:
         return f"the objects of role {self.role.name}{self._describe_database()} belong to {self.new_owner.name}"
 
     def diff(self) -> Sides:
-        after: dict[str, Any] = {"reassign_owned_to": self.new_owner.name}
-        if self.code:
-            after["runs_as_new_owner"] = [item.describe_all() for item in self.code]
-        return None, after
+        return None, {"reassign_owned_to": self.new_owner.name}
 
 
 @dataclass(frozen=True)

@@ -37,7 +37,7 @@ from ..diff.privileges.columns import merge_columns, preserve_column_privileges
 from ..diff.warnings import limit_warnings
 from .drop_blockers import find_drop_blockers
 from .guards.self_protection import check_admin_settings, check_protected_roles
-from .new_owners import annotate_reassignments, annotate_transfers, check_new_owners, check_transfers
+from .new_owners import check_new_owners
 from .other_databases import add_other_databases, check_other_databases
 from .permissions.authority import Authority
 from .permissions.defaults import authorize_defaults
@@ -112,9 +112,6 @@ def check_feasibility(differences: Differences, policy: DesiredState, options: P
 
     privileges = merge_columns(defaults.changes)
     changes = (*differences.roles, *memberships.changes, *schemas, *privileges, *differences.retired)
-    changes = annotate_reassignments(changes, after, authority)
-    changes = annotate_transfers(changes, after, authority)
-    problems += check_transfers(changes)
     changes = add_other_databases(changes, after)
     problems += _check_retirements(changes, differences.before, after, authority)
     problems += _find_invalid_names(changes)

@@ -24,7 +24,6 @@ from ...model.policy import Policy
 from ...model.snapshot import RoleRef, Snapshot
 from ..diff.roles.retirements import RetiringRoles
 from .drop_blockers import find_drop_blockers
-from .new_owners import attach_code
 from .permissions.authority import Authority
 from .permissions.retirements import check_retirement_permissions
 
@@ -82,9 +81,9 @@ def plan_database_cleanup(database: str, other: Snapshot, changes: Sequence[Chan
     dependencies = group_by_role(other.role_dependencies.dependencies)
     cleanup: list[Change] = []
     for reassignment in select(changes, ReassignOwned):
-        owns_objects = any(dependency.is_reassigned for dependency in dependencies[reassignment.role.oid])
-        if reassignment.database is None and owns_objects:
-            cleanup.append(attach_code(replace(reassignment, database=database), other, changes))
+        counterpart = replace(reassignment, database=database).with_objects(dependencies[reassignment.role.oid])
+        if reassignment.database is None and counterpart.owns_objects:
+            cleanup.append(counterpart)
 
     new_owners = RetiringRoles.from_changes(changes).new_owners
     for drop in select(changes, DropOwned):

@@ -164,7 +164,7 @@ def _check_planned_trust(plan: Plan, status: StoreStatus, after: Snapshot) -> li
         if name not in status.trusted:
             hint = f'If "{name}" was your admin login, set state_owner: {name}. Otherwise, inspect and drop the schema.'
         elif new_owners.get(name) not in trusted_after:
-            hint = "Set reassign_owned_to to the admin login, or first transfer the schema and its objects to it."
+            hint = "First transfer the schema and its objects to the admin login."
         else:
             continue
         message = f'role "{name}" owns {store}'

@@ -182,6 +182,8 @@ def _filter_transfer(change: AlterOwner, context: FilterContext) -> str | None:
     declared = context.desired.roles.get(name)
     if declared is None and is_provider(name):
         return "provider"
+    if change.relation.escalation:
+        return "privileged_owner"
     previous = context.snapshot.roles.get(change.before.oid)
     if previous is None or previous.superuser:
         return None  # It loses nothing.

@@ -16,7 +16,7 @@ from ...common.grouping import group_by, select
 from ...common.privileges import KINDS
 from ...model.acl import Acl, change_owner
 from ...model.changes import AlterOwner, Change, Target
-from ...model.dependencies import OWNER, AclGroup, Dependency, OwnedCode, RoleDependencies
+from ...model.dependencies import OWNER, AclGroup, Dependency, RoleDependencies
 from ...model.inheritance import TIMESCALEDB_SCHEMA
 from ...model.policy import Policy
 from ...model.snapshot import Object, ObjectGroup, ObjectList, Snapshot, Trigger
@@ -135,12 +135,10 @@ def _transfer_dependencies(dependencies: RoleDependencies, new_owners: NewOwners
     acls: list[AclGroup] = []
     for group in dependencies.acls:
         acls += _transfer_acl_group(group, new_owners)
-    code = [_exclude_code(group, new_owners) for group in dependencies.code]
     return replace(
         dependencies,
         dependencies=tuple(dependency for dependency in remaining if dependency.count),
         acls=tuple(acls),
-        code=tuple(group for group in code if group.objects),
     )
 
 
@@ -160,10 +158,3 @@ def _transfer_acl_group(group: AclGroup, new_owners: NewOwners) -> Iterator[AclG
     by_owner = group_by(group.objects, lambda item: new_owners.get((group.catalog, item[0]), group.owner))
     for owner, objects in by_owner.items():
         yield AclGroup(group.catalog, owner, _transfer_acl(group.acl, group.owner, owner), tuple(objects))
-
-
-def _exclude_code(code: OwnedCode, new_owners: NewOwners) -> OwnedCode:
-    if code.kind.startswith("automatically"):
-        return code  # It runs as the owner of a table that the snapshot does not identify.
-    catalog = "pg_proc" if code.kind in ("", "function") else "pg_class"
-    return code._replace(objects=tuple(item for item in code.objects if (catalog, item[0]) not in new_owners))

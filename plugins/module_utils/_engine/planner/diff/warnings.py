@@ -28,7 +28,6 @@ from ...model.changes import (
     CreateSchema,
     DropOwned,
     DropRole,
-    ReassignOwned,
     SkippedChange,
 )
 from ...model.policy import Policy
@@ -68,7 +67,6 @@ def collect_plan_warnings(
     warnings += limit_warnings(_warn_about_omitted_attributes(changes), "roles gain access through omitted attributes")
     warnings += limit_warnings(_warn_about_password_expiry(policy, before), "passwords have expired or expire soon")
     warnings += warn_about_drop_owned(changes)
-    warnings += _warn_about_reassigned_code(changes)
     warnings += _warn_about_skipped_retirements(skipped_drops)
     return warnings
 
@@ -249,24 +247,6 @@ def _warn_about_last_admin(changes: Sequence[Change], snapshot: Snapshot) -> lis
         return []
     names = join_names(sorted(orphaned))
     return [f'only a superuser can manage {names} after this plan. Grant ADMIN OPTION to "{login.name}" first.']
-
-
-def _warn_about_reassigned_code(changes: Sequence[Change]) -> list[str]:
-    """Warn about code that other roles can run as the new owner after REASSIGN OWNED."""
-    warnings = []
-    for change in select(changes, ReassignOwned):
-        reachable = []
-        for item in change.code:
-            if item.users or (item.users is None and change.escalation):
-                reachable.append(str(item))
-        if not reachable:
-            continue
-        new_owner = f'"{change.new_owner.name}"'
-        if change.escalation:
-            new_owner += f", which {change.escalation}"
-        subject = f'code owned by "{change.role.name}"{_describe_database(change)}'
-        warnings.append(f"{subject} can run with the privileges of {new_owner}: {join_names(reachable, comma='; ')}")
-    return warnings
 
 
 def _warn_about_skipped_retirements(skipped_drops: Sequence[SkippedChange]) -> list[str]:

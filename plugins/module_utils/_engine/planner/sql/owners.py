@@ -12,9 +12,8 @@ from collections.abc import Iterator
 
 from ...common.driver import sql
 from ...common.owned_kinds import OWNED_KINDS
-from ...common.problems import join_names
 from ...model.changes import AlterOwner, Target
-from ...model.quoting import escape_names, make_comment, quote, to_text
+from ...model.quoting import escape_names, quote, to_text
 from ...model.snapshot import Object
 from ...model.statement import ByKind, Section, Statement, sort_by_role
 from .privileges import Inventory, quote_object
@@ -27,21 +26,10 @@ def compose_transfers(changes: ByKind, _inventory: Inventory) -> list[Section]:
 
 def _compose_change(change: AlterOwner) -> Iterator[Statement]:
     owner = to_text(quote(change.owner))
-    comment = "".join(" " + to_text(make_comment(text)) for text in _describe_code(change))
     for target in change.targets:
         for item in target.objects:
             keyword = OWNED_KINDS[change.get_statement_kind(target.kind, item)].keyword
-            yield Statement(f"ALTER {keyword} {_format_name(target, item)} OWNER TO {owner}{comment}", (change,))
-            comment = ""
-
-
-def _describe_code(change: AlterOwner) -> Iterator[str]:
-    """Yield the comments that make the transferred code part of the plan digest."""
-    if change.code:
-        code = join_names([str(item) for item in change.code], comma="; ")
-        yield f"can run with the privileges of {change.owner.name}: {code} ({change.code_hash})"
-    if change.shared_functions:
-        yield f"{change.owner.name} can replace: {'; '.join(change.shared_functions)}"
+            yield Statement(f"ALTER {keyword} {_format_name(target, item)} OWNER TO {owner}", (change,))
 
 
 def _format_name(target: Target, item: Object) -> str:

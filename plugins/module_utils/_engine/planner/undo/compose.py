@@ -158,8 +158,7 @@ def _restore_object_owners(plan: Plan, after: Snapshot, authority: Authority) ->
     changes: list[Change] = []
     for change in select(plan.changes, AlterOwner):
         if change.before.oid not in dropped:
-            inverse = replace(change, owner=change.before, before=change.owner, run_as=None)
-            changes.append(replace(inverse, code=(), shared_functions=()))
+            changes.append(replace(change, owner=change.before, before=change.owner, run_as=None))
     return authorize_transfers(changes, after, authority)
 
 

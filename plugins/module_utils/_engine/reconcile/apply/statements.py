@@ -8,22 +8,26 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import replace
 
 from ...catalog.objects import read_event_triggers
+from ...catalog.owners import read_owned_objects
 from ...common.failure import Failure
+from ...common.grouping import select
 from ...db.database import Database
-from ...db.send import run_plan
+from ...db.send import concurrent_update, run_plan
+from ...model.changes import Change, ReassignOwned
+from ...model.dependencies import OWNER
+from ...model.snapshot import Snapshot
 from ...planner.checks.acl_size import explain_acl_overflow
 from ...planner.sql.locks import explain_lock_exhaustion
 from ...result.outcome import Outcome
-from ..other_databases import clean_up_database
+from ..other_databases import clean_up_database, open_transaction_in
 from ..progress import Progress
 from ..proposal import Proposal
 from .passwords import compose_password_statements
-from .reassigned_code import verify_reassigned_code
 from .sessions import watch_plan
 
 
@@ -65,8 +69,28 @@ def apply_plan(db: Database, proposal: Proposal, outcome: Outcome, progress: Pro
         stack.enter_context(explain_acl_overflow(changes, snapshot))
         stack.enter_context(watch_plan(db, snapshot.server, changes))
         run_plan(db.connection, sql_by_database[None], password_statements, progress.activity.count_statement)
-    verify_reassigned_code(db.connection, changes, snapshot)
+    _check_nothing_was_reassigned(db, changes, snapshot)
     return replace(outcome, warnings=tuple(warnings))
+
+
+def _check_nothing_was_reassigned(db: Database, changes: Sequence[Change], before: Snapshot) -> None:
+    """Raise Failure if a role has created an object, although it may be retired only because it owned nothing.
+
+    Only another session still sees the previous owners. No further object can appear, because DROP ROLE locks the role.
+    """
+    roles = set()
+    for change in select(changes, ReassignOwned):
+        if change.database is None and not (change.owns_objects or change.relation.trusted):
+            roles.add(change.role.oid)
+    if not roles:
+        return
+    known = set()
+    for dependency in before.role_dependencies.dependencies:
+        if dependency.role in roles and dependency.deptype == OWNER:
+            known.update((dependency.catalog, oid) for oid, _column in dependency.objects)
+    with open_transaction_in(db, before.server.database, read_only=True) as observer:
+        if not read_owned_objects(observer.connection, sorted(roles)) <= known:
+            raise concurrent_update("a retired role has received or created an object")
 
 
 @contextmanager

@@ -16,7 +16,7 @@ from ...catalog.dependencies import read_role_dependencies
 from ...catalog.extensions import add_extension_schemas
 from ...catalog.inheritance import read_inheritance
 from ...catalog.objects import read_objects, read_schemaless_objects
-from ...catalog.owners import ExpectedOwner, read_stray_objects
+from ...catalog.owners import ExpectedOwner, read_stray_objects, read_subscribed_tables
 from ...common.driver import Connection
 from ...common.failure import Failure
 from ...common.privileges import KINDS, NAMED_KINDS
@@ -157,11 +157,14 @@ def _add_stray_objects(connection: Connection, desired: DesiredState, snapshot: 
         owner = snapshot.role_oid(declared.object_owner) or 0
         # The database's owner creates its objects in "public" under its own name.
         alias = snapshot.database.owner if declared.object_owner == DATABASE_OWNER else 0
-        expected.append(ExpectedOwner(schema.oid, owner, alias, declared.enforce_owner))
+        expected.append(ExpectedOwner(schema.oid, owner, alias, declared.enforce_owner, declared.keep_owner))
     if not expected:
         return snapshot
-    superusers = {role.oid for role in snapshot.roles.values() if role.superuser}
-    return replace(snapshot, stray_objects=read_stray_objects(connection, expected, superusers))
+    strays = read_stray_objects(connection, expected)
+    enforced = {schema.schema for schema in expected if schema.enforced}
+    if any(stray.schema in enforced for stray in strays):
+        snapshot = replace(snapshot, subscribed_tables=read_subscribed_tables(connection))
+    return replace(snapshot, stray_objects=strays)
 
 
 def _add_role_dependencies(connection: Connection, desired: DesiredState, snapshot: Snapshot) -> Snapshot:
@@ -174,4 +177,5 @@ def _add_role_dependencies(connection: Connection, desired: DesiredState, snapsh
         oid = snapshot.role_oid(retirement.name)
         if retirement.destroys and oid is not None:
             losing_objects.append(oid)
-    return replace(snapshot, role_dependencies=read_role_dependencies(connection, retired, losing_objects))
+    dependencies = read_role_dependencies(connection, retired, losing_objects)
+    return replace(snapshot, role_dependencies=dependencies, subscribed_tables=read_subscribed_tables(connection))

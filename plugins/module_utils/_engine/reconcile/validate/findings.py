@@ -77,7 +77,7 @@ def validate_plan(
     warnings = list(outcome.warnings)
     warnings += find_lock_warnings(outcome.locks, outcome.server.lock_table)
     warnings += warn_about_plan(db.connection, outcome)
-    guards, overridden = _evaluate_guards(db.connection, assessment, outcome, options)
+    guards, overridden = _evaluate_guards(db.connection, proposal, assessment, outcome, options)
     outcome = replace(outcome, findings=replace(findings, guards=tuple(guards)), warnings=tuple(warnings))
     if options.mode is Mode.APPLY:
         return outcome
@@ -134,7 +134,7 @@ def _find_problems(
 
 
 def _evaluate_guards(
-    connection: Connection, assessment: Assessment, outcome: Outcome, options: Options
+    connection: Connection, proposal: Proposal, assessment: Assessment, outcome: Outcome, options: Options
 ) -> tuple[list[Problem], list[Problem]]:
     """Return the guards that stop the plan, and those that its approval overrides."""
     approved = options.guards.requires_approval
@@ -144,7 +144,8 @@ def _evaluate_guards(
     if is_relevant and not options.planning.enforces_expiry:
         overridable += _check_directory_users(connection, outcome, options.guards.max_member_removals)
         overridable += find_publication_guards(outcome.plan)
-        overridable += find_transfer_guards(outcome.plan.changes)
+        if proposal.decision.authority is not None:
+            overridable += find_transfer_guards(outcome.plan.changes, outcome.snapshot, proposal.decision.authority)
 
     absolute = list(check_max_revokes(outcome.plan, options.guards.max_revokes))
     absolute += check_primary(outcome)

@@ -103,6 +103,7 @@ def find_retirement_changes(policy: Policy, snapshot: Snapshot) -> list[RoleChan
     """
     all_dependencies = snapshot.role_dependencies.dependencies
     dependencies = group_by_role(entry for entry in all_dependencies if entry.database == snapshot.server.database)
+    shared = group_by_role(entry for entry in all_dependencies if entry.database is None)
     changes: list[RoleChange] = []
     for oid, source in find_retired_roles(policy, snapshot).items():
         role = snapshot.ref(oid)
@@ -111,7 +112,8 @@ def find_retirement_changes(policy: Policy, snapshot: Snapshot) -> list[RoleChan
         if retirement.new_owner is not None:
             new_owner = snapshot.role_oid(retirement.new_owner)
         if new_owner is not None:
-            changes.append(ReassignOwned(role, snapshot.ref(new_owner), source))
+            reassignment = ReassignOwned(role, snapshot.ref(new_owner), source)
+            changes.append(reassignment.with_objects([*dependencies[oid], *shared[oid]]))
         if retirement.drop_owned:
             policies = snapshot.role_dependencies.policies.get(oid, ())
             destroyed = find_destroyed_objects(dependencies[oid], new_owner is not None)

@@ -31,7 +31,6 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.
     SkippedChange,
     Target,
     count_privileges,
-    describe_objects,
 )
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.options import PolicyOptions
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.snapshot import Object, RoleRef
@@ -225,21 +224,6 @@ def test_a_global_default_privilege_has_no_schema() -> None:
     line = "  - {owner: o, role: a, privileges: [SELECT], on_type: table"
     assert before == ["default_privileges:", f"{line}}}"]
     assert after == ["default_privileges:", f"{line}, with_grant_option: true}}"]
-
-
-@pytest.mark.parametrize(
-    ("kind", "schema", "labels", "text"),
-    [
-        ("table", "s", ["s.a", "s.b"], "table s.a, s.b"),
-        ("table", "s", list("abcde"), "table a, b, c, d, e"),
-        ("table", "s", list("abcdef"), "table s.* (6)"),
-        ("materialized view", "s", ["s.m"], "materialized view s.m"),
-        ("schema", "", ["s"], "schema s"),
-        ("language", "", list("abcdef"), "language * (6)"),
-    ],
-)
-def test_few_objects_are_named_and_many_are_counted(kind: str, schema: str, labels: list[str], text: str) -> None:
-    assert describe_objects(kind, schema, labels) == text
 
 
 # Counts

@@ -517,3 +517,24 @@ def test_memberships_granted_by_a_dropped_role_are_restored_by_the_login(db: Dat
     db.runs(output.undo)
     assert db.members("g") == {"m"}
     assert "the membership of m in g is restored with grantor postgres instead of old" in read_not_undone(output.undo)
+
+
+@pytest.mark.smoke
+@pytest.mark.each_version
+def test_undo_restores_the_rest_if_an_owner_cannot_be_restored(db: Database, output: OutputFiles) -> None:
+    admin = db.create_admin()
+    db.sql(
+        "CREATE ROLE shop_owner; CREATE ROLE former; CREATE ROLE web; GRANT shop_owner, former TO adm",
+        "CREATE SCHEMA app AUTHORIZATION shop_owner; GRANT USAGE ON SCHEMA app TO web",
+        "CREATE TABLE app.orders (); ALTER TABLE app.orders OWNER TO shop_owner",
+        # former lacks CREATE on the schema, so only a superuser can give this table back.
+        "CREATE TABLE app.leftover (); ALTER TABLE app.leftover OWNER TO former",
+        "GRANT SELECT ON app.orders, app.leftover TO web",
+    )
+    manifest = {"schemas": [{"name": "app", "owner": "shop_owner", "enforce_owner": True}]}
+    result = db.converge(manifest, approve=True, output_dir=output.output_dir, **admin)
+    assert [text for text in result.warnings if "undo script" in text and '"former"' in text]
+    db.runs(output.undo, user="adm")
+    for table in ("app.orders", "app.leftover"):
+        assert db.acl(table) == {f"shop_owner={db.full}/shop_owner", "web=r/shop_owner"}
+    assert db.value("SELECT has_schema_privilege('web', 'app', 'USAGE')")

@@ -12,6 +12,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import replace
 
+from ..common.problems import join_names
 from ..db.database import Database
 from ..model.options import Mode, Options
 from ..model.scripts import Script
@@ -61,6 +62,10 @@ def _compose_undo_script(db: Database, proposal: Proposal, outcome: Outcome, opt
     session_role = db.settings.plan_session_role
     plan, before, after = anticipate_shared_roles(proposal, options.planning.selection)
     undo = compose_undo(plan, before, after, decision.authority, session_role=session_role)
+    # If the login cannot even run the plan, check mode says so already.
+    if undo.denied and not outcome.findings.problems:
+        reasons = join_names(list(dict.fromkeys(problem.message for problem in undo.denied)), comma="; ")
+        db.warn(f"the undo script cannot restore everything: {reasons}")
     limitations = list(undo.limitations)
     for description in describe_state_changes(outcome.plan.state_changes):
         limitations.append(f"state change not reverted: {description}")

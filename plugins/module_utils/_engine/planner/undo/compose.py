@@ -13,12 +13,24 @@ predict the entries after the plan, compare them with the original ones, and res
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
+from typing import NamedTuple
 
 from ...common.grouping import group_by, select
 from ...common.problems import Problem
-from ...model.changes import BATCH, AlterOwner, AlterSchemaOwner, Change, CreateRole, CreateSchema, Plan, RemoveMember
+from ...model.changes import (
+    BATCH,
+    AlterOwner,
+    AlterSchemaOwner,
+    Change,
+    CreateRole,
+    CreateSchema,
+    GrantDefault,
+    Plan,
+    RemoveMember,
+    RevokeDefault,
+)
 from ...model.quoting import compose
 from ...model.snapshot import RoleRef, Snapshot
 from ...model.statement import Section, Statement
@@ -43,10 +55,12 @@ class Undo:
     Attributes:
         blocks: The statements in execution order, in blocks with a heading each. Headings can repeat.
         limitations: One sentence for each effect of the plan that the statements do not fully reverse.
+        denied: Why the admin login cannot reverse some of them. Their statements are omitted.
     """
 
     blocks: tuple[tuple[str, tuple[Statement, ...]], ...] = ()
     limitations: tuple[str, ...] = ()
+    denied: tuple[Problem, ...] = ()
 
 
 def compose_undo(
@@ -72,26 +86,33 @@ def compose_undo(
 
     authority = authority or Authority(after)
     memberships = restore_memberships(plan, before, after)
-    owner_changes, problems = _restore_schema_owners(plan, after, authority)
+    schema_owners = _restore_owners(_invert_schema_owners(plan, after), authorize_schemas, after, authority)
     # From here on, schemas that existed before the plan have their original owners and privileges again.
-    authority = authority.with_changes([], after.with_schemas(before.schemas.values()))
-    transfers, denied_transfers = _restore_object_owners(plan, after, authority)
-    privileges = restore_privileges(plan, before, after, authority)
+    not_restored = {change.oid for change in select(schema_owners.kept, AlterSchemaOwner)}
+    restored = [schema for schema in before.schemas.values() if schema.oid not in not_restored]
+    authority = authority.with_changes([], after.with_schemas(restored))
+    object_owners = _restore_owners(_invert_object_owners(plan), authorize_transfers, after, authority)
+    privileges = restore_privileges(plan, before, after, authority, [*schema_owners.kept, *object_owners.kept])
     defaults = authorize_defaults(restore_defaults(plan, before), after, authority)
+    denied_owners = {problem.role for problem in defaults.problems}
+    permitted_defaults = []
+    for change in defaults.changes:
+        if not (isinstance(change, (GrantDefault, RevokeDefault)) and change.owner.name in denied_owners):
+            permitted_defaults.append(change)
     created_roles = [change.role.name for change in select(plan.changes, CreateRole)]
 
     blocks = [
         ("restore memberships", to_statements(memberships.first)),
-        ("restore the owners of schemas", to_statements(owner_changes)),
+        ("restore the owners of schemas", to_statements(schema_owners.changes)),
     ]
     # The previous owner of an object needs CREATE on its schema again.
     for stage in privileges.schema_grants:
         blocks.append(("restore privileges", to_statements(stage)))
-    blocks.append(("restore the owners of objects", to_statements(transfers)))
+    blocks.append(("restore the owners of objects", to_statements(object_owners.changes)))
     for stage in privileges.stages:
         blocks.append(("restore privileges", to_statements(stage)))
     blocks += [
-        ("restore default privileges", to_statements(defaults.changes)),
+        ("restore default privileges", to_statements(permitted_defaults)),
         ("drop new schemas", list(switch_roles(_drop_schemas(plan, before, authority), session_role))),
         ("remove new memberships", to_statements(memberships.last)),
         ("restore roles", to_statements(_invert_changes(plan.changes))),
@@ -100,10 +121,11 @@ def compose_undo(
 
     limitations += memberships.limitations
     limitations += privileges.limitations
-    for problem in problems + denied_transfers + privileges.problems + defaults.problems:
+    denied = (*schema_owners.problems, *object_owners.problems, *privileges.problems, *defaults.problems)
+    for problem in denied:
         limitations.append(f"the admin login cannot restore this: {problem.text}")
     nonempty_blocks = tuple((heading, tuple(statements)) for heading, statements in blocks if statements)
-    return Undo(nonempty_blocks, tuple(dict.fromkeys(limitations)))
+    return Undo(nonempty_blocks, tuple(dict.fromkeys(limitations)), denied)
 
 
 def _is_reversible(change: Change) -> bool:
@@ -143,23 +165,44 @@ def _invert_changes(changes: Iterable[Change]) -> Iterator[Change]:
             yield inverse
 
 
-def _restore_schema_owners(plan: Plan, after: Snapshot, authority: Authority) -> tuple[list[Change], list[Problem]]:
+def _invert_schema_owners(plan: Plan, after: Snapshot) -> Iterator[tuple[Change, Change]]:
     retiring = RetiringRoles.from_changes(plan.changes)
-    changes: list[Change] = []
     for change in reversed(select(plan.changes, AlterSchemaOwner)):
         if change.before.oid not in retiring.roles:
             current_owner = after.ref(retiring.get_final_owner(change.owner.oid))
-            changes.append(replace(change, owner=change.before, before=current_owner, run_as=None))
-    return authorize_schemas(changes, after, authority)
+            yield change, replace(change, owner=change.before, before=current_owner, run_as=None)
 
 
-def _restore_object_owners(plan: Plan, after: Snapshot, authority: Authority) -> tuple[list[Change], list[Problem]]:
+def _invert_object_owners(plan: Plan) -> Iterator[tuple[Change, Change]]:
     dropped = RetiringRoles.from_changes(plan.changes).roles
-    changes: list[Change] = []
     for change in select(plan.changes, AlterOwner):
         if change.before.oid not in dropped:
-            changes.append(replace(change, owner=change.before, before=change.owner, run_as=None))
-    return authorize_transfers(changes, after, authority)
+            yield change, replace(change, owner=change.before, before=change.owner, run_as=None)
+
+
+class _OwnerUndo(NamedTuple):
+    """The changes that restore owners, the plan's changes that the admin login cannot reverse, and the reasons."""
+
+    changes: list[Change]
+    kept: list[Change]
+    problems: list[Problem]
+
+
+def _restore_owners(
+    inversions: Iterable[tuple[Change, Change]],
+    authorize: Callable[[Sequence[Change], Snapshot, Authority], tuple[list[Change], list[Problem]]],
+    after: Snapshot,
+    authority: Authority,
+) -> _OwnerUndo:
+    undo = _OwnerUndo([], [], [])
+    for change, inverse in inversions:
+        authorized, problems = authorize([inverse], after, authority)
+        if problems:
+            undo.kept.append(change)
+            undo.problems.extend(problems)
+        else:
+            undo.changes.extend(authorized)
+    return undo
 
 
 def _drop_schemas(plan: Plan, before: Snapshot, authority: Authority) -> Iterator[Section]:

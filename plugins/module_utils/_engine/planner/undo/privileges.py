@@ -54,7 +54,7 @@ class PrivilegeUndo(NamedTuple):
         schema_grants: The batches that restore missing privileges on schemas. They run first.
         stages: The other changes, in batches that must run in this order.
         limitations: Sentences about privileges that are restored with a different grantor.
-        problems: One problem for each change that the admin login cannot make.
+        problems: One problem for each change that is omitted because the admin login cannot make it.
     """
 
     schema_grants: list[list[Change]]
@@ -83,7 +83,9 @@ class _Step(NamedTuple):
     option_only: bool = False
 
 
-def restore_privileges(plan: Plan, before: Snapshot, after: Snapshot, authority: Authority) -> PrivilegeUndo:
+def restore_privileges(
+    plan: Plan, before: Snapshot, after: Snapshot, authority: Authority, kept_owners: Sequence[Change]
+) -> PrivilegeUndo:
     """Return the changes that restore the ACLs in ``before``.
 
     Args:
@@ -91,13 +93,16 @@ def restore_privileges(plan: Plan, before: Snapshot, after: Snapshot, authority:
         before: The snapshot that the plan was made for.
         after: The same snapshot with the plan's roles and schemas.
         authority: The authority in effect when the undo script restores privileges.
+        kept_owners: The plan's changes of ownership that the undo script does not reverse.
     """
+    kept = set(map(id, kept_owners))
     projector = AclProjector(plan.changes, after, authority)
     dropped = RetiringRoles.from_changes(plan.changes).roles
     by_position: dict[tuple[int, ...], list[Grant | Revoke]] = defaultdict(list)
     limitations: dict[tuple[str, ...], list[str]] = defaultdict(list)
     for objects in group_equivalent_objects(before, order_as_statements(plan.changes)):
-        owner, entries = _project_with_original_owner(objects, projector, dropped)
+        restores_owner = objects.group.owner not in dropped and kept.isdisjoint(map(id, objects.changes))
+        owner, entries = _project(objects, projector, restores_owner=restores_owner)
         if owner in dropped:
             continue  # DROP OWNED has dropped the objects.
         restorer = _AclRestorer(objects, after.ref(owner), entries, dropped, after, authority)
@@ -118,21 +123,31 @@ def restore_privileges(plan: Plan, before: Snapshot, after: Snapshot, authority:
         merged = merge_columns(by_position[position])
         changes, problems = authorize_privileges(merged, after, authority, earlier_changes=plan.changes)
         stages = undo.schema_grants if position[0] == _SCHEMA_GRANTS else undo.stages
-        stages.append(changes)
+        stages.append(_omit_denied(changes, problems))
         undo.problems.extend(problems)
     for similar in limitations.values():
         undo.limitations.extend(similar[:_MAX_SIMILAR_LIMITATIONS])
     return undo
 
 
-def _project_with_original_owner(
-    objects: EquivalentObjects, projector: AclProjector, dropped: Set[int]
-) -> tuple[int, ObjectEntries]:
-    """Return the owner and ACL entries after the plan, once the undo script has restored the owner where it can."""
+def _omit_denied(changes: Sequence[Change], problems: Sequence[Problem]) -> list[Change]:
+    """Return the changes that no problem is about. One refused statement would roll back the whole script."""
+    denied = {(problem.role, problem.object) for problem in problems}
+    permitted = []
+    for change in changes:
+        if denied and isinstance(change, (Grant, Revoke)):
+            if (change.grantee.name, describe_target(change.target)) in denied:
+                continue
+        permitted.append(change)
+    return permitted
+
+
+def _project(objects: EquivalentObjects, projector: AclProjector, *, restores_owner: bool) -> tuple[int, ObjectEntries]:
+    """Return the owner and ACL entries after the plan, once the undo script has restored the owner if it does."""
     owner, by_column = projector.project(objects, objects.changes)
-    original_owner = objects.group.owner
-    if original_owner in dropped:
+    if not restores_owner:
         return owner, by_column
+    original_owner = objects.group.owner
     restored = {}
     for column, entries in by_column.items():
         restored[column] = acl.change_owner(entries, owner, original_owner)

@@ -188,7 +188,8 @@ options:
   trial_apply:
     description:
       - Whether check mode runs the plan in a transaction and then rolls it back. This verifies that the server accepts
-        every statement, and takes the same locks as a real run.
+        every statement, and takes the same locks as a real run. The task therefore fails if the plan transfers or drops
+        objects, which would block queries.
       - This option has no effect outside check mode.
     type: bool
     default: false

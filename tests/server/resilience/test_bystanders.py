@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import itertools
 import threading
+import time
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager
@@ -16,12 +17,14 @@ from typing import Any
 import pytest
 
 from tests.support.harness import Cluster, Database, Runner, start_another_server
+from tests.support.interference import holder
 from tests.support.passwords import K, R
 from tests.support.state_store import (
     EXPIRED_ONLY,
     REVOKE_TEMPORARY_ACCESS,
     SOON,
     USAGE_SNAPSHOT,
+    AdminLogin,
     create_shop,
     declare,
     finish,
@@ -58,10 +61,11 @@ UNBLOCKED: list[dict[str, Any]] = [
     {"retirements": [{"role": "r", "terminate_sessions": True}]},
 ]
 
-#: A grant that waits for the migration, and a retirement that waits for the backup.
+#: A grant that waits for the migration, and a transfer and a retirement that wait for the backup.
 BLOCKED: list[dict[str, Any]] = [
     {"grants": [select_entry("ben", "migrated", SOON)]},
-    {"retirements": [{"role": "old_dev", "reassign_owned_to": "owner", "terminate_sessions": True}]},
+    {"schemas": [{"name": "restored", "owner": "owner", "enforce_owner": True}], "approve": True},
+    {"retirements": [{"role": "old_dev", "reassign_owned_to": "owner", "terminate_sessions": True}], "approve": True},
 ]
 
 
@@ -71,6 +75,7 @@ def subscriber(db: Database) -> Iterator[None]:
     db.sql("SELECT pg_create_logical_replication_slot('copy', 'pgoutput')")
     copy = db.connect(dbname="copy")
     copy.execute("CREATE SCHEMA s; CREATE TABLE s.t (id int PRIMARY KEY, note text); CREATE TABLE s.u (id int)")
+    copy.execute("CREATE SCHEMA restored; CREATE TABLE restored.t ()")
     source = f"host={db.server.socket_directory} port={db.server.port} user=postgres dbname={db.name}"
     settings = "create_slot = false, copy_data = false"
     copy.execute(f"CREATE SUBSCRIPTION copy CONNECTION '{source}' PUBLICATION everything WITH ({settings})")
@@ -134,6 +139,8 @@ def test_no_bystander_fails(server: Cluster, runner: Runner, createrole: bool) -
             "CREATE EXTENSION pg_stat_statements; CREATE ROLE old_dev; CREATE ROLE app LOGIN",
             "GRANT USAGE ON SCHEMA s TO app; GRANT INSERT ON s.t TO app",
             "ALTER TABLE s.u OWNER TO old_dev; GRANT SELECT ON s.u TO owner",
+            "CREATE SCHEMA restored AUTHORIZATION owner; CREATE TABLE restored.t (); ALTER TABLE restored.t OWNER TO old_dev",
+            "GRANT SELECT ON restored.t TO owner",
             "INSERT INTO s.t SELECT -n, repeat('x', 100) FROM generate_series(1, 20000) n",
         )
         if createrole:
@@ -154,3 +161,50 @@ def test_no_bystander_fails(server: Cluster, runner: Runner, createrole: bool) -
             for task in BLOCKED:
                 db.converge(task, **admin)
         assert "role_reconcile" not in finish(start_client(db.server, "pg_dump", "-U", "owner", db.name))
+
+
+TRANSFERS: dict[str, dict[str, Any]] = {
+    "enforce_owner": {"schemas": [{"name": "s", "owner": "app", "enforce_owner": True}]},
+    "retirement": {"retirements": [{"role": "old", "reassign_owned_to": "app"}]},
+}
+
+
+def create_tables_to_transfer(db: Database, admin_login: AdminLogin) -> dict[str, Any]:
+    """Create the tables s.t0 to s.t9, which can be transferred without approval. Return the login's run options."""
+    db.sql("CREATE ROLE app; CREATE ROLE old IN ROLE app; CREATE SCHEMA s AUTHORIZATION app")
+    db.sql(*(f"CREATE TABLE s.t{number} (); ALTER TABLE s.t{number} OWNER TO old" for number in range(10)))
+    admin = admin_login()
+    if admin:
+        db.sql("GRANT old, app TO adm WITH ADMIN OPTION")
+    return admin
+
+
+@pytest.mark.parametrize("transfer", TRANSFERS)
+def test_transfer_loses_a_deadlock_with_an_application(db: Database, admin_login: AdminLogin, transfer: str) -> None:
+    """The run has the application's next table, and reaches the one that the application holds after several waits."""
+    admin = create_tables_to_transfer(db, admin_login)
+    readers = [holder(db, f"TABLE s.t{number}") for number in range(1, 5)]
+    application = holder(db, "TABLE s.t9")
+    has_first_table = (
+        "SELECT FROM pg_locks WHERE relation = 's.t0'::regclass AND mode = 'AccessExclusiveLock' AND granted"
+    )
+
+    run = db.start_reconcile(TRANSFERS[transfer], **admin)
+    wait_until(lambda: db.query(f"{has_first_table} AND cardinality(pg_blocking_pids(pid)) > 0"))
+    with ThreadPoolExecutor() as pool:
+        query = pool.submit(application.execute, "TABLE s.t0")
+        for reader in readers:
+            time.sleep(0.15)
+            reader.commit()
+        query.result()
+    application.commit()
+    assert run.result().changed
+    assert db.value("SELECT count(*) FROM pg_class WHERE relowner = 'app'::regrole") == 10
+
+
+@pytest.mark.smoke
+@pytest.mark.parametrize("transfer", TRANSFERS)
+def test_trial_apply_takes_no_exclusive_locks(db: Database, admin_login: AdminLogin, transfer: str) -> None:
+    admin = create_tables_to_transfer(db, admin_login)
+    result = db.reconcile(TRANSFERS[transfer], check=True, trial_apply=True, **admin)
+    assert (result.error_code, result.problems[0]["path"]) == ("not_supported", "trial_apply")

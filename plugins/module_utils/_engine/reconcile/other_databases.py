@@ -12,7 +12,7 @@ that ran DROP OWNED for the same role would deadlock, because both revoke its pr
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
 from dataclasses import replace
 
@@ -31,10 +31,9 @@ from ..db.send import concurrent_update, run_plan
 from ..model.changes import Change, DropOwned, DropRole, Plan, ReassignOwned
 from ..model.policy import Policy
 from ..model.snapshot import RoleRef, Snapshot
-from ..model.statement import Statement
 from ..planner.checks.other_databases import exclude_shared_objects, find_databases_to_clean, plan_database_cleanup
 from ..planner.diff.roles.retirements import find_retired_roles
-from .apply.sessions import watch_plan
+from .apply.sessions import run_watched
 from .progress import Progress
 from .proposal import Proposal
 
@@ -56,19 +55,6 @@ def read_other_databases(db: Database, policy: Policy, snapshot: Snapshot) -> Sn
         except Failure as failure:
             unreadable[database] = failure.message
     return replace(snapshot, other_databases=readable, unreadable_databases=unreadable)
-
-
-def check_trial_apply(statements: Iterable[Statement]) -> list[Problem]:
-    """Return a problem if a plan would have to commit in other databases, which a trial apply cannot roll back."""
-    databases: dict[str, None] = {}
-    for statement in statements:
-        if statement.database is not None:
-            databases[statement.database] = None
-    if not databases:
-        return []
-    message = f"a trial apply cannot drop roles that have dependencies in other databases: {', '.join(databases)}"
-    hint = "Run in check mode without trial_apply."
-    return [Problem(path="trial_apply", message=message, hint=hint, code="not_supported")]
 
 
 def clean_up_database(
@@ -118,8 +104,8 @@ def _run_and_verify(
     if not (same_statements and same_privileges):
         raise concurrent_update("the dependencies of a retired role have changed")
 
-    with watch_plan(other, current.server, all_changes):
-        run_plan(other.connection, sql, {}, other.journal.activity.count_statement)
+    count = other.journal.activity.count_statement
+    run_watched(other, current, all_changes, database, lambda: run_plan(other.connection, sql, {}, count))
     _check_nothing_remains(_read_dependencies(other, database, roles, policy), proposal.plan)
 
 

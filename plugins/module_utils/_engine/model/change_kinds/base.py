@@ -79,6 +79,11 @@ class Change:
     privileges: frozenset[str] = frozenset()
     compensating = False
 
+    @property
+    def locks_exclusively(self) -> bool:
+        """Whether the change can take ACCESS EXCLUSIVE locks on objects that applications use."""
+        return False
+
     def to_sql(self) -> Iterator[Any]:
         """Yield the composed statements of this change."""
         raise NotImplementedError

@@ -53,6 +53,10 @@ class AlterOwner(Change):
     locks = ("owner",)
 
     @property
+    def locks_exclusively(self) -> bool:
+        return True
+
+    @property
     def object_count(self) -> int:
         """The number of objects that the statements name."""
         return sum(len(target.objects) for target in self.targets)

@@ -68,6 +68,10 @@ class ReassignOwned(_OwnedObjectsChange):
     result_name = "reassign_owned"
     locks = ("new_owner",)
 
+    @property
+    def locks_exclusively(self) -> bool:
+        return self.owns_objects
+
     @classmethod
     def compose_all(cls, changes: Sequence[ReassignOwned]) -> Composed:
         """Yield one statement per new owner."""
@@ -111,6 +115,10 @@ class DropOwned(_OwnedObjectsChange):
     database: str | None = None
 
     result_name = "drop_owned"
+
+    @property
+    def locks_exclusively(self) -> bool:
+        return bool(self.destroyed_count or self.policies)
 
     def to_sql(self) -> Iterator[Any]:
         effects = []

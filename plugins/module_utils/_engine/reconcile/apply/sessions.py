@@ -9,17 +9,20 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Mapping, Sequence
-from contextlib import AbstractContextManager, ExitStack
+from collections.abc import Callable, Mapping, Sequence
+from contextlib import ExitStack
 
 from ...common.driver import Connection
 from ...common.failure import Failure
 from ...db.blockers import watch_blockers
 from ...db.database import Database
+from ...db.exclusive_locks import BLOCKER_POLL, run_with_exclusive_locks
 from ...db.sessions import Session, read_sessions, terminate_sessions
-from ...model.changes import Change
-from ...model.snapshot import Server
+from ...model.changes import Change, DropOwned, ReassignOwned
+from ...model.dependencies import OWNER
+from ...model.snapshot import Snapshot
 from ...model.terminations import Termination, find_terminable_blockers
+from ...planner.diff.owners import index_new_owners
 
 #: Seconds to wait for terminated sessions to exit.
 EXIT_TIMEOUT = 5
@@ -28,10 +31,37 @@ EXIT_TIMEOUT = 5
 _POLL_INTERVAL = 0.05
 
 
-def watch_plan(db: Database, server: Server, changes: Sequence[Change]) -> AbstractContextManager[None]:
-    """Return the context in which the statements for ``changes`` run. See ``watch_blockers``."""
+def run_watched(
+    db: Database, snapshot: Snapshot, changes: Sequence[Change], database: str | None, run: Callable[[], None]
+) -> None:
+    """Run a plan's statements for one database, while watching for blockers. See ``watch_blockers``.
+
+    Args:
+        db: The connection to that database.
+        snapshot: Its state before the plan.
+        changes: All changes of the plan.
+        database: The ``database`` of the changes that the statements make.
+        run: Runs the statements.
+    """
     reasons = find_terminable_blockers(changes)
-    return watch_blockers(db, server.process, lambda blocker: reasons.get(blocker.role_oid))
+    exclusive = [change for change in changes if change.database == database and change.locks_exclusively]
+    if exclusive:
+        db = db.with_settings(blocker_poll=BLOCKER_POLL)
+    with watch_blockers(db, snapshot.server.process, lambda blocker: reasons.get(blocker.role_oid)):
+        if exclusive:
+            run_with_exclusive_locks(db, _list_relations(exclusive, snapshot), run)
+        else:
+            run()
+
+
+def _list_relations(changes: Sequence[Change], snapshot: Snapshot) -> list[int]:
+    """Return the OIDs of the relations that these changes transfer or drop."""
+    relations = [oid for catalog, oid in index_new_owners(changes) if catalog == "pg_class"]
+    retired = {change.role.oid for change in changes if isinstance(change, (DropOwned, ReassignOwned))}
+    for dependency in snapshot.role_dependencies.dependencies:
+        if dependency.role in retired and (dependency.deptype, dependency.catalog) == (OWNER, "pg_class"):
+            relations += [oid for oid, _column in dependency.objects]
+    return relations
 
 
 def signal_sessions(db: Database, terminations: Mapping[int, Termination]) -> list[Session]:

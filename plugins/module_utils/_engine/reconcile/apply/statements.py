@@ -28,7 +28,7 @@ from ..other_databases import clean_up_database, open_transaction_in
 from ..progress import Progress
 from ..proposal import Proposal
 from .passwords import compose_password_statements
-from .sessions import watch_plan
+from .sessions import run_watched
 
 
 def apply_plan(db: Database, proposal: Proposal, outcome: Outcome, progress: Progress) -> Outcome:
@@ -67,8 +67,14 @@ def apply_plan(db: Database, proposal: Proposal, outcome: Outcome, progress: Pro
         stack.enter_context(_naming_event_triggers(db))
         stack.enter_context(explain_lock_exhaustion(outcome.locks, None, lock_table))
         stack.enter_context(explain_acl_overflow(changes, snapshot))
-        stack.enter_context(watch_plan(db, snapshot.server, changes))
-        run_plan(db.connection, sql_by_database[None], password_statements, progress.activity.count_statement)
+        count = progress.activity.count_statement
+        run_watched(
+            db,
+            snapshot,
+            changes,
+            None,
+            lambda: run_plan(db.connection, sql_by_database[None], password_statements, count),
+        )
     _check_nothing_was_reassigned(db, changes, snapshot)
     return replace(outcome, warnings=tuple(warnings))
 

@@ -18,6 +18,7 @@ from ...common.problem_summary import summarize_problems
 from ...common.problems import INSUFFICIENT_PRIVILEGE, Problem
 from ...common.redaction import Redactor
 from ...db.database import Database
+from ...model.changes import Change
 from ...model.options import Mode, Options
 from ...model.snapshot import Snapshot
 from ...planner.checks.guards.limits import (
@@ -38,7 +39,6 @@ from ...result.difftext import format_diff
 from ...result.outcome import Findings, Outcome
 from ...summary.events import WOULD_FAIL, list_findings
 from ...summary.lines import Action
-from ..other_databases import check_trial_apply
 from ..progress import Progress
 from ..proposal import Proposal
 from .approval import check_approval
@@ -121,7 +121,7 @@ def _find_problems(
     decision = proposal.decision
     problems = [*decision.problems, *assessment.problems]
     if options.mode is Mode.TRIAL_APPLY:
-        problems += check_trial_apply(outcome.statements)
+        problems += _check_trial_apply(proposal.plan.changes)
     problems += find_lock_problems(outcome.locks, snapshot.server.lock_table)
     if decision.authority is not None:
         problems += check_argument_types(outcome.statements, snapshot, decision.authority)
@@ -131,6 +131,19 @@ def _find_problems(
         return []
     problems = add_declarations(problems, outcome.plan.managed, outcome.desired, options.planning.policy, snapshot)
     return add_runners(problems, snapshot, outcome.desired.retirements)
+
+
+def _check_trial_apply(changes: Sequence[Change]) -> list[Problem]:
+    """Return a problem if a trial apply could not roll a plan back, or would stall applications while it runs."""
+    databases = dict.fromkeys(change.database for change in changes if change.database is not None)
+    if databases:
+        message = f"a trial apply cannot drop roles that have dependencies in other databases: {', '.join(databases)}"
+    elif any(change.locks_exclusively for change in changes):
+        message = "a trial apply cannot transfer or drop objects, because that takes ACCESS EXCLUSIVE locks"
+    else:
+        return []
+    hint = "Run in check mode without trial_apply."
+    return [Problem(path="trial_apply", message=message, hint=hint, code="not_supported")]
 
 
 def _evaluate_guards(

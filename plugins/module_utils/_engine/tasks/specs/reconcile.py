@@ -185,7 +185,8 @@ RUN_OPTIONS: Options = {
         "default": False,
         "description": [
             "Whether check mode runs the plan in a transaction and then rolls it back. This verifies that the server"
-            " accepts every statement, and takes the same locks as a real run.",
+            " accepts every statement, and takes the same locks as a real run. The task therefore fails if the plan"
+            " transfers or drops objects, which would block queries.",
             "This option has no effect outside check mode.",
         ],
     },

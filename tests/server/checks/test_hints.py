@@ -113,7 +113,7 @@ def test_hint_makes_the_login_inherit(db: Database, attributes: str) -> None:
     _create_admin(db, attributes=attributes)
     manifest = "roles: [{name: r}]\nretirements: [{role: o, reassign_owned_to: r, drop_owned: true}]"
     _follow(db, _get_hints(db, manifest))
-    db.converge(manifest, login_user="adm")
+    db.converge(manifest, login_user="adm", approve=True)
 
 
 def test_no_hint_grants_a_superuser(db: Database) -> None:
@@ -219,7 +219,7 @@ def test_hint_works_for_a_new_owner_without_create_on_the_schema(db: Database, m
     hints = _get_hints(db, manifest)
     assert hints == ['GRANT CREATE ON SCHEMA "s" TO "r"']
     _follow(db, hints)
-    db.converge(manifest, login_user="adm")
+    db.converge(manifest, login_user="adm", approve=True)
 
 
 @pytest.mark.versions(min=16)

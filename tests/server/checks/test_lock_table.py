@@ -172,10 +172,10 @@ def test_objects_to_reassign_are_counted_on_every_version(server: Cluster, runne
     manifest = retire(reassign_owned_to="new_owner", drop_owned=True)
     with start_small_server(server.version, runner) as db:
         create_owner(db, 24)
-        assert not get_lock_warnings(db.converge(manifest))
+        assert not get_lock_warnings(db.converge(manifest, approve=True))
     with start_small_server(server.version, runner) as db:
         create_owner(db, 60)
-        result = db.converge(manifest)
+        result = db.converge(manifest, approve=True)
         assert get_lock_count(result) == 60 * 4 + 2
     with start_small_server(server.version, runner) as db:
         create_owner(db, 80)
@@ -199,7 +199,7 @@ def test_objects_to_reassign_are_counted_on_every_version(server: Cluster, runne
 def test_newer_server_accepts_more_locks_than_it_reserves(server: Cluster, runner: Runner) -> None:
     with start_small_server(server.version, runner) as db:
         create_owner(db, 80)
-        result = db.converge(retire(reassign_owned_to="new_owner", drop_owned=True))
+        result = db.converge(retire(reassign_owned_to="new_owner", drop_owned=True), approve=True)
         assert get_lock_count(result) == 80 * 4 + 2
 
 
@@ -209,7 +209,7 @@ def test_prepared_transactions_and_connections_increase_the_limit(server: Cluste
         create_owner(db, 100)
         (warning,) = get_lock_warnings(db.reconcile(manifest, check=True))
         assert f"{EACH}, times max_connections + max_prepared_transactions = 50" in warning
-        db.converge(manifest)
+        db.converge(manifest, approve=True)
 
 
 def test_locks_are_counted_per_database(server: Cluster, runner: Runner) -> None:
@@ -229,7 +229,7 @@ def test_locks_are_counted_per_database(server: Cluster, runner: Runner) -> None
         with psycopg.connect(**db.cluster.address("other"), autocommit=True) as other:
             other.execute("CREATE SCHEMA s AUTHORIZATION old; SET ROLE old")
             other.execute(MAKE.format(tables=30).replace("(a int)", "(a int PRIMARY KEY, b text)"))
-        (warning,) = get_lock_warnings(db.converge(manifest))
+        (warning,) = get_lock_warnings(db.converge(manifest, approve=True))
         assert 'about 121 locks in one transaction in database "other"' in warning
 
 
@@ -338,7 +338,7 @@ def compare_with_server(db: Database, manifest: Any) -> None:
     assert before == (0,) and after is not None
     assert get_lock_count(result) == after[0], sql
     if not result.failed:
-        db.converge(manifest)
+        db.converge(manifest, approve=True)
 
 
 # ---- alternatives without a restart
@@ -428,7 +428,7 @@ def test_out_of_locks_error_includes_the_counts(server: Cluster, runner: Runner)
         )
         manifest = retire(reassign_owned_to="new_owner", drop_owned=True)
         before = db.snapshot()
-        result = db.reconcile(manifest)
+        result = db.reconcile(manifest, approve=True)
         assert result.error_code == "too_many_locks", result
         assert result.sqlstate == "53200"
         assert result.statement.startswith("REASSIGN OWNED BY")

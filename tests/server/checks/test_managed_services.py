@@ -122,7 +122,7 @@ def test_missing_createrole_self_grant_is_reported(db: Database, session_role: s
     """The hint names the setting of the login, even if it uses a session_role."""
     db.sql(
         'CREATE ROLE "c R" LOGIN CREATEROLE; CREATE ROLE boss CREATEROLE; GRANT boss TO "c R";'
-        f'CREATE SCHEMA s AUTHORIZATION "c R"; GRANT CREATE ON DATABASE {db.name} TO "c R", boss'
+        f'CREATE SCHEMA s AUTHORIZATION boss; GRANT CREATE ON DATABASE {db.name} TO "c R", boss'
     )
     result = db.fails(NEW_OWNER, "insufficient_privilege", login_user="c R", session_role=session_role)
     assert {problem["object"] for problem in result.problems} == {"schema ks", "default privileges of k"}

@@ -168,7 +168,7 @@ def test_database_config_applies_only_to_the_database_that_declares_it(pair: Pai
 
 
 def test_retirement_does_not_overtake_a_transfer_in_a_later_database(pair: Pair) -> None:
-    pair.db.sql("CREATE ROLE app; CREATE ROLE old")
+    pair.db.sql("CREATE ROLE app; CREATE ROLE old IN ROLE app")
     pair.other.execute(f"{TABLES}; ALTER TABLE s.t OWNER TO old")
     second = {"schemas": [{"name": "s", "owner": "app", "enforce_owner": True}]}
     result = pair.run({"retirements": [{"role": "old", "drop_owned": True}]}, {}, second)

@@ -151,7 +151,9 @@ def test_admin_login_fixes_owners_with_the_grants_from_the_guide(db: Database) -
     (grants,) = [fence.text for fence in fences if "GRANT restorer" in fence.text]
     db.fails(manifest, "insufficient_privilege", login_user="access_admin")
     admin.execute(grants)
-    db.converge(manifest + "memberships: [{role: app_owner, members: access_admin}]", login_user="access_admin")
+    db.converge(
+        manifest + "memberships: [{role: app_owner, members: access_admin}]", login_user="access_admin", approve=True
+    )
     assert db.value("SELECT tableowner FROM pg_tables WHERE schemaname = 'inventory'") == "app_owner"
 
 

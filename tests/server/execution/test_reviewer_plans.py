@@ -93,7 +93,8 @@ def test_createrole_self_grant_is_that_of_the_admin_login(db: Database, target: 
 def test_session_role_and_parameter_privileges_are_those_of_the_admin_login(db: Database, tmp_path: Path) -> None:
     db.create_admin()
     db.sql(
-        "CREATE ROLE lo LOGIN NOINHERIT; CREATE ROLE o; GRANT adm, o TO lo; GRANT SET ON PARAMETER log_statement TO adm",
+        "CREATE ROLE lo LOGIN NOINHERIT; CREATE ROLE o; GRANT adm TO lo; GRANT o TO adm WITH INHERIT FALSE",
+        "GRANT SET ON PARAMETER log_statement TO adm",
         "CREATE SCHEMA s AUTHORIZATION o; CREATE TABLE s.t (); ALTER TABLE s.t OWNER TO o",
     )
     admin = {"login_user": "lo", "session_role": "adm"}

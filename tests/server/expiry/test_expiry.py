@@ -284,8 +284,8 @@ def test_temporary_record_spares_the_membership_of_another_grantor(db: Database)
 def test_temporary_access_expires_after_its_grantor_is_retired(db: Database) -> None:
     admin = create_shop(db, db.create_admin)
     assert db.reconcile(temporary_access(1), **admin).changed
-    retirement = {"retirements": [{"role": "adm", "reassign_owned_to": "postgres"}]}
-    assert not db.reconcile(retirement, state_owner="adm", approve=True).failed
+    db.sql("REASSIGN OWNED BY adm TO postgres")
+    assert not db.reconcile({"retirements": [{"role": "adm", "drop_owned": True}]}, approve=True).failed
     pass_expiries(db)
     db.converge({}, **EXPIRED_ONLY)
     assert not has(db, "membership")

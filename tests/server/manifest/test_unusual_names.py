@@ -49,7 +49,9 @@ def test_settings_of_a_role_with_a_hyphen_work(db: Database) -> None:
 
 def test_role_with_a_hyphen_can_be_retired(db: Database) -> None:
     db.sql('CREATE ROLE "app-old"; CREATE TABLE t (a int); ALTER TABLE t OWNER TO "app-old"')
-    db.converge("roles: [{name: app-owner}]\nretirements: [{role: app-old, reassign_owned_to: app-owner}]")
+    db.converge(
+        "roles: [{name: app-owner}]\nretirements: [{role: app-old, reassign_owned_to: app-owner}]", approve=True
+    )
     assert db.value("SELECT relowner::regrole::text FROM pg_class WHERE oid = 't'::regclass") == '"app-owner"'
 
 

@@ -383,7 +383,7 @@ def test_unchanged_access_from_another_grantor_is_not_marked(roles_and_tables: D
     )
     texts = [row["text"] for row in access.data["summary"]]
     assert {"u2 will lose SELECT on s0.theirs", "owner will gain owner privileges on s0.theirs"} <= {*texts}
-    roles_and_tables.converge(manifest, reconciliation_mode="authoritative")
+    roles_and_tables.converge(manifest, reconciliation_mode="authoritative", approve=True)
     assert roles_and_tables.value("SELECT has_table_privilege('u0', 's0.theirs', 'SELECT WITH GRANT OPTION')")
     _result, access = run_with_report(roles_and_tables, tmp_path, manifest, reconciliation_mode="authoritative")
     assert {row["sign"] for row in access.data["summary"]} <= {"="}

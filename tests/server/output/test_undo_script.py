@@ -454,7 +454,7 @@ RETIREMENT = {
 
 def test_undo_restores_what_remains_after_a_retirement(db: Database, output: OutputFiles) -> None:
     db.sql(*RETIRED)
-    result = db.reconcile(RETIREMENT, output_dir=output.output_dir)
+    result = db.reconcile(RETIREMENT, approve=True, output_dir=output.output_dir)
     assert not result.failed, result
     assert "old" not in db.roles()
     db.runs(output.undo)
@@ -481,7 +481,7 @@ def test_script_for_a_retirement_has_the_same_effect_as_an_apply(
         db = Database(server, runner)
         try:
             db.sql(*RETIRED)
-            assert not db.reconcile(RETIREMENT, check=by_hand, output_dir=str(tmp_path)).failed
+            assert not db.reconcile(RETIREMENT, check=by_hand, output_dir=str(tmp_path), approve=True).failed
             if by_hand:
                 db.runs(OutputFiles(tmp_path, db.name).plan)
             assert db.reconcile(RETIREMENT).sql == []

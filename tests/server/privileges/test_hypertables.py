@@ -84,7 +84,7 @@ def test_chunks_change_owners_with_their_hypertable(db: Database) -> None:
     transfer = "; ".join(f"ALTER TABLE {chunk} OWNER TO bi" for chunk in CHUNKS)
     is_pending = f"(SELECT relowner <> 'bi'::regrole FROM pg_class WHERE oid = '{FIRST}'::regclass)"
     db.add_event_trigger(transfer, "ALTER TABLE", when=is_pending)
-    result = db.converge({**manage(), "schemas": [{"name": "s", "owner": "bi", "enforce_owner": True}]})
+    result = db.converge({**manage(), "schemas": [{"name": "s", "owner": "bi", "enforce_owner": True}]}, approve=True)
     assert "TimescaleDB repeats these changes" in str(result["summary"])
     assert list_readable(db) == {"s.metrics", *CHUNKS}
 

@@ -275,7 +275,7 @@ def test_explanations_of_retirements_equal_the_result(db: Database, reassign: bo
     predicted = explain_plan(db.reconcile, names, manifest, check=True)
     assert not predicted.failed, predicted.text
     check_explanation(predicted, before, "lost", names)
-    assert db.converge(manifest).changed
+    assert db.converge(manifest, approve=True).changed
     check_explanation(predicted, ServerPrivileges(db), "gained", [name for name in names if name != "old"])
     assert {entry["plan"] for entry in predicted.privileges if entry["role"] == "old"} == {"lost"}
 

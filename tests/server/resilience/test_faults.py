@@ -250,14 +250,14 @@ def test_interrupted_run_reports_completed_databases(db: Database, step: str, wh
         session.execute("CREATE SCHEMA mine AUTHORIZATION old")
         retirement = {"role": "old", "reassign_owned_to": "new_owner", "drop_owned": True}
         manifest = {"roles": [{"name": "new_owner"}], "retirements": [retirement]}
-        result = db.reconcile(manifest, patch=partial(patches.send_sigterm, step, when))
+        result = db.reconcile(manifest, approve=True, patch=partial(patches.send_sigterm, step, when))
         assert result.error_code == "partially_applied", result
         assert result.committed_databases == [other]
         assert "SIGTERM" in result.msg
         owner = "SELECT nspowner::regrole::text FROM pg_namespace WHERE nspname = 'mine'"
         assert session.execute(owner).fetchall() == [("new_owner",)]
         assert db.value(owner) == "old"
-        assert not db.reconcile(manifest).failed
+        assert not db.reconcile(manifest, approve=True).failed
         assert db.roles() == {"new_owner"}
         db.changes_nothing(manifest)
     finally:

@@ -314,7 +314,9 @@ def compare_with_server(
     assert wrongly_refused == []
     # All other roles are dropped.
     going = [role for role in names if role not in refused]
-    db.converge(manifest(options, going, [managed[role] for role in going if role in managed]), **admin_login)
+    db.converge(
+        manifest(options, going, [managed[role] for role in going if role in managed]), approve=True, **admin_login
+    )
     assert {role for role in db.roles() if role.startswith("old")} == refused
     return {name: role not in refused for role, name in names.items()}
 

@@ -148,7 +148,9 @@ def test_following_the_hints_loses_nothing(databases: tuple[Database, str]) -> N
         followed[name] = {
             key: value for problem in problems for key, value in read_advised_options(problem["hint"]).items()
         }
-    result = db.converge({**retire([]), "retirements": [{"role": name, **want} for name, want in followed.items()]})
+    result = db.converge(
+        {**retire([]), "retirements": [{"role": name, **want} for name, want in followed.items()]}, approve=True
+    )
     destroyed = [text.split("destroys: ")[1] for text in result.sql if "destroys: " in text]
     assert [text for text in destroyed if not text.startswith("user mapping for ")] == []
     assert not db.roles() & set(BY_NAME)

@@ -191,7 +191,7 @@ def test_all_missing_privileges_for_a_drop_are_reported_at_once(old: Database, r
     assert helps - {'GRANT "new" TO "adm" WITH SET TRUE'} == expected
     assert old.edges() == before
     old.sql(*(problem["hint"] for problem in failed.problems))
-    old.converge(want, login_user="adm")
+    old.converge(want, login_user="adm", approve=True)
     assert "old" not in old.roles()
 
 
@@ -270,12 +270,11 @@ def test_drop_waits_three_seconds_for_a_lock(old: Database, options: dict[str, A
     other.execute("SELECT * FROM s.t")
     start = time.monotonic()
     words = ("long report", str(other.info.backend_pid))
-    failed = old.fails(retire(**options), "lock_timeout", *words, check_too=False)
+    failed = old.fails(retire(**options), "lock_timeout", *words, check_too=False, approve=True)
     assert 2.5 < time.monotonic() - start < 20
-    assert failed.sqlstate == "55P03"
-    assert failed.statement.startswith(("REASSIGN OWNED", "DROP OWNED"))
+    assert failed.statement.startswith('LOCK TABLE ONLY "s"."t"')
     other.commit()
-    old.converge(retire(**options))
+    old.converge(retire(**options), approve=True)
 
 
 # ---- large objects and temporary tables
@@ -316,7 +315,7 @@ def test_dependent_objects_of_others_block_drop_owned(old: Database) -> None:
         "table s.theirs depends on schema s",
     )
     assert len(failed.problems) == 1
-    old.converge(retire(drop_owned=True, reassign_owned_to="new"))
+    old.converge(retire(drop_owned=True, reassign_owned_to="new"), approve=True)
 
 
 def test_event_triggers_need_a_superuser_as_new_owner(old: Database) -> None:
@@ -342,5 +341,5 @@ def test_owned_database_needs_a_new_owner(old: Database) -> None:
     name = old.cluster.create_database()
     old.sql(f"ALTER DATABASE {name} OWNER TO old")
     old.fails(retire(drop_owned=True), "drop_blocked", f"owner of database {name}", "reassign_owned_to")
-    old.converge(retire(reassign_owned_to="new"))
+    old.converge(retire(reassign_owned_to="new"), approve=True)
     assert old.value("SELECT datdba::regrole::text FROM pg_database WHERE datname = %s", name) == "new"

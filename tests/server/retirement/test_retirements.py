@@ -42,7 +42,7 @@ def build_manifest(**options: Any) -> dict[str, Any]:
 @pytest.mark.each_version
 def test_owned_objects_are_reassigned_to_the_new_owner(db: Database) -> None:
     db.sql(OLD)
-    result = db.converge(build_manifest(reassign_owned_to="new_owner", drop_owned=True))
+    result = db.converge(build_manifest(reassign_owned_to="new_owner", drop_owned=True), approve=True)
     assert result.sql[-3:] == ['REASSIGN OWNED BY "old" TO "new_owner"', 'DROP OWNED BY "old"', 'DROP ROLE "old"']
     assert result.counts["roles"]["dropped"] == 1
     assert "old" not in db.roles()
@@ -59,7 +59,9 @@ def test_owned_objects_are_reassigned_to_the_new_owner(db: Database) -> None:
 
 def test_new_owner_can_be_created_in_the_same_run(db: Database) -> None:
     db.sql("CREATE ROLE old; CREATE TABLE public.t (a int); ALTER TABLE public.t OWNER TO old")
-    db.converge({"roles": [{"name": "new"}], "retirements": [{"role": "old", "reassign_owned_to": "new"}]})
+    db.converge(
+        {"roles": [{"name": "new"}], "retirements": [{"role": "old", "reassign_owned_to": "new"}]}, approve=True
+    )
     assert db.value("SELECT pg_get_userbyid(relowner) FROM pg_class WHERE oid = 'public.t'::regclass") == "new"
 
 
@@ -100,7 +102,7 @@ def test_user_mappings_are_dropped_with_or_without_a_new_owner(db: Database, rea
         db.sql("GRANT old, new_owner TO adm WITH ADMIN OPTION; GRANT CREATE ON SCHEMA public TO new_owner")
     empty = db.reconcile(manifest, check=True, **admin_login)
     db.sql("CREATE USER MAPPING FOR old SERVER srv OPTIONS (password 'hidden')")
-    result = db.converge(manifest, diff=True, **admin_login)
+    result = db.converge(manifest, diff=True, approve=True, **admin_login)
     lost = "user mapping for old on server srv"
     (statement,) = [text for text in result.sql if text.startswith("DROP OWNED")]
     (warning,) = [text for text in result.warnings if "drops objects that have no new owner" in text]
@@ -118,7 +120,7 @@ def test_grants_made_by_the_role_are_first_reissued_by_the_owner(db: Database) -
     db.sql("SET ROLE old; GRANT SELECT ON s.theirs TO r; RESET ROLE")
     assert db.acl("s.theirs") is not None
     assert "r=r/old" in (db.acl("s.theirs") or ())
-    result = db.converge(build_manifest(reassign_owned_to="new_owner", drop_owned=True))
+    result = db.converge(build_manifest(reassign_owned_to="new_owner", drop_owned=True), approve=True)
     assert "r=r/o" in (db.acl("s.theirs") or ())
     granted = next(n for n, statement in enumerate(result.sql) if statement.startswith("GRANT SELECT ON TABLE"))
     revoked = next(n for n, statement in enumerate(result.sql) if statement.startswith("REVOKE"))
@@ -239,7 +241,7 @@ def test_default_privileges_of_the_new_owner_permit_existing_grants(db: Database
         ],
         "retirements": [{"role": "old", "reassign_owned_to": "new_owner"}],
     }
-    db.converge(want)
+    db.converge(want, approve=True)
     assert "r=r/new_owner" in (db.acl("s.t") or ())
 
 
@@ -258,10 +260,11 @@ def test_diff_shows_dropped_roles_and_their_objects(db: Database) -> None:
 
 
 def test_trial_apply_of_a_retirement_keeps_the_role(db: Database) -> None:
-    db.sql(OLD)
+    db.sql("CREATE ROLE old; CREATE TABLE public.t (a int); GRANT SELECT ON public.t TO old")
     before = db.snapshot()
-    result = db.reconcile(build_manifest(reassign_owned_to="new_owner", drop_owned=True), check=True, trial_apply=True)
-    assert result.changed
+    result = db.reconcile({"retirements": [{"role": "old", "drop_owned": True}]}, check=True, trial_apply=True)
+    assert not result.failed, result
+    assert result.sql[-1] == 'DROP ROLE "old"'
     assert db.snapshot() == before
 
 

@@ -124,7 +124,7 @@ def test_two_roles_are_retired_in_three_databases(db: Database, others: Others) 
     sessions[1].execute('CREATE TABLE theirs (); ALTER TABLE theirs OWNER TO "Old 2"')
     sessions[2].execute('GRANT CREATE ON SCHEMA public TO "Old 2"')
     manifest = {**MANIFEST, "retirements": [RETIRE, {**RETIRE, "role": "Old 2"}]}
-    result = db.converge(manifest)
+    result = db.converge(manifest, approve=True)
     c, d = f'/* in database "{db.name}_c" */ ', f'/* in database "{db.name}_d" */ '
     assert result.sql[:6] == [
         *expect_statements(sessions[0]),
@@ -152,7 +152,7 @@ def test_roles_and_databases_with_odd_names_work(db: Database, others: Others) -
         "roles": [{"name": ODD[0]}],
         "retirements": [{**RETIRE, "role": role, "reassign_owned_to": ODD[0]}],
     }
-    result = db.converge(manifest)
+    result = db.converge(manifest, approve=True)
     assert [get_owner(session) for session in sessions] == [ODD[0]] * 4
     # Each line is a valid statement, and its comment contains the exact name of the database.
     there = [statement for statement in result.sql if statement.startswith("/*")]
@@ -183,7 +183,7 @@ def test_databases_of_a_retired_role_are_reassigned_to_the_new_owner(db: Databas
     other = others("_c")
     create_objects(other)
     db.sql(f'ALTER DATABASE "{db.name}_b" OWNER TO old', f'ALTER DATABASE "{db.name}_c" OWNER TO old')
-    db.converge(MANIFEST)
+    db.converge(MANIFEST, approve=True)
     owners = "SELECT pg_get_userbyid(datdba) FROM pg_database WHERE datname = ANY(%s)"
     assert db.query(owners, [f"{db.name}_b", f"{db.name}_c"]) == [("new_owner",), ("new_owner",)]
 
@@ -191,7 +191,7 @@ def test_databases_of_a_retired_role_are_reassigned_to_the_new_owner(db: Databas
 def test_owner_of_a_database_is_retired_from_the_connected_one(db: Database, others: Others) -> None:
     others("_b")
     db.sql(f'ALTER DATABASE "{db.name}_b" OWNER TO old')
-    result = db.converge(MANIFEST)
+    result = db.converge(MANIFEST, approve=True)
     assert result.sql == HERE
     assert db.value("SELECT pg_get_userbyid(datdba) FROM pg_database WHERE datname = %s", f"{db.name}_b") == "new_owner"
 
@@ -235,7 +235,7 @@ def test_drop_owned_is_omitted_if_there_is_nothing_to_drop(db: Database, others:
     other = others("_b")
     other.execute("CREATE TABLE mine (); ALTER TABLE mine OWNER TO old")
     manifest = {**MANIFEST, "retirements": [{**RETIRE, "drop_owned": False}]}
-    result = db.converge(manifest)
+    result = db.converge(manifest, approve=True)
     assert result.sql == [*expect_statements(other)[:1], HERE[0], HERE[2]]
     assert get_owner(other, "mine") == "new_owner"
 
@@ -369,7 +369,7 @@ def test_admin_without_superuser_retires_roles_everywhere(db: Database, others: 
     assert get_owner(other) == "old"
     other.execute("GRANT CREATE ON SCHEMA s TO new_owner")
     session = db.connect(user="old", dbname=f"{db.name}_b")
-    result = db.converge(manifest, **admin)
+    result = db.converge(manifest, approve=True, **admin)
     assert result.sql == [*expect_statements(other, swept=False), *ENDING]
     assert get_owner(other) == "new_owner"
     with pytest.raises(psycopg.OperationalError):
@@ -546,11 +546,13 @@ def test_two_runs_that_wait_for_each_other_do_not_hang(db: Database, others: Oth
         )
     names = {"old": db.name, "old2": f"{db.name}_b"}
     manifests = {role: {**MANIFEST, "retirements": [{**RETIRE, "role": role}]} for role in names}
-    runs = [db.start_reconcile(manifests[role], login_db=name, lock_timeout=1) for role, name in names.items()]
+    runs = [
+        db.start_reconcile(manifests[role], login_db=name, lock_timeout=1, approve=True) for role, name in names.items()
+    ]
     results = [run.result() for run in runs]
     assert {result.error_code for result in results} <= {None, "lock_timeout"}, results
     for role, name in names.items():
-        assert not db.reconcile(manifests[role], login_db=name).failed
+        assert not db.reconcile(manifests[role], login_db=name, approve=True).failed
     assert db.roles() == {"new_owner", "friend"}
     assert [get_owner(session, table) for session in (other, db.connection) for table in ("t", "t2")] == [
         "new_owner"
@@ -850,6 +852,6 @@ def test_state_store_survives_its_owner(db: Database, others: Others, how: dict[
     manifest["retirements"] = [{"role": "old", **how}]
     db.fails(manifest, "drop_blocked", 'role "old" owns the state store', **key)
     manifest["retirements"] = [{"role": "old", **how, "reassign_owned_to": "postgres"}]
-    db.converge(manifest, **key)
+    db.converge(manifest, approve=True, **key)
     assert "old" not in db.roles()
     assert db.records() == records

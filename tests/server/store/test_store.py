@@ -216,13 +216,16 @@ def test_password_change_that_bypasses_the_fingerprints_warns(db: Database) -> N
 
 
 def test_retirement_neither_drops_the_store_nor_makes_it_trusted(db: Database) -> None:
-    db.sql("CREATE ROLE old")
+    db.sql("CREATE ROLE old; CREATE ROLE app")
     db.converge(declare("login", SOON), state_owner="old")
     reassigned = {"retirements": [{"role": "old", "reassign_owned_to": "postgres"}]}
+    dropped = {"retirements": [{"role": "old", "drop_owned": True}]}
+    untrusted = {"retirements": [{"role": "old", "reassign_owned_to": "app"}]}
     db.fails(reassigned, "drop_blocked", "owns the state store")
-    db.fails({"retirements": [{"role": "old", "drop_owned": True}]}, "drop_blocked", state_owner="old")
-    result = db.reconcile(reassigned, state_owner="old")
-    assert not result.failed, result
+    for manifest in (dropped, untrusted):
+        db.fails(manifest, "drop_blocked", "owns the state store", state_owner="old")
+    db.sql("REASSIGN OWNED BY old TO postgres")
+    assert not db.reconcile(dropped).failed
     pass_expiries(db)
     db.converge({}, **EXPIRED_ONLY)
     assert not has(db, "login")

@@ -113,7 +113,7 @@ def test_database_that_disallows_connections_is_skipped() -> None:
 def test_reassign_and_drop_owned_match_the_connected_database() -> None:
     found = RoleDependencies(dependencies=(OWNS, HOLDS, DEFAULTS), policies={OLD.oid: ("p on t",)})
     reassign, drop = plan_database_cleanup("b", state("b", role_dependencies=found), RETIRED)
-    assert reassign == ReassignOwned(OLD, NEW_OWNER, "retirements[0]", database="b")
+    assert reassign == ReassignOwned(OLD, NEW_OWNER, "retirements[0]", database="b", owns_objects=True)
     assert drop == DropOwned(OLD, "retirements[0]", policies=("p on t",), database="b")
 
 

@@ -335,9 +335,9 @@ def test_planned_membership_is_taken_into_account() -> None:
     assert world.oid("g") not in authority(world, change).find_settable(world.oid("m"))
 
 
-def test_superuser_acts_as_any_owner_but_only_the_login_can_set_any_role() -> None:
+def test_session_role_limits_a_superuser_login() -> None:
     world = World(admin_login="deploy", login="postgres")
-    assert authority(world).can_become(world.oid("x"))
+    assert not authority(world).can_become(world.oid("x"))
     assert not authority(world).has_privileges_of(world.oid("deploy"), world.oid("x"))
     assert authority(world).has_privileges_of(world.oid("postgres"), world.oid("x"))
 

@@ -191,7 +191,7 @@ def test_objects_to_reassign_are_counted_on_every_version(server: Cluster, runne
         each = get_proposed_setting(result)
     with start_small_server(server.version, runner, each) as db:
         create_owner(db, 115)
-        assert not get_lock_warnings(db.converge(manifest))
+        assert not get_lock_warnings(db.converge(manifest, approve=True))
 
 
 @pytest.mark.each_version
@@ -431,7 +431,8 @@ def test_out_of_locks_error_includes_the_counts(server: Cluster, runner: Runner)
         result = db.reconcile(manifest, approve=True)
         assert result.error_code == "too_many_locks", result
         assert result.sqlstate == "53200"
-        assert result.statement.startswith("REASSIGN OWNED BY")
+        assert result.statement.startswith("LOCK TABLE")
+        assert len(result.statement) <= 200, "with thousands of tables, the result would be too large for AWX"
         assert "out of shared memory" in result.msg
         assert "the plan takes about 242 locks in one transaction" in result.hint
         assert "Other sessions hold too many locks" in result.hint
@@ -439,7 +440,7 @@ def test_out_of_locks_error_includes_the_counts(server: Cluster, runner: Runner)
         assert result.problems[0]["hint"] == result.hint
         assert db.snapshot() == before
         others.close()
-        assert get_lock_warnings(db.converge(manifest))
+        assert get_lock_warnings(db.converge(manifest, approve=True))
 
 
 @pytest.mark.versions(min=18)

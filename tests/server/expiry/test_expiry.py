@@ -285,6 +285,7 @@ def test_temporary_access_expires_after_its_grantor_is_retired(db: Database) -> 
     admin = create_shop(db, db.create_admin)
     assert db.reconcile(temporary_access(1), **admin).changed
     db.sql("REASSIGN OWNED BY adm TO postgres")
+    db.state.execute("REASSIGN OWNED BY adm TO postgres")
     assert not db.reconcile({"retirements": [{"role": "adm", "drop_owned": True}]}, approve=True).failed
     pass_expiries(db)
     db.converge({}, **EXPIRED_ONLY)

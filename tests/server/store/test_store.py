@@ -224,7 +224,7 @@ def test_retirement_neither_drops_the_store_nor_makes_it_trusted(db: Database) -
     db.fails(reassigned, "drop_blocked", "owns the state store")
     for manifest in (dropped, untrusted):
         db.fails(manifest, "drop_blocked", "owns the state store", state_owner="old")
-    db.sql("REASSIGN OWNED BY old TO postgres")
+    db.state.execute("REASSIGN OWNED BY old TO postgres")
     assert not db.reconcile(dropped).failed
     pass_expiries(db)
     db.converge({}, **EXPIRED_ONLY)

@@ -1,8 +1,8 @@
 ---
 # YAML blocks in the documentation that tests/server/manifest/test_documented_examples.py does not run as is, keyed by
-# file and first line (`*` matches every block in the file). `by` names the test that runs the block, which either reads
-# the file or contains the text in `same`. `not run` gives the reason why no test does. `before` is additional setup
-# SQL, and `from` is the first PostgreSQL version that accepts the block.
+# file and first line (`*` matches every block in the file). `by` names the test that runs the block, which reads
+# the file. `not run` gives the reason why no test does. `before` is additional setup SQL, and
+# `from` is the first PostgreSQL version that accepts the block.
 docs/get-started.md:
   "*": {by: tests/server/manifest/test_guides.py}
 docs/adoption.md:

@@ -184,22 +184,18 @@ def test_registry_has_no_outdated_entries() -> None:
         assert firsts, f"{page} has no YAML"
         assert set(entries) - firsts - {"*"} == set(), page
         for first, entry in entries.items():
-            assert (
-                entry.keys() <= {"by", "not run", "before", "same", "from"}
-                and len(entry.keys() & {"by", "not run"}) < 2
-            ), first
+            assert entry.keys() <= {"by", "not run", "before", "from"} and len(entry.keys() & {"by", "not run"}) < 2, (
+                first
+            )
 
 
 def test_registered_tests_contain_their_blocks() -> None:
-    """The registered test either reads the document or contains the same text."""
+    """The registered test must at least name the document."""
     count = 0
     for example in EXAMPLES:
         entry = find_entry(example)
         if "by" in entry:
             count += 1
             text = (CHECKOUT / entry["by"]).read_text(encoding="utf-8")
-            if "same" in entry:
-                assert entry["same"] in text and entry["same"] in example.text, entry
-            else:
-                assert Path(example.page).name in text, entry
+            assert Path(example.page).name in text, entry
     assert count > 5

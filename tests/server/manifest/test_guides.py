@@ -40,6 +40,12 @@ def test_readme_shows_real_output(db: Database, tmp_path: Path) -> None:
     output = [line for line in console.text.splitlines() if not line.startswith("$ ")]
     assert output
     play(db, tmp_path, "site.yml", "--check").check_shows(omit_digest("\n".join(output)))
+    assert "shop_app" not in db.roles()
+
+    play(db, tmp_path, "site.yml")
+    can_read = "SELECT has_table_privilege(%s, 'sales.customers', 'SELECT')"
+    assert db.value(can_read, "shop_app")
+    assert not db.value(can_read, "old_intern")
 
 
 @pytest.mark.slow

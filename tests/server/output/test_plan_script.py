@@ -15,7 +15,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from hypothesis import event, given, note
+from hypothesis import assume, event, given, note
 from hypothesis import strategies as st
 
 from tests.support import preludes
@@ -62,14 +62,12 @@ def table(db: Database) -> Database:
 @given(data=st.data())
 def test_script_has_the_same_effect_as_an_apply(server: Cluster, runner: Runner, data: st.DataObject) -> None:
     case = data.draw(cases(server.version, foreign=data.draw(st.booleans())))
-    case.options.setdefault("undeclared_grantees", "revoke")
     second_case = copy.deepcopy(case)
     with tempfile.TemporaryDirectory() as directory:
         with Trial(case, server, runner) as trial:
             plan = OutputFiles(directory, trial.db.name).plan
             predicted = trial.run(check=True, output_dir=directory)
-            if predicted.failed:
-                return
+            assume(not predicted.failed)
             event("with statements" if predicted.sql else "empty")
             note(plan.read_text())
             trial.db.runs(plan, user=case.options.get("login_user", "postgres"))

@@ -12,7 +12,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from hypothesis import event, given
+from hypothesis import assume, event, given
 from hypothesis import strategies as st
 
 from tests.support import membership_strategies as edges
@@ -48,7 +48,7 @@ def apply_and_undo(
     done = db.psql(undo, user=user)
     shown = f"{undo.read_text()}\n{done.stdout}{done.stderr}"
     if any("the admin login cannot restore this" in line for line in kept):
-        # The script stops there, or a REVOKE as another grantor has no effect.
+        assert done.returncode == 0, shown
         return kept
     assert (done.returncode, done.stdout, done.stderr) == (0, "", ""), shown
     lenient = any(OTHER_GRANTOR in line for line in kept)
@@ -66,9 +66,8 @@ def apply_and_undo(
 @given(data=st.data())
 def test_undo_restores_random_databases(server: Cluster, runner: Runner, data: st.DataObject, several: bool) -> None:
     case = data.draw(cases(server.version, modes=("authoritative", "adopt"), foreign=several))
-    if not several:
-        case.options.setdefault("undeclared_grantees", "revoke")
     with tempfile.TemporaryDirectory() as directory, Trial(case, server, runner) as trial:
+        assume(trial.run(check=True).sql)
         user = case.options.get("login_user", "postgres")
         kept = apply_and_undo(trial.db, OutputFiles(directory, trial.db.name), trial.run, user=user)
         event(f"{len(kept)} left")

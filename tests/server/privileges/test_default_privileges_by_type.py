@@ -272,21 +272,9 @@ def test_defaults_for_a_missing_role_are_reported_and_skipped(db: Database) -> N
 @pytest.mark.each_version
 @pytest.mark.parametrize("inherits", [True, False])
 def test_member_of_the_owner_changes_its_defaults(db: Database, inherits: bool) -> None:
-    """FOR ROLE requires membership, with INHERIT in PostgreSQL 16 and later.
-
-    Without it, the run fails before any change.
-    """
+    """FOR ROLE requires INHERIT in PostgreSQL 16 and later. Without it, the run acts as the owner."""
     setup(db)
     db.sql(f"CREATE ROLE ex LOGIN {'' if inherits else 'NOINHERIT'}; GRANT o TO ex")
     text = format_manifest(format_defaults(format_grant("r", "SELECT", "table"), "s"), head="")
-    if inherits or db.version < 16:
-        db.converge(text, login_user="ex")
-        assert db.defaults() == {("o", "s", "r"): {"r=r/o"}}
-        return
-    result = db.reconcile(text, login_user="ex")
-    if result.failed:
-        assert result.error_code == "insufficient_privilege"
-        assert db.defaults() == {}
-    else:
-        assert db.defaults() == {("o", "s", "r"): {"r=r/o"}}
-        db.changes_nothing(text, login_user="ex")
+    db.converge(text, login_user="ex")
+    assert db.defaults() == {("o", "s", "r"): {"r=r/o"}}

@@ -542,16 +542,13 @@ def test_grantor_that_is_a_member_of_the_owner_stops_the_run(db: Database) -> No
     before = db.acl("s.t")
     assert "r=r/d" in (before or ())
     db.fails(format_assumed(format_entry("d", more=OPTION)), "dependent_privileges", "d", "r", "s.t", login_user="ex")
-    # A superuser either revokes it as the grantor or reports the same problem.
+    # A superuser revokes it as the grantor.
     text = format_manifest(format_entry("d", more=OPTION)) + "memberships: [{role: o, members: [d, ex]}]\n"
     text = text.replace("{name: x}", "{name: x}, {name: ex, login: true}")
     result = db.reconcile(text)
-    if result.failed:
-        assert result.error_code == "dependent_privileges"
-        assert db.acl("s.t") == before
-    else:
-        assert db.acl("s.t") == get_owner_entry(db) | {"d=r*/o"}
-        db.changes_nothing(text)
+    assert not result.failed, result
+    assert db.acl("s.t") == get_owner_entry(db) | {"d=r*/o"}
+    db.changes_nothing(text)
 
 
 def test_session_role_is_restored_after_acting_as_a_grantor(db: Database) -> None:
@@ -591,17 +588,15 @@ def test_login_with_a_grant_option_grants_and_revokes_its_own(db: Database) -> N
     db.fails(format_assumed(keep).replace("[o,", "[ex, o,"), "insufficient_privilege", "s.t", "o", login_user="ex")
 
 
-def test_grant_by_a_dropped_role_is_reported(db: Database) -> None:
-    """The ACL still contains the role's OID. The run must report it or fail cleanly."""
+def test_declared_grant_by_a_dropped_role_does_not_stop_the_run(db: Database) -> None:
+    """The ACL still contains the role's OID."""
     setup(db)
     grant_as(db, "o", "SELECT ON s.t TO d WITH GRANT OPTION")
     grant_as(db, "d", "SELECT ON s.t TO r")
     oid = db.value("SELECT 'd'::regrole::oid")
     db.sql(f"DELETE FROM pg_shdepend WHERE refobjid = {oid}; DROP ROLE d")
-    before = db.snapshot()
-    result = db.reconcile(format_manifest(format_entry("r"), declared="o e f r x"))
-    if result.failed:
-        assert result.error_code == "dependent_privileges"
-        assert db.snapshot() == before
-    else:
-        db.changes_nothing(format_manifest(format_entry("r"), declared="o e f r x"))
+    manifest = format_manifest(format_entry("r"), declared="o e f r x")
+    result = db.reconcile(manifest)
+    assert not result.failed, result
+    assert db.value("SELECT has_table_privilege('r', 's.t', 'SELECT')")
+    db.changes_nothing(manifest)

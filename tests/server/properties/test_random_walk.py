@@ -226,7 +226,7 @@ class Walk:
         self.log.append(f"# with {self.defaults[-1]}")
 
     def edit_otherwise(self) -> None:
-        what = self.random.choice(["override", "owner", "managed", "member", "grantees", "mode", "ignore"])
+        what = self.random.choice(["override", "owner", "managed", "member", "mode", "ignore"])
         if what == "override":
             role = self.roles[self.random.choice(["e", "f", "App"])]
             if role.pop("privilege_reconciliation", None) is None:
@@ -241,8 +241,6 @@ class Walk:
             self.memberships ^= {(ROLES[group], ROLES[member])}
         elif what == "ignore":
             self.ignore = self.random.choice([[], ["ign_*"]])
-        elif what == "grantees":
-            self.options["undeclared_grantees"] = self.random.choice(["revoke", "revoke", "keep"])
         else:
             self.options["reconciliation_mode"] = self.random.choice(["authoritative"] * 4 + ["adopt", "additive"])
         self.log.append(

@@ -236,6 +236,7 @@ PATHS_TO_SUPERUSER = {
 }
 
 
+@pytest.mark.smoke
 @pytest.mark.parametrize(("since", "setup", "attempt", "words"), PATHS_TO_SUPERUSER.values(), ids=PATHS_TO_SUPERUSER)
 def test_every_path_to_superuser_is_reported(db: Database, since: int, setup: str, attempt: str, words: str) -> None:
     if db.version < since:
@@ -244,6 +245,7 @@ def test_every_path_to_superuser_is_reported(db: Database, since: int, setup: st
     assert any(words in text for text in create_path(db, want, setup, attempt))
 
 
+@pytest.mark.smoke
 def test_misspelled_name_does_not_pass_an_assertion(db: Database) -> None:
     db.sql(BILLING)
     for place, words in (
@@ -315,6 +317,7 @@ def test_access_through_copies_of_a_table(db: Database) -> None:
     db.fails(line + want, "assertion_failed", "SELECT on api.m, a materialized view of billing.invoices", "grants[0]")
 
 
+@pytest.mark.smoke
 def test_plan_that_creates_a_privilege_path_is_refused(db: Database) -> None:
     """The message names the login, the path and the entry. Access still expires despite other violations."""
     db.sql(BILLING, "GRANT SELECT ON billing.invoices TO etl")

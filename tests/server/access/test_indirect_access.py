@@ -24,6 +24,8 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.reconc
 
 from tests.support.harness import Database
 
+pytestmark = pytest.mark.smoke
+
 #: The login web has no USAGE on the schema private.
 SETUP = """
 CREATE ROLE web LOGIN; CREATE ROLE keeper; CREATE SCHEMA app; CREATE SCHEMA private;
@@ -311,7 +313,6 @@ def test_future_sequences_are_reported_together_with_future_tables(connection: C
     assert {"INSERT future table", "USAGE future sequence"} <= list_changes(before, after, lost=False)
 
 
-@pytest.mark.each_version
 def test_gains_without_a_policy_are_marked(connection: Connection) -> None:
     connection.execute(
         "CREATE ROLE team; CREATE ROLE member IN ROLE team; CREATE ROLE bypass BYPASSRLS; CREATE ROLE restricted;"

@@ -14,6 +14,8 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.catalo
 
 from tests.support.harness import Database, Result
 
+pytestmark = pytest.mark.smoke
+
 READ = "{role: app, privileges: [SELECT], object: {type: table, schema: s, name: t}}"
 MANIFEST = f"""
 roles: [{{name: app, login: true}}]

@@ -16,6 +16,7 @@ from tests.support.harness import Database
 ALL_BEFORE_17 = ["SELECT", "INSERT", "UPDATE", "DELETE", "TRUNCATE", "REFERENCES", "TRIGGER"]
 
 
+@pytest.mark.smoke
 @pytest.mark.versions(max=16)
 @pytest.mark.parametrize("section", ["grants", "default_privileges"])
 @pytest.mark.parametrize(
@@ -45,6 +46,7 @@ def test_hint_for_an_unsupported_privilege_does_not_suggest_all(
     assert [problem["hint"] for problem in failed.problems] == [hint]
 
 
+@pytest.mark.smoke
 @pytest.mark.versions(max=15)
 def test_hint_for_set_false_does_not_suggest_an_attribute(db: Database) -> None:
     manifest = "roles: [{name: g}, {name: m}]\nmemberships: [{role: g, members: [{name: m, set: false}]}]"

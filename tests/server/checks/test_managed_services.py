@@ -19,6 +19,7 @@ import pytest
 from tests.support.harness import Database
 
 
+@pytest.mark.smoke
 def test_admin_login_does_not_grant_itself_roles(db: Database) -> None:
     db.sql(
         "CREATE ROLE adm LOGIN CREATEROLE; CREATE ROLE o; CREATE ROLE r; CREATE SCHEMA s; CREATE TABLE s.t (a int)",
@@ -44,6 +45,7 @@ MEMBER = """
 """
 
 
+@pytest.mark.smoke
 @pytest.mark.versions(min=16)
 def test_createrole_needs_admin_option_in_16_and_later(db: Database) -> None:
     db.sql("CREATE ROLE cr LOGIN CREATEROLE; CREATE ROLE g; CREATE ROLE m")

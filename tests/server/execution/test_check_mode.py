@@ -13,6 +13,8 @@ from tests.support.harness import Database
 from tests.support.mode_scenario import SURPLUS, WANT
 from tests.support.state_store import AdminLogin
 
+pytestmark = pytest.mark.smoke
+
 CHANGES = {
     "create role": ("", "roles: [{name: n}]"),
     "alter role": ("CREATE ROLE r CREATEDB", "roles: [{name: r}]"),

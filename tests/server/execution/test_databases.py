@@ -53,6 +53,7 @@ TABLES = "CREATE SCHEMA s; CREATE TABLE s.t (a int)"
 READS = {"privileges": "SELECT", "object": {"type": "table", "schema": "s", "name": "t"}}
 
 
+@pytest.mark.smoke
 def test_roles_are_shared_and_privileges_are_not(pair: Pair) -> None:
     pair.db.sql(TABLES)
     pair.other.execute(TABLES)
@@ -76,6 +77,7 @@ def test_roles_are_shared_and_privileges_are_not(pair: Pair) -> None:
     assert row is not None and "bill=r/postgres" in row[0] and "app=" not in row[0]
 
 
+@pytest.mark.smoke
 def test_applying_the_exports_of_both_databases_changes_nothing(pair: Pair) -> None:
     """They have the same roles and memberships."""
     pair.db.sql(TABLES, "CREATE ROLE g; CREATE ROLE a LOGIN IN ROLE g; GRANT SELECT ON s.t TO g")

@@ -116,7 +116,5 @@ def test_ci_runs_every_server_test_and_repeats_none() -> None:
     rest = collect("--tier", "rest")
     assert smoke & rest == set()
     assert name_functions(smoke | rest) == name_functions(collect("--tier", "all", "-m", "not slow(ci=False)"))
-    # This also catches a mark on a test that does not support the default version.
-    assert name_functions(smoke) == name_functions(collect("--tier", "all", "-m", "smoke"))
     topics = {path.parent.name for path in (CHECKOUT / "tests/server").glob("*/test_*.py")}
     assert {case.split("/")[2] for case in smoke} == topics

@@ -10,6 +10,8 @@ import pytest
 
 from tests.support.harness import Database
 
+pytestmark = pytest.mark.smoke
+
 R = "roles: [{name: r}]\nschemas: [{name: s}]\n"
 
 

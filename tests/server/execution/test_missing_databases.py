@@ -49,6 +49,7 @@ def restricted(restricted_server: Cluster, runner: Runner) -> Iterator[Database]
         yield database
 
 
+@pytest.mark.smoke
 @LANGUAGES
 @pytest.mark.parametrize("superuser", [True, False])
 def test_check_mode_reports_a_change_and_an_apply_fails(db: Database, patch: Any, superuser: bool) -> None:
@@ -64,6 +65,7 @@ def test_check_mode_reports_a_change_and_an_apply_fails(db: Database, patch: Any
     assert "app" not in db.roles()
 
 
+@pytest.mark.smoke
 def test_result_has_every_return_value(db: Database) -> None:
     usual = db.reconcile(MANIFEST, check=True, diff=True)
     missing = db.reconcile(MANIFEST, check=True, diff=True, login_db="fresh")
@@ -109,6 +111,7 @@ def test_wrong_password_is_not_a_missing_database(db: Database, patch: Any) -> N
     assert db.reconcile(MANIFEST, **options, **connect_with_password("fresh")).missing_databases == ["fresh"]
 
 
+@pytest.mark.smoke
 @LANGUAGES
 def test_database_without_connect_privilege_is_not_missing(db: Database, patch: Any) -> None:
     db.sql(f'CREATE ROLE outsider LOGIN; REVOKE CONNECT ON DATABASE "{db.name}" FROM PUBLIC')

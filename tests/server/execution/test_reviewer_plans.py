@@ -55,6 +55,7 @@ def review_and_apply(db: Database, manifest: Any, admin: dict[str, Any]) -> list
     return list(applied.sql)
 
 
+@pytest.mark.smoke
 def test_reviewer_sees_default_privileges_even_without_plan_for(db: Database) -> None:
     db.sql("CREATE ROLE keeper; CREATE SCHEMA s AUTHORIZATION keeper; SET ROLE keeper; CREATE TABLE s.t (); RESET ROLE")
     reviewed = db.reconcile(READ_EVERYTHING, check=True, login_user=REVIEWER)
@@ -75,6 +76,7 @@ def test_plan_has_the_new_schema_and_role_switches_of_the_admin_login(db: Databa
     assert (admin.get("login_user", "postgres"), "n", "r") in db.defaults()
 
 
+@pytest.mark.smoke
 @pytest.mark.versions(min=16)
 @pytest.mark.parametrize(
     ("target", "is_granted"),
@@ -127,6 +129,7 @@ def test_digest_does_not_depend_on_access_to_pg_hba_conf(db: Database) -> None:
     assert not db.reconcile(manifest, approve=reviewed.plan_digest).failed
 
 
+@pytest.mark.smoke
 def test_apply_adds_passwords_and_the_store_that_the_review_announced(db: Database, admin_login: AdminLogin) -> None:
     admin = admin_login()
     manifest = "roles: [{name: app, login: true}]"
@@ -142,6 +145,7 @@ def test_apply_adds_passwords_and_the_store_that_the_review_announced(db: Databa
     assert 'ALTER ROLE "app" PASSWORD NULL' in review_and_apply(db, "roles: [{name: app}]", admin)
 
 
+@pytest.mark.smoke
 def test_review_does_not_approve_a_published_store(db: Database) -> None:
     manifest = "roles: [{name: app, login: true}]"
     db.sql("SET client_min_messages = error; CREATE PUBLICATION everything FOR ALL TABLES")
@@ -149,6 +153,7 @@ def test_review_does_not_approve_a_published_store(db: Database) -> None:
     db.fails(manifest, "not_approved", plan=plan, state_db=db.name, **SECRETS)
 
 
+@pytest.mark.smoke
 def test_review_approves_the_store_only_in_the_announced_database(db: Database) -> None:
     plan = approval(review(db, APP, {}))
     db.fails(APP, "not_approved", plan=plan, state_db=db.name, **SECRETS)

@@ -24,6 +24,7 @@ PINNED = [
 ]  # fmt: skip
 
 
+@pytest.mark.smoke
 @pytest.mark.each_version
 @pytest.mark.parametrize("check", [True, False])
 def test_settings_are_set_before_the_first_query(db: Database, check: bool) -> None:
@@ -46,6 +47,7 @@ def test_settings_are_set_before_the_first_query(db: Database, check: bool) -> N
         assert {text.split()[2].lower() for text in settings if text.upper().startswith("SET LOCAL ")} >= expected
 
 
+@pytest.mark.smoke
 def test_settings_of_the_environment_do_not_matter(db: Database) -> None:
     environment = {"PGOPTIONS": "-c search_path=nowhere -c default_transaction_read_only=on", "PGCLIENTENCODING": "LATIN1",
                    "PGTZ": "Asia/Tokyo", "PGDATESTYLE": "German"}  # fmt: skip

@@ -51,6 +51,7 @@ def test_every_change_to_an_expiry_needs_approval(db: Database, admin: dict[str,
     assert not db.reconcile({}, **EXPIRED_ONLY, **admin).changed
 
 
+@pytest.mark.smoke
 def test_approved_grant_cannot_lose_its_expiry(db: Database, admin: dict[str, Any]) -> None:
     db.converge(declare("membership", SOON), **admin)
     approved = db.reconcile(declare("privilege", SOON), check=True, **admin)
@@ -99,6 +100,7 @@ def test_check_mode_predicts_a_late_extension(db: Database, admin: dict[str, Any
     assert has(db, kind)
 
 
+@pytest.mark.smoke
 def test_overlapping_entry_needs_approval_to_outlast_an_expiry(db: Database, admin: dict[str, Any]) -> None:
     expiring = select_entry("ann", "*", SOON)
     db.converge({"grants": [expiring]}, **admin)
@@ -354,6 +356,7 @@ def test_temporary_access_expires_after_its_grantor_is_reinstated(db: Database) 
     assert not has(db, "membership")
 
 
+@pytest.mark.smoke
 def test_expired_role_gets_no_default_privileges(db: Database, admin: dict[str, Any]) -> None:
     grants = [{"role": name, "privileges": "SELECT", "on_type": "table"} for name in ("ann", "ben")]
     manifest = {
@@ -364,6 +367,7 @@ def test_expired_role_gets_no_default_privileges(db: Database, admin: dict[str, 
     assert db.defaults() == {("owner", "s", "r"): {"ben=r/owner"}}
 
 
+@pytest.mark.smoke
 def test_grant_expires_with_its_role(db: Database, admin: dict[str, Any]) -> None:
     db.converge({"roles": [{"name": "team", "until": SOON}], "grants": [select_entry("team", "t", LATER)]}, **admin)
     assert db.value("SELECT has_table_privilege('team', 's.t', 'SELECT')")

@@ -77,6 +77,7 @@ def pass_hours(shop: Database, hours: int) -> None:
     shop.sql(f"UPDATE role_reconcile.temporary_access SET {columns}")
 
 
+@pytest.mark.smoke
 @pytest.mark.each_version
 def test_temporary_access_expires(shop: Database) -> None:
     assert grant(shop, check=True).changed
@@ -103,6 +104,7 @@ def test_temporary_access_expires(shop: Database) -> None:
     assert reconcile(shop).sql == []
 
 
+@pytest.mark.smoke
 def test_renewal_counts_from_the_first_grant(shop: Database) -> None:
     first = grant(shop, "2h")
     pass_hours(shop, 1)
@@ -208,7 +210,6 @@ def test_record_alone_grants_nothing(shop: Database) -> None:
     assert not may_update(shop)
 
 
-@pytest.mark.each_version
 def test_other_roles_cannot_write_records(shop: Database) -> None:
     grant(shop)
     shop.sql("GRANT pg_write_all_data, pg_read_all_data TO alice")

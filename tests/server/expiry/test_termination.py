@@ -64,6 +64,7 @@ def test_blocker_that_loses_access_is_named_and_spared(db: Database, admin: dict
     check_spared(db.fails(manifest, "lock_timeout", check_too=False, **admin), loader)
 
 
+@pytest.mark.smoke
 @pytest.mark.slow
 def test_only_an_apply_terminates_a_blocker_of_its_own_expiry(db: Database, admin: dict[str, Any]) -> None:
     db.converge(declare("privilege", SOON), **admin)
@@ -117,6 +118,7 @@ def test_expiry_terminates_the_sessions_that_could_outlast_it(db: Database, admi
     assert is_alive(ben)
 
 
+@pytest.mark.smoke
 def test_terminate_sessions_is_part_of_the_approval(db: Database, admin: dict[str, Any]) -> None:
     def directory(*members: str, terminate: bool = False) -> dict[str, Any]:
         entry = {"role": "editors", "members": list(members), "manage_logins": True, "terminate_sessions": terminate}
@@ -155,6 +157,7 @@ def test_other_locks_on_the_store_are_spared(db: Database, options: dict[str, An
     check_spared(result, locker)
 
 
+@pytest.mark.smoke
 @pytest.mark.parametrize(
     ("kind", "statement"), [("privilege", "GRANT SELECT ON s.t TO ben"), ("login", "ALTER ROLE ann PASSWORD NULL")]
 )

@@ -15,6 +15,8 @@ from tests.support.exports import get_entries
 from tests.support.harness import Database, Result
 from tests.support.strategies import quote
 
+pytestmark = pytest.mark.smoke
+
 
 def get_roles(result: Result) -> dict[str, Any]:
     """Return the exported roles by name."""
@@ -24,7 +26,6 @@ def get_roles(result: Result) -> dict[str, Any]:
     }
 
 
-@pytest.mark.each_version
 def test_roles_are_exported_with_their_differences_from_the_defaults(db: Database, tmp_path: Path) -> None:
     db.sql(
         "CREATE ROLE plain",
@@ -335,7 +336,6 @@ def test_names_that_are_not_utf_8_are_omitted(db: Database, tmp_path: Path) -> N
         session.execute(b'DROP OWNED BY "raw_\xe9"; DROP ROLE "raw_\xe9"')
 
 
-@pytest.mark.each_version
 def test_system_roles_are_recognized_by_their_exact_names(db: Database, tmp_path: Path) -> None:
     db.sql("CREATE ROLE pgloader_pg LOGIN; CREATE ROLE pgbouncer LOGIN; CREATE ROLE rds_superuser; CREATE ROLE rds_iam")
     db.sql("CREATE ROLE rdsapp; GRANT rds_superuser TO pgloader_pg; GRANT rds_iam TO rds_superuser")

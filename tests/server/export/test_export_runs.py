@@ -42,6 +42,7 @@ def get_mode(file: Path) -> str:
 # ---- the file
 
 
+@pytest.mark.smoke
 def test_file_is_written_once_and_readable_only_by_its_owner(db: Database, tmp_path: Path) -> None:
     db.sql(SETUP)
     file = tmp_path / "access.yml"
@@ -64,6 +65,7 @@ def test_file_is_written_once_and_readable_only_by_its_owner(db: Database, tmp_p
     assert not db.run_export(dest=str(file)).changed
 
 
+@pytest.mark.smoke
 def test_check_mode_predicts_the_file_and_shows_a_diff(db: Database, tmp_path: Path) -> None:
     db.sql(SETUP)
     file = tmp_path / "access.yml"

@@ -14,6 +14,8 @@ import pytest
 from tests.support.harness import Database
 from tests.support.playbooks import SHOP, Played, adapt_to_database, play, read_fences
 
+pytestmark = pytest.mark.smoke
+
 #: Each guide, with the database that it assumes.
 GUIDES = {
     "get-started.md": """

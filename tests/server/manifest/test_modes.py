@@ -8,11 +8,14 @@ from __future__ import annotations
 
 import re
 
+import pytest
 import yaml
 
 from tests.support import surplus
 from tests.support.harness import Database
 from tests.support.mode_scenario import SURPLUS, WANT
+
+pytestmark = pytest.mark.smoke
 
 
 def test_additive_mode_never_revokes(db: Database) -> None:

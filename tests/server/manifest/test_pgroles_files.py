@@ -14,6 +14,8 @@ import pytest
 
 from tests.support.harness import Database
 
+pytestmark = pytest.mark.smoke
+
 K = {"fingerprint_key": "k-0123456789abcdef0123"}
 
 SHOP = """

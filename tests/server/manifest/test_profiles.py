@@ -6,7 +6,11 @@
 
 from __future__ import annotations
 
+import pytest
+
 from tests.support.harness import Database
+
+pytestmark = pytest.mark.smoke
 
 
 def test_profiles_create_roles(db: Database) -> None:

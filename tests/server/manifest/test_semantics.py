@@ -18,6 +18,8 @@ import pytest
 from tests.support.harness import Database
 from tests.support.state_store import pass_expiries
 
+pytestmark = pytest.mark.smoke
+
 SHOP = """
 CREATE ROLE boss; CREATE ROLE web LOGIN; CREATE ROLE bi LOGIN; CREATE ROLE old LOGIN;
 CREATE SCHEMA shop AUTHORIZATION boss;

@@ -19,6 +19,7 @@ from tests.support.harness import UNCONNECTED, Database
 from tests.support.output_files import OutputFiles
 
 
+@pytest.mark.smoke
 def test_names_with_hyphens_work_everywhere(db: Database) -> None:
     db.sql("CREATE TABLE public.t (a int)")
     db.converge(
@@ -41,6 +42,7 @@ def test_names_with_hyphens_work_everywhere(db: Database) -> None:
     assert db.defaults() == {("app-owner", "app-schema", "r"): {'"app-ro"=r/"app-owner"'}}
 
 
+@pytest.mark.smoke
 def test_settings_of_a_role_with_a_hyphen_work(db: Database) -> None:
     db.converge("roles: [{name: app-ro, config: {work_mem: 8MB}}]")
     assert db.value("SELECT rolconfig FROM pg_roles WHERE rolname = 'app-ro'") == ["work_mem=8MB"]
@@ -261,6 +263,7 @@ def test_role_name_with_a_line_break_is_refused_before_sending(db: Database) -> 
     db.fails({"roles": [{"name": "two\nlines"}]}, "not_supported", "line break")
 
 
+@pytest.mark.smoke
 def test_odd_names_work_in_every_section(db: Database) -> None:
     odd = [db.role_name(name) for name in ODD]
     for name in odd:

@@ -9,6 +9,7 @@ from __future__ import annotations
 import json
 from pathlib import Path
 
+import pytest
 import yaml
 
 from tests.support import surplus
@@ -17,6 +18,7 @@ from tests.support.harness import Database
 from tests.support.playbooks import play
 
 
+@pytest.mark.smoke
 def test_diff_shows_only_changes(db: Database) -> None:
     db.sql("CREATE ROLE r CONNECTION LIMIT 3; CREATE SCHEMA s; CREATE TABLE s.t (a int); CREATE TABLE s.same (a int)")
     db.sql(
@@ -46,6 +48,7 @@ def test_diff_shows_only_changes(db: Database) -> None:
         assert not quiet.changed
 
 
+@pytest.mark.smoke
 def test_diff_shows_no_password(db: Database) -> None:
     """The diff says only that a password changes. Settings and comments are shown because they cannot hold secrets."""
     old, new = "the-0ld-secret", "the-n3w-secret"

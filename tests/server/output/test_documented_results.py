@@ -14,6 +14,8 @@ import pytest
 from tests.support.harness import Database
 from tests.support.return_values import ANSIBLE_KEYS, check_documented, read_documentation
 
+pytestmark = pytest.mark.smoke
+
 SUCCESS = {
     "changed",
     "sql",

@@ -57,6 +57,7 @@ def table(db: Database) -> Database:
 # ---- the same effect as an apply
 
 
+@pytest.mark.smoke
 @pytest.mark.each_version
 @examples(0.3)
 @given(data=st.data())
@@ -79,6 +80,7 @@ def test_script_has_the_same_effect_as_an_apply(server: Cluster, runner: Runner,
             assert not wrong, "\n".join(["the script and the apply end differently", *wrong])
 
 
+@pytest.mark.smoke
 def test_script_runs_on_a_copy_of_the_database(table: Database, output: OutputFiles) -> None:
     table.sql("CREATE ROLE app")
     predicted = table.reconcile(READER, check=True, output_dir=output.output_dir)
@@ -367,6 +369,7 @@ def test_incomplete_plan_is_written_as_a_comment(table: Database, output: Output
 # ---- files
 
 
+@pytest.mark.smoke
 def test_file_is_private_and_written_atomically(table: Database, output: OutputFiles) -> None:
     output.directory.mkdir(parents=True)
     output.plan.write_text("old")

@@ -41,6 +41,7 @@ def list_own_privileges(data: dict[str, Any], role: str) -> set[tuple[Any, ...]]
     return privileges
 
 
+@pytest.mark.smoke
 def test_report_contains_the_same_privileges_as_access_info(inventory: Database, tmp_path: Path) -> None:
     """The browser follows the memberships, so test_html_report.py covers the inherited privileges."""
     inventory.sql("GRANT owner TO intern; GRANT pg_read_all_data TO legacy; GRANT intern TO legacy")
@@ -120,6 +121,7 @@ def read_memberships(html: str) -> dict[tuple[str, str], bool]:
     return memberships_
 
 
+@pytest.mark.smoke
 def test_report_contains_access_and_its_changes(inventory: Database, tmp_path: Path) -> None:
     result, report = reconcile_with_report(inventory, tmp_path, WITH_LEGACY, check=True)
     data = report["access"]
@@ -149,6 +151,7 @@ def test_report_is_private_and_differs_only_in_its_time(inventory: Database, tmp
     assert stat.S_IMODE(path.stat().st_mode) == 0o600
 
 
+@pytest.mark.smoke
 def test_report_contains_no_password(inventory: Database, tmp_path: Path) -> None:
     secret = "correct-horse-battery"
     manifest = WITH_LEGACY.replace("name: app, login: true", f"name: app, login: true, password: {secret}, comment: x")

@@ -92,6 +92,7 @@ def expand_privileges(rows: list[dict[str, Any]]) -> set[tuple[str, ...]]:
     return found
 
 
+@pytest.mark.smoke
 @pytest.mark.each_version
 def test_review_matches_the_server_before_and_after_an_apply(db: Database, tmp_path: Path) -> None:
     db.sql(ACCESS)
@@ -108,6 +109,7 @@ def test_review_matches_the_server_before_and_after_an_apply(db: Database, tmp_p
             assert all(name in cells["object"] for name in row["object"]["name"] if name != "*")
 
 
+@pytest.mark.smoke
 def test_review_of_an_ordinary_admin_lists_logins_that_connect_through_a_group(db: Database, tmp_path: Path) -> None:
     admin = db.create_admin()
     db.sql(
@@ -121,6 +123,7 @@ def test_review_of_an_ordinary_admin_lists_logins_that_connect_through_a_group(d
     assert "anna" in logins and not logins & {"outsider", "switcher"}
 
 
+@pytest.mark.smoke
 @pytest.mark.each_version
 def test_only_differences_from_a_new_database_are_listed_for_built_in_objects(db: Database, tmp_path: Path) -> None:
     def list_rows() -> set[tuple[str, ...]]:

@@ -17,6 +17,8 @@ import pytest
 from tests.support.harness import REASONS, Database, Result
 from tests.support.surplus import KEY, SURPLUS, WANT
 
+pytestmark = pytest.mark.smoke
+
 
 @dataclass(frozen=True)
 class Case:

@@ -23,6 +23,8 @@ from tests.support.output_files import OutputFiles
 from tests.support.playbooks import play
 from tests.support.summaries import grant, list_lines, write_playbook
 
+pytestmark = pytest.mark.smoke
+
 Login = Callable[..., dict[str, Any]]
 
 

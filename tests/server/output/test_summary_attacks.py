@@ -18,6 +18,8 @@ from tests.support.harness import Database, Result
 from tests.support.playbooks import play
 from tests.support.summaries import grant, list_lines, write_playbook
 
+pytestmark = pytest.mark.smoke
+
 HARMLESS = "(no effective change)"
 
 

@@ -73,6 +73,7 @@ def test_undo_restores_random_databases(server: Cluster, runner: Runner, data: s
         event(f"{len(kept)} left")
 
 
+@pytest.mark.smoke
 @pytest.mark.each_version
 @examples(0.4)
 @given(data=st.data())
@@ -115,6 +116,7 @@ def table(db: Database) -> Database:
     return db
 
 
+@pytest.mark.smoke
 def test_plan_can_be_applied_and_undone_repeatedly(table: Database, output: OutputFiles) -> None:
     table.sql("GRANT SELECT, UPDATE ON s.t TO old", "GRANT INSERT (a) ON s.t TO old")
     assert undo_manifest(table, output, READER) == []

@@ -59,6 +59,7 @@ OMITTED = (
 MEANT = 'role "stopped" loses LOGIN because the manifest sets login: false'
 
 
+@pytest.mark.smoke
 @pytest.mark.parametrize(
     ("options", "expected"),
     [
@@ -75,6 +76,7 @@ def test_lost_login_causes_a_warning(db: Database, options: dict[str, Any], expe
     assert get_warnings(db, db.reconcile(WANT, **options)) == []
 
 
+@pytest.mark.smoke
 def test_warnings_name_their_database(db: Database) -> None:
     db.sql("CREATE ROLE r LOGIN")
     (warning,) = db.reconcile("roles: [{name: r, login: false}]", check=True).warnings

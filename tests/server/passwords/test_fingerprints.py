@@ -32,6 +32,7 @@ def read_owners_and_grantees(connection: psycopg.Connection[Any]) -> list[tuple[
 # The table
 
 
+@pytest.mark.smoke
 def test_table_is_created_once_and_only_for_the_admin_login(db: Database, admin_login: AdminLogin) -> None:
     options = {**admin_login(), **K}
     result = db.converge(R, **options)
@@ -46,6 +47,7 @@ def test_table_is_created_once_and_only_for_the_admin_login(db: Database, admin_
     assert len(db.records()) == 1
 
 
+@pytest.mark.smoke
 def test_default_privileges_grant_no_access_to_the_table(db: Database, admin_login: AdminLogin) -> None:
     options = {**admin_login(), **K}
     user = options.get("login_user", "postgres")
@@ -277,6 +279,7 @@ def test_empty_environment_variable_is_ignored(db: Database) -> None:
     db.fails(R, "fingerprint_key_missing", environment=environment, update_password="on_change")
 
 
+@pytest.mark.smoke
 @pytest.mark.parametrize("key", ["short-key-15-by", "x", "é" * 7])
 def test_short_key_is_refused_and_not_shown(db: Database, key: str) -> None:
     result = db.rejects(R, "fingerprint_key", "16", fingerprint_key=key)

@@ -15,6 +15,8 @@ from tests.support.harness import Database
 from tests.support.output_files import OutputFiles
 from tests.support.passwords import AdminLogin, K
 
+pytestmark = pytest.mark.smoke
+
 SECRET = "Alder-kiosk-3318"
 PASSWORDS: dict[str, Any] = {"passwords": {"r": SECRET}}
 OMITTED = "roles: [{name: r}]"

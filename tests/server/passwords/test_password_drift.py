@@ -44,6 +44,7 @@ def test_unchanged_password_is_sent_once(db: Database, admin_login: AdminLogin, 
     assert db.verifier("r") == stored
 
 
+@pytest.mark.smoke
 @pytest.mark.parametrize("iterations", [1, 5000, 123456])
 def test_on_drift_accepts_any_salt_and_iterations(db: Database, iterations: int) -> None:
     db.sql("CREATE ROLE r LOGIN")
@@ -58,6 +59,7 @@ def test_on_drift_accepts_any_salt_and_iterations(db: Database, iterations: int)
     assert db.logs_in("r", "other")
 
 
+@pytest.mark.smoke
 @pytest.mark.versions(min=16)
 def test_on_drift_accepts_the_servers_scram_iterations(db: Database) -> None:
     db.sql("CREATE ROLE r LOGIN; SET scram_iterations = 777; ALTER ROLE r PASSWORD 's3cret'")

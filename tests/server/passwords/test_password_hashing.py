@@ -97,6 +97,7 @@ def test_valid_iteration_counts_are_accepted(db: Database, iterations: int) -> N
     assert db.verifier("r") == verifier
 
 
+@pytest.mark.smoke
 def test_verifier_of_512_bytes_is_accepted(db: Database) -> None:
     salts = (make_scram_verifier("s3cret", salt=b"s" * length) for length in range(250, 330))
     longest = max((verifier for verifier in salts if len(verifier) <= 512), key=len)
@@ -106,6 +107,7 @@ def test_verifier_of_512_bytes_is_accepted(db: Database) -> None:
     assert db.logs_in("r", "s3cret")
 
 
+@pytest.mark.smoke
 @UNCONNECTED
 @pytest.mark.parametrize("field", ["password_encryption: md5", "password_encryption: plain"])
 def test_invalid_encryption_is_refused(db: Database, field: str) -> None:

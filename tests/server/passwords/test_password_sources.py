@@ -24,6 +24,7 @@ from tests.support.passwords import (
 PASSWORDS_R = {"roles": [{"name": "r", "login": True}]}
 
 
+@pytest.mark.smoke
 def test_password_from_the_passwords_option_works(db: Database, admin_login: AdminLogin) -> None:
     options = {**admin_login(), **K}
     result = db.converge(PASSWORDS_R, passwords={"r": "s3cret"}, **options)
@@ -35,6 +36,7 @@ def test_password_from_the_passwords_option_works(db: Database, admin_login: Adm
     assert db.logs_in("r", "new")
 
 
+@pytest.mark.smoke
 def test_login_keeps_its_password_without_the_passwords_option(db: Database, admin_login: AdminLogin) -> None:
     options = {**admin_login(), **K}
     db.converge(PASSWORDS_R, passwords={"r": "s3cret"}, **options)

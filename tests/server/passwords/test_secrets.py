@@ -207,6 +207,7 @@ def test_cleartext_password_for_the_server_is_never_exposed(watch: Watch, admin_
     watch.check_hidden_everywhere(password)
 
 
+@pytest.mark.smoke
 @pytest.mark.parametrize("encryption", ["scram-sha-256", "server"])
 def test_verifier_is_never_exposed(watch: Watch, admin_login: AdminLogin, encryption: str) -> None:
     verifier = make_scram_verifier(SECRET)
@@ -231,6 +232,7 @@ def test_passwords_option_is_never_exposed(watch: Watch, form: str, kind: str) -
     watch.check_hidden_everywhere(password)
 
 
+@pytest.mark.smoke
 def test_secrets_from_the_environment_are_never_exposed(watch: Watch) -> None:
     environment = {"PG_ROLE_RECONCILE_FINGERPRINT_KEY": KEY, "PGPASSWORD": "login-un-guess-able"}
     options = {"environment": environment, "fingerprint_key": None}

@@ -13,6 +13,8 @@ import pytest
 from tests.support.grant_entries import format_grants
 from tests.support.harness import UNCONNECTED, Database, list_kept, refuse_kept
 
+pytestmark = pytest.mark.smoke
+
 R = "roles: [{name: r}, {name: x}]\nschemas: [{name: s}]\n"
 
 

@@ -11,6 +11,8 @@ import pytest
 from tests.support.grant_entries import format_default, format_grant
 from tests.support.harness import UNCONNECTED, Database
 
+pytestmark = pytest.mark.smoke
+
 SO = "roles: [{name: r}, {name: o}]\nschemas: [{name: s}]\n"
 
 

@@ -10,6 +10,8 @@ import pytest
 
 from tests.support.harness import Database
 
+pytestmark = pytest.mark.smoke
+
 R = "roles: [{name: r}]\nschemas: [{name: s}]\n"
 SQL = "RETURNS int LANGUAGE sql AS 'SELECT 1'"
 OWN = "postgres=X/postgres"

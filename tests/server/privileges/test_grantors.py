@@ -74,6 +74,7 @@ def list_revokes(result: Result) -> list[tuple[str, str]]:
 # Several grantors
 
 
+@pytest.mark.smoke
 def test_privilege_from_several_grantors_is_revoked_in_one_run(db: Database) -> None:
     setup(db)
     grant_as(db, "o", "SELECT ON s.t TO d, e WITH GRANT OPTION")
@@ -87,6 +88,7 @@ def test_privilege_from_several_grantors_is_revoked_in_one_run(db: Database) -> 
     assert result.counts["grants"] == {"granted": 0, "revoked": 3}
 
 
+@pytest.mark.smoke
 def test_chain_of_grants_is_revoked_last_to_first(db: Database) -> None:
     setup(db)
     grant_as(db, "o", "SELECT ON s.t TO d WITH GRANT OPTION")

@@ -21,6 +21,8 @@ from tests.support.interference import holder
 from tests.support.output_files import OutputFiles
 from tests.support.scripts import find_differences, read_access, read_not_undone
 
+pytestmark = pytest.mark.smoke
+
 ROLES = "CREATE ROLE app; CREATE ROLE old; CREATE SCHEMA s AUTHORIZATION app; GRANT ALL ON SCHEMA s TO old"
 
 EVERY_KIND = """

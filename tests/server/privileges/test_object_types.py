@@ -15,6 +15,8 @@ import pytest
 
 from tests.support.harness import Database, list_kept, refuse_kept
 
+pytestmark = pytest.mark.smoke
+
 
 @dataclass(frozen=True)
 class Kind:

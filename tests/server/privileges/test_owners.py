@@ -13,6 +13,8 @@ import pytest
 from tests.support.grant_entries import format_entry, format_grants
 from tests.support.harness import Database
 
+pytestmark = pytest.mark.smoke
+
 R = "roles: [{name: r}]\nschemas: [{name: s}]\n"
 
 SELECT_T = "grants: [{role: r, privileges: [SELECT], object: {type: table, schema: s, name: t}}]\n"

@@ -18,6 +18,8 @@ from tests.support.harness import Database, Result
 from tests.support.output_files import OutputFiles
 from tests.support.state_store import EXPIRED_ONLY, PAST, SOON, AdminLogin, pass_expiries, select_entry
 
+pytestmark = pytest.mark.smoke
+
 NEW_PARTITION = "SET ROLE owner; CREATE TABLE parts.cards_3 PARTITION OF s.cards FOR VALUES IN (3); RESET ROLE"
 ON_ONE_CHILD = {"role": "bi", "privileges": "SELECT", "object": {"type": "table", "schema": "parts", "name": "cards_2"}}
 

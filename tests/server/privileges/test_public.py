@@ -11,6 +11,8 @@ import pytest
 from tests.support.grant_entries import format_default, format_grant
 from tests.support.harness import UNCONNECTED, Database
 
+pytestmark = pytest.mark.smoke
+
 #: Manual grants to PUBLIC, as SQL. PostgreSQL makes none of them by default.
 GRANTS = (
     "USAGE ON SCHEMA inventory",

@@ -13,6 +13,8 @@ import pytest
 from tests.support.grant_entries import format_entry, format_grants
 from tests.support.harness import UNCONNECTED, Database
 
+pytestmark = pytest.mark.smoke
+
 R = "roles: [{name: r}]\nschemas: [{name: s}]\n"
 
 

@@ -16,6 +16,7 @@ from dataclasses import replace
 from typing import Any
 
 import psycopg
+import pytest
 import yaml
 from hypothesis import event, given
 from hypothesis import strategies as st
@@ -32,6 +33,7 @@ def _start_trial(data: st.DataObject, server: Cluster, runner: Runner, **options
     return Trial(data.draw(cases(server.version, **options)), server, runner)
 
 
+@pytest.mark.smoke
 @examples(2)
 @given(data=st.data())
 def test_catalog_equals_the_oracles(server: Cluster, runner: Runner, data: st.DataObject) -> None:

@@ -19,12 +19,15 @@ from itertools import product
 from typing import Any, NamedTuple
 
 import psycopg
+import pytest
 from hypothesis import given, note
 from hypothesis import strategies as st
 
 from tests.support.access_strategies import ROLES, databases
 from tests.support.harness import Cluster, Database, Runner
 from tests.support.hypothesis_settings import create_settings
+
+pytestmark = pytest.mark.smoke
 
 LONG = os.environ.get("PROPERTIES") == "long"
 EXAMPLES = int(os.environ.get("SUMMARY_EXAMPLES", "500" if LONG else "15"))

@@ -6,6 +6,8 @@
 
 from __future__ import annotations
 
+import pytest
+
 from tests.support.harness import Database
 
 MANIFEST = """
@@ -16,6 +18,7 @@ grants:
 """
 
 
+@pytest.mark.smoke
 def test_event_trigger_that_grants_on_new_schemas_is_reported(db: Database) -> None:
     db.sql(
         "CREATE ROLE auditor",
@@ -41,6 +44,7 @@ def test_event_trigger_that_grants_on_new_schemas_is_reported(db: Database) -> N
     db.converge(manifest + "  - {role: auditor, privileges: [USAGE], object: {type: schema, name: inventory}}")
 
 
+@pytest.mark.smoke
 def test_event_trigger_without_privileges_is_reported(db: Database) -> None:
     """Its function runs with the privileges of the current role, which here is the table's owner."""
     db.sql(

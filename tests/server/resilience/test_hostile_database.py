@@ -31,6 +31,7 @@ def hostile(db: Database) -> Iterator[Database]:
         yield db
 
 
+@pytest.mark.smoke
 def test_traps_work(db: Database) -> None:
     """Otherwise, the other tests would prove nothing."""
     with pytest.raises(AssertionError, match="hijacked: pg_roles"), set_traps(db), db.connect() as session:
@@ -52,6 +53,7 @@ def test_plan_and_apply_avoid_the_traps(hostile: Database, tmp_path: Path) -> No
     assert undone.returncode == 0, undone.stderr
 
 
+@pytest.mark.smoke
 def test_access_info_avoids_the_traps(hostile: Database) -> None:
     FaultPlan(hostile).reset()
     assert hostile.access_info(state_db=hostile.name).privileges

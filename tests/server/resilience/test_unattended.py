@@ -23,12 +23,14 @@ grants: [{role: app, privileges: [SELECT], object: {type: table, schema: s, name
 # ---- one run at a time
 
 
+@pytest.mark.smoke
 def test_tests_use_the_same_lock_as_the_module(db: Database) -> None:
     with db.statements() as sent:
         db.reconcile(APP)
     assert any(ACQUIRE_RUN_LOCK.partition("(")[2] in statement for statement in sent), sent
 
 
+@pytest.mark.smoke
 def test_run_waits_for_the_advisory_lock(db: Database) -> None:
     result = run_while_locked(db, holder(db, ACQUIRE_RUN_LOCK), APP)
     assert result.sql == ['CREATE ROLE "app" LOGIN']
@@ -41,6 +43,7 @@ def test_long_wait_is_reported_with_the_blocking_session(db: Database) -> None:
     assert result.sqlstate == "55P03"
 
 
+@pytest.mark.smoke
 def test_unprivileged_login_cannot_block_runs(db: Database) -> None:
     db.sql("CREATE ROLE bob LOGIN")
     other = holder(db, ACQUIRE_RUN_LOCK, user="bob")
@@ -99,6 +102,7 @@ def table(db: Database) -> Database:
     return db
 
 
+@pytest.mark.smoke
 def test_concurrent_grant_on_the_same_table_is_retried(table: Database) -> None:
     result = run_while_locked(table, holder(table, "GRANT INSERT ON s.t TO app"), READER)
     assert result.sql == ['GRANT SELECT ON TABLE "s"."t" TO "app"', 'REVOKE INSERT ON TABLE "s"."t" FROM "app"']
@@ -241,6 +245,7 @@ def test_too_many_revokes_stop_an_apply_and_cause_a_warning_in_check_mode(db: Da
 # ---- approved plans
 
 
+@pytest.mark.smoke
 def test_approved_plan_is_applied(db: Database) -> None:
     digest = db.reconcile(APP, check=True).plan_digest
     applied = db.reconcile(APP, approve=digest)
@@ -250,6 +255,7 @@ def test_approved_plan_is_applied(db: Database) -> None:
     assert db.reconcile(APP, approve=digest).changed is False
 
 
+@pytest.mark.smoke
 def test_different_plan_is_refused(db: Database) -> None:
     planned = db.reconcile(APP, check=True)
     plan = {db.name: {"digest": planned.plan_digest, "access_changes": planned.access_changes, "sql": planned.sql}}
@@ -287,6 +293,7 @@ def test_approval_does_not_depend_on_the_value_of_a_password(db: Database) -> No
     assert db.reconcile({"roles": [other]}, approve=digest, **key).changed
 
 
+@pytest.mark.smoke
 def test_run_on_an_unexpected_cluster_is_refused(db: Database) -> None:
     identifier = db.value("SELECT system_identifier::text FROM pg_control_system()")
     db.fails(APP, "wrong_cluster", identifier, expected_system_identifier="12345")

@@ -6,6 +6,8 @@
 
 from __future__ import annotations
 
+import pytest
+
 from tests.support.extension_structures import PG_CRON
 from tests.support.harness import Database
 from tests.support.other_databases import Others
@@ -17,6 +19,7 @@ VALUES ('CALL load()', 'etl', 'nightly'), ('VACUUM', 'postgres', 'vacuum'), ('AN
 """
 
 
+@pytest.mark.smoke
 def test_jobs_of_a_retired_role_are_reported(db: Database) -> None:
     db.sql("CREATE ROLE etl LOGIN", PG_CRON, JOBS)
     expected = f'"etl" leaves pg_cron jobs in database "{db.name}" that can no longer run: job 1 (nightly), job 3. '
@@ -26,6 +29,7 @@ def test_jobs_of_a_retired_role_are_reported(db: Database) -> None:
     assert not db.reconcile(RETIRE).warnings
 
 
+@pytest.mark.smoke
 def test_jobs_in_the_database_of_pg_cron_are_reported(db: Database, others: Others) -> None:
     session = others("_cron")
     session.execute(PG_CRON + JOBS)
@@ -38,6 +42,7 @@ def test_jobs_in_the_database_of_pg_cron_are_reported(db: Database, others: Othe
     assert f'could not check database "{db.name}_cron" for pg_cron jobs of "etl"' in warning
 
 
+@pytest.mark.smoke
 def test_jobs_that_row_security_hides_are_not_mistaken_for_none(db: Database) -> None:
     db.sql("CREATE ROLE etl LOGIN", PG_CRON, JOBS)
     options = db.create_admin("etl")

@@ -40,6 +40,7 @@ def elsewhere(old: Database) -> str:
 # ---- other databases
 
 
+@pytest.mark.smoke
 def test_objects_in_other_databases_block_a_drop(old: Database, elsewhere: str) -> None:
     words = ("owner of default privileges 1", "owner of objects 2", "privileges for objects 1", "user mappings 1")
     failed = old.fails(retire(), "drop_blocked", f'5 objects in database "{elsewhere}"', *words)
@@ -51,6 +52,7 @@ def test_objects_in_other_databases_block_a_drop(old: Database, elsewhere: str) 
     )
 
 
+@pytest.mark.smoke
 def test_hint_asks_only_for_a_new_owner_if_ownership_is_the_only_blocker(old: Database) -> None:
     name = old.cluster.create_database()
     old.connect(dbname=name).execute("CREATE SCHEMA s AUTHORIZATION old")

@@ -13,6 +13,8 @@ import pytest
 from tests.support.harness import Database
 from tests.support.strategies import quote
 
+pytestmark = pytest.mark.smoke
+
 OLD = """
 CREATE ROLE old LOGIN; CREATE ROLE new_owner; CREATE ROLE r; CREATE ROLE o; CREATE ROLE g; CREATE SCHEMA s AUTHORIZATION o;
 GRANT USAGE, CREATE ON SCHEMA s TO old;

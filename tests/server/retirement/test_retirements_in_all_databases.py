@@ -81,6 +81,7 @@ def check_nothing_remains(db: Database) -> None:
 # ---- successful runs -------------------------------------------------------------------------------------------------
 
 
+@pytest.mark.smoke
 def test_other_databases_are_processed_first(db: Database, others: Others) -> None:
     other = others("_b")
     create_objects(other)
@@ -116,6 +117,7 @@ def test_other_databases_are_processed_first(db: Database, others: Others) -> No
     check_nothing_remains(db)
 
 
+@pytest.mark.smoke
 def test_two_roles_are_retired_in_three_databases(db: Database, others: Others) -> None:
     db.sql('CREATE ROLE "Old 2"', "GRANT new_owner TO old")
     sessions = [others("_b"), others("_c"), others("_d")]
@@ -272,6 +274,7 @@ def test_inaccessible_databases_are_reported(db: Database, others: Others) -> No
     assert get_owner(sessions[3]) == "old"
 
 
+@pytest.mark.smoke
 def test_connection_to_another_server_is_refused(db: Database, others: Others) -> None:
     create_objects(others("_b"))
     patch = patches.randomize_server_identity
@@ -323,6 +326,7 @@ def test_trial_apply_is_refused(db: Database, others: Others) -> None:
     assert db.reconcile(MANIFEST, check=True).changed
 
 
+@pytest.mark.smoke
 def test_approved_plan_covers_other_databases(db: Database, others: Others) -> None:
     other = others("_b")
     create_objects(other)

@@ -26,6 +26,7 @@ def read_memberships(db: Database) -> set[tuple[object, ...]]:
     )
 
 
+@pytest.mark.smoke
 def test_automatic_membership_is_not_drift(db: Database) -> None:
     db.sql(CREATED_BY_CR)
     result = db.changes_nothing(ROLES)
@@ -33,6 +34,7 @@ def test_automatic_membership_is_not_drift(db: Database) -> None:
     assert result.skipped_changes == []
 
 
+@pytest.mark.smoke
 def test_automatic_membership_is_revoked_without_createrole(db: Database) -> None:
     db.sql(CREATED_BY_CR, "ALTER ROLE cr NOCREATEROLE")
     db.converge("roles: [{name: g}, {name: cr, login: true}]")

@@ -8,8 +8,12 @@ from __future__ import annotations
 
 from pathlib import Path
 
+import pytest
+
 from tests.support.harness import Database
 from tests.support.output_files import OutputFiles
+
+pytestmark = pytest.mark.smoke
 
 
 def read_settings(db: Database, database: str) -> set[str]:

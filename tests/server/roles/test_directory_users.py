@@ -27,6 +27,7 @@ memberships:
 {more}"""
 
 
+@pytest.mark.smoke
 @pytest.mark.each_version
 def test_removed_user_loses_login_and_all_memberships(db: Database) -> None:
     db.sql("CREATE ROLE other")
@@ -41,6 +42,7 @@ def test_removed_user_loses_login_and_all_memberships(db: Database) -> None:
     assert db.value("SELECT rolcanlogin FROM pg_roles WHERE rolname = 'bob'")
 
 
+@pytest.mark.smoke
 def test_sessions_of_a_removed_user_can_be_terminated(db: Database) -> None:
     db.reconcile(build_manifest("alice", "bob"))
     bob = db.connect("bob")

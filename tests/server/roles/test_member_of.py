@@ -11,6 +11,8 @@ import pytest
 from tests.support.harness import UNCONNECTED, Database
 from tests.support.memberships import IN_G, build_edge, new, old
 
+pytestmark = pytest.mark.smoke
+
 
 @pytest.mark.slow
 @pytest.mark.parametrize(

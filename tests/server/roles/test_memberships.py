@@ -12,6 +12,7 @@ from tests.support.harness import UNCONNECTED, Database
 from tests.support.memberships import GM, IN_G, build_edge, new, old
 
 
+@pytest.mark.smoke
 @pytest.mark.each_version
 def test_any_superuser_adds_and_removes_members(db: Database) -> None:
     db.sql("CREATE ROLE su2 SUPERUSER LOGIN; CREATE ROLE g; CREATE ROLE m")
@@ -23,6 +24,7 @@ def test_any_superuser_adds_and_removes_members(db: Database) -> None:
     assert db.edges() == set()
 
 
+@pytest.mark.smoke
 @new
 def test_membership_granted_by_another_role_is_revoked(db: Database) -> None:
     db.sql("CREATE ROLE adm; CREATE ROLE g; CREATE ROLE m; GRANT g TO adm WITH ADMIN OPTION")

@@ -10,6 +10,8 @@ import pytest
 
 from tests.support.harness import UNCONNECTED, Database
 
+pytestmark = pytest.mark.smoke
+
 
 @pytest.mark.parametrize("want", ["{name: r}", "{name: r, connection_limit: -1}"])
 def test_omitted_connection_limit_means_unlimited(db: Database, want: str) -> None:

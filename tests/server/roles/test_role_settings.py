@@ -43,6 +43,7 @@ def make_role(db: Database, user: str, *scripts: str) -> None:
     connection.close()
 
 
+@pytest.mark.smoke
 @pytest.mark.parametrize("exists", [True, False])
 def test_settings_are_stored_for_new_and_existing_roles(db: Database, user: str, exists: bool) -> None:
     if exists:
@@ -59,6 +60,7 @@ def test_settings_are_stored_for_new_and_existing_roles(db: Database, user: str,
     assert result.counts["roles"] == {"created": 0 if exists else 1, "altered": 1 if exists else 0, "dropped": 0}
 
 
+@pytest.mark.smoke
 def test_undeclared_settings_are_reset(db: Database, user: str) -> None:
     make_role(db, user, "ALTER ROLE r SET work_mem = '8MB'", "ALTER ROLE r SET lock_timeout = '7s'")
     db.changes_nothing("roles: [{name: r}]", login_user=user)

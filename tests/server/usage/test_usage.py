@@ -220,6 +220,7 @@ def check_case(observed: Database, case: dict[str, Any]) -> None:
     use(observed, case["run"])
 
 
+@pytest.mark.smoke
 @pytest.mark.each_version
 @pytest.mark.versions(min=15)
 def test_most_unused_privileges_are_found(observed: Database) -> None:
@@ -241,6 +242,7 @@ def test_most_unused_privileges_are_found(observed: Database) -> None:
     assert words == sorted(words, key=["not_seen", "unknown", "used"].index)
 
 
+@pytest.mark.smoke
 @pytest.mark.each_version
 @pytest.mark.versions(min=15)
 def test_query_of_a_client_that_disconnects_without_commit(observed: Database) -> None:
@@ -268,6 +270,7 @@ def test_backup_does_not_make_tables_look_read(observed: Database) -> None:
     assert (reasons["SELECT t"], reasons["SELECT u"]) == ("uncommitted_transactions", "no_activity")
 
 
+@pytest.mark.smoke
 def test_activity_that_no_statement_explains(observed: Database) -> None:
     observed.sql(TABLES)
     reset(observed)
@@ -309,6 +312,7 @@ def test_eviction_keeps_the_uses_that_remain(observed: Database) -> None:
     assert any("raise pg_stat_statements.max" in line for line in assess_usage(observed).summary)
 
 
+@pytest.mark.smoke
 def test_dropped_role_is_not_another_roles_use(observed: Database) -> None:
     observed.sql(TABLES, "CREATE ROLE leaver LOGIN IN ROLE mid; GRANT SELECT ON shop.t TO mid")
     reset(observed)
@@ -538,6 +542,7 @@ def test_snapshots_outlive_the_statistics(observed: Database) -> None:
     assert snapshot(observed).usage_since > began
 
 
+@pytest.mark.smoke
 @pytest.mark.each_version
 @pytest.mark.versions(min=15)
 def test_snapshots_keep_the_periods_before_an_eviction(observed: Database) -> None:
@@ -793,6 +798,7 @@ def test_access_info_splits_objects_by_usage(observed: Database) -> None:
     assert result.usage_since
 
 
+@pytest.mark.smoke
 def test_use_of_a_table_is_not_a_use_of_each_column(observed: Database, tmp_path: Path) -> None:
     observed.sql("CREATE TABLE shop.t (id int, salary int); GRANT SELECT (id, salary), UPDATE (id) ON shop.t TO app")
     reset(observed)

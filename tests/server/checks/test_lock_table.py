@@ -432,7 +432,6 @@ def test_out_of_locks_error_includes_the_counts(server: Cluster, runner: Runner)
         assert result.error_code == "too_many_locks", result
         assert result.sqlstate == "53200"
         assert result.statement.startswith("LOCK TABLE")
-        assert len(result.statement) <= 200, "with thousands of tables, the result would be too large for AWX"
         assert "out of shared memory" in result.msg
         assert "the plan takes about 242 locks in one transaction" in result.hint
         assert "Other sessions hold too many locks" in result.hint

@@ -107,10 +107,6 @@ class Failure(Exception):
         problems = [replace(problem, hint=hint) for problem in self.problems]
         return self._copy(hint=hint, problems=problems)
 
-    def with_statement(self, statement: str) -> Failure:
-        """Return the failure with a different rejected statement."""
-        return self._copy(statement=statement)
-
     def with_lines(self, lines: Mapping[str, int]) -> Failure:
         """Return the failure with line numbers in its problems and message. ``lines`` maps paths to line numbers."""
         texts = [self.message, *self.more]

@@ -13,7 +13,6 @@ by then. So the tables are locked first, within a fraction of that time in total
 
 from __future__ import annotations
 
-import textwrap
 import time
 from collections.abc import Callable, Sequence
 
@@ -23,7 +22,7 @@ from ..model.quoting import to_text
 from ..model.session_settings import compose_timeouts
 from .database import Database
 from .queries import fetch
-from .send import MAX_STATEMENT_LENGTH, send
+from .send import send
 
 #: Seconds between two checks for blocking sessions, so that several fall within one short wait.
 BLOCKER_POLL = 0.03
@@ -91,10 +90,8 @@ def _lock_tables(db: Database, names: str, wait: int) -> None:
     try:
         send(db.connection, statements, plan=True)
     except Failure as failure:
-        # The full text can name many thousands of tables.
-        statement = textwrap.shorten(failure.statement or "", MAX_STATEMENT_LENGTH)
         if failure.sqlstate != _CANCELED:
-            raise failure.with_statement(statement) from None
+            raise
         message = "timed out waiting for the locks on the tables that change owners or are dropped"
         hint = "Run the task again when these tables are less busy."
-        raise Failure("lock_timeout", message, hint=hint, statement=statement) from None
+        raise Failure("lock_timeout", message, hint=hint, statement=failure.statement) from None

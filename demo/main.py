@@ -66,7 +66,6 @@ def run_demo() -> None:
     shutil.rmtree(OUTPUT_DIR)
     OUTPUT_DIR.mkdir()
 
-    servers.prepare([POSTGRESQL_VERSION])
     server = servers.start(POSTGRESQL_VERSION, SERVER_SETTINGS)
     try:
         shop = Shop(server.variables, servers.install_psql())

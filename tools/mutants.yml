@@ -657,7 +657,7 @@ planner/undo/compose.py:
     tests: tests/unit/plugins/module_utils/_engine/planner/undo/test_undo.py::test_attributes_settings_and_comments_are_restored
   - fault: The undo script omits default privileges
     in: compose_undo
-    replace: "(\"restore default privileges\", to_statements(defaults.changes)),"
+    replace: "(\"restore default privileges\", to_statements(permitted_defaults)),"
     with: ""
     tests: tests/unit/plugins/module_utils/_engine/planner/undo/test_undo.py::test_created_objects_are_dropped_dependents_first
 

@@ -67,7 +67,6 @@ def write_report() -> None:
     prepare_workspace()
     shutil.rmtree(OUTPUT_DIR)
     OUTPUT_DIR.mkdir()
-    servers.prepare([POSTGRESQL_VERSION])
     server = servers.start(POSTGRESQL_VERSION, SETTINGS)
     try:
         shop = Shop(server.variables, servers.install_psql())

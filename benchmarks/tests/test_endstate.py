@@ -44,7 +44,7 @@ CHANGES = [
 ]  # fmt: skip
 
 
-@pytest.fixture(scope="module", params=[servers.SUPPORTED[0], servers.list_available()[-1]])
+@pytest.fixture(scope="module", params=[servers.SUPPORTED[0], servers.DEFAULT])
 def connection(request: pytest.FixtureRequest) -> Iterator[psycopg.Connection[Any]]:
     """Connect to the oldest and to the newest server, with the end state of the scenario."""
     server = servers.start(request.param)

@@ -21,7 +21,7 @@ from benchmarks.comparison.scenario import Scenario
 from benchmarks.plays import PING, measure_play, write_play
 from tests.support import servers
 
-VERSION = servers.list_available()[-1]
+VERSION = servers.DEFAULT
 
 
 @pytest.fixture(scope="module")

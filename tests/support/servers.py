@@ -5,7 +5,7 @@
 
 """Install PostgreSQL servers from conda-forge for the tests and the demo, and start and stop them quickly.
 
-``python tests/support/servers.py prepare [18 19]`` installs servers. ``python tests/support/servers.py run 18`` runs one
+``python tests/support/servers.py prepare 18 19`` installs servers. ``python tests/support/servers.py run 18`` runs one
 until Ctrl-C and prints how to connect. Tests call ``start(version)``, which installs a missing server.
 
 Servers are installed to ``.build/postgresql`` or ``PG_SERVERS_DIR``.
@@ -201,11 +201,6 @@ def explain_unavailable(version: int) -> str | None:
     if shutil.which("npm") and shutil.which("node"):
         return None
     return f"PostgreSQL {version} cannot be installed without npm"
-
-
-def list_available() -> list[int]:
-    """Return the major versions that are installed or can be installed, oldest first."""
-    return [version for version in VERSIONS if explain_unavailable(version) is None]
 
 
 def _comes_from_npm(release: str) -> bool:
@@ -545,21 +540,11 @@ def stop_on_signals() -> None:
     signal.signal(signal.SIGHUP, leave)
 
 
-def _prepare_available(versions: list[int]) -> None:
-    """Install the versions that this machine can run, and name the others."""
-    for version in versions:
-        reason = explain_unavailable(version)
-        if reason:
-            print(f"skipped: {reason}", flush=True)
-        else:
-            prepare([version])
-
-
 def main() -> int:
     parser = argparse.ArgumentParser(description="PostgreSQL servers for the tests and the demo")
     commands = parser.add_subparsers(dest="command", required=True)
     installing = commands.add_parser("prepare", help="install servers")
-    installing.add_argument("versions", nargs="*", type=int, help="major versions, all if omitted")
+    installing.add_argument("versions", nargs="+", type=int, help="major versions")
     commands.add_parser("newest", help="print the newest releases that can be installed")
     running = commands.add_parser("run", help="start one until Ctrl-C")
     running.add_argument("version", type=int)
@@ -578,7 +563,7 @@ def main() -> int:
             except KeyboardInterrupt:
                 pass
             return 0
-        _prepare_available(options.versions or list(VERSIONS))
+        prepare(options.versions)
     except ServerError as error:
         print(error, file=sys.stderr)
         return 1

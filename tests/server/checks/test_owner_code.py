@@ -13,8 +13,8 @@ import pytest
 from tests.support.harness import Database
 
 ROLES = """
-CREATE ROLE old; CREATE ROLE web LOGIN; CREATE ROLE new_owner; CREATE SCHEMA api AUTHORIZATION new_owner; GRANT USAGE ON SCHEMA api TO web;
-GRANT USAGE, CREATE ON SCHEMA api TO old; CREATE TABLE api.secrets (a int)
+CREATE ROLE web LOGIN; CREATE ROLE new_owner; CREATE SCHEMA api AUTHORIZATION new_owner; GRANT USAGE ON SCHEMA api TO web;
+CREATE TABLE api.secrets (a int)
 """
 DEFINER = """
 CREATE FUNCTION api.run(q text) RETURNS text LANGUAGE plpgsql SECURITY DEFINER
@@ -42,7 +42,7 @@ def list_exposed_code(result: Any) -> list[str]:
 
 @pytest.mark.smoke
 def test_view_recreated_by_a_superuser_causes_a_warning(db: Database) -> None:
-    db.sql(ROLES, "REVOKE CREATE ON SCHEMA api FROM old")
+    db.sql(ROLES)
     make = "CREATE VIEW api.v AS SELECT * FROM api.secrets"
     db.sql(make, "ALTER VIEW api.v OWNER TO new_owner")
     assert list_exposed_code(db.converge(READER)) == []
@@ -81,7 +81,7 @@ def test_view_causes_a_warning_if_one_column_can_be_read(db: Database) -> None:
 
 
 def test_superuser_function_in_another_owners_schema_causes_a_warning(db: Database) -> None:
-    db.sql(ROLES, DEFINER, "REVOKE CREATE ON SCHEMA api FROM old", "REVOKE ALL ON FUNCTION api.run FROM PUBLIC")
+    db.sql(ROLES, DEFINER, "REVOKE ALL ON FUNCTION api.run FROM PUBLIC")
     db.converge(READER)
     assert list_exposed_code(db.reconcile(READER)) == ["function api.run(text) for web"]
     db.sql("ALTER FUNCTION api.run OWNER TO new_owner")

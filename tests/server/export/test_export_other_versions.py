@@ -15,14 +15,13 @@ import pytest
 from tests.support import servers
 from tests.support.harness import Cluster, Database, Runner, start_another_server
 
-#: The oldest and newest versions, which span every relevant change in PostgreSQL.
-OLDEST_AND_NEWEST = (servers.SUPPORTED[0], servers.list_available()[-1])
-
 
 @pytest.fixture(scope="module")
 def other_server(server: Cluster) -> Iterator[Cluster]:
     """Start a server on the other side of version 16, which introduced membership options."""
-    version = OLDEST_AND_NEWEST[1] if server.version < 16 else OLDEST_AND_NEWEST[0]
+    version = servers.SUPPORTED[-1] if server.version < 16 else servers.SUPPORTED[0]
+    if reason := servers.explain_unavailable(version):
+        pytest.skip(reason)
     with start_another_server(version) as cluster:
         yield cluster
 

@@ -4,7 +4,7 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Read the objects that do not belong to the declared owner of their schema.
+"""Read what a transfer of ownership depends on: the objects, their owners and their subscriptions.
 
 No query opens a relation, so locks on tables do not delay them.
 """

@@ -98,7 +98,6 @@ def _wait_for_lock(db: Database) -> Failure | None:
     restore_timeouts = compose_timeouts(settings.statement_timeout, settings.lock_wait)
     statements = [*compose_advisory_lock(settings.lock_timeout), *restore_timeouts]
     try:
-        # As in fetch(), the plan must not run in a subtransaction.
         send(db.connection, ["SAVEPOINT advisory_lock", *statements, "RELEASE advisory_lock"])
     except Failure as failure:
         if failure.code != "lock_timeout":

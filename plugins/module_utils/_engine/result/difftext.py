@@ -24,10 +24,10 @@ from ..common.secrets import MASK
 from ..common.yaml_text import RESERVED_WORDS, format_flow
 from ..model.changes import Change, Grant, GrantDefault, Plan, Revoke, RevokeDefault
 from ..model.snapshot import Snapshot
+from .state_changes import describe_state_changes
 
 #: Up to this many objects are named, even if they make up a whole schema.
 _FEW_OBJECTS = 5
-from .state_changes import describe_state_changes
 
 #: Strings that need no quotes: words, and numbers with one of PostgreSQL's units.
 _PLAIN_SCALAR = re.compile(r"[(A-Za-z_][\w.*()/+-]*(?: [\w.*()/+-]+)*|\d+(?:kB|MB|GB|TB|B|us|ms|s|min|h|d)")

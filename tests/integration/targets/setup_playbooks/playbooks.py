@@ -195,7 +195,6 @@ def open_sandbox() -> Iterator[Sandbox]:
     config = json.loads(file.read_text(encoding="utf-8")) if file.is_file() else {}
     if config.get("setup_postgresql_servers"):
         os.environ["PG_SERVERS_DIR"] = config["setup_postgresql_servers"]
-    servers.prepare([18])
     # Short, because gpg-agent creates sockets in it.
     directory = Path(tempfile.mkdtemp(prefix="pgar-play-", dir="/tmp"))
     try:

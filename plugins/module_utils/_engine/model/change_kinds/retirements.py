@@ -24,8 +24,6 @@ from ..snapshot import RoleRef
 from .base import BATCH, Composed, Sides
 from .roles import RoleChange
 
-#: The maximum number of objects of one kind and schema that a description names.
-
 
 class OwnerRelation(NamedTuple):
     """How the previous owner of transferred objects relates to the new one. See ``planner/checks/new_owners.py``.

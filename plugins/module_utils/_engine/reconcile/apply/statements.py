@@ -90,6 +90,7 @@ def _check_nothing_was_reassigned(db: Database, changes: Sequence[Change], befor
             roles.add(change.role.oid)
     if not roles:
         return
+    # A role without objects can still own default privileges, user mappings, and what enforce_owner transfers.
     known = set()
     for dependency in before.role_dependencies.dependencies:
         if dependency.role in roles and dependency.deptype == OWNER:

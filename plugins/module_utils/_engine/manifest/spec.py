@@ -59,7 +59,8 @@ _SCHEMA_OPTIONS: Options = {
             "check": "name",
             "description": [
                 "The names of objects in the schema that may belong to any role, and are neither transferred nor"
-                " reported. Patterns are not supported. Name a routine without its arguments.",
+                " reported. Retiring their owner still reassigns them. Patterns are not supported, and a routine's name"
+                " covers all its overloads.",
             ],
         }
     ),

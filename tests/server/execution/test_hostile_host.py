@@ -35,7 +35,7 @@ print(json.dumps(result))
 """
 
 #: Any module can set facts. Gathering them is the usual way.
-PING = {"ansible.builtin.ping": {}}
+PING: dict[str, dict[str, str]] = {"ansible.builtin.ping": {}}
 
 
 def play_on_host(db: Database, directory: Path, forged: dict[str, Any], tasks: list[Any], *more_plays: Any) -> Played:

@@ -508,7 +508,8 @@ CASES = {
 
 def list_kinds(base: type) -> set[type]:
     """Return the subclasses of a class that have none themselves."""
-    kinds = set()
+    kinds: set[type] = set()
+    subclass: type
     for subclass in base.__subclasses__():
         kinds |= list_kinds(subclass) or {subclass}
     return kinds
@@ -588,7 +589,7 @@ def test_plan_and_approval(server: Cluster, request: pytest.FixtureRequest, name
     assert [change["table"] for change in plan.state_changes] == case.tables
 
     # Only pg_role_reconcile has the plan option.
-    nothing_approved = {} if "module" in case.task else {"plan": {}}
+    nothing_approved: dict[str, Any] = {} if "module" in case.task else {"plan": {}}
     applied = db.reconcile(case.task, **nothing_approved, **login)
     if any(item.approval for item in case.items):
         assert applied.error_code == "not_approved", applied

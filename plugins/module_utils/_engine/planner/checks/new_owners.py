@@ -132,7 +132,7 @@ def find_transfer_guards(changes: Sequence[Change], before: Snapshot, authority:
         before: The snapshot before the plan.
         authority: The memberships after the plan.
     """
-    guards = []
+    guards: list[Problem] = []
     for change in select(changes, AlterOwner):
         routines = [f"{change.schema}.{item.label}" for kind, item in change.list_objects() if kind == "function"]
         guards += _guard_transfer(change, change.before, change.owner, routines)

@@ -91,7 +91,7 @@ def _check_nothing_was_reassigned(db: Database, changes: Sequence[Change], befor
     if not roles:
         return
     # A role without objects can still own default privileges, user mappings, and what enforce_owner transfers.
-    known = set()
+    known: set[tuple[str, int]] = set()
     for dependency in before.role_dependencies.dependencies:
         if dependency.role in roles and dependency.deptype == OWNER:
             known.update((dependency.catalog, oid) for oid, _column in dependency.objects)

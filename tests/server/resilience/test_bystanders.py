@@ -202,6 +202,19 @@ def test_transfer_loses_a_deadlock_with_an_application(db: Database, admin_login
     assert db.value("SELECT count(*) FROM pg_class WHERE relowner = 'app'::regrole") == 10
 
 
+@pytest.mark.parametrize("statement", ["TABLE s.t0", "SELECT nextval('s.q')", "ALTER ROLE old PASSWORD 'mine'"])
+def test_role_cannot_block_its_own_retirement(db: Database, admin_login: AdminLogin, statement: str) -> None:
+    admin = create_tables_to_transfer(db, admin_login)
+    db.sql("ALTER ROLE old LOGIN; CREATE SEQUENCE s.q; ALTER SEQUENCE s.q OWNER TO old")
+    if admin:
+        db.sql("GRANT pg_signal_backend TO adm")
+    db.connect(user="old", autocommit=False).execute(statement)
+    retirement = {"role": "old", "reassign_owned_to": "app", "terminate_sessions": True}
+    result = db.reconcile({"retirements": [retirement]}, **admin)
+    assert not result.failed, result
+    assert "old" not in db.roles()
+
+
 @pytest.mark.smoke
 @pytest.mark.parametrize("transfer", TRANSFERS)
 def test_trial_apply_takes_no_exclusive_locks(db: Database, admin_login: AdminLogin, transfer: str) -> None:

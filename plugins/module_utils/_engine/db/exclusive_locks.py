@@ -35,6 +35,9 @@ _PAUSE = 0.4
 #: Milliseconds that a statement may wait for any further lock.
 _LATER_WAIT = 10
 
+#: The same, if the plan terminates sessions that block it. A blocker must be seen by two checks in a row.
+_LATER_WAIT_TO_TERMINATE = 150
+
 #: query_canceled, which is how ``statement_timeout`` ends a statement.
 _CANCELED = "57014"
 
@@ -50,26 +53,30 @@ ORDER BY c.oid
 """
 
 
-def run_with_exclusive_locks(db: Database, relations: Sequence[int], run: Callable[[], None]) -> None:
+def run_with_exclusive_locks(
+    db: Database, relations: Sequence[int], run: Callable[[], None], *, terminates: bool
+) -> None:
     """Lock relations and run statements. After a lock timeout, undo both and try again, for about three seconds.
 
     Args:
         db: A connection in an open transaction, which waits only briefly for locks from then on.
         relations: The OIDs of the relations that the statements lock, as far as they are known.
         run: Runs the statements.
+        terminates: Whether another connection may terminate the sessions that block them.
 
     Raises:
         Failure: With ``lock_timeout`` if the last attempt timed out too, or any other error of the statements.
     """
     ((deadlock_timeout,),), tables = fetch(db.connection, [(_DEADLOCK_TIMEOUT, ()), (_LOCKABLE, (list(relations),))])
     total_wait = max(1, min(deadlock_timeout // 3, db.settings.lock_wait))
+    later_wait = min(total_wait, _LATER_WAIT_TO_TERMINATE if terminates else _LATER_WAIT)
     names = ", ".join(f"ONLY {to_text(sql.Identifier(schema, name))}" for schema, name in tables)
 
     send(db.connection, ["SAVEPOINT unlocked"])
     for attempt in range(1, _ATTEMPTS + 1):
         try:
             # Without waiting, locking needs no time limit, which many thousands of tables could exceed.
-            _lock_tables(db, names, wait=0 if attempt == 1 else total_wait)
+            _lock_tables(db, names, 0 if attempt == 1 else total_wait, later_wait)
             run()
         except Failure as failure:
             if failure.code != "lock_timeout" or attempt == _ATTEMPTS:
@@ -80,13 +87,13 @@ def run_with_exclusive_locks(db: Database, relations: Sequence[int], run: Callab
             return
 
 
-def _lock_tables(db: Database, names: str, wait: int) -> None:
+def _lock_tables(db: Database, names: str, wait: int, later_wait: int) -> None:
     """Lock tables within ``wait`` milliseconds in total. ``lock_timeout`` would apply to each table separately."""
     statements = []
     if names:
         lock = f"LOCK TABLE {names} IN ACCESS EXCLUSIVE MODE"
         statements += [f"SET LOCAL statement_timeout = {wait}", lock if wait else f"{lock} NOWAIT"]
-    statements += compose_timeouts(db.settings.statement_timeout, _LATER_WAIT)
+    statements += compose_timeouts(db.settings.statement_timeout, later_wait)
     try:
         send(db.connection, statements, plan=True)
     except Failure as failure:

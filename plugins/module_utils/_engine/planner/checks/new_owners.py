@@ -85,6 +85,13 @@ class OwnerComparer:
 
 def _list_capabilities(role: int, state: Snapshot, authority: Authority) -> list[str]:
     """Return a phrase for each attribute or membership that lets a role bypass object privileges."""
+    reachable = {role}
+    settable = {role}
+    for start in (role, *authority.find_self_grantable(role)):
+        _inherited, after_set_role = authority.find_reached(start)
+        reachable |= after_set_role
+        settable.update(authority.find_settable(start))
+
     capabilities = []
     if authority.is_superuser(role):
         capabilities.append("is a superuser")
@@ -92,15 +99,11 @@ def _list_capabilities(role: int, state: Snapshot, authority: Authority) -> list
     if state.server.version < 16:
         attributes.append("createrole")  # Such a role can grant itself any group that is not a superuser.
     for attribute in attributes:
-        if authority.has_attribute(role, attribute):
-            capabilities.append(f"has {attribute.upper()}")
+        if any(authority.has_attribute(other, attribute) for other in settable):
+            capabilities.append(f"can use {attribute.upper()}")
 
-    reachable: set[int] = set()
-    for start in (role, *authority.find_self_grantable(role)):
-        _inherited, after_set_role = authority.find_reached(start)
-        reachable |= after_set_role
-    groups = sorted(map(state.ref, reachable - {role}), key=lambda group: group.name)
-    privileged = [group for group in groups if authority.is_superuser(group.oid)]
+    groups = sorted(map(state.ref, reachable), key=lambda group: group.name)
+    privileged = [group for group in groups if group.oid != role and authority.is_superuser(group.oid)]
     privileged += [group for group in groups if group.name in _PRIVILEGED_GROUPS]
     for group in privileged:
         capabilities.append(f"has the privileges of {group.name}")

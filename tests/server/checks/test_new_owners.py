@@ -90,6 +90,7 @@ PRIVILEGED = [
     "CREATE ROLE between_them IN ROLE postgres; GRANT between_them TO app",
     "GRANT pg_execute_server_program TO app",
     "CREATE ROLE rds_superuser; GRANT rds_superuser TO app",
+    "CREATE ROLE ops BYPASSRLS; GRANT ops TO app",
 ]
 
 
@@ -110,6 +111,13 @@ def check_never_transferred(db: Database, transfer: str, **sections: Any) -> Non
 def test_privileged_role_never_receives_objects(db: Database, transfer: str, privileged: str) -> None:
     db.sql(SETUP, privileged)
     check_never_transferred(db, transfer)
+
+
+@pytest.mark.parametrize("group", ["pg_execute_server_program", "cloudsqlsuperuser"])
+def test_privileged_group_itself_receives_nothing(db: Database, group: str) -> None:
+    db.sql(SETUP, "CREATE ROLE cloudsqlsuperuser")
+    db.fails({"retirements": [{"role": "old", "reassign_owned_to": group}]}, "drop_blocked", approve=True)
+    assert get_owner(db) == "old"
 
 
 @each_transfer
@@ -157,6 +165,31 @@ def test_role_that_owns_nothing_is_retired_unless_it_creates_an_object(db: Datab
     db.sql("DROP FUNCTION s.run()")
     db.converge(manifest)
     assert "old" not in db.roles()
+
+
+@pytest.mark.parametrize(
+    ("elsewhere", "before_approval", "after_approval"),
+    [
+        pytest.param(False, "", "CREATE TEMPORARY TABLE t (); ALTER TABLE t OWNER TO old", id="first object"),
+        pytest.param(
+            True,
+            "GRANT new_owner TO old; CREATE TABLE t (); ALTER TABLE t OWNER TO old",
+            "CREATE FUNCTION run() RETURNS int SECURITY DEFINER RETURN 1; ALTER FUNCTION run() OWNER TO old",
+            id="routine",
+        ),
+    ],
+)
+def test_approval_does_not_cover_a_guard_that_arises_later(
+    db: Database, others: Others, elsewhere: bool, before_approval: str, after_approval: str
+) -> None:
+    session = others("_other") if elsewhere else db.connect()
+    session.execute(f"GRANT USAGE ON SCHEMA public TO old; {before_approval}")
+    manifest = {"retirements": [{"role": "old", "reassign_owned_to": "new_owner"}]}
+    reviewed = db.reconcile(manifest, check=True)
+    session.execute(after_approval)
+    assert db.reconcile(manifest, check=True).sql == reviewed.sql
+    assert db.reconcile(manifest, approve=reviewed.plan_digest).error_code == "not_approved"
+    assert "old" in db.roles()
 
 
 def test_script_does_not_reassign_to_a_superuser(db: Database, output: OutputFiles) -> None:

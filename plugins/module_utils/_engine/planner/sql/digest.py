@@ -12,7 +12,7 @@ import hashlib
 import json
 from collections.abc import Iterable, Iterator, Sequence
 
-from ...model.changes import Change, Grant, PrivilegeChange, Revoke, SetPassword
+from ...model.changes import AlterOwner, Change, Grant, PrivilegeChange, ReassignOwned, Revoke, SetPassword
 from ...model.options import PolicyOptions
 from ...model.snapshot import Server
 from ...model.state_changes import StateChange
@@ -52,6 +52,14 @@ def compute_digest(
             unnamed_objects.add((change.target.kind, change.target.schema, item.label))
     if unnamed_objects:
         content.append(sorted(unnamed_objects))
+
+    # Approval overrides the guards on transfers, and the statements do not show what those guards depend on.
+    for statement in statements:
+        for change in statement.changes:
+            if isinstance(change, AlterOwner):
+                content.append(change.relation.trusted)
+            elif isinstance(change, ReassignOwned):
+                content.append([change.relation.trusted, change.owns_objects, change.routines])
 
     content.append(access)
     content += list_state_to_approve(state_changes)

@@ -17,7 +17,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 from typing import Any
 
-from ....common.privileges import BOOTSTRAP_OID, is_predefined
+from ....common.privileges import BOOTSTRAP_OID, is_predefined, is_provider
 from ....common.problems import Problem
 from ....model.changes import AddMember, Change, DropRole, MemberChange, RemoveMember
 from ....model.desired_state import DesiredState, MembershipKey
@@ -225,6 +225,8 @@ def _manages_members(group: Role, policy: Policy) -> bool:
     """Return whether the manifest lists all members of a group."""
     if group.name in policy.exclusive_groups:
         return True
+    if is_provider(group.name):
+        return False  # A profile can name such a role to manage its privileges, which says nothing about its members.
     declared = policy.roles.get(group.name)
     return declared is not None and not declared.login_only and not is_external(declared, group.oid)
 

@@ -128,7 +128,7 @@ def compose_outcome(
     progress.planned_sql = sql
     impact = assessment.impact
     digest = compute_digest(
-        snapshot.server, options.planning.policy, sql, statements, impact.digest, plan.state_changes
+        snapshot.server, options.planning.policy, sql, statements, impact.digest, plan.state_changes, plan.changes
     )
 
     usage = None

@@ -29,6 +29,7 @@ def compute_digest(
     statements: Iterable[Statement] = (),
     access: str = "",
     state_changes: Iterable[StateChange] = (),
+    changes: Iterable[Change] = (),
 ) -> str:
     """Return the digest of a plan, in the form ``sha256:HEX``.
 
@@ -39,6 +40,7 @@ def compute_digest(
         statements: The trailing statements of ``sql``, with their changes.
         access: The digest of the changes to effective access (``Impact.digest``).
         state_changes: The planned writes to the state store. Only those that need approval count.
+        changes: All changes of the plan, including those that an earlier attempt committed in other databases.
     """
     statements = list(statements)
     content: list[object] = [DIGEST_VERSION, server.system_identifier, server.database]
@@ -53,18 +55,24 @@ def compute_digest(
     if unnamed_objects:
         content.append(sorted(unnamed_objects))
 
-    # Approval overrides the guards on transfers, and the statements do not show what those guards depend on.
-    for statement in statements:
-        for change in statement.changes:
-            if isinstance(change, AlterOwner):
-                content.append(change.relation.trusted)
-            elif isinstance(change, ReassignOwned):
-                content.append([change.relation.trusted, change.owns_objects, change.routines])
-
+    content += _list_transfer_risks(changes)
     content.append(access)
     content += list_state_to_approve(state_changes)
     encoded = json.dumps(content, ensure_ascii=True).encode()
     return "sha256:" + hashlib.sha256(encoded).hexdigest()
+
+
+def _list_transfer_risks(changes: Iterable[Change]) -> list[tuple[str, ...]]:
+    """Return what the guards on transfers depend on. Approval overrides them, and the statements do not show this."""
+    risks: set[tuple[str, ...]] = set()
+    for change in changes:
+        if isinstance(change, AlterOwner) and not change.relation.trusted:
+            risks.add(("untrusted", change.before.name, change.owner.name))
+        elif isinstance(change, ReassignOwned):
+            if change.owns_objects and not change.relation.trusted:
+                risks.add(("untrusted", change.role.name, change.new_owner.name))
+            risks.update(("routine", change.database or "", routine) for routine in change.routines)
+    return sorted(risks)
 
 
 def list_to_approve(sql: Sequence[str], statements: Sequence[Statement]) -> list[str]:

@@ -63,9 +63,7 @@ def _matches_any(outcome: Outcome, approved: Sequence[Mapping[str, Any]], policy
     planned = outcome.plan.state_changes
     with_creation = (CreateStore(store.database, store.publications), *planned)
     for state_changes in (planned, with_creation):
-        digest = compute_digest(
-            outcome.server, policy, outcome.sql, outcome.statements, outcome.impact.digest, state_changes
-        )
+        digest = _compute_digest_with(outcome, policy, state_changes)
         content = describe_for_approval(outcome, state_changes)
         for saved in approved:
             if saved.get("digest") == digest or saved == content:
@@ -85,8 +83,14 @@ def _matches_review(outcome: Outcome, approved: Sequence[Mapping[str, Any]], pol
     if store.publications or not select(planned, SetFingerprint):
         return False
     others = [change for change in planned if not isinstance(change, CreateStore)]
-    digest = compute_digest(outcome.server, policy, outcome.sql, outcome.statements, outcome.impact.digest, others)
+    digest = _compute_digest_with(outcome, policy, others)
     return any(saved.get("may_create_store") == store.database and saved.get("digest") == digest for saved in approved)
+
+
+def _compute_digest_with(outcome: Outcome, policy: PolicyOptions, state_changes: Sequence[StateChange]) -> str:
+    access = outcome.impact.digest
+    changes = outcome.plan.changes
+    return compute_digest(outcome.server, policy, outcome.sql, outcome.statements, access, state_changes, changes)
 
 
 def _describe_missing_plan(outcome: Outcome) -> Problem:

@@ -18,7 +18,7 @@ Others: TypeAlias = Callable[[str], Session]
 
 RETIRE = {"role": "old", "reassign_owned_to": "new_owner", "drop_owned": True}
 
-MANIFEST: dict[str, Any] = {"roles": [{"name": "new_owner"}], "retirements": [RETIRE]}
+MANIFEST: dict[str, Any] = {"roles": [{"name": "new_owner"}], "retirements": [RETIRE], "approve": True}
 
 
 def create_objects(session: Session, role: str = "old") -> None:

@@ -69,6 +69,7 @@ class Case:
         kind: The class of the change.
         task: The manifest and the options.
         items: All of ``access_changes``, in any order.
+        guard: The roles in the message of a guard that stops the plan unless it is approved.
         counts: The values in ``counts`` that are not zero, as ``section.key``.
         tables: The ``table`` of each item of ``state_changes``.
         earlier: A task that runs after ``SETUP``.
@@ -81,6 +82,7 @@ class Case:
     kind: type
     task: dict[str, Any]
     items: list[Item]
+    guard: list[str] = field(default_factory=list)
     counts: dict[str, int] = field(default_factory=dict)
     tables: list[str] = field(default_factory=list)
     earlier: dict[str, Any] | None = None
@@ -271,6 +273,7 @@ CASES = {
             *list_owner_items("lose", "maker", lost=True, undeclared=["maker"]),
             *list_owner_items("gain", "successor"),
         ],
+        guard=["maker", "successor"],
         counts={"objects.owner_changed": 1},
         setup="ALTER SCHEMA s OWNER TO successor",
     ),
@@ -347,6 +350,7 @@ CASES = {
             *list_owner_items("lose", "maker", lost=True),
             *list_owner_items("gain", "successor"),
         ],
+        guard=["maker", "successor"],
         counts={"roles.dropped": 1},
         setup="ALTER SCHEMA s OWNER TO successor",
     ),
@@ -584,7 +588,8 @@ def test_plan_and_approval(server: Cluster, request: pytest.FixtureRequest, name
 
     plan = db.reconcile(case.task, check=True, **login)
     assert plan.changed, plan
-    planned = match_items(plan, case.items)
+    guards = [Item("failure", case.guard[0], says=case.guard)] if case.guard else []
+    planned = match_items(plan, [*case.items, *guards])[: len(case.items)]
     assert read_counts(plan) == case.counts
     assert [change["table"] for change in plan.state_changes] == case.tables
 

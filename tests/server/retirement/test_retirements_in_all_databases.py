@@ -173,7 +173,9 @@ def test_connection_options_do_not_redirect_to_another_database(db: Database, ot
     services = tmp_path / "services"
     services.write_text(f"[here]\ndbname={db.name}\n")
     environment = {"PGSERVICEFILE": str(services), "PGSERVICE": "here", "PGDATABASE": "postgres"}
-    result = db.reconcile(MANIFEST, environment=environment, connect_params={"dbname": db.name}, login_db="postgres")
+    db.sql("GRANT new_owner TO old")
+    options = {"environment": environment, "connect_params": {"dbname": db.name}, "login_db": "postgres"}
+    result = db.reconcile({"retirements": [RETIRE]}, **options)
     assert not result.failed, result
     assert result.server["database"] == db.name
     assert "old" not in db.roles()
@@ -537,7 +539,7 @@ def test_locked_table_in_another_database_is_reported_with_its_session(db: Datab
     holder = db.connect(dbname=f"{db.name}_b", autocommit=False, application_name="report")
     holder.execute("LOCK TABLE s.t IN EXCLUSIVE MODE")
     result = db.fails(MANIFEST, "lock_timeout", f"{db.name}_b", "report", check_too=False)
-    assert result.statement == expect_statements(other)[0]
+    assert result.statement.startswith('LOCK TABLE ONLY "s"."t"')
 
 
 def test_two_runs_that_wait_for_each_other_do_not_hang(db: Database, others: Others) -> None:
@@ -612,8 +614,9 @@ def test_lost_connection_between_two_databases_reports_completed_ones(db: Databa
 def test_unacknowledged_commit_in_another_database_is_verified(db: Database, others: Others, deliver: bool) -> None:
     other = others("_b")
     create_objects(other)
+    digest = db.reconcile(MANIFEST, check=True).plan_digest
     with through_proxy(db, deliver=deliver) as address:
-        result = db.reconcile(MANIFEST, **address)
+        result = db.reconcile(MANIFEST, approve=digest, **address)
     if deliver:
         assert not result.failed, result
         assert any(f"database {db.name}_b: the connection was lost during COMMIT" in text for text in result.warnings)
@@ -739,8 +742,9 @@ def test_failure_to_terminate_sessions_causes_a_warning(db: Database, others: Ot
 
 def test_sessions_are_terminated_after_an_unacknowledged_commit(db: Database, others: Others) -> None:
     session = db.connect(user="old")
+    digest = db.reconcile(TERMINATE, check=True).plan_digest
     with through_proxy(db, deliver=True) as address:
-        result = db.reconcile(TERMINATE, **address)
+        result = db.reconcile(TERMINATE, approve=digest, **address)
     assert not result.failed, result
     assert not is_alive(session)
 

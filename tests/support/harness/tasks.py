@@ -79,7 +79,8 @@ class TaskDatabase(Catalog):
             given = {"manifest": given}
         if given is not None:
             given = {**given, **{name: options.pop(name) for name in [*options] if name in SECTIONS}}
-            approve = given.pop("approve", approve)
+            approved_in_manifest = given.pop("approve", False)
+            approve = approve or approved_in_manifest
         if approve and not check:
             if approve is True:
                 # Bypass any proxy that the test uses.

@@ -142,6 +142,7 @@ class ReconcileTask(WritingTask):
             outcome.statements,
             preview.impact.digest,
             outcome.plan.state_changes,
+            outcome.plan.changes,
         )
         return replace(outcome, impact=preview.impact, digest=digest)
 

@@ -142,7 +142,8 @@ def _expire_grant(
     if expired:
         yield replace(entry, roles=tuple(expired), expired=True, present=False, with_grant_option=False)
     if expiring:
-        yield replace(entry, roles=tuple(expiring), with_grant_option=False)
+        # An explicit "true" stays, so that it is reported as an error.
+        yield replace(entry, roles=tuple(expiring), with_grant_option=bool(entry.with_grant_option))
     if active or not entry.roles:
         yield replace(entry, roles=tuple(active))
 

@@ -17,7 +17,7 @@ def create_settings(count: float, *, random: bool, shrink: bool = True, several_
         database=None,
         deadline=None,
         report_multiple_bugs=several_bugs,
-        phases=[Phase.generate, *([Phase.shrink] if shrink else [])],
+        phases=[Phase.explicit, Phase.generate, *([Phase.shrink] if shrink else [])],
         print_blob=False,
         suppress_health_check=list(HealthCheck),
     )

@@ -197,6 +197,12 @@ CASES = {
         [Item("alter", "ann", says=["work_mem", "8MB"])],
         counts={"roles.altered": 1},
     ),
+    "set a setting in the database": Case(
+        changes.SetConfig,
+        ann(database_config={"work_mem": "8MB"}),
+        [Item("alter", "ann", says=["work_mem", "database", "8MB"])],
+        counts={"roles.altered": 1},
+    ),
     "reset a setting": Case(
         changes.SetConfig,
         ann(config={}),
@@ -231,6 +237,19 @@ CASES = {
         [Item("gain", "ann", privileges=["ADMIN"], **EDITORS)],
         counts={"memberships.altered": 1},
         earlier=editors("ann"),
+    ),
+    "add a member with the admin option": Case(
+        changes.AddMember,
+        editors({"name": "ann", "admin": True}),
+        [Item("gain", "ann", **MEMBER), Item("gain", "ann", privileges=["ADMIN"], **EDITORS)],
+        counts={"memberships.added": 1},
+    ),
+    "remove the admin option": Case(
+        changes.RemoveMember,
+        editors("ann"),
+        [Item("lose", "ann", lost=True, privileges=["ADMIN"], **EDITORS)],
+        counts={"memberships.altered": 1},
+        earlier=editors({"name": "ann", "admin": True}),
     ),
     "remove a member": Case(
         changes.RemoveMember,

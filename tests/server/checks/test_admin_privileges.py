@@ -565,4 +565,8 @@ def test_run_switches_only_to_roles_that_the_session_role_can_become(db: Databas
     options = {"login_user": "lo", "session_role": "team"}
     db.fails(AS_OWNER[change], "insufficient_privilege", '"team"', **options)
     db.sql("GRANT o TO team")
-    assert db.converge(AS_OWNER[change], **options).sql[0] == 'SET LOCAL ROLE "o"'
+    result = db.converge(AS_OWNER[change], **options)
+    assert result.changed
+    # Before PostgreSQL 16, ALTER DEFAULT PRIVILEGES FOR ROLE needs only membership.
+    switches = change != "default" or db.version >= 16
+    assert (result.sql[0] == 'SET LOCAL ROLE "o"') is switches

@@ -39,7 +39,7 @@ def follow_hints(db: Database, manifest: Any, login: str) -> list[str]:
 
 
 def test_admin_login_grants_itself_a_role_that_it_created(rds: Database) -> None:
-    assert follow_hints(rds, "retirements: [{role: leaver, reassign_owned_to: boss}]", "boss") == ["boss"]
+    assert follow_hints(rds, "retirements: [{role: leaver, reassign_owned_to: r}]", "boss") == ["boss"]
 
 
 def test_hints_name_the_administrator_of_the_service(rds: Database) -> None:

@@ -95,7 +95,7 @@ def test_createrole_self_grant_is_that_of_the_admin_login(db: Database, target: 
 def test_session_role_and_parameter_privileges_are_those_of_the_admin_login(db: Database, tmp_path: Path) -> None:
     db.create_admin()
     db.sql(
-        "CREATE ROLE lo LOGIN NOINHERIT; CREATE ROLE o; GRANT adm TO lo; GRANT o TO adm WITH INHERIT FALSE",
+        "CREATE ROLE lo LOGIN NOINHERIT; CREATE ROLE o; GRANT adm TO lo; ALTER ROLE adm NOINHERIT; GRANT o TO adm",
         "GRANT SET ON PARAMETER log_statement TO adm",
         "CREATE SCHEMA s AUTHORIZATION o; CREATE TABLE s.t (); ALTER TABLE s.t OWNER TO o",
     )

@@ -25,7 +25,8 @@ _TEXTS = (
           - {privileges: [EXECUTE], object: {type: function, name: "f(int)"}, state: absent}
       reader: {}
     schemas:
-      - {name: inv, owner: app_owner, enforce_owner: true, keep_owner: legacy, creators: [app_owner, loader], profiles: [editor, reader], role_pattern: "{schema}_{profile}"}
+      - {name: inv, owner: app_owner, enforce_owner: true, keep_owner: legacy, creators: [app_owner, loader],
+         profiles: [editor, reader], role_pattern: "{schema}_{profile}"}
       - {name: [Odd Schema, "tenant_*"], profiles: editor}
     roles:
       - {name: app_owner, comment: Owns things, password_valid_until: infinity, connection_limit: 5}

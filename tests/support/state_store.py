@@ -34,7 +34,7 @@ def create_shop(db: Database, admin_login: AdminLogin) -> dict[str, Any]:
     )
     options = admin_login("ann", "ben", "editors")
     if options:
-        db.sql("GRANT owner, pg_signal_backend TO adm")
+        db.sql("GRANT owner, pg_signal_backend, pg_read_all_stats TO adm")
     return options
 
 

@@ -59,7 +59,7 @@ def reconcile(shop: Database, manifest: str = MANIFEST, **options: Any) -> Resul
 
 def create_admin(shop: Database) -> dict[str, Any]:
     admin = shop.create_admin("shop_editor", "oncall", "alice", "bob")
-    shop.sql("GRANT pg_signal_backend TO adm; GRANT USAGE ON SCHEMA role_reconcile TO adm")
+    shop.sql("GRANT pg_signal_backend, pg_read_all_stats TO adm; GRANT USAGE ON SCHEMA role_reconcile TO adm")
     shop.sql("GRANT SELECT, INSERT, UPDATE, DELETE ON ALL TABLES IN SCHEMA role_reconcile TO adm")
     return admin
 
@@ -536,11 +536,12 @@ def test_revocation_terminates_open_transactions(shop: Database) -> None:
         idle.execute("SELECT 1")
 
 
-def test_check_mode_names_the_missing_privileges(shop: Database) -> None:
+@pytest.mark.parametrize("role", ["pg_signal_backend", "pg_read_all_stats"])
+def test_check_mode_names_the_missing_privileges(shop: Database, role: str) -> None:
     admin = create_admin(shop)
-    shop.sql("REVOKE pg_signal_backend FROM adm")
+    shop.sql(f"REVOKE {role} FROM adm")
     hints = [problem["hint"] for problem in grant(shop, check=True, **admin).problems]
-    assert hints == ['GRANT pg_signal_backend TO "adm"']
+    assert hints == [f'GRANT {role} TO "adm"']
     shop.sql(*hints)
     assert grant(shop, **admin).changed
 

@@ -6,6 +6,9 @@
 
 from __future__ import annotations
 
+import os
+import signal
+from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
 import psycopg
@@ -24,6 +27,7 @@ from tests.support.state_store import (
     pass_expiries,
     select_entry,
     temporary_access,
+    wait_until,
 )
 
 Session = psycopg.Connection[Any]
@@ -202,3 +206,109 @@ def test_transaction_without_table_locks_cannot_keep_a_membership(db: Database, 
     ann = db.connect("ann", autocommit=False)
     ann.execute("SELECT s.f()")
     check_terminated(db.reconcile(REVOKE_TEMPORARY_ACCESS, **admin), ann)
+
+
+def expire_during_startup(db: Database, admin: dict[str, Any]) -> Session:
+    """Return a session of ann as editors, which pg_stat_activity did not list while her expiry was enforced."""
+    starting = """
+        SELECT pid FROM pg_locks WHERE classid = 'pg_database'::regclass
+        AND pid NOT IN (SELECT pid FROM pg_stat_activity WHERE usesysid IS NOT NULL)
+    """
+    pass_expiries(db)
+    with ThreadPoolExecutor() as pool:
+        connecting = pool.submit(db.connect, "ann", options="-c role=editors -c post_auth_delay=3")
+        wait_until(lambda: db.query(starting))
+        db.sql("SELECT pg_sleep(0.5)")
+        # Pausing the process stands for a delay that outlasts the run, however slow the machine is.
+        process = db.value(starting)
+        os.kill(process, signal.SIGSTOP)
+        try:
+            assert db.reconcile({}, **EXPIRED_ONLY, **admin).sql
+        finally:
+            os.kill(process, signal.SIGCONT)
+        session = connecting.result()
+    session.execute("UPDATE s.t SET note = 'after the expiry'")
+    return session
+
+
+def check_next_run_terminates(db: Database, admin: dict[str, Any], session: Session) -> None:
+    plan = db.reconcile({}, check=True, **EXPIRED_ONLY, **admin)
+    assert is_alive(session)
+    applied = db.reconcile({}, plan={}, **EXPIRED_ONLY, **admin)
+    check_terminated(applied, session)
+    for result in (plan, applied):
+        assert result.changed
+        assert [(item["action"], item["roles"]) for item in result.access_changes] == [("terminate", ["ann"])]
+    assert db.changes_nothing({}, **EXPIRED_ONLY, **admin).warnings == []
+
+
+@pytest.mark.smoke
+@pytest.mark.parametrize("kind", ["login", "membership"])
+def test_session_that_hid_during_startup_lasts_one_run(db: Database, admin: dict[str, Any], kind: str) -> None:
+    assert db.reconcile({**declare("membership", None), **declare(kind, SOON)}, approve=True, **admin).changed
+    if db.version >= 16:
+        db.connect(admin.get("login_user", "postgres")).execute("GRANT editors TO ann WITH SET TRUE")
+    hidden = expire_during_startup(db, admin)
+    bystander = db.connect("ben" if kind == "login" else "ann", autocommit=False)
+    bystander.execute("SELECT 1")
+    check_next_run_terminates(db, admin, hidden)
+    assert is_alive(bystander)
+
+
+def survive_expiry(db: Database, kind: str) -> tuple[dict[str, Any], Session]:
+    """Return an admin login, and an open transaction of ann that it could not terminate when her access expired."""
+    admin = create_shop(db, db.create_admin)
+    if kind == "temporary":
+        assert db.reconcile(temporary_access(1), **admin).changed
+    else:
+        assert db.reconcile(declare(kind, SOON), approve=True, **admin).changed
+    ann = db.connect("ann", autocommit=False)
+    ann.execute("SELECT 1")
+    pass_expiries(db)
+    db.sql("REVOKE pg_signal_backend FROM adm")
+    for code in ("partially_applied", "insufficient_privilege"):
+        result = db.reconcile({}, **EXPIRED_ONLY, **admin)
+        assert result.error_code == code, result
+        check_spared(result, ann)
+    db.sql("GRANT pg_signal_backend TO adm")
+    return admin, ann
+
+
+@pytest.mark.each_version
+@pytest.mark.parametrize("kind", ["login", "membership", "temporary"])
+def test_failed_termination_is_retried(db: Database, kind: str) -> None:
+    check_next_run_terminates(db, *survive_expiry(db, kind))
+
+
+@pytest.mark.parametrize("kind", ["login", "membership", "temporary"])
+def test_session_of_a_reinstated_role_is_spared(db: Database, kind: str) -> None:
+    admin, ann = survive_expiry(db, kind)
+    db.sql("ALTER ROLE ann LOGIN" if kind == "login" else "GRANT editors TO ann")
+    db.changes_nothing({}, **EXPIRED_ONLY, **admin)
+    assert is_alive(ann)
+
+
+@pytest.mark.versions(min=16)
+def test_later_transaction_is_spared_without_the_set_option(db: Database) -> None:
+    admin, ann = survive_expiry(db, "temporary")
+    ann.commit()
+    ann.execute("SELECT 1")
+    db.changes_nothing({}, **EXPIRED_ONLY, **admin)
+    assert is_alive(ann)
+
+
+def test_session_of_unknown_age_is_spared_and_reported(db: Database) -> None:
+    admin, ann = survive_expiry(db, "membership")
+    db.sql("REVOKE pg_read_all_stats FROM adm")
+    (warning,) = db.changes_nothing({}, **EXPIRED_ONLY, **admin).warnings
+    assert 'GRANT pg_read_all_stats TO "adm"' in warning
+    assert is_alive(ann)
+
+
+def test_expiry_of_a_membership_that_is_gone_terminates_nothing(db: Database, admin: dict[str, Any]) -> None:
+    assert db.reconcile(declare("membership", SOON), **admin).changed
+    db.connect(admin.get("login_user", "postgres")).execute("REVOKE editors FROM ann")
+    ann = db.connect("ann")
+    pass_expiries(db)
+    assert db.converge({}, **EXPIRED_ONLY, **admin).state_changes
+    assert is_alive(ann)

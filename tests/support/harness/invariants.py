@@ -131,7 +131,8 @@ def _check_plan(result: Result) -> None:
     for key in _REQUIRED_KEYS:
         assert key in result, f"{key} is missing"
     assert isinstance(result.changed, bool)
-    assert result.changed == bool(result.sql or result.state_changes), "changed contradicts the plan"
+    terminates = any(item["action"] == "terminate" for item in result.access_changes)
+    assert result.changed == bool(result.sql or result.state_changes or terminates), "changed contradicts the plan"
     for statement in result.sql:
         assert isinstance(statement, str) and statement.strip()
     assert re.fullmatch(r"sha256:[0-9a-f]{64}", result.plan_digest)

@@ -25,7 +25,9 @@ SESSION_DESCRIPTION = """
 
 # Every transaction locks its virtual ID. Unlike xact_start, that lock is visible without pg_read_all_stats.
 _SESSIONS = f"""
-SELECT a.pid, a.usesysid::int8, {SESSION_DESCRIPTION}, a.pid IN (SELECT pid FROM pg_locks WHERE locktype = 'virtualxid')
+SELECT a.pid, a.usesysid::int8, {SESSION_DESCRIPTION},
+       a.pid IN (SELECT pid FROM pg_locks WHERE locktype = 'virtualxid'),
+       (extract(epoch FROM a.backend_start) * 1000000)::int8, (extract(epoch FROM a.xact_start) * 1000000)::int8
 FROM pg_stat_activity AS a
 WHERE a.usesysid = ANY(%s::oid[]) AND a.pid <> pg_backend_pid()
 ORDER BY a.pid
@@ -46,12 +48,16 @@ class Session(NamedTuple):
         role_oid: The OID of the role that logged in, which may since have been dropped.
         description: Its process ID, role and application, for messages.
         in_transaction: Whether it has an open transaction.
+        start: When it began, in microseconds since the epoch, or None if the admin login cannot see that.
+        transaction_start: The same for its transaction. It is also None if ``track_activities`` is off.
     """
 
     process: int
     role_oid: int
     description: str
     in_transaction: bool = True
+    start: int | None = None
+    transaction_start: int | None = None
 
 
 def read_sessions(connection: Connection, role_oids: list[int]) -> list[Session]:

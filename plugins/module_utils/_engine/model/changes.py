@@ -122,6 +122,7 @@ class Plan:
         unneeded_overrides: The additive roles that would lose nothing without that override.
         state_changes: The writes to the state store.
         scheduled_revokes: The existing access that these writes cause to expire earlier.
+        remaining_sessions: The roles whose sessions are terminated because they have outlasted an earlier revocation.
     """
 
     changes: tuple[Change, ...] = ()
@@ -133,6 +134,7 @@ class Plan:
     unneeded_overrides: tuple[str, ...] = ()
     state_changes: tuple[StateChange, ...] = ()
     scheduled_revokes: tuple[Change, ...] = ()
+    remaining_sessions: tuple[str, ...] = ()
 
 
 def select_sent_passwords(changes: Sequence[object]) -> Sequence[SetPassword]:

@@ -18,6 +18,7 @@ from typing import Any, NamedTuple
 
 from ..common.problems import Problem
 from .inheritance import TableName
+from .snapshot import RoleRef
 
 #: The values of ``Subject.kind`` that belong to the cluster. Every other value is an object type.
 ROLE = "role"
@@ -59,7 +60,7 @@ class Expiry:
         until: When it expires.
         object_oid: The object's OID, if it was recorded in this database and not in a copy of it.
         column_number: The ``attnum`` of the column in that object.
-        revoked: Whether the expiry has been enforced. Only the rows of roles are kept after that.
+        revoked: Whether the expiry has been enforced. Only the rows of roles are read after that.
         in_flight: Whether the transaction that this row precedes is still running.
         orphaned: Whether the role or the group no longer exists.
         outdated: Whether a name or an OID in the row is out of date. The next restore or rename would then detach it.
@@ -111,6 +112,22 @@ class TemporaryAccess:
     grantors: Sequence[int]
     restored: bool
     in_flight: bool
+
+
+class Revocation(NamedTuple):
+    """Recorded access that has expired or was revoked, and that an existing session may still be using.
+
+    Attributes:
+        role: The login, which may since have been dropped.
+        group: The group whose membership it lost, or None if the login itself has expired.
+        revoked_at: When the revocation was recorded, which is just after its commit.
+        allowed_set_role: Whether the membership had the SET option.
+    """
+
+    role: RoleRef
+    group: RoleRef | None
+    revoked_at: datetime
+    allowed_set_role: bool
 
 
 @dataclass(frozen=True)
@@ -204,6 +221,7 @@ class Records:
         expiries: The expiries of roles, memberships and this database's privileges.
         overdue_databases: Other databases in which recorded privileges have expired.
         temporary_access: Open rows and those closed within the last hour, oldest first.
+        revocations: The latest revocations of the roles that have a session.
         directory_users: The directory users whose login and group still exist.
         fingerprints: By role name. None means that the collection set the password, but its value is uncertain
             or not readable.
@@ -214,6 +232,7 @@ class Records:
     expiries: tuple[Expiry, ...] = ()
     overdue_databases: tuple[str, ...] = ()
     temporary_access: tuple[TemporaryAccess, ...] = ()
+    revocations: tuple[Revocation, ...] = ()
     directory_users: tuple[DirectoryUser, ...] = ()
     fingerprints: Mapping[str, bytes | None] = field(default_factory=dict, repr=False)
     orphaned_fingerprints: Mapping[int, str] = field(default_factory=dict)

@@ -101,9 +101,14 @@ class SetExpiry(StateChange):
 
 @dataclass(frozen=True)
 class CloseExpiry(StateChange):
-    """Record that an expiry has been enforced, so that it is not enforced again."""
+    """Record that an expiry has been enforced, so that it is not enforced again.
+
+    Attributes:
+        allowed_set_role: If the plan revokes the record's membership, whether it had the SET option. Otherwise None.
+    """
 
     record: Expiry
+    allowed_set_role: bool | None = None
 
 
 @dataclass(frozen=True)

@@ -42,8 +42,7 @@ def plan_terminations(changes: Sequence[Change], version: int) -> dict[int, Term
         if not _revokes_temporary_membership(change):
             continue
         revokes.append(change)
-        # Before PostgreSQL 16, every member can SET ROLE.
-        if change.settable or version < 16:
+        if allows_set_role(change, version):
             can_set_role.add(change.member)
 
     terminations = {}
@@ -53,6 +52,11 @@ def plan_terminations(changes: Sequence[Change], version: int) -> dict[int, Term
         terminations[member.oid] = Termination(member, reason, only_in_transaction=member not in can_set_role)
     terminations.update(_find_disabled_roles(changes))
     return terminations
+
+
+def allows_set_role(change: RemoveMember, version: int) -> bool:
+    """Return whether the revoked membership allows SET ROLE, as every membership does before PostgreSQL 16."""
+    return change.settable or version < 16
 
 
 def find_terminable_blockers(changes: Sequence[Change]) -> dict[int, str]:

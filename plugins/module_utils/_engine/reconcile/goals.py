@@ -13,6 +13,7 @@ from dataclasses import replace
 from datetime import datetime
 
 from ..common.failure import as_failure
+from ..common.grouping import select
 from ..common.problems import Problem
 from ..db.database import Database
 from ..expiry.due import make_revocation_policy
@@ -22,9 +23,10 @@ from ..model.desired_state import DesiredState
 from ..model.inheritance import TableName
 from ..model.options import Planning
 from ..model.policy import Policy
-from ..model.records import ROLE, Records
+from ..model.records import MEMBERSHIP, ROLE, Records, Subject
 from ..model.snapshot import Snapshot
 from ..model.state_changes import CloseExpiry, CloseTemporaryAccess, StateChange
+from ..model.terminations import allows_set_role
 from ..planner.decision import Decision
 from ..planner.diff.expiries import resolve_expiries
 from ..planner.diff.roles.directory_users import exclude_expired_users, plan_directory_users, resolve_directory_users
@@ -189,6 +191,12 @@ class RevokeRecorded(Goal):
         unfinished = {(problem.role, problem.object) for problem in decision.unrevoked}
         unfinished_roles = {problem.role for problem in decision.unrevoked}
 
+        allowed_set_role: dict[Subject, bool] = {}
+        for change in select(plan.changes, RemoveMember):
+            subject = Subject(MEMBERSHIP, change.member.name, change.group.name)
+            allowed = allows_set_role(change, inspection.snapshot.server.version)
+            allowed_set_role[subject] = allowed or allowed_set_role.get(subject, False)
+
         closed: list[StateChange] = []
         for expiry in records.expiries:
             subject = expiry.subject
@@ -197,7 +205,7 @@ class RevokeRecorded(Goal):
             if subject.kind == ROLE and subject.role in unfinished_roles:
                 continue
             if (subject.role, f"role {subject.name}") not in unfinished:
-                closed.append(CloseExpiry(expiry))
+                closed.append(CloseExpiry(expiry, allowed_set_role.get(subject)))
         closed += close_revoked(plan.changes, records.open_temporary_access)
         for access in records.open_temporary_access:
             if access.id in self._ids and not access.grantors:

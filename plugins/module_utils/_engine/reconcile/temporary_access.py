@@ -193,12 +193,14 @@ def _describe_persistent_privileges(connection: Connection, roles: list[int]) ->
 
 def _check_revocability(connection: Connection, snapshot: Snapshot, granted: Collection[int]) -> Iterator[Problem]:
     """Yield the obstacles to revoking the membership later. ``granted`` holds the group and its own groups."""
-    can_terminate, has_prepared_transactions = catalog.read_revocation_support(connection)
-    if not can_terminate:
-        login = snapshot.ref(snapshot.server.current_user).name
-        message = f'role "{login}" cannot terminate sessions that outlast temporary access'
-        hint = to_text(compose("GRANT pg_signal_backend TO {}", login))
-        yield Problem(message=message, hint=hint, code=INSUFFICIENT_PRIVILEGE)
+    _can_terminate, has_prepared_transactions = catalog.read_revocation_support(connection)
+    admin = snapshot.roles[snapshot.server.current_user]
+    inherited = Memberships(snapshot).find_inherited(admin.oid)
+    for name, verb in (("pg_read_all_stats", "identify"), ("pg_signal_backend", "terminate")):
+        if not admin.superuser and snapshot.role_oid(name) not in inherited:
+            message = f'role "{admin.name}" cannot {verb} sessions that outlast temporary access'
+            hint = to_text(compose(f"GRANT {name} TO {{}}", admin.name))
+            yield Problem(message=message, hint=hint, code=INSUFFICIENT_PRIVILEGE)
     if not has_prepared_transactions:
         return
     for name in ("pg_write_all_data", "pg_maintain"):

@@ -98,8 +98,8 @@ class Outcome:
 
     @property
     def changed(self) -> bool:
-        """Whether the plan has statements or state changes."""
-        return bool(self.sql or self.plan.state_changes)
+        """Whether the plan has statements, state changes or sessions to terminate."""
+        return bool(self.sql or self.plan.state_changes or self.plan.remaining_sessions)
 
     def should_report(self, line: PlanLine) -> bool:
         """Return False for a line that announced terminations, if the apply then terminated none of those sessions."""

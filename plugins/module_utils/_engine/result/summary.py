@@ -15,7 +15,7 @@ from typing import Any
 from ..common.grouping import group_by
 from ..common.problems import Problem, escape_invisible, join_names
 from ..planner.diff.filters import OBJECT_MISSING
-from ..summary.events import WOULD_FAIL, list_findings
+from ..summary.events import WOULD_FAIL, list_findings, list_remaining_sessions
 from ..summary.impact import list_plan_lines, sort_lines
 from ..summary.lines import Action, PlanLine
 from ..summary.names import quote_role
@@ -40,6 +40,7 @@ def collect_lines(outcomes: Sequence[Outcome], failures: Iterable[Problem] = ())
     for outcome in outcomes:
         lines += filter(outcome.should_report, list_plan_lines(outcome.plan.changes, outcome.snapshot, outcome.impact))
         lines += list_state_lines(outcome.plan.state_changes)
+        lines += list_remaining_sessions(outcome.plan.remaining_sessions)
         lines += outcome.findings.lines
     return sort_lines([*lines, *list_findings(Action.FAILURE, WOULD_FAIL, failures)])
 
@@ -63,9 +64,12 @@ def write_header(result: Mapping[str, Any], address: str, statement_count: int) 
     if statement_count:
         work = _format_count(statement_count, "statement")
         verb = "run"
-    else:
+    elif result["state_changes"]:
         work = _format_count(len(result["state_changes"]), "state change")
         verb = "record"
+    else:
+        work = "session terminations"
+        verb = "perform"
     if result["check_mode"]:
         return f"Plan for {location}: {work} to {verb}"
     return f"Applied to {location}: {work}"

@@ -26,12 +26,13 @@ from ..model.records import (
     DirectoryUser,
     Expiry,
     Records,
+    Revocation,
     StoreStatus,
     Subject,
     TemporaryAccess,
     UsageSnapshot,
 )
-from ..model.snapshot import Identity
+from ..model.snapshot import Identity, RoleRef
 
 _Rows = Sequence[Sequence[Any]]
 
@@ -82,7 +83,7 @@ SELECT r.id::text, r.kind, coalesce(u.rolname::text, r.role), coalesce(g.rolname
 FROM {_table("entry_expiry")}
 {_join_role("u", "role")}
 {_join_role("g", "object")} AND r.kind = 'membership'
-WHERE r.database IS NULL OR {_DATABASE} = %s::oid
+WHERE (r.database IS NULL OR {_DATABASE} = %s::oid) AND (r.revoked_at IS NULL OR r.kind = 'role')
 ORDER BY r.until, 2, 3, 4, 5, 6, 7
 """
 
@@ -120,6 +121,31 @@ CROSS JOIN LATERAL (
 ) AS original
 WHERE r.revoked_at IS NULL OR r.revoked_at > now() - interval '1 hour'
 ORDER BY r.granted_at
+"""
+
+# A session outlasts its role, so the recorded OID applies even if the role has been dropped. Before PostgreSQL 16, a
+# temporary membership cannot withhold the SET option.
+_REVOCATIONS = f"""
+SELECT member_oid::int8, member, group_oid::int8, group_name, {_microseconds("max(revoked_at)")}, allowed_set_role
+FROM (
+    SELECT CASE WHEN r.local THEN r.role_oid ELSE u.oid END, coalesce(u.rolname::text, r.role), g.oid, g.rolname,
+           coalesce(r.revoked_at, now()), r.allowed_set_role IS TRUE
+    FROM {_table("entry_expiry")}
+    {_join_role("u", "role")}
+    {_join_role("g", "object")}
+    WHERE r.kind = 'role' AND r.until <= now() OR r.revoked_at IS NOT NULL AND g.oid IS NOT NULL
+    UNION ALL
+    SELECT CASE WHEN r.local THEN r.member_oid ELSE u.oid END, coalesce(u.rolname::text, r.member), g.oid, g.rolname,
+           r.revoked_at, current_setting('server_version_num')::int4 < 160000
+    FROM {_table("temporary_access")}
+    {_join_role("u", "member")}
+    {_join_role("g", "role")}
+    WHERE g.oid IS NOT NULL
+) AS revocation (member_oid, member, group_oid, group_name, revoked_at, allowed_set_role)
+WHERE (group_oid IS NULL OR revoked_at > pg_postmaster_start_time())
+  AND member_oid IN (SELECT usesysid FROM pg_stat_activity)
+GROUP BY 1, 2, 3, 4, 6
+ORDER BY 2, 4
 """
 
 _DIRECTORY_USERS = f"""
@@ -279,6 +305,13 @@ class _RecordBuilder:
             in_flight=row.in_flight,
         )
 
+    def build_revocation(self, values: Sequence[Any]) -> Revocation:
+        role_oid, role, group_oid, group_name, revoked_at, allowed_set_role = values
+        group = None if group_oid is None else RoleRef(group_oid, self._translate(group_name))
+        return Revocation(
+            RoleRef(role_oid, self._translate(role)), group, from_microseconds(revoked_at), allowed_set_role
+        )
+
     def build_directory_user(self, values: Sequence[Any]) -> DirectoryUser:
         record_id, group, member, removed = values
         return DirectoryUser(record_id, self._translate(group), self._translate(member), removed)
@@ -311,6 +344,7 @@ def read_records(
         (_EXPIRIES, (identity.database_oid, cluster, identity.database_oid)),
         (_OVERDUE_DATABASES, (cluster, identity.database_oid)),
         (_TEMPORARY_ACCESS, (cluster,)),
+        (_REVOCATIONS, (cluster, cluster)),
         (_DIRECTORY_USERS, (cluster,)),
         (_ROLES, ()),
     ]
@@ -318,7 +352,7 @@ def read_records(
         queries.append((_FINGERPRINTS, (cluster,)))
     elif status.password_record_problem is None:
         queries.append((_PASSWORD_RECORDS, (cluster,)))
-    expiries, overdue, temporary, users, roles, *optional = fetch(connection, queries)
+    expiries, overdue, temporary, revocations, users, roles, *optional = fetch(connection, queries)
 
     builder = _RecordBuilder(identity, roles, role_names)
     fingerprint_rows = optional[0] if optional else []
@@ -328,6 +362,7 @@ def read_records(
         expiries=tuple(map(builder.build_expiry, expiries)),
         overdue_databases=tuple(name for (name,) in overdue),
         temporary_access=tuple(map(builder.build_temporary_access, temporary)),
+        revocations=tuple(map(builder.build_revocation, revocations)),
         directory_users=tuple(map(builder.build_directory_user, users)),
         fingerprints=fingerprints,
         orphaned_fingerprints=orphaned_fingerprints,

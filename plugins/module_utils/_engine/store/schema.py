@@ -76,6 +76,7 @@ TABLES = {
             "spared_children": "text",
             "entry": "text",
             "revoked_at": _TIME,
+            "allowed_set_role": "boolean",
         },
     ),
     "temporary_access": Table(

@@ -43,6 +43,10 @@ from ..model.state_changes import (
 
 _FINGERPRINTS = f"{STORE_SCHEMA}.password_fingerprint"
 
+_CLOSE_MEMBERSHIPS = (
+    f"UPDATE {STORE_SCHEMA}.entry_expiry SET revoked_at = now(), allowed_set_role = {{}} WHERE id = ANY({{}}::uuid[])"
+)
+
 #: Fingerprints per statement. The server's time to decrypt a sealed statement grows with the square of its length.
 _FINGERPRINT_BATCH = 20
 
@@ -269,13 +273,20 @@ def _confirm_expiries(changes: Sequence[StateChange]) -> list[str]:
     closed: list[str] = []
     for expiry in select(changes, SetExpiry):
         deleted += expiry.replaces
+    memberships: dict[bool, list[str]] = {}
     for change in select(changes, CloseExpiry):
         # An expired role keeps its row, so that entries that still name the role do not restore its access.
         if change.record.subject.kind == ROLE and not change.record.orphaned:
             closed.append(change.record.id)
+        # So does a revoked membership, by which later runs find the sessions that have outlasted it.
+        elif change.allowed_set_role is not None:
+            memberships.setdefault(change.allowed_set_role, []).append(change.record.id)
         else:
             deleted.append(change.record.id)
-    return _delete("entry_expiry", deleted) + _close("entry_expiry", closed)
+    statements = _delete("entry_expiry", deleted) + _close("entry_expiry", closed)
+    for allowed_set_role, ids in memberships.items():
+        statements.append(_with_values(_CLOSE_MEMBERSHIPS, allowed_set_role, ids))
+    return statements
 
 
 def _confirm_directory_users(changes: Sequence[StateChange]) -> list[str]:

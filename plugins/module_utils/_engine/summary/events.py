@@ -70,6 +70,14 @@ def list_other_losses(changes: Sequence[Change], snapshot: Snapshot) -> list[Eve
     ]
 
 
+def list_remaining_sessions(roles: tuple[str, ...]) -> list[EventLine]:
+    """Return the line for ``Plan.remaining_sessions``, if there are any."""
+    if not roles:
+        return []
+    subject = f"sessions of {join_roles(roles)} that have outlasted revoked access"
+    return [EventLine(Action.TERMINATE, subject, _passive("terminated", plural=True), roles, lost=True)]
+
+
 def list_authentication_changes(moved: Mapping[str, AuthenticationChange]) -> list[EventLine]:
     """Return the lines about logins that ``pg_hba.conf`` will treat differently."""
     lines = []

@@ -20,9 +20,11 @@ from ..db.database import Database
 from ..expiry.due import DueRecord
 from ..model.options import AssumedChanges, Mode, Options
 from ..model.policy import Policy
+from ..model.records import Revocation
 from ..reconcile.expire import ExpiryPass
 from ..reconcile.goals import Goal
 from ..reconcile.inspect.objects import check_cluster
+from ..reconcile.remaining_sessions import terminate_remaining_sessions
 from ..reconcile.retained_access import check_retained_access
 from ..reconcile.retries import reconcile_with_retries
 from ..result.outcome import Outcome
@@ -115,6 +117,13 @@ class DatabaseRun:
         if self.cutoff is None:
             raise RuntimeError("the cutoff time requires a connection")
         return self.cutoff
+
+    def terminate_remaining_sessions(self, db: Database, revocations: Sequence[Revocation]) -> None:
+        """Terminate the sessions that have outlasted earlier revocations."""
+        outcome = terminate_remaining_sessions(db, revocations)
+        if outcome is not None:
+            self.problems += outcome.unrevoked
+            self.add_preliminary(db, outcome)
 
     def revoke(self, db: Database, store: Store, due: Sequence[DueRecord]) -> None:
         """Revoke the access behind some records, in transactions of their own.

@@ -20,7 +20,7 @@ from ..common.problems import join_names
 from ..db.connection import is_private
 from ..db.database import Database
 from ..db.driver_check import require_psycopg
-from ..expiry.due import DueRecord, assume_closed, find_due
+from ..expiry.due import assume_closed, find_due
 from ..model.options import AssumedChanges, Options, Selection
 from ..model.records import Expiry
 from ..model.state_changes import CreateStore
@@ -90,7 +90,7 @@ class ReconcileTask(WritingTask):
 
     def _reconcile_one(self, run: DatabaseRun) -> None:
         with run.connect() as (db, store), record_abbreviations() as abbreviations:
-            run.revoke(db, store, self._find_due(db, store, run))
+            self._enforce_expiries(db, store, run)
             options = self._complete_options(db, run)
             outcome = run.run_main(db, store, ApplyManifest(run.policy, run.get_cutoff()), options)
             self._render(db, store, run, outcome, abbreviations)
@@ -161,7 +161,7 @@ class ReconcileTask(WritingTask):
                 run.options = run.options.assuming(_assume_cluster_wide(first.preliminary))
             try:
                 with run.connect() as (db, store):
-                    run.revoke(db, store, self._find_due(db, store, run))
+                    self._enforce_expiries(db, store, run)
             except DatabaseSkipped:
                 continue
             except Failure as failure:
@@ -171,11 +171,11 @@ class ReconcileTask(WritingTask):
         if failures:
             raise failures[0]
 
-    def _find_due(self, db: Database, store: Store, run: DatabaseRun) -> Sequence[DueRecord]:
-        """Return the records that have expired.
+    def _enforce_expiries(self, db: Database, store: Store, run: DatabaseRun) -> None:
+        """Terminate the sessions that have outlasted earlier expiries, and revoke the access that has expired since.
 
         Raises:
-            Failure: The mode is ``expired_only``, and the store cannot be read.
+            Failure: The server cannot be used, or the mode is ``expired_only`` and the store cannot be read.
         """
         planning = run.options.planning
         only_revokes = planning.policy.mode == "expired_only"
@@ -190,8 +190,10 @@ class ReconcileTask(WritingTask):
 
         due = find_due(records, run.get_cutoff())
         if planning.selection is Selection.DATABASE_ONLY:
-            return [record for record in select(due, Expiry) if record.subject.is_privilege]
-        return due
+            due = [record for record in select(due, Expiry) if record.subject.is_privilege]
+        else:
+            run.terminate_remaining_sessions(db, records.revocations)
+        run.revoke(db, store, due)
 
     def _disable_removed_users(self, run: DatabaseRun) -> None:
         """Remove LOGIN from removed directory users after a guard has stopped the plan, as check mode announces.

@@ -14,7 +14,7 @@ from dataclasses import replace
 from ...common.driver import Connection
 from ...common.failure import Failure
 from ...common.grouping import select
-from ...common.problems import INSUFFICIENT_PRIVILEGE, SUPERUSER, Problem
+from ...common.problems import Problem
 from ...db.commit import commit
 from ...db.database import Database
 from ...db.queries import Query, fetch
@@ -34,7 +34,7 @@ from ...store.store import Store
 from ...store.writes import PendingWrite
 from ..progress import Progress
 from ..proposal import Proposal
-from .sessions import signal_sessions, terminate_after_commit
+from .sessions import report_survivor, signal_sessions, terminate_after_commit
 
 _TRANSACTION_ID = "SELECT pg_current_xact_id()::text::int8"
 _ROLE_OIDS = "SELECT rolname, oid::int8 FROM pg_roles"
@@ -67,18 +67,15 @@ def commit_plan(
         signaled = signal_sessions(db, terminations)
     warnings = _commit(db, plan)
 
-    problems = []
-    for session in terminate_after_commit(db, terminations, signaled):
-        message = f"{session.description} could not be terminated, and may still have the revoked access"
-        role = outcome.snapshot.roles.get(session.role_oid)
-        runner = SUPERUSER if role is not None and role.superuser else "a member of pg_signal_backend"
-        hint = f"Run as {runner}: SELECT pg_terminate_backend({session.process})"
-        problems.append(Problem(message=message, hint=hint, code=INSUFFICIENT_PRIVILEGE))
+    problems: list[Problem] = []
     if write is not None:
         try:
             store.confirm(write)
         except Failure as failure:
             problems += failure.as_problems()
+    # This follows the records, so that they do not cover the new session of a client that reconnects at once.
+    for session in terminate_after_commit(db, terminations, signaled):
+        problems.append(report_survivor(session, outcome.snapshot))
     unterminated = [terminations[oid].role.name for oid in terminations.keys() - db.journal.terminated_roles]
     return replace(
         outcome,

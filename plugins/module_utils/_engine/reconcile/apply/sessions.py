@@ -14,6 +14,7 @@ from contextlib import ExitStack
 
 from ...common.driver import Connection
 from ...common.failure import Failure
+from ...common.problems import INSUFFICIENT_PRIVILEGE, SUPERUSER, Problem
 from ...db.blockers import watch_blockers
 from ...db.database import Database
 from ...db.exclusive_locks import BLOCKER_POLL, run_with_exclusive_locks
@@ -93,7 +94,11 @@ def terminate_after_commit(
             # A login that was accepted just before the commit needs a moment to appear in pg_stat_activity.
             time.sleep(_POLL_INTERVAL)
             with db.read_only():
-                return _terminate_and_wait(db, terminations, signaled)
+                refused = terminate_and_wait(db, _find_sessions(db.connection, terminations), signaled)
+                # A transaction that has ended in the meantime no longer has the access.
+                return [
+                    session for session in _find_sessions(db.connection, terminations) if session.process in refused
+                ]
     except Failure as failure:
         names = ", ".join(sorted(termination.role.name for termination in terminations.values()))
         reason = "the connection was lost" if failure.code == "connection_failed" else failure.message
@@ -101,16 +106,21 @@ def terminate_after_commit(
         return []
 
 
-def _terminate_and_wait(
-    db: Database, terminations: Mapping[int, Termination], signaled: Sequence[Session]
-) -> list[Session]:
-    planned = _find_sessions(db.connection, terminations)
-    signaled = [*signaled, *terminate_sessions(db, planned)]
+def terminate_and_wait(db: Database, reasons: Mapping[Session, str], signaled: Sequence[Session] = ()) -> set[int]:
+    """Terminate sessions, and wait briefly for them and for ``signaled``. Return the process IDs not signaled."""
+    signaled = [*signaled, *terminate_sessions(db, reasons)]
     for session in _wait_for_exit(db.connection, signaled):
         db.warn(f"{session.description} did not exit within {EXIT_TIMEOUT} seconds")
+    return {session.process for session in reasons} - {session.process for session in signaled}
 
-    refused = {session.process for session in planned} - {session.process for session in signaled}
-    return [session for session in _find_sessions(db.connection, terminations) if session.process in refused]
+
+def report_survivor(session: Session, snapshot: Snapshot) -> Problem:
+    """Return the problem for a session that the admin login was not allowed to terminate."""
+    message = f"{session.description} could not be terminated, and may still have the revoked access"
+    role = snapshot.roles.get(session.role_oid)
+    runner = SUPERUSER if role is not None and role.superuser else "a member of pg_signal_backend"
+    hint = f"Run as {runner}: SELECT pg_terminate_backend({session.process})"
+    return Problem(message=message, hint=hint, code=INSUFFICIENT_PRIVILEGE)
 
 
 def _find_sessions(connection: Connection, terminations: Mapping[int, Termination]) -> dict[Session, str]:

@@ -1,0 +1,107 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+# These utilities are private to the collection: their names and signatures may change in any release.
+
+"""Terminate the sessions that have outlasted an expiry.
+
+The run that revokes access can miss a session: the termination can fail, and pg_stat_activity does not show the role
+of a session that is still starting, which ``post_auth_delay`` lets any login prolong. Every run therefore looks again.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from ..catalog.cluster import read_cluster
+from ..common.grouping import group_by
+from ..common.problems import join_names
+from ..common.timestamps import to_microseconds
+from ..db.database import Database
+from ..db.sessions import Session, read_sessions
+from ..model.changes import Plan
+from ..model.memberships import Memberships
+from ..model.quoting import compose, to_text
+from ..model.records import Revocation
+from ..model.snapshot import Snapshot
+from ..result.outcome import Outcome
+from .apply.sessions import report_survivor, terminate_and_wait
+
+
+def terminate_remaining_sessions(db: Database, revocations: Sequence[Revocation]) -> Outcome | None:
+    """Terminate the sessions that could still use revoked access or, in check mode, only plan that.
+
+    Returns:
+        The outcome, or None if no session is old enough.
+
+    Raises:
+        Failure: The sessions or the roles could not be read.
+    """
+    candidates = _find_older_sessions(db, revocations)
+    if not candidates:
+        return None
+
+    # The roles are read second, so that a session which began after a reinstatement is seen together with it.
+    with db.read_only():
+        snapshot = read_cluster(db.connection, [])
+        memberships = Memberships(snapshot)
+        reasons = {}
+        undecided = set()
+        for session, revocation in candidates:
+            role = revocation.role.name
+            if _is_reinstated(revocation, snapshot, memberships):
+                continue
+            if revocation.group is None:
+                reasons[session] = f'role "{role}" has expired'
+            elif session.start is None:
+                undecided.add(role)
+            else:
+                reasons[session] = f'role "{role}" could keep using its membership in "{revocation.group.name}"'
+
+        survivors = []
+        if not db.settings.check_mode:
+            missed = terminate_and_wait(db, reasons)
+            current = read_sessions(db.connection, [session.role_oid for session in reasons])
+            survivors = [session for session in current if session.process in missed]
+            reasons = {session: reason for session, reason in reasons.items() if session.process not in missed}
+
+    if undecided:
+        names = join_names(sorted(undecided))
+        grant = to_text(compose("GRANT pg_read_all_stats TO {}", snapshot.ref(snapshot.server.current_user)))
+        db.warn(f"cannot tell whether sessions of {names} have outlasted a revoked membership unless you run: {grant}")
+    roles = {revocation.role.name for session, revocation in candidates if session in reasons}
+    problems = tuple(report_survivor(session, snapshot) for session in survivors)
+    return Outcome(snapshot, Plan(remaining_sessions=tuple(sorted(roles))), unrevoked=problems)
+
+
+def _find_older_sessions(db: Database, revocations: Sequence[Revocation]) -> list[tuple[Session, Revocation]]:
+    if not revocations:
+        return []
+    by_role = group_by(revocations, lambda revocation: revocation.role.oid)
+    with db.read_only():
+        sessions = read_sessions(db.connection, list(by_role))
+    found = []
+    for session in sessions:
+        found += [(session, each) for each in by_role[session.role_oid] if _may_outlast(session, each)]
+    return found
+
+
+def _may_outlast(session: Session, revocation: Revocation) -> bool:
+    """Apply the rule of ``plan_terminations`` to a session, as it was at the time of the revocation."""
+    if revocation.group is None:
+        return True
+    if session.start is None:
+        return revocation.allowed_set_role or session.in_transaction
+    start = session.start if revocation.allowed_set_role else session.transaction_start
+    return start is not None and start < to_microseconds(revocation.revoked_at)
+
+
+def _is_reinstated(revocation: Revocation, snapshot: Snapshot, memberships: Memberships) -> bool:
+    role = snapshot.roles.get(revocation.role.oid)
+    if role is None:
+        return False
+    if revocation.group is None:
+        return role.login
+    _inherited, usable = memberships.find_reached(role.oid)
+    return role.superuser or revocation.group.oid in usable

@@ -15,7 +15,7 @@ from typing import Any
 import psycopg
 import pytest
 
-from tests.support.harness import UNCONNECTED, Cluster, Database, Result, Runner, start_another_server
+from tests.support.harness import UNCONNECTED, Database, Result
 from tests.support.output_files import OutputFiles
 from tests.support.playbooks import play, read_fences
 from tests.support.return_values import check_result
@@ -285,7 +285,6 @@ def test_member_cannot_set_role(shop: Database) -> None:
         ),
         ("GRANT TRIGGER ON shop.orders TO shop_editor", '"shop_editor" has TRIGGER on table shop.orders'),
         ("GRANT oncall TO shop_editor WITH ADMIN OPTION", '"shop_editor" has ADMIN OPTION'),
-        ("GRANT pg_execute_server_program TO shop_editor", '"pg_execute_server_program" can become a superuser'),
         ("CREATE ROLE o; ALTER TABLE shop.orders OWNER TO o; GRANT o TO shop_editor", '"o" owns 1 object'),
     ],
 )
@@ -573,12 +572,22 @@ def test_loss_of_eligibility_lists_retained_objects(shop: Database) -> None:
     assert any("table home.copy" in text for text in result.warnings)
 
 
-def test_group_that_could_lock_the_store_indefinitely_is_refused(server: Cluster, runner: Runner) -> None:
-    with start_another_server(server.version, "max_prepared_transactions = 2") as cluster:
-        db = Database(cluster, runner)
-        reconcile(db)
-        db.sql("GRANT pg_write_all_data TO shop_editor")
-        assert '"pg_write_all_data" can lock the state store' in grant(db).text
+@pytest.mark.each_version
+def test_only_harmless_reserved_roles_can_be_granted(shop: Database, login: dict[str, Any]) -> None:
+    shop.sql("CREATE ROLE rds_superuser; CREATE ROLE team ROLE shop_editor")
+    rows = shop.query("SELECT rolname FROM pg_roles WHERE rolname ~ '^(pg|rds)_' AND rolname <> 'pg_database_owner'")
+    reserved = {name for (name,) in rows}
+    allowed = set()
+    for name in reserved:
+        shop.sql(f"GRANT {name} TO team")
+        result = grant(shop, check=True, **login)
+        if result.failed:
+            assert f'"{name}"' in result.text
+        else:
+            allowed.add(name)
+        shop.sql(f"REVOKE {name} FROM team")
+    readers = {"pg_monitor", "pg_read_all_data", "pg_read_all_settings", "pg_read_all_stats", "pg_stat_scan_tables"}
+    assert allowed == reserved & {*readers, "pg_checkpoint", "pg_signal_autovacuum_worker"}
 
 
 def test_documented_commands_grant_and_revoke(shop: Database, tmp_path: Path) -> None:

@@ -66,9 +66,6 @@ ORDER BY grantee, privilege, grantable, kind, name
 
 _PARAMETERS = "UNION ALL SELECT (aclexplode(paracl)).*, 'parameter', parname, {} FROM pg_parameter_acl"
 
-_REVOCATION_SUPPORT = """
-SELECT pg_has_role('pg_signal_backend', 'USAGE'), current_setting('max_prepared_transactions') <> '0'
-"""
 
 _REFERENCED_ROLES = """
 SELECT DISTINCT refobjid::int8 FROM pg_shdepend WHERE refclassid = 'pg_authid'::regclass AND refobjid = ANY(%s::oid[])
@@ -95,18 +92,6 @@ WHERE o.identity IS NOT NULL ORDER BY 1
 """
 
 
-class RevocationSupport(NamedTuple):
-    """Server conditions that determine whether temporary access can be revoked reliably.
-
-    Attributes:
-        can_terminate_sessions: Whether the admin login has the privileges of pg_signal_backend.
-        has_prepared_transactions: Whether prepared transactions, which can hold locks indefinitely, are enabled.
-    """
-
-    can_terminate_sessions: bool
-    has_prepared_transactions: bool
-
-
 class PersistentPrivilege(NamedTuple):
     """A privilege whose effects remain after it is revoked.
 
@@ -121,12 +106,6 @@ class PersistentPrivilege(NamedTuple):
     grantable: bool
     kind: str
     name: str | None
-
-
-def read_revocation_support(connection: Connection) -> RevocationSupport:
-    """Return the conditions under which temporary access would have to be revoked."""
-    (rows,) = fetch(connection, [(_REVOCATION_SUPPORT, ())])
-    return RevocationSupport(*rows[0])
 
 
 def read_databases(connection: Connection, roles: Sequence[int]) -> list[str]:

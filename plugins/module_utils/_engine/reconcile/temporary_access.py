@@ -8,7 +8,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from datetime import datetime, timedelta
 
@@ -116,7 +116,7 @@ class GrantTemporaryAccess(Goal):
         )
 
         problems = list(check_request(request, self._manifest, snapshot, context))
-        problems += _check_revocability(db.connection, snapshot, granted)
+        problems += _check_admin_login(snapshot)
         store_problem = records.status.read_problem or records.status.write_problem
         if store_problem is not None:
             problems.append(store_problem)
@@ -191,9 +191,8 @@ def _describe_persistent_privileges(connection: Connection, roles: list[int]) ->
     return descriptions
 
 
-def _check_revocability(connection: Connection, snapshot: Snapshot, granted: Collection[int]) -> Iterator[Problem]:
-    """Yield the obstacles to revoking the membership later. ``granted`` holds the group and its own groups."""
-    _can_terminate, has_prepared_transactions = catalog.read_revocation_support(connection)
+def _check_admin_login(snapshot: Snapshot) -> Iterator[Problem]:
+    """Yield a problem for each predefined role that the admin login will need to revoke the access."""
     admin = snapshot.roles[snapshot.server.current_user]
     inherited = Memberships(snapshot).find_inherited(admin.oid)
     for name, verb in (("pg_read_all_stats", "identify"), ("pg_signal_backend", "terminate")):
@@ -201,11 +200,3 @@ def _check_revocability(connection: Connection, snapshot: Snapshot, granted: Col
             message = f'role "{admin.name}" cannot {verb} sessions that outlast temporary access'
             hint = to_text(compose(f"GRANT {name} TO {{}}", admin.name))
             yield Problem(message=message, hint=hint, code=INSUFFICIENT_PRIVILEGE)
-    if not has_prepared_transactions:
-        return
-    for name in ("pg_write_all_data", "pg_maintain"):
-        if snapshot.role_oid(name) in granted:
-            message = (
-                f'role "{name}" can lock the state store in a prepared transaction and thereby block the revocation'
-            )
-            yield Problem(path="group", message=message, hint="Use a group with table privileges instead.")

@@ -14,6 +14,7 @@ from datetime import datetime, timedelta
 
 from ...common.durations import format_duration
 from ...common.patterns import matches_any
+from ...common.privileges import is_predefined, is_provider_here
 from ...common.problems import Problem, join_names
 from ...common.timestamps import format_timestamp
 from ...model.memberships import Memberships
@@ -22,9 +23,18 @@ from ...model.snapshot import Role, Snapshot
 from ...model.temporary_access import AccessRequest
 from ..diff.roles.memberships import is_eligible
 
-#: The predefined roles with which a member can make itself a superuser.
-_ESCALATING_ROLES = frozenset(
-    {"pg_execute_server_program", "pg_write_server_files", "pg_read_server_files", "pg_create_subscription"}
+#: The only reserved roles that temporary access can include. Their members cannot obstruct a revocation, because they
+#: can neither take conflicting locks, nor terminate the run, nor use up its connections.
+_ALLOWED_RESERVED_ROLES = frozenset(
+    {
+        "pg_checkpoint",
+        "pg_monitor",
+        "pg_read_all_data",
+        "pg_read_all_settings",
+        "pg_read_all_stats",
+        "pg_signal_autovacuum_worker",
+        "pg_stat_scan_tables",
+    }
 )
 
 
@@ -151,8 +161,14 @@ def _check_escalation(
 ) -> Iterator[Problem]:
     """Yield a problem for each granted role with which the member could make its access permanent."""
     administrators = {row.member for row in state.memberships if row.admin}
+    names = {role.name for role in state.roles.values()}
     for oid in granted:
         role = state.roles[oid]
+        is_reserved = is_predefined(role.name) or is_provider_here(role.name, names)
+        if is_reserved and role.name not in _ALLOWED_RESERVED_ROLES:
+            message = f'temporary access cannot include role "{role.name}", whose members might obstruct the revocation'
+            yield Problem(path="group", role=request.group, message=message, hint="Use a group with object privileges.")
+            continue
         risks = _list_risks(role, context, state.server.version, has_admin_option=oid in administrators)
         if risks:
             message = f'role "{role.name}" {join_names(risks)}, so "{request.member}" could keep access indefinitely'
@@ -171,8 +187,6 @@ def _list_risks(role: Role, context: RequestContext, version: int, *, has_admin_
         risks.append(f"has {context.persistent_privileges[role.oid]}")
     if has_admin_option:
         risks.append("has ADMIN OPTION on a role")
-    if role.name in _ESCALATING_ROLES:
-        risks.append("can become a superuser")
     # Before PostgreSQL 16, every member can SET ROLE to the group, and thereby use its role attributes.
     if version < 16 and role.superuser:
         risks.append("has SUPERUSER")

@@ -89,6 +89,7 @@ options:
     description:
       - The manifest that defines who is eligible for O(group), and for how long. Its assertions must still hold after the
         grant. Nothing else in it is applied.
+      - The policy that was recorded when the manifest was last applied must allow the request too.
       - The value is the path of a YAML file, the path of a directory of such files, a dictionary of manifest sections,
         or a list of any of these. The items of a list are merged into one manifest.
       - Files are read on the controller, relative to the playbook. They can be encrypted with Ansible Vault, and are not

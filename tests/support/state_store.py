@@ -65,6 +65,10 @@ def has(db: Database, kind: str) -> bool:
     return bool(db.value(queries[kind]))
 
 
+#: The manifest that must be applied before a `temporary_access` task.
+ELIGIBLE = {
+    "roles": [{"name": "editors", "external": True, "temporary_access": {"eligible": "ann", "max_duration": "8h"}}]
+}
 USAGE_SNAPSHOT = {"module": "pg_usage_snapshot"}
 REVOKE_TEMPORARY_ACCESS = {"module": "pg_temporary_access", "group": "editors", "member": "ann", "state": "absent"}
 
@@ -73,7 +77,7 @@ def temporary_access(hours: int) -> dict[str, Any]:
     """Return a task that grants `editors` to ann for some hours, or renews that membership."""
     return {
         "module": "pg_temporary_access",
-        "manifest": {"roles": [{"name": "editors", "temporary_access": {"eligible": "ann", "max_duration": "8h"}}]},
+        "manifest": ELIGIBLE,
         "group": "editors",
         "member": "ann",
         "duration": f"{hours}h",
@@ -83,6 +87,12 @@ def temporary_access(hours: int) -> dict[str, Any]:
         "fingerprint_key": None,
         "update_password": None,
     }
+
+
+def grant_temporary_access(db: Database, admin: dict[str, Any]) -> None:
+    """Make ann eligible for `editors`, and grant it to her for an hour."""
+    assert not db.reconcile(ELIGIBLE, **admin).failed
+    assert db.reconcile(temporary_access(1), **admin).changed
 
 
 def pass_expiries(db: Database, through: str = "9000-01-01") -> None:

@@ -21,11 +21,11 @@ from tests.support.state_store import (
     AdminLogin,
     create_shop,
     declare,
+    grant_temporary_access,
     has,
     is_alive,
     pass_expiries,
     select_entry,
-    temporary_access,
 )
 
 EACH_KIND = pytest.mark.parametrize("kind", ["privilege", "membership", "login"])
@@ -115,7 +115,7 @@ def test_overlapping_entry_needs_approval_to_outlast_an_expiry(db: Database, adm
 
 
 def test_making_temporary_access_permanent_needs_approval(db: Database, admin: dict[str, Any]) -> None:
-    assert db.reconcile(temporary_access(1), **admin).changed
+    grant_temporary_access(db, admin)
     for until in (None, SOON):
         db.fails(declare("membership", until), "not_approved", plan={}, **admin)
     result = db.converge(declare("membership", None), approve=True, **admin)
@@ -250,7 +250,7 @@ def test_expiry_that_the_admin_could_not_enforce_is_refused(db: Database, kind: 
 
 
 def test_undo_script_does_not_restore_temporary_access(db: Database, admin: dict[str, Any], tmp_path: Path) -> None:
-    assert db.reconcile(temporary_access(1), **admin).changed
+    grant_temporary_access(db, admin)
     db.converge({"roles": [{"name": "editors"}]}, approve=True, output_dir=str(tmp_path), **admin)
     script = OutputFiles(tmp_path, db.name).undo
     db.runs(script)
@@ -277,7 +277,7 @@ def test_expiring_role_cannot_get_a_grant_option(db: Database, admin: dict[str, 
 @pytest.mark.versions(min=16)
 def test_temporary_record_spares_the_membership_of_another_grantor(db: Database) -> None:
     admin = create_shop(db, db.create_admin)
-    assert db.reconcile(temporary_access(1), **admin).changed
+    grant_temporary_access(db, admin)
     db.sql("GRANT editors TO ann; REVOKE editors FROM ann GRANTED BY adm")
     pass_expiries(db)
     assert db.converge({}, state_owner="adm", **EXPIRED_ONLY).sql == []
@@ -285,7 +285,7 @@ def test_temporary_record_spares_the_membership_of_another_grantor(db: Database)
 
 def test_temporary_access_expires_after_its_grantor_is_retired(db: Database) -> None:
     admin = create_shop(db, db.create_admin)
-    assert db.reconcile(temporary_access(1), **admin).changed
+    grant_temporary_access(db, admin)
     db.sql("REASSIGN OWNED BY adm TO postgres")
     db.state.execute("REASSIGN OWNED BY adm TO postgres")
     assert not db.reconcile({"retirements": [{"role": "adm", "drop_owned": True}]}, approve=True).failed
@@ -346,7 +346,7 @@ def test_expiry_follows_a_recreated_table(db: Database, admin: dict[str, Any]) -
 def test_temporary_access_expires_after_its_grantor_is_reinstated(db: Database) -> None:
     """A plan that removes the grantor from the group grants the temporary membership again, as another role."""
     admin = create_shop(db, db.create_admin)
-    assert db.reconcile(temporary_access(1), **admin).changed
+    grant_temporary_access(db, admin)
     demoted = {"roles": [{"name": "adm", "login": True, "member_of": []}]}
     assert db.reconcile(demoted, state_owner="adm", approve=True).changed
     assert has(db, "membership")

@@ -166,6 +166,43 @@ def test_request_must_be_allowed_by_the_manifest(shop: Database) -> None:
     assert not may_update(shop)
 
 
+POLICY = "roles: [{name: shop_editor, external: true, temporary_access: {eligible: %s, max_duration: %s}}]"
+
+
+@pytest.mark.smoke
+@pytest.mark.parametrize(("member", "duration"), [("bob", "8h"), ("alice", "365d")])
+def test_wider_policy_takes_effect_only_once_approved(
+    shop: Database, login: dict[str, Any], member: str, duration: str
+) -> None:
+    wider = POLICY % ("[oncall, bob]", duration)
+    assert grant(shop, duration, wider, member=member, **login).error_code == "not_approved"
+    other = reconcile(shop, POLICY % ("[oncall, bob]", "1h"), check=True, **login).plan_digest
+    assert reconcile(shop, wider, approve=other, **login).error_code == "not_approved"
+    assert not reconcile(shop, wider, reconciliation_mode="expired_only", **login).changed
+    assert grant(shop, duration, wider, member=member, **login).failed
+
+    shop.converge(wider, approve=True, state_db=shop.name, **login)
+    assert grant(shop, duration, wider, member=member, **login).changed
+    assert may_update(shop, member)
+
+
+@pytest.mark.parametrize("withdrawn", ["roles: [{name: shop_editor}]", POLICY % ("[]", "8h")])
+def test_old_manifest_cannot_use_a_withdrawn_policy(shop: Database, login: dict[str, Any], withdrawn: str) -> None:
+    assert shop.converge(withdrawn, state_db=shop.name, **login).changed
+    assert grant(shop, **login).error_code == "not_approved"
+
+
+def test_new_role_with_an_eligible_name_is_not_eligible(shop: Database) -> None:
+    shop.sql("DROP ROLE oncall; CREATE ROLE oncall ROLE bob")
+    assert grant(shop, member="bob").error_code == "not_approved"
+
+
+def test_export_keeps_the_policy(shop: Database) -> None:
+    exported = shop.run_export(state_db=shop.name).manifest
+    shop.changes_nothing(exported, state_db=shop.name)
+    assert grant(shop, manifest=exported).changed
+
+
 def test_access_is_revoked_when_the_member_is_no_longer_eligible(shop: Database) -> None:
     grant(shop)
     other = MANIFEST.replace("members: [alice]", "members: [bob]")
@@ -175,6 +212,7 @@ def test_access_is_revoked_when_the_member_is_no_longer_eligible(shop: Database)
 
 def test_access_is_revoked_when_the_member_expires(shop: Database) -> None:
     alice_eligible = MANIFEST.replace("eligible: oncall", "eligible: alice")
+    reconcile(shop, alice_eligible)
     grant(shop, "1h", alice_eligible)
     assert may_update(shop)
     assert reconcile(shop, alice_eligible.replace("{name: alice,", "{name: alice, until: '2020-01-01',")).changed
@@ -673,6 +711,7 @@ def test_invalid_manifest_does_not_prevent_a_revocation(shop: Database) -> None:
 
 def test_duration_sets_the_expiry(shop: Database) -> None:
     manifest = MANIFEST.replace("max_duration: 8h", "max_duration: 8d")
+    reconcile(shop, manifest)
     latest = "SELECT until - now() FROM role_reconcile.temporary_access WHERE revoked_at IS NULL"
     for text, duration in (("30m", timedelta(minutes=30)), ("2h", timedelta(hours=2)), ("7d", timedelta(days=7))):
         assert grant(shop, text, manifest).changed

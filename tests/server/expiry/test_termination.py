@@ -22,11 +22,11 @@ from tests.support.state_store import (
     AdminLogin,
     create_shop,
     declare,
+    grant_temporary_access,
     has,
     is_alive,
     pass_expiries,
     select_entry,
-    temporary_access,
     wait_until,
 )
 
@@ -202,7 +202,7 @@ def test_transaction_without_table_locks_cannot_keep_a_membership(db: Database, 
     """A transaction notices a REVOKE only when it takes a new lock, which a cached function call does not need."""
     db.sql("CREATE FUNCTION s.f() RETURNS int LANGUAGE plpgsql AS 'BEGIN RETURN 1; END'")
     db.sql("REVOKE EXECUTE ON FUNCTION s.f FROM PUBLIC; GRANT EXECUTE ON FUNCTION s.f TO editors")
-    assert db.reconcile(temporary_access(1), **admin).changed
+    grant_temporary_access(db, admin)
     ann = db.connect("ann", autocommit=False)
     ann.execute("SELECT s.f()")
     check_terminated(db.reconcile(REVOKE_TEMPORARY_ACCESS, **admin), ann)
@@ -259,7 +259,7 @@ def survive_expiry(db: Database, kind: str) -> tuple[dict[str, Any], Session]:
     """Return an admin login, and an open transaction of ann that it could not terminate when her access expired."""
     admin = create_shop(db, db.create_admin)
     if kind == "temporary":
-        assert db.reconcile(temporary_access(1), **admin).changed
+        grant_temporary_access(db, admin)
     else:
         assert db.reconcile(declare(kind, SOON), approve=True, **admin).changed
     ann = db.connect("ann", autocommit=False)

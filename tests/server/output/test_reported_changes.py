@@ -454,13 +454,27 @@ CASES = {
         temporary_access(2),
         [Item("gain", "ann", approval=False, **MEMBER), Item("record", "ann", says=["INC-4711"], approval=False)],
         tables=["temporary_access"],
+        earlier=eligible("8h"),
+    ),
+    "allow temporary access": Case(
+        state_changes.SetTemporaryAccessPolicy,
+        eligible("365d"),
+        [Item("record", "ann", says=["editors", "ann", "365d"])],
+        tables=["temporary_access_policy"],
         earlier=WITH_STORE,
+    ),
+    "disallow temporary access": Case(
+        state_changes.SetTemporaryAccessPolicy,
+        {"roles": [{"name": "editors"}]},
+        [Item("record", "ann", says=["editors", "ann", "8h"])],
+        tables=["temporary_access_policy"],
+        earlier=eligible("8h"),
     ),
     "shorten temporary access": Case(
         state_changes.ShortenTemporaryAccess,
         eligible("1h"),
-        [Item("record", "ann", says=["editors"])],
-        tables=["temporary_access"],
+        [Item("record", "ann", says=["editors", "1h", "8h"]), Item("record", "ann", says=["editors"])],
+        tables=["temporary_access_policy", "temporary_access"],
         earlier=temporary_access(2),
     ),
     "declare a temporary membership": Case(
@@ -596,6 +610,9 @@ def test_plan_and_approval(server: Cluster, request: pytest.FixtureRequest, name
         db.sql("GRANT maker, successor TO adm WITH ADMIN OPTION; GRANT pg_signal_backend, pg_read_all_stats TO adm")
         db.sql(f"ALTER DATABASE {db.name} OWNER TO adm")
     if case.earlier:
+        # A request for temporary access needs its manifest to be applied.
+        if "manifest" in case.earlier:
+            assert db.reconcile(case.earlier["manifest"], **login).changed
         earlier = db.reconcile(case.earlier, approve="module" not in case.earlier, **login)
         assert not earlier.failed, earlier
     if case.setup:

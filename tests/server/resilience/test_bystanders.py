@@ -20,6 +20,7 @@ from tests.support.harness import Cluster, Database, Runner, start_another_serve
 from tests.support.interference import holder
 from tests.support.passwords import K, R
 from tests.support.state_store import (
+    ELIGIBLE,
     EXPIRED_ONLY,
     REVOKE_TEMPORARY_ACCESS,
     SOON,
@@ -52,6 +53,7 @@ UNBLOCKED: list[dict[str, Any]] = [
     {"grants": [select_entry("ben", "t")]},
     {**R, **K},
     {"roles": [{"name": "guest", "login": True, "until": SOON}], **declare("privilege", SOON)},
+    ELIGIBLE,
     temporary_access(1),
     REVOKE_TEMPORARY_ACCESS,
     temporary_access(1),

@@ -16,6 +16,7 @@ from tests.support import patches
 from tests.support.harness import Database, Result
 from tests.support.passwords import K, R, declare_password
 from tests.support.state_store import (
+    ELIGIBLE,
     EXPIRED_ONLY,
     LATER,
     REVOKE_TEMPORARY_ACCESS,
@@ -35,9 +36,10 @@ from tests.support.state_store import (
 NEED_THE_STORE: list[dict[str, Any]] = [
     declare("membership", SOON),
     {**R, **K},
-    temporary_access(1),
+    ELIGIBLE,
     {"memberships": [{"role": "editors", "members": ["cy"], "manage_logins": True}]},
     USAGE_SNAPSHOT,
+    temporary_access(1),
     REVOKE_TEMPORARY_ACCESS,
     {"roles": [], **EXPIRED_ONLY},
 ]

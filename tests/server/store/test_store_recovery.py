@@ -29,6 +29,7 @@ from tests.support.harness.tasks import get_module
 from tests.support.module_program import Patch
 from tests.support.passwords import K, declare_password, find_password_statements
 from tests.support.state_store import (
+    ELIGIBLE,
     EXPIRED_ONLY,
     LATER,
     SOON,
@@ -36,6 +37,7 @@ from tests.support.state_store import (
     create_shop,
     declare,
     finish,
+    grant_temporary_access,
     has,
     is_alive,
     pass_expiries,
@@ -108,7 +110,15 @@ def test_crash_skips_no_password_removal(db: Database, admin: dict[str, Any], co
 
 
 @EACH_COMMIT
+def test_crashed_apply_makes_no_login_eligible(db: Database, admin: dict[str, Any], commit: int) -> None:
+    crash(db, commit, ELIGIBLE, **admin)
+    assert db.reconcile(temporary_access(1), **admin).error_code == "not_approved"
+    grant_temporary_access(db, admin)
+
+
+@EACH_COMMIT
 def test_crashed_renewal_keeps_the_earlier_expiry(db: Database, admin: dict[str, Any], commit: int) -> None:
+    assert db.reconcile(ELIGIBLE, **admin).changed
     crash(db, MAIN, temporary_access(1), **admin)
     assert not has(db, "membership")
     assert db.reconcile(temporary_access(1), **admin).changed
@@ -131,6 +141,7 @@ def test_crashed_expiry_is_finished_by_the_next_run(db: Database, admin: dict[st
 
 @pytest.mark.parametrize("task", [declare("membership", SOON), temporary_access(1)], ids=["until", "temporary"])
 def test_record_of_an_uncommitted_grant_is_not_closed(db: Database, admin: dict[str, Any], task: Any) -> None:
+    assert db.reconcile(ELIGIBLE, **admin).changed
     scheduled = {"login_db": "postgres", **EXPIRED_ONLY, **admin}
     with paused(db, BEFORE_MAIN_COMMIT, task, **admin):
         pass_expiries(db)
@@ -227,6 +238,7 @@ def test_records_follow_the_cluster(
         for task in (
             {"roles": roles, **declare("privilege", SOON), **directory("cy", "di")},
             declare_password("old-password"),
+            ELIGIBLE,
             temporary_access(8),
         ):
             assert db.reconcile(task, **admin).changed

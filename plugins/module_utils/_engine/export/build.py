@@ -16,6 +16,7 @@ from collections import defaultdict
 from collections.abc import Callable, Iterator, Mapping, Set
 from typing import Any, NamedTuple
 
+from ..common.durations import format_duration
 from ..common.grouping import group_by
 from ..common.names import can_be_named, describe_object
 from ..common.privileges import is_system_schema
@@ -241,6 +242,13 @@ class _ManifestBuilder:
         exporter = RoleExporter(self._state, self._extras, leaks)
         roles = self._roles.list_declared()
         entries = [exporter.build_entry(role) for role in roles]
+        for role, entry in zip(roles, entries):
+            policy = records.temporary_access_policies.get(role.name)
+            if policy is not None:
+                eligible = [
+                    name for name in policy.eligible if self._state.role_oid(name) not in self._roles.with_invalid_name
+                ]
+                entry["temporary_access"] = {"eligible": eligible, "max_duration": format_duration(policy.max_duration)}
         self._omissions.extend(exporter.omissions)
         if not all(role.login for role in roles):
             self._omissions.extend(report_unreadable_fingerprints(records))

@@ -47,7 +47,14 @@ GROUP_OPTIONS: Options = {
 
 _TEMPORARY_ACCESS_OPTIONS: Options = {
     "eligible": required(
-        one_or_more({"type": "str", "check": "role", "description": ["The eligible logins, or groups of logins."]})
+        one_or_more(
+            {
+                "type": "str",
+                "check": "role",
+                "description": ["The eligible logins, or groups of logins. An empty list allows no requests."],
+            },
+            nonempty=False,
+        )
     ),
     "max_duration": {
         "type": "str",

@@ -18,6 +18,7 @@ from typing import Any, NamedTuple
 
 from ..common.problems import Problem
 from .inheritance import TableName
+from .policy import TemporaryAccessPolicy
 from .snapshot import RoleRef
 
 #: The values of ``Subject.kind`` that belong to the cluster. Every other value is an object type.
@@ -221,6 +222,7 @@ class Records:
         expiries: The expiries of roles, memberships and this database's privileges.
         overdue_databases: Other databases in which recorded privileges have expired.
         temporary_access: Open rows and those closed within the last hour, oldest first.
+        temporary_access_policies: The policy that an apply has recorded for each group, with sorted role names.
         revocations: The latest revocations of the roles that have a session.
         directory_users: The directory users whose login and group still exist.
         fingerprints: By role name. None means that the collection set the password, but its value is uncertain
@@ -232,6 +234,7 @@ class Records:
     expiries: tuple[Expiry, ...] = ()
     overdue_databases: tuple[str, ...] = ()
     temporary_access: tuple[TemporaryAccess, ...] = ()
+    temporary_access_policies: Mapping[str, TemporaryAccessPolicy] = field(default_factory=dict)
     revocations: tuple[Revocation, ...] = ()
     directory_users: tuple[DirectoryUser, ...] = ()
     fingerprints: Mapping[str, bytes | None] = field(default_factory=dict, repr=False)

@@ -13,6 +13,7 @@ from datetime import datetime
 
 from ..common.timestamps import to_microseconds
 from .inheritance import TableName
+from .policy import TemporaryAccessPolicy
 from .records import DirectoryUser, Expiry, Subject, TemporaryAccess, UsageSnapshot
 
 
@@ -109,6 +110,25 @@ class CloseExpiry(StateChange):
 
     record: Expiry
     allowed_set_role: bool | None = None
+
+
+@dataclass(frozen=True)
+class SetTemporaryAccessPolicy(StateChange):
+    """Record which roles are eligible for temporary membership in a group, and for how long.
+
+    Attributes:
+        policy: The new policy, or None if no role remains eligible.
+        before: The recorded policy, or None.
+    """
+
+    group: str
+    policy: TemporaryAccessPolicy | None
+    before: TemporaryAccessPolicy | None
+
+    @property
+    def approval_key(self) -> tuple[object, ...]:
+        policies = [each and (each.eligible, each.max_duration.total_seconds()) for each in (self.policy, self.before)]
+        return "policy", self.group, *policies
 
 
 @dataclass(frozen=True)

@@ -32,7 +32,7 @@ from ..planner.diff.expiries import resolve_expiries
 from ..planner.diff.roles.directory_users import exclude_expired_users, plan_directory_users, resolve_directory_users
 from ..planner.diff.roles.passwords import get_declared_passwords
 from ..planner.diff.schema_patterns import expand_schema_patterns
-from ..planner.diff.temporary_access import close_revoked, resolve_temporary_memberships
+from ..planner.diff.temporary_access import close_revoked, plan_policies, resolve_temporary_memberships
 from .inspect.objects import Inspection
 
 
@@ -112,6 +112,7 @@ class ApplyManifest(Goal):
                 state_changes += change.state_changes
                 scheduled += change.revokes
         state_changes += close_revoked(plan.changes, records.open_temporary_access)
+        state_changes += plan_policies(decision.desired, decision.after, records.temporary_access_policies, mode)
         state_changes += plan_directory_users(decision.desired, decision.after, plan.changes, records.directory_users)
         warnings = list(plan.warnings)
         if skipped:

@@ -109,13 +109,16 @@ class GrantTemporaryAccess(Goal):
         if not self._is_satisfied(records, snapshot.server.clock):
             series_start = _find_series_start(history, snapshot.server.clock)
         context = RequestContext(
+            recorded_policy=records.temporary_access_policies.get(request.group),
             is_temporary_member=any(map(_is_active, history)),
             series_start=series_start,
             owned_objects=catalog.count_owned(db.connection, granted),
             persistent_privileges=_read_persistent_privileges(db, granted, other_databases),
         )
 
-        problems = list(check_request(request, self._manifest, snapshot, context))
+        problems: list[Problem] = []
+        if records.status.read_problem is None:
+            problems += check_request(request, self._manifest, snapshot, context)
         problems += _check_admin_login(snapshot)
         store_problem = records.status.read_problem or records.status.write_problem
         if store_problem is not None:

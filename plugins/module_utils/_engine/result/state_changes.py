@@ -12,9 +12,11 @@ from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import NamedTuple
 
+from ..common.durations import format_duration
 from ..common.grouping import group_by, select
 from ..common.privileges import PUBLIC, STORE_SCHEMA, sort_privileges
 from ..common.timestamps import EPOCH, format_timestamp
+from ..model.policy import TemporaryAccessPolicy
 from ..model.records import MEMBERSHIP, ROLE, Subject
 from ..model.state_changes import (
     AddDirectoryUser,
@@ -27,6 +29,7 @@ from ..model.state_changes import (
     RemoveDirectoryUser,
     SetExpiry,
     SetFingerprint,
+    SetTemporaryAccessPolicy,
     ShortenTemporaryAccess,
     StateChange,
 )
@@ -35,10 +38,12 @@ from ..summary.names import join_roles, quote_name, quote_role
 
 #: The wording of each verb in the plan summary, before and after an apply.
 _TENSES = {
+    "allow": Tenses("will allow", "allowed"),
     "close": Tenses("will close", "closed"),
     "convert": Tenses("will convert", "converted"),
     "create": Tenses("will create", "created"),
     "delete": Tenses("will delete", "deleted"),
+    "disallow": Tenses("will disallow", "disallowed"),
     "expire": Tenses("will set an expiry on", "set an expiry on"),
     "extend": Tenses("will extend", "extended"),
     "make": Tenses("will make", "made"),
@@ -103,6 +108,7 @@ def _describe_all(changes: Sequence[StateChange]) -> Iterator[_Description]:
     yield from map(_describe_creation, select(changes, CreateStore))
     yield from _describe_new_expiries(select(changes, SetExpiry))
     yield from _describe_closed_expiries(select(changes, CloseExpiry))
+    yield from map(_describe_policy_change, select(changes, SetTemporaryAccessPolicy))
     yield from map(_describe_temporary_grant, select(changes, OpenTemporaryAccess))
     for change in changes:
         if isinstance(change, (ShortenTemporaryAccess, CloseTemporaryAccess)):
@@ -219,6 +225,24 @@ def _describe_objects(subject: Subject, names: list[str], totals: _Totals) -> st
     if subject.column:
         return f"column {quote_name(subject.column)} of {objects}"
     return objects
+
+
+def _describe_policy_change(change: SetTemporaryAccessPolicy) -> _Description:
+    verb = "disallow"
+    text = f"temporary membership in {quote_role(change.group)}"
+    roles: set[str] = set()
+    if change.policy is not None:
+        verb = "allow"
+        text += f" for {_describe_policy(change.policy)}"
+        roles.update(change.policy.eligible)
+    if change.before is not None:
+        text += f" (was {_describe_policy(change.before)})"
+        roles.update(change.before.eligible)
+    return _Description("temporary_access_policy", sorted(roles), verb, text)
+
+
+def _describe_policy(policy: TemporaryAccessPolicy) -> str:
+    return f"{join_roles(policy.eligible)} and any members, for up to {format_duration(policy.max_duration)}"
 
 
 def _name_temporary_membership(group: str, member: str) -> str:

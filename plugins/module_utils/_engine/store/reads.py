@@ -14,6 +14,7 @@ from __future__ import annotations
 
 import json
 from collections.abc import Mapping, Sequence
+from datetime import timedelta
 from typing import Any, NamedTuple
 
 from ..common.driver import Connection
@@ -21,6 +22,7 @@ from ..common.privileges import BOOTSTRAP_OID, STORE_SCHEMA
 from ..common.timestamps import from_microseconds
 from ..db.queries import fetch
 from ..model.inheritance import TableName
+from ..model.policy import TemporaryAccessPolicy
 from ..model.records import (
     MEMBERSHIP,
     DirectoryUser,
@@ -146,6 +148,15 @@ WHERE (group_oid IS NULL OR revoked_at > pg_postmaster_start_time())
   AND member_oid IN (SELECT usesysid FROM pg_stat_activity)
 GROUP BY 1, 2, 3, 4, 6
 ORDER BY 2, 4
+"""
+
+_POLICIES = f"""
+SELECT g.rolname, array_agg(DISTINCT u.rolname::text), extract(epoch FROM min(r.max_duration))::int8
+FROM {_table("temporary_access_policy")}
+{_join_role("g", "role")}
+{_join_role("u", "member")}
+WHERE g.oid IS NOT NULL AND u.oid IS NOT NULL
+GROUP BY 1
 """
 
 _DIRECTORY_USERS = f"""
@@ -305,6 +316,11 @@ class _RecordBuilder:
             in_flight=row.in_flight,
         )
 
+    def build_policy(self, values: Sequence[Any]) -> tuple[str, TemporaryAccessPolicy]:
+        group, members, seconds = values
+        eligible = tuple(sorted(map(self._translate, members)))
+        return self._translate(group), TemporaryAccessPolicy(eligible, timedelta(seconds=seconds))
+
     def build_revocation(self, values: Sequence[Any]) -> Revocation:
         role_oid, role, group_oid, group_name, revoked_at, allowed_set_role = values
         group = None if group_oid is None else RoleRef(group_oid, self._translate(group_name))
@@ -344,6 +360,7 @@ def read_records(
         (_EXPIRIES, (identity.database_oid, cluster, identity.database_oid)),
         (_OVERDUE_DATABASES, (cluster, identity.database_oid)),
         (_TEMPORARY_ACCESS, (cluster,)),
+        (_POLICIES, (cluster,)),
         (_REVOCATIONS, (cluster, cluster)),
         (_DIRECTORY_USERS, (cluster,)),
         (_ROLES, ()),
@@ -352,7 +369,7 @@ def read_records(
         queries.append((_FINGERPRINTS, (cluster,)))
     elif status.password_record_problem is None:
         queries.append((_PASSWORD_RECORDS, (cluster,)))
-    expiries, overdue, temporary, revocations, users, roles, *optional = fetch(connection, queries)
+    expiries, overdue, temporary, policies, revocations, users, roles, *optional = fetch(connection, queries)
 
     builder = _RecordBuilder(identity, roles, role_names)
     fingerprint_rows = optional[0] if optional else []
@@ -362,6 +379,7 @@ def read_records(
         expiries=tuple(map(builder.build_expiry, expiries)),
         overdue_databases=tuple(name for (name,) in overdue),
         temporary_access=tuple(map(builder.build_temporary_access, temporary)),
+        temporary_access_policies=dict(map(builder.build_policy, policies)),
         revocations=tuple(map(builder.build_revocation, revocations)),
         directory_users=tuple(map(builder.build_directory_user, users)),
         fingerprints=fingerprints,

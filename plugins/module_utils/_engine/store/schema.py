@@ -93,6 +93,9 @@ TABLES = {
         },
         {"grantor_oid": "oid", "revoked_at": _TIME, "reason": "text", "requested_by": "text", "approved_by": "text"},
     ),
+    "temporary_access_policy": Table(
+        "id", {"id": "uuid", **_ROLE, **_MEMBER, "max_duration": "interval", "recorded_at": _TIME}, {}
+    ),
     "directory_user": Table("id", {"id": "uuid", **_ROLE, **_MEMBER, "recorded_at": _TIME}, {"revoked_at": _TIME}),
     "privilege_usage": Table(
         "database, kind, role, privilege, schema, object, detail",

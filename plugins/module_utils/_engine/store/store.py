@@ -169,7 +169,7 @@ class Store:
         Raises:
             Failure: The earlier expiries may still apply, and the next run may resend the passwords.
         """
-        statements = writes.compose_confirm(write)
+        statements = writes.compose_confirm(write, self._identity)
         if not statements:
             return
         with self._transaction(writing=True) as (db, status):

@@ -37,6 +37,7 @@ from ..model.state_changes import (
     RemoveDirectoryUser,
     SetExpiry,
     SetFingerprint,
+    SetTemporaryAccessPolicy,
     ShortenTemporaryAccess,
     StateChange,
 )
@@ -80,6 +81,7 @@ def compose_prepare(write: PendingWrite, identity: Identity) -> list[str]:
     """Return the statements that must commit before the main transaction. None of them prolongs access."""
     statements = _insert_records(write, identity)
     statements += _invalidate_fingerprints(write, identity)
+    statements += _replace_policies(write, identity, committed=False)
     for shortened in select(write.changes, ShortenTemporaryAccess):
         update = f"UPDATE {STORE_SCHEMA}.temporary_access SET until = least(until, {{}}) WHERE id = {{}}"
         statements.append(_with_values(update, format_timestamp(shortened.until), shortened.record.id))
@@ -88,10 +90,11 @@ def compose_prepare(write: PendingWrite, identity: Identity) -> list[str]:
     return statements
 
 
-def compose_confirm(write: PendingWrite) -> list[str]:
+def compose_confirm(write: PendingWrite, identity: Identity) -> list[str]:
     """Return the statements to run after the main commit, following those of ``compose_fingerprints``."""
     statements = _confirm_expiries(write.changes)
     statements += _confirm_directory_users(write.changes)
+    statements += _replace_policies(write, identity, committed=True)
 
     closed = [change.record.id for change in select(write.changes, CloseTemporaryAccess)]
     for grant in select(write.changes, OpenTemporaryAccess):
@@ -204,6 +207,31 @@ def _build_temporary_access_row(change: OpenTemporaryAccess, write: PendingWrite
         "requested_by": change.requested_by,
         "approved_by": change.approved_by,
     }
+
+
+def _replace_policies(write: PendingWrite, identity: Identity, *, committed: bool) -> list[str]:
+    """Return the statements that delete the changed policies, and insert their new rows if ``committed``."""
+    changes = select(write.changes, SetTemporaryAccessPolicy)
+    if not changes:
+        return []
+    rows = []
+    for change in changes:
+        if change.policy is None or not committed:
+            continue
+        max_duration = f"{change.policy.max_duration.total_seconds()} seconds"
+        for member in change.policy.eligible:
+            row = _build_row(change.group, write, identity)
+            rows.append({**row, "member": member, "member_oid": write.role_oids[member], "max_duration": max_duration})
+
+    # The rows are matched to their groups as in reads.py.
+    delete = (
+        f"DELETE FROM {STORE_SCHEMA}.temporary_access_policy"
+        " WHERE CASE WHEN nullif(system_identifier, '') = {} AND table_oid = tableoid"
+        " THEN role_oid = ANY({}::oid[]) ELSE role = ANY({}::text[]) END"
+    )
+    groups = [change.group for change in changes]
+    oids = [write.role_oids[group] for group in groups]
+    return [_with_values(delete, identity.system_identifier, oids, groups), *_insert("temporary_access_policy", rows)]
 
 
 def _invalidate_fingerprints(write: PendingWrite, identity: Identity) -> list[str]:

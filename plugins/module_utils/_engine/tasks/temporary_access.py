@@ -31,7 +31,7 @@ from .writing_task import SingleChangeTask
 
 
 class TemporaryAccessTask(SingleChangeTask):
-    """Grants, renews or revokes one temporary membership. The manifest's eligibility rules replace plan approval."""
+    """Grants, renews or revokes one temporary membership. The group's recorded policy replaces plan approval."""
 
     SPEC = TEMPORARY_ACCESS_OPTIONS
     RETURNED = (

@@ -4,7 +4,7 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Check that the manifest allows a request for temporary access, and that the access can be fully revoked later."""
+"""Check that a request for temporary access is allowed, and that the access can be fully revoked later."""
 
 from __future__ import annotations
 
@@ -43,12 +43,14 @@ class RequestContext:
     """The facts about a request that are not in the snapshot.
 
     Attributes:
+        recorded_policy: The policy that an apply has recorded for the group, if any.
         is_temporary_member: Whether the member already has a temporary membership in the group.
         series_start: The first grant of the series that a new expiry would continue, if any.
         owned_objects: The number of objects that the group and each of its groups own, by role OID.
         persistent_privileges: For the same roles, a privilege whose effects would outlast the membership.
     """
 
+    recorded_policy: TemporaryAccessPolicy | None
     is_temporary_member: bool
     series_start: datetime | None
     owned_objects: Mapping[int, int]
@@ -67,7 +69,7 @@ def check_request(
         context: The facts about the request that the snapshot lacks.
     """
     entry = manifest.roles.get(request.group)
-    if entry is None or entry.temporary_access is None:
+    if entry is None or entry.temporary_access is None or not entry.temporary_access.eligible:
         yield _report_unavailable_group(request, manifest)
         return
     group = state.role_oid(request.group)
@@ -80,19 +82,33 @@ def check_request(
         return
 
     memberships = Memberships(state)
-    yield from _check_eligibility(request, entry.temporary_access, state, memberships, member)
+
+    def check_policy(policy: TemporaryAccessPolicy) -> list[Problem]:
+        problems = list(_check_eligibility(request, policy, state, memberships, member))
+        problems += _check_duration(request, policy.max_duration, context.series_start, state.server.clock)
+        return problems
+
+    # Both policies must allow the request, so an edit that has not been applied can only restrict access.
+    if problems := check_policy(entry.temporary_access):
+        yield from problems
+    elif context.recorded_policy is None or check_policy(context.recorded_policy):
+        message = f'the temporary_access policy of role "{request.group}" has not been applied'
+        yield Problem(
+            path="manifest", role=request.group, message=message, hint="Apply the manifest first.", code="not_approved"
+        )
     is_member = any(row.group == group and row.member == member for row in state.memberships)
     if is_member and not context.is_temporary_member:
         message = f'role "{request.member}" is already a permanent member of "{request.group}"'
         yield Problem(path="member", role=request.member, message=message)
-    yield from _check_duration(request, entry.temporary_access.max_duration, context.series_start, state.server.clock)
     yield from _check_approver(request)
     yield from _check_database(manifest, state)
     yield from _check_escalation(request, state, memberships.find_groups(group), context)
 
 
 def _report_unavailable_group(request: AccessRequest, manifest: Policy) -> Problem:
-    available = [f'"{name}"' for name, role in manifest.roles.items() if role.temporary_access is not None]
+    available = [
+        f'"{name}"' for name, role in manifest.roles.items() if role.temporary_access and role.temporary_access.eligible
+    ]
     hint = "Add temporary_access to the role's entry."
     if available:
         hint = f"It allows temporary access to {join_names(sorted(available))}."

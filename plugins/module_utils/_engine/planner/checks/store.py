@@ -61,7 +61,7 @@ def check_store_use(
             warnings += warn_about_unreadable_store(status, needed=needed or is_review)
     else:
         exists = status.exists or bool(select(assumed, CreateStore))
-        if not exists and _needs_creation(decision, mode):
+        if not exists and plan.state_changes:
             creation = CreateStore(status.database, status.publications)
             plan = replace(plan, state_changes=(creation, *plan.state_changes))
             warnings += _warn_about_dumps(status, "is created")
@@ -79,13 +79,6 @@ def check_store_use(
 
     plan = replace(plan, warnings=(*plan.warnings, *warnings))
     return replace(decision, plan=plan, problems=(*decision.problems, *problems))
-
-
-def _needs_creation(decision: Decision, mode: str) -> bool:
-    if decision.plan.state_changes:
-        return True
-    # Creating the store as soon as a manifest allows temporary access reveals problems before the first request.
-    return decision.desired.allows_temporary_access and mode != "expired_only"
 
 
 def warn_about_unreadable_store(status: StoreStatus, *, needed: bool) -> list[str]:

@@ -8,17 +8,22 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import replace
 from datetime import datetime
 
 from ...common.grouping import select
 from ...model.changes import Change, DropRole, Plan, RemoveMember
 from ...model.desired_state import DesiredState, MembershipKey, TemporaryMembership
-from ...model.policy import Policy
+from ...model.policy import Policy, TemporaryAccessPolicy
 from ...model.records import TemporaryAccess
 from ...model.snapshot import Snapshot
-from ...model.state_changes import CloseTemporaryAccess, OpenTemporaryAccess, ShortenTemporaryAccess
+from ...model.state_changes import (
+    CloseTemporaryAccess,
+    OpenTemporaryAccess,
+    SetTemporaryAccessPolicy,
+    ShortenTemporaryAccess,
+)
 
 
 def resolve_temporary_memberships(
@@ -73,6 +78,26 @@ def _remains_temporary(record: TemporaryAccess, desired: DesiredState, now: date
 
 def _is_managed(name: str, policy: Policy) -> bool:
     return name in policy.roles and not policy.roles[name].external
+
+
+def plan_policies(
+    desired: DesiredState, after: Snapshot, recorded: Mapping[str, TemporaryAccessPolicy], mode: str
+) -> list[SetTemporaryAccessPolicy]:
+    """Return the changes that make the recorded policies match the ``temporary_access`` keys of the manifest.
+
+    Omitting the key removes a policy only where it would also reset a role attribute.
+    """
+    changes = []
+    for group, role in desired.roles.items():
+        policy = role.temporary_access
+        if after.role_oid(group) is None or (policy is None and (role.external or mode == "additive")):
+            continue
+        if policy is not None:
+            eligible = sorted({name for name in policy.eligible if after.role_oid(name) is not None})
+            policy = replace(policy, eligible=tuple(eligible)) if eligible else None
+        if policy != recorded.get(group):
+            changes.append(SetTemporaryAccessPolicy(group, policy, recorded.get(group)))
+    return changes
 
 
 def close_revoked(changes: Sequence[Change], records: Sequence[TemporaryAccess]) -> list[CloseTemporaryAccess]:

@@ -93,6 +93,7 @@ TEMPORARY_ACCESS_OPTIONS: Options = {
         "description": [
             "The manifest that defines who is eligible for O(group), and for how long. Its assertions must still hold"
             " after the grant. Nothing else in it is applied.",
+            "The policy that was recorded when the manifest was last applied must allow the request too.",
             *MANIFEST_SOURCES,
             "Required if O(state=present), and ignored otherwise.",
         ],

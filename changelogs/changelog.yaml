@@ -11,7 +11,7 @@ releases:
         do not affect ``changed``. To detect new grants to such a role, also monitor
         ``suppressed_revoke_count``.
       major_changes:
-      - The ``check_assertions``, ``export``, ``grant_temporary_access``, ``ldap_sync``,
+      - The ``check_assertions``, ``check_awx_job``, ``export``, ``grant_temporary_access``, ``ldap_sync``,
         ``revoke_expired``, ``revoke_temporary_access``, ``snapshot_usage`` and ``who_can``
         playbooks run common tasks.
       - awx_job_template role - create AWX job templates and workflows for approving

@@ -12,6 +12,11 @@ from typing import Any
 
 from ansible.errors import AnsibleActionFail
 from ansible_collections.pg_access.reconcile.plugins.plugin_utils._action import CollectionAction
+from ansible_collections.pg_access.reconcile.plugins.plugin_utils._awx_job import (
+    PLAN_ARTIFACT,
+    WORKFLOW_VARIABLE,
+    get_checked_job,
+)
 from ansible_collections.pg_access.reconcile.plugins.plugin_utils._controller import plans
 from ansible_collections.pg_access.reconcile.plugins.plugin_utils._controller.reconcile import ReconcileController
 
@@ -27,9 +32,9 @@ class ActionModule(CollectionAction):
     def prepare_arguments(self, arguments: dict[str, Any], variables: Mapping[str, Any], host: str) -> dict[str, Any]:
         # The reconcile role nests its options, so that omitted ones keep their values from module_defaults.
         arguments.update(arguments.pop("_role_options", {}))
-        if "pg_access_plan" in variables:
+        if WORKFLOW_VARIABLE in variables:
             # The awx_job_template role sets this variable, so that no playbook can bypass the approval.
-            arguments["plan"] = variables["pg_access_plan"] or {}
+            arguments["plan"] = get_checked_job().approved_plans
         if arguments.get("plan") is not None:
             arguments["plan"] = self._read_plans(arguments["plan"], host)
         return arguments
@@ -59,8 +64,8 @@ class ActionModule(CollectionAction):
     def _save_plans(self, result: dict[str, Any], host: str) -> None:
         saved = plans.make_plans(result, self.location)
         counter = self.playbook_run
-        # AWX passes the artifact on to the later jobs of a workflow.
-        artifact = {"pg_access_plan": plans.make_artifact(host, saved, counter)}
+        # In AWX, the job that follows the approval reads this artifact from the API.
+        artifact = {PLAN_ARTIFACT: plans.make_artifact(host, saved, counter)}
         result["ansible_stats"] = {"data": artifact, "per_host": False, "aggregate": True}
         if self._plan_path is None:
             return

@@ -12,9 +12,16 @@ from typing import Any
 from ansible.errors import AnsibleFilterError
 from ansible.utils.display import Display
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.problems import ManifestInvalid
+from ansible_collections.pg_access.reconcile.plugins.plugin_utils._awx_job import check_job
 from ansible_collections.pg_access.reconcile.plugins.plugin_utils._awx_variables import validate_variables
 from ansible_collections.pg_access.reconcile.plugins.plugin_utils._ldap import InvalidSearchResults, build_manifest
 from ansible_collections.pg_access.reconcile.plugins.plugin_utils.offline_assertions import evaluate_assertions
+
+
+def check_awx_job(value: Any) -> Any:
+    """Return the input, or raise AnsibleError if the current AWX job must not run."""
+    check_job()
+    return value
 
 
 def failed_assertions(manifests: Mapping[str, str]) -> list[str]:
@@ -45,6 +52,7 @@ class FilterModule:
     def filters(self) -> dict[str, Callable[..., Any]]:
         return {
             "_awx_problems": validate_variables,
+            "_check_awx_job": check_awx_job,
             "failed_assertions": failed_assertions,
             "ldap_manifest": ldap_manifest,
         }

@@ -76,8 +76,8 @@ options:
     default: false
   plan:
     description:
-      - Apply only a plan that was saved in check mode. The value is the path of a plan file on the controller, or the C(pg_access_plan)
-        artifact of an AWX job. By default, the module applies its plan without approval.
+      - Apply only a plan that was saved in check mode. The value is the path of a plan file on the controller, or the content
+        of such a file. By default, the module applies its plan without approval.
       - Check mode saves the plan to the file. The next run applies that plan and removes it from the file. If the plan
         is stale, the task fails and lists the differences.
       - One file holds the plans of all hosts, tasks and loop items. If several databases share new roles or memberships,
@@ -85,7 +85,8 @@ options:
       - An approved plan overrides the guards, except for O(max_revokes). Check mode still lists their findings.
       - No approval is needed to change a password, or to enforce an expiry that an earlier run recorded. Adding, moving
         or removing an expiry needs approval, as does creating the state store.
-      - If the C(pg_access_plan) variable is defined, it overrides this option. A plan file cannot be combined with C(async).
+      - In a job of the P(pg_access.reconcile.awx_job_template#role) role, the plan that was approved in AWX overrides this
+        option. A plan file cannot be combined with C(async).
     type: raw
   plan_for:
     description:

@@ -26,6 +26,7 @@ from ansible.plugins.action import ActionBase
 from ..module_utils._engine.common.problems import escape_invisible
 from ..module_utils._engine.tasks.argument_secrets import find_maskable_secrets
 from ..module_utils._engine.tasks.protocol import Request, Response
+from ._awx_job import WORKFLOW_VARIABLE
 from ._console import show, show_verbose
 from ._controller.plans import RunCounter
 from ._controller.task import ControllerTask, Executor, Invocation, join_summaries
@@ -80,6 +81,7 @@ class CollectionAction(ActionBase):  # type: ignore[misc]
             runs_on=self._describe_machine(host),
             label=self._make_label(host),
             delegate=str(self._task.delegate_to or ""),
+            in_workflow=WORKFLOW_VARIABLE in variables,
             playbook_run=self.playbook_run,
         )
         result: dict[str, Any] = {}
@@ -313,7 +315,7 @@ class _WorkerExecutor:
         if not answer:
             raise AnsibleActionFail(
                 f"the worker process exited with status {worker.returncode} and no result\n"
-                "Hint: Run with --check to see whether the plan was applied."
+                "Hint: Plan again to see whether the changes were applied."
             )
         return Response.from_module_result(json.loads(answer))
 

@@ -20,6 +20,8 @@ from typing import Any
 
 import yaml
 
+from ._awx_job import WORKFLOW_VARIABLE
+
 _PREFIX = "awx_job_template_"
 _COLLECTION_ROOT = Path(__file__).resolve().parents[2]
 
@@ -42,8 +44,6 @@ _FIXED_OPTIONS: dict[str, dict[str, Any]] = {
     "workflow": {"state": "present", "copy_from": None, "schema": None, "workflow_nodes": None, **_NO_PROMPTS},
 }
 
-#: The extra variable that carries the approved plan.
-_PLAN_VARIABLE = "pg_access_plan"
 
 _SECRET_OPTIONS = ("login_password", "fingerprint_key", "passwords")
 
@@ -67,7 +67,6 @@ def validate_variables(
     errors += _check_databases(variables["databases"])
     errors += _check_credential(variables["credential_inputs"], credential_type["inputs"])
     errors += _check_extra_vars("extra_vars", variables["extra_vars"])
-    errors += _check_survey(variables["workflow"])
     if not variables["hosts"]:
         errors.append("hosts is empty, so jobs would succeed without doing anything")
     for name in _FIXED_OPTIONS:
@@ -155,23 +154,14 @@ def _check_template(name: str, options: Mapping[str, Any]) -> Iterator[str]:
         yield from _check_extra_vars(f"{name}.extra_vars", options["extra_vars"])
 
 
-def _check_survey(workflow: Mapping[str, Any]) -> Iterator[str]:
-    """Reject survey questions that would let a launch supply its own approved plan."""
-    # "survey" is an alias of "survey_spec".
-    for survey in _select_dicts([workflow.get("survey_spec"), workflow.get("survey")]):
-        for question in _select_dicts(survey.get("spec")):
-            if question.get("variable") == _PLAN_VARIABLE:
-                yield f'workflow.survey_spec must not ask for "{_PLAN_VARIABLE}", which would bypass the approval'
-
-
 def _check_extra_vars(path: str, extra_vars: Any) -> Iterator[str]:
-    """Check extra variables for an approved plan, cleartext secrets and typos."""
+    """Check extra variables for the role's own variable, cleartext secrets and typos."""
     # Any other type would replace the role's own extra variables instead of being merged with them.
     if not isinstance(extra_vars, Mapping):
         yield f"{path} must be a dict"
         return
     for name, value in extra_vars.items():
-        if name == _PLAN_VARIABLE:
+        if name == WORKFLOW_VARIABLE:
             yield f"{path}.{name} cannot be set, because it would bypass the approval"
         elif _has_cleartext_secret(str(name), value):
             yield f"{path}.{name} would expose a secret to anyone who can read the job. Hint: Store it in a credential."

@@ -64,6 +64,8 @@ def test_role_examples_run(name: str, playbooks: Playbooks, tmp_path: Path) -> N
     controller.add("projects", name="Access", organization=organization)
     kind = controller.add("credential_types", name="theirs", kind="cloud")
     controller.add("credentials", name="Login of the DBAs", organization=organization, credential_type=kind)
+    platform = controller.add("credential_types", name="Red Hat Ansible Automation Platform", kind="cloud")
+    controller.add("credentials", name="AWX", organization=organization, credential_type=platform)
     controller.add("instance_groups", name="production")
     controller.add("notification_templates", name="DBAs", organization=organization)
     for team in ("DBAs", "Developers"):
@@ -112,9 +114,10 @@ def test_execution_environment_example_matches_the_repository() -> None:
 
 @pytest.mark.slow
 def test_project_is_planned_and_applied(playbooks: Playbooks, tmp_path: Path) -> None:
-    """Run the example project as the job templates would, followed by the multi-database and multi-host examples."""
+    """Run the example project outside AWX, followed by the multi-database and multi-host examples."""
     values: dict[str, Any] = {
         "awx_job_template_project": {"name": "Access"},
+        "awx_job_template_api_credential": "AWX",
         "awx_job_template_databases": ["shop", "billing"],
     }
     objects = playbooks.objects(values)
@@ -144,22 +147,9 @@ def test_project_is_planned_and_applied(playbooks: Playbooks, tmp_path: Path) ->
             played = playbooks.run(tmp_path / playbook, "-i", str(tmp_path / inventory), *words, variables=environment)
             return played.code, bool(played.changed), played.output
 
-        def launch(template: str, **more: Any) -> tuple[int, bool, str]:
-            check = ["--check"] if objects[template]["job_type"] == "check" else []
-            variables = yaml.safe_dump({**objects[template]["extra_vars"], **more}, default_flow_style=True)
-            return run("site.yml", *check, "-e", " ".join(variables.split()))
-
-        code, _changed, output = launch("apply")
-        assert code == 2 and 'there is no approved plan for database "shop"' in output.replace('\\"', '"'), output
-        code, changed, output = launch("plan")
-        assert (code, changed) == (0, True), output
-        assert "+ role shop_reader will be created" in output
-        code, changed, output = run("site.yml", "-e", "database=shop")
-        assert (code, changed) == (0, True), output
-        code, changed, output = launch("apply")
-        assert (code, changed) == (0, False), output
-        assert launch("plan", database="billing")[:2] == (0, True)
-
+        for expected in (True, False):
+            code, changed, output = run("site.yml", "-e", "database=shop")
+            assert (code, changed) == (0, expected), output
         for words, expected in ((["--check"], True), ([], True), ([], False)):
             code, changed, output = run("fleet.yml", *words, inventory="inventory.yml")
             assert (code, changed) == (0, expected), output

@@ -34,7 +34,9 @@ PASSWORD = ' an admin\'s "password": {{ not }} {% a %} {# template #}, $HOME ${P
 @pytest.fixture(scope="module")
 def credential_type(playbooks: Playbooks) -> dict[str, Any]:
     """Return the role's credential type."""
-    made: dict[str, Any] = playbooks.objects({"awx_job_template_project": {"name": "Access"}})["credential_type"]
+    made: dict[str, Any] = playbooks.objects(
+        {"awx_job_template_project": {"name": "Access"}, "awx_job_template_api_credential": "AWX"}
+    )["credential_type"]
     return made
 
 

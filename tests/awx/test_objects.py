@@ -46,17 +46,19 @@ FULL: dict[str, Any] = {
     "awx_job_template_limit": "one",
     "awx_job_template_labels": ["postgresql", "shop"],
     "awx_job_template_databases": ["shop", "crm"],
+    "awx_job_template_api_credential": "AWX",
+    "awx_job_template_launchers": ["DBAs"],
     "awx_job_template_approvers": ["DBAs"],
     "awx_job_template_readers": ["Developers"],
     "awx_job_template_extra_vars": {"tenant": "one"},
     "awx_job_template_approval": {"timeout": 3600},
-    "awx_job_template_temporary_access": {"groups": ["shop_editor"], "teams": ["On call"], "credential": "AWX"},
+    "awx_job_template_temporary_access": {"groups": ["shop_editor"], "teams": ["On call"]},
     "awx_job_template_credential_type": {"name": "PostgreSQL login"},
     "awx_job_template_plan": {"extra_vars": {"trial_apply": True}, "timeout": 600},
     "awx_job_template_apply": {"extra_vars": {"tenant": "two"}, "instance_groups": ["production"]},
     "awx_job_template_workflow": {"notification_templates_approvals": ["DBAs"]},
 }
-MINIMAL: dict[str, Any] = {"awx_job_template_project": {"name": "Access"}}
+MINIMAL: dict[str, Any] = {"awx_job_template_project": {"name": "Access"}, "awx_job_template_api_credential": "AWX"}
 
 
 @pytest.fixture(scope="module", params=["minimal", "full"])
@@ -152,11 +154,11 @@ def test_variables_reach_the_objects(full: dict[str, Any]) -> None:
     ):
         template = full[name]
         assert template["name"] == f"Shop access: {name}"
-        assert template["credentials"] == ["Shop login", "Vault"]
-        assert (template["inventory"], template["project"]) == ("Shop clusters", "Shop access")
+        assert template["credentials"] == ["Shop login", "AWX", "Vault"]
+        assert (template["inventory"], template["project"]) == ("Shop clusters", "Shop access: playbooks")
         assert (template["playbook"], template["limit"]) == ("shop.yml", "one")
         assert (template["execution_environment"], template["labels"]) == ("pg-access", ["postgresql", "shop"])
-        assert template["extra_vars"] == {"pg_access_plan": {}, "database": "shop", **variables}
+        assert template["extra_vars"] == {"pg_access_workflow": None, "database": "shop", **variables}
     assert full["apply"]["instance_groups"] == ["production"]
     assert full["workflow"]["notification_templates_approvals"] == ["DBAs"]
     (database,) = full["workflow"]["survey_spec"]["spec"]
@@ -172,12 +174,10 @@ def test_variables_reach_the_objects(full: dict[str, Any]) -> None:
 # Invariants
 
 
-def test_templates_have_their_job_types_and_approve_nothing(objects: dict[str, Any]) -> None:
+def test_templates_have_their_job_types(objects: dict[str, Any]) -> None:
     plan, apply = objects["plan"], objects["apply"]
     assert (plan["job_type"], plan["diff_mode"]) == ("check", True)
     assert (apply["job_type"], apply["diff_mode"]) == ("run", True)
-    # An empty plan approves nothing.
-    assert apply["extra_vars"]["pg_access_plan"] == plan["extra_vars"]["pg_access_plan"] == {}
 
 
 def test_jobs_neither_cache_facts_nor_run_concurrently(objects: dict[str, Any]) -> None:
@@ -265,7 +265,7 @@ def test_every_variable_is_documented() -> None:
         assert option.get("default") == defaults.get(name), name
         assert f"`{name}`" in readme, name
     assert set(options) - set(defaults) == {
-        f"awx_job_template_{name}" for name in ("credential_inputs", "project", "temporary_access")
+        f"awx_job_template_{name}" for name in ("api_credential", "credential_inputs", "project", "temporary_access")
     }
     assert ModuleArgumentSpecValidator(options).validate({**defaults, **MINIMAL}).error_messages == []
     assert set(FULL) == set(options), "the full example has everything"

@@ -41,6 +41,7 @@ VALUES: dict[str, Any] = {
         "password": PASSWORD,
         "fingerprint_key": KEY,
     },
+    "awx_job_template_api_credential": "AWX",
     "awx_job_template_extra_credentials": ["Vault of the DBAs"],
     "awx_job_template_execution_environment": {"name": "pg-access", "image": "registry.example.com/pg-access:1"},
     "awx_job_template_databases": ["shop", "crm"],
@@ -85,7 +86,12 @@ def _populated() -> Controller:
     there = {"name": "PostgreSQL access", "organization": organizations[THERE]}
     controller.add("credentials", **there, credential_type=vault)
     controller.add("inventories", **there)
-    project = controller.add("projects", **there, scm_type="git", scm_url="https://git.example.com/theirs.git")
+    project = controller.add(
+        "projects",
+        **{**there, "name": "PostgreSQL access: playbooks"},
+        scm_type="git",
+        scm_url="https://git.example.com/theirs.git",
+    )
     controller.add("job_templates", **{**there, "name": "PostgreSQL access: plan"}, project=project)
     controller.add("workflow_job_templates", **there)
     return controller
@@ -101,7 +107,7 @@ def steps(playbooks: Playbooks) -> dict[str, Step]:
         steps["again"] = scenario.step()
         steps["again checked"] = scenario.step("--check")
         template = controller.posted("job_templates", "PostgreSQL access: apply")
-        variables = {**json.loads(template["extra_vars"]), "pg_access_plan": {"localhost": {}}}
+        variables = {**json.loads(template["extra_vars"]), "pg_access_workflow": 1}
         controller.change(
             "job_templates", "PostgreSQL access: apply", ask_variables_on_launch=True, extra_vars=json.dumps(variables)
         )
@@ -136,16 +142,17 @@ def test_first_run_creates_the_expected_objects(steps: dict[str, Step], controll
          "ask_job_type_on_launch", "ask_timeout_on_launch", "ask_verbosity_on_launch"), False,
     )  # fmt: skip
     template = {
-        "organization": HERE, "inventory": f"{HERE}: PostgreSQL access", "project": f"{HERE}: PostgreSQL access",
+        "organization": HERE, "inventory": f"{HERE}: PostgreSQL access", "project": f"{HERE}: PostgreSQL access: playbooks",
         "playbook": "site.yml", "execution_environment": f"{HERE}: pg-access", "limit": "", "diff_mode": True,
         "use_fact_cache": False, "allow_simultaneous": False, "become_enabled": False, "job_slice_count": 1,
         "survey_enabled": False, **prompts, **job_prompts,
     }  # fmt: skip
-    variables: dict[str, Any] = {"pg_access_plan": {}, "database": "shop"}
+    workflow = controller.posted("workflow_job_template_nodes", "try")["workflow_job_template"]
+    variables: dict[str, Any] = {"pg_access_workflow": workflow, "database": "shop"}
     node = {"workflow_job_template": f"{HERE}: PostgreSQL access", "type": "workflow_job_template_node"}
-    # The module attaches a template's two credentials in arbitrary order.
-    for first in [number for number, (_method, path, _data) in enumerate(made) if path.endswith("/credentials")][::2]:
-        made[first : first + 2] = sorted(made[first : first + 2])
+    # The module attaches a template's three credentials in arbitrary order.
+    for first in [number for number, (_method, path, _data) in enumerate(made) if path.endswith("/credentials")][::3]:
+        made[first : first + 3] = sorted(made[first : first + 3])
     kind = made[1][2]
     assert kind["injectors"]["env"]["PGHOST"] == "{{ host }}"
     assert made == [
@@ -160,7 +167,7 @@ def test_first_run_creates_the_expected_objects(steps: dict[str, Step], controll
             "inputs": VALUES["awx_job_template_credential_inputs"],
         }),
         ("POST", "projects", {
-            "name": "PostgreSQL access", "organization": HERE, "scm_type": "git", "scm_update_on_launch": True,
+            "name": "PostgreSQL access: playbooks", "organization": HERE, "scm_type": "git", "scm_update_on_launch": True,
             "scm_url": "https://git.example.com/dba/access.git",
             "description": "Manifests and playbooks for managing PostgreSQL access",
         }),
@@ -176,20 +183,6 @@ def test_first_run_creates_the_expected_objects(steps: dict[str, Step], controll
             },
         }),
         ("POST", "labels", {"name": "postgresql", "organization": HERE}),
-        ("POST", "job_templates", {
-            **template, "name": "PostgreSQL access: plan", "job_type": "check", "extra_vars": variables,
-            "description": "Shows the plan without applying it",
-        }),
-        ("POST", f"{HERE}: PostgreSQL access: plan/credentials", f"{HERE}: PostgreSQL access"),
-        ("POST", f"{HERE}: PostgreSQL access: plan/credentials", f"{HERE}: Vault of the DBAs"),
-        ("POST", f"{HERE}: PostgreSQL access: plan/labels", f"{HERE}: postgresql"),
-        ("POST", "job_templates", {
-            **template, "name": "PostgreSQL access: apply", "job_type": "run",
-            "extra_vars": variables, "description": "Applies the approved plan, and fails if it is stale",
-        }),
-        ("POST", f"{HERE}: PostgreSQL access: apply/credentials", f"{HERE}: PostgreSQL access"),
-        ("POST", f"{HERE}: PostgreSQL access: apply/credentials", f"{HERE}: Vault of the DBAs"),
-        ("POST", f"{HERE}: PostgreSQL access: apply/labels", f"{HERE}: postgresql"),
         ("POST", "workflow_job_templates", {
             "name": "PostgreSQL access", "organization": HERE, "allow_simultaneous": False, "survey_enabled": True,
             "description":
@@ -206,6 +199,22 @@ def test_first_run_creates_the_expected_objects(steps: dict[str, Step], controll
                 },
             ],
         }),
+        ("POST", "job_templates", {
+            **template, "name": "PostgreSQL access: plan", "job_type": "check", "extra_vars": variables,
+            "description": "Shows the plan without applying it",
+        }),
+        ("POST", f"{HERE}: PostgreSQL access: plan/credentials", f"{HERE}: AWX"),
+        ("POST", f"{HERE}: PostgreSQL access: plan/credentials", f"{HERE}: PostgreSQL access"),
+        ("POST", f"{HERE}: PostgreSQL access: plan/credentials", f"{HERE}: Vault of the DBAs"),
+        ("POST", f"{HERE}: PostgreSQL access: plan/labels", f"{HERE}: postgresql"),
+        ("POST", "job_templates", {
+            **template, "name": "PostgreSQL access: apply", "job_type": "run",
+            "extra_vars": variables, "description": "Applies the approved plan, and fails if it is stale",
+        }),
+        ("POST", f"{HERE}: PostgreSQL access: apply/credentials", f"{HERE}: AWX"),
+        ("POST", f"{HERE}: PostgreSQL access: apply/credentials", f"{HERE}: PostgreSQL access"),
+        ("POST", f"{HERE}: PostgreSQL access: apply/credentials", f"{HERE}: Vault of the DBAs"),
+        ("POST", f"{HERE}: PostgreSQL access: apply/labels", f"{HERE}: postgresql"),
         ("POST", "workflow_job_template_nodes", {
             **node, "identifier": "try", "unified_job_template": f"{HERE}: PostgreSQL access: apply",
         }),
@@ -223,7 +232,7 @@ def test_first_run_creates_the_expected_objects(steps: dict[str, Step], controll
         ("POST", "try/failure_nodes", "plan"),
         ("POST", "plan/success_nodes", "approve"),
         ("POST", "approve/success_nodes", "apply"),
-        *[("POST", "roles/read_role", f"{HERE}: {team}") for team in ("DBAs", "Developers") * 2],
+        *[("POST", "roles/read_role", f"{HERE}: {team}") for team in ("DBAs", "Developers") * 3],
         ("POST", "roles/approval_role", f"{HERE}: DBAs"),
     ]  # fmt: skip
     assert controller.list_teams("workflow_job_templates", "PostgreSQL access", "approval_role", HERE) == ["DBAs"]
@@ -258,7 +267,8 @@ def test_manual_bypass_of_the_approval_is_reverted(steps: dict[str, Step], contr
     }
     template = controller.posted("job_templates", "PostgreSQL access: apply")
     assert template["ask_variables_on_launch"] is False
-    assert json.loads(template["extra_vars"])["pg_access_plan"] == {}
+    workflow = json.loads(template["extra_vars"])["pg_access_workflow"]
+    assert controller.name("workflow_job_templates", workflow) == f"{HERE}: PostgreSQL access"
     assert ("POST", "plan/always_nodes", "apply") in [controller.named(*each) for each in steps["repaired"].writes]
     assert controller.linked("plan", "always_nodes") == []
     assert controller.linked("plan", "success_nodes") == ["approve"]
@@ -294,10 +304,6 @@ def test_temporary_access_objects(playbooks: Playbooks) -> None:
     for name in ("preview access", "grant access"):
         readers = controller.list_teams("job_templates", f"PostgreSQL access: {name}", "read_role")
         assert {"DBAs", "Oncall"} <= set(readers)
-    # The grant job can be reached only through the approval.
-    assert controller.list_teams("job_templates", "PostgreSQL access: grant access", "execute_role") == []
-    for name, teams in (("revoke my access", ["Oncall"]), ("revoke access", ["DBAs"]), ("revoke expired access", [])):
-        assert controller.list_teams("job_templates", f"PostgreSQL access: {name}", "execute_role") == teams
     schedule = controller.posted("schedules", "PostgreSQL access: revoke expired access every five minutes")
     assert "INTERVAL=5" in schedule["rrule"]
     assert controller.name("job_templates", schedule["unified_job_template"]).endswith(": revoke expired access")
@@ -311,7 +317,7 @@ def test_temporary_access_objects(playbooks: Playbooks) -> None:
 def test_other_organization_is_unchanged(controller: Controller) -> None:
     before = _populated()
     for kind, name in (
-        ("credentials", "PostgreSQL access"), ("inventories", "PostgreSQL access"), ("projects", "PostgreSQL access"),
+        ("credentials", "PostgreSQL access"), ("inventories", "PostgreSQL access"), ("projects", "PostgreSQL access: playbooks"),
         ("job_templates", "PostgreSQL access: plan"), ("workflow_job_templates", "PostgreSQL access"),
     ):  # fmt: skip
         assert controller.posted(kind, name, THERE) == before.posted(kind, name, THERE)
@@ -332,7 +338,7 @@ def test_invalid_variables_fail_before_any_request(playbooks: Playbooks) -> None
         "awx_job_template_projekt": {},
         "awx_job_template_databases": ["shop", "0123"],
         "awx_job_template_credential_inputs": {"host": "db", "username": "u", "password": "s3cret\ntext"},
-        "awx_job_template_apply": {"extra_vars": {"pg_access_plan": {"localhost": {}}}},
+        "awx_job_template_apply": {"extra_vars": {"pg_access_workflow": 1}},
     }
     controller = _populated()
     with serving(controller) as address:
@@ -343,7 +349,7 @@ def test_invalid_variables_fail_before_any_request(playbooks: Playbooks) -> None
         "projekt is not a variable of this collection. Hint: Perhaps you meant awx_job_template_project.",
         "databases contains 0123,",
         "credential_inputs.password must not contain line breaks",
-        "apply.extra_vars.pg_access_plan cannot be set",
+        "apply.extra_vars.pg_access_workflow cannot be set",
     ):
         assert f"awx_job_template_{message}" in output, message
     assert "s3cret" not in step.run.output
@@ -405,5 +411,5 @@ def test_manual_project_and_secrets_with_special_characters(playbooks: Playbooks
             assert (len(controller.writes) > before) is writes
     inputs = controller.posted("credentials", "PostgreSQL access", HERE)["inputs"]
     assert (inputs["password"], inputs["fingerprint_key"]) == (AWKWARD, AWKWARD)
-    project = controller.posted("projects", "PostgreSQL access", HERE)
+    project = controller.posted("projects", "PostgreSQL access: playbooks", HERE)
     assert (project["scm_type"], project["local_path"], project["scm_update_on_launch"]) == ("", "access", False)

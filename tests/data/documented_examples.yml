@@ -41,9 +41,9 @@ docs/everyday-jobs.md:
   "schemas: [{name: inventory}]":
     before: CREATE TABLE inventory.items (id int); GRANT SELECT ON inventory.items TO pgloader_pg
 docs/temporary-access.md:
-  "# grant_temporary_access.yml": {by: tests/awx/test_temporary_access.py}
-  "# revoke_temporary_access.yml": {by: tests/awx/test_temporary_access.py}
-  "# revoke_expired.yml": {by: tests/awx/test_temporary_access.py}
+  "# grant_temporary_access.yml": {by: tests/awx/test_workflows.py}
+  "# revoke_temporary_access.yml": {by: tests/awx/test_workflows.py}
+  "# revoke_expired.yml": {by: tests/awx/test_workflows.py}
   "awx_job_template_temporary_access:": {by: tests/awx/test_role.py}
   "# ldap.yml": {by: tests/server/roles/test_ldap_sync.py}
 docs/what-changes.md:

@@ -19,7 +19,7 @@ from tests.support.runner.leaks import Secrets, find_leaks
 
 STORED = "SELECT rolpassword FROM pg_authid WHERE rolpassword IS NOT NULL"
 
-#: The extra variables that the awx_job_template role sets on its job templates.
+#: An empty plan approves nothing. The planning job's artifact overrides it.
 VARIABLES: dict[str, Any] = {"pg_access_plan": {}}
 
 

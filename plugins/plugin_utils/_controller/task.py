@@ -62,6 +62,7 @@ class Invocation:
         runs_on: The machine that talks to PostgreSQL, as messages name it.
         label: The prefix of summaries and warnings, such as ``[db1] ``. Empty for localhost.
         delegate: The host to which the task is delegated, if any.
+        in_workflow: Whether plans are made and approved in an AWX workflow.
         playbook_run: Shared by all tasks of the playbook run, so that they do not overwrite each other's files.
     """
 
@@ -73,6 +74,7 @@ class Invocation:
     runs_on: str = "the controller"
     label: str = ""
     delegate: str = ""
+    in_workflow: bool = False
     playbook_run: RunCounter | None = None
 
     def number_server(self, path: str, database: str) -> int:
@@ -189,6 +191,7 @@ class ControllerTask:
             public_names=tuple(sorted(set(find_names(self.arguments)))),
             runs_on=self.invocation.runs_on,
             label=self.invocation.label,
+            in_workflow=self.invocation.in_workflow,
         )
         return self.complete_request(request)
 

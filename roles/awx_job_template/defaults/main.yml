@@ -15,6 +15,7 @@ awx_job_template_playbook: site.yml
 awx_job_template_limit: ""
 awx_job_template_labels: []
 awx_job_template_databases: []
+awx_job_template_launchers: []
 awx_job_template_approvers: []
 awx_job_template_readers: []
 awx_job_template_extra_vars: {}

@@ -22,7 +22,7 @@ argument_specs:
         type: str
         default: PostgreSQL access
         description:
-          - The name of the project, credential, inventory and workflow, and the prefix of the job template names.
+          - The name of the credential, inventory and workflow, and the prefix of the other names.
           - Run the role again with a different name to create a separate set of objects, for example for another
             cluster.
       awx_job_template_project:
@@ -58,6 +58,12 @@ argument_specs:
         description:
           - Whether to send the secret fields to an existing credential. AWX does not reveal stored secrets, so with
             V(true) every run reports a change.
+      awx_job_template_api_credential:
+        type: str
+        required: true
+        description:
+          - An existing credential of type I(Red Hat Ansible Automation Platform) with the token of a member of
+            O(awx_job_template_readers). Every job uses it to check its variables and its approval in the AWX API.
       awx_job_template_extra_credentials:
         type: list
         elements: str
@@ -79,7 +85,8 @@ argument_specs:
         type: str
         default: site.yml
         description:
-          - The playbook in the project that calls P(pg_access.reconcile.pg_role_reconcile#module).
+          - The playbook in the project that calls P(pg_access.reconcile.pg_role_reconcile#module). It must begin by
+            importing C(pg_access.reconcile.check_awx_job).
       awx_job_template_limit:
         type: str
         default: ""
@@ -100,6 +107,12 @@ argument_specs:
             credential or the playbook must specify the database.
           - Names such as V(0123) or V(on) are rejected, because ansible-core 2.19 and later would not read them as
             strings.
+      awx_job_template_launchers:
+        type: list
+        elements: str
+        default: []
+        description:
+          - Teams that can launch the workflow and read the jobs.
       awx_job_template_approvers:
         type: list
         elements: str
@@ -140,12 +153,11 @@ argument_specs:
       awx_job_template_temporary_access:
         type: dict
         description:
-          - Adds a workflow for requesting temporary access, job templates for revoking it, and a schedule that revokes
-            expired access.
+          - Adds workflows for requesting and revoking temporary access, and a schedule that revokes expired access.
           - The project must contain the playbooks C(grant_temporary_access.yml), C(revoke_temporary_access.yml) and
             C(revoke_expired.yml).
           - The job templates inherit the instance groups, timeout and error notifications of O(awx_job_template_apply).
-            The workflow inherits the notifications of O(awx_job_template_workflow).
+            The workflows inherit the notifications of O(awx_job_template_workflow).
         options:
           groups:
             type: list
@@ -159,12 +171,6 @@ argument_specs:
             required: true
             description:
               - Teams that can request access.
-          credential:
-            type: str
-            required: true
-            description:
-              - A credential of type I(Red Hat Ansible Automation Platform) with the token of a member of
-                O(awx_job_template_readers). Jobs use it to look up their requester and approver in the AWX API.
       awx_job_template_credential_type:
         type: dict
         default: {}

@@ -71,6 +71,14 @@
   loop: "{{ awx_job_template_labels }}"
   register: _awx_job_template_labels_result
 
+- name: Configure the workflow
+  awx.awx.workflow_job_template:
+    name: "{{ _awx_job_template_workflow.name }}"
+  module_defaults:
+    awx.awx.workflow_job_template: "{{ _awx_job_template_workflow }}"
+  when: not _awx_job_template_missing_label | bool
+  register: _awx_job_template_workflow_result
+
 - name: Configure the plan job template
   awx.awx.job_template:
     name: "{{ _awx_job_template_plan.name }}"
@@ -86,14 +94,6 @@
     awx.awx.job_template: "{{ _awx_job_template_apply }}"
   when: not _awx_job_template_missing_dependency | bool
   register: _awx_job_template_apply_result
-
-- name: Configure the workflow
-  awx.awx.workflow_job_template:
-    name: "{{ _awx_job_template_workflow.name }}"
-  module_defaults:
-    awx.awx.workflow_job_template: "{{ _awx_job_template_workflow }}"
-  when: not _awx_job_template_missing_label | bool
-  register: _awx_job_template_workflow_result
 
 - name: Configure the workflow nodes
   awx.awx.workflow_job_template_node:
@@ -124,11 +124,21 @@
 
 - name: Allow teams to read the jobs
   awx.awx.role:
-    teams: "{{ awx_job_template_approvers + awx_job_template_readers }}"
+    teams: "{{ _awx_job_template_teams }}"
     role: read
+    workflows: ["{{ _awx_job_template_workflow_result.id | string }}"]
     job_templates: "{{ [_awx_job_template_plan_result.id, _awx_job_template_apply_result.id] | map('string') | list }}"
   when:
-    - (awx_job_template_approvers + awx_job_template_readers) | length > 0
+    - _awx_job_template_teams | length > 0
+    - not _awx_job_template_missing_template | bool
+
+- name: Allow teams to launch the workflow
+  awx.awx.role:
+    teams: "{{ awx_job_template_launchers }}"
+    role: execute
+    workflows: ["{{ _awx_job_template_workflow_result.id | string }}"]
+  when:
+    - awx_job_template_launchers | length > 0
     - not _awx_job_template_missing_template | bool
 
 - name: Allow teams to approve plans

@@ -23,28 +23,10 @@
     - _awx_job_template_syncs_project | bool
     - not ansible_check_mode
 
-- name: Configure the job templates for temporary access
-  awx.awx.job_template:
+- name: Configure the workflows for temporary access
+  awx.awx.workflow_job_template:
     name: "{{ awx_job_template_name }}: {{ item.name }}"
     description: "{{ item.description }}"
-    playbook: "{{ item.playbook }}"
-    job_type: "{{ item.job_type }}"
-    project: "{{ item.project | default(_awx_job_template_job_options.project) }}"
-    extra_vars: "{{ _awx_job_template_extra_vars | dict2items | rejectattr('key', 'eq', 'pg_access_plan') | items2dict }}"
-    credentials: "{{ _awx_job_template_job_options.credentials + [awx_job_template_temporary_access.credential] }}"
-    survey_enabled: "{{ item.survey | length > 0 }}"
-    survey_spec: "{{ {'name': '', 'description': '', 'spec': item.survey} if item.survey else omit }}"
-  module_defaults:
-    awx.awx.job_template: "{{ _awx_job_template_access_job_options }}"
-  loop: "{{ _awx_job_template_access_templates }}"
-  loop_control:
-    label: "{{ item.name }}"
-  register: _awx_job_template_access_templates_result
-
-- name: Configure the request workflow
-  awx.awx.workflow_job_template:
-    name: "{{ awx_job_template_name }}: request access"
-    description: Grants the requester temporary membership in a group after approval
     organization: "{{ awx_job_template_organization }}"
     allow_simultaneous: true
     labels: "{{ awx_job_template_labels }}"
@@ -52,15 +34,34 @@
     survey_spec:
       name: ""
       description: ""
-      spec: "{{ _awx_job_template_request_questions + (_awx_job_template_survey.spec if awx_job_template_databases else []) }}"
+      spec: "{{ item.survey }}"
   module_defaults:
     awx.awx.workflow_job_template: "{{ _awx_job_template_request_options }}"
-  when: not _awx_job_template_missing_access_template | bool
-  register: _awx_job_template_request_result
+  loop: "{{ _awx_job_template_access_workflows }}"
+  loop_control:
+    label: "{{ item.name }}"
+  register: _awx_job_template_access_workflows_result
 
-- name: Configure the nodes of the request workflow
+- name: Configure the job templates for temporary access
+  awx.awx.job_template:
+    name: "{{ awx_job_template_name }}: {{ item.name }}"
+    description: "{{ item.description }}"
+    playbook: "{{ item.playbook }}"
+    job_type: "{{ item.job_type }}"
+    project: "{{ item.project | default(_awx_job_template_job_options.project) }}"
+    extra_vars: >-
+      {{ _awx_job_template_extra_vars
+         | combine({'pg_access_workflow': _awx_job_template_access_workflow_ids.get(item.workflow)}) }}
+  module_defaults:
+    awx.awx.job_template: "{{ _awx_job_template_access_job_options }}"
+  loop: "{{ _awx_job_template_access_templates }}"
+  loop_control:
+    label: "{{ item.name }}"
+  register: _awx_job_template_access_templates_result
+
+- name: Configure the nodes of these workflows
   awx.awx.workflow_job_template_node:
-    workflow_job_template: "{{ _awx_job_template_request_result.id | string }}"
+    workflow_job_template: "{{ _awx_job_template_access_workflow_ids[item.workflow | default('request access')] | string }}"
     organization: "{{ awx_job_template_organization }}"
     identifier: "{{ item.identifier }}"
     unified_job_template: "{{ item.unified_job_template | default(omit) }}"
@@ -75,14 +76,20 @@
             'timeout': awx_job_template_approval.timeout | default(86400) | int} }}
     - identifier: grant
       unified_job_template: "{{ _awx_job_template_access_ids['grant access'] | string }}"
+    - identifier: revoke own
+      workflow: revoke my access
+      unified_job_template: "{{ _awx_job_template_access_ids['revoke own membership'] | string }}"
+    - identifier: revoke any
+      workflow: revoke access
+      unified_job_template: "{{ _awx_job_template_access_ids['revoke any membership'] | string }}"
   loop_control:
     label: "{{ item.identifier }}"
-  when: _awx_job_template_request_result.id is defined
+  when: not _awx_job_template_missing_access_template | bool
   register: _awx_job_template_request_nodes_result
 
 - name: Link the nodes of the request workflow
   awx.awx.workflow_job_template_node:
-    workflow_job_template: "{{ _awx_job_template_request_result.id | string }}"
+    workflow_job_template: "{{ _awx_job_template_access_workflow_ids['request access'] | string }}"
     organization: "{{ awx_job_template_organization }}"
     identifier: "{{ item.identifier }}"
     success_nodes: "{{ item.success_nodes }}"
@@ -95,18 +102,18 @@
   loop_control:
     label: "{{ item.identifier }}"
   when:
-    - _awx_job_template_request_result.id is defined
+    - not _awx_job_template_missing_access_template | bool
     - _awx_job_template_request_nodes_result.results | selectattr('id', 'undefined') | length == 0
 
-- name: Allow teams to request access and to revoke their own
+- name: Allow teams to request and revoke access
   awx.awx.role:
-    teams: "{{ awx_job_template_temporary_access.teams }}"
+    teams: "{{ item.teams }}"
     role: execute
-    workflows: ["{{ _awx_job_template_request_result.id | string }}"]
-    job_templates: ["{{ _awx_job_template_access_ids['revoke my access'] | string }}"]
-  when:
-    - awx_job_template_temporary_access.teams | default([]) | length > 0
-    - _awx_job_template_request_result.id is defined
+    workflows: ["{{ _awx_job_template_access_workflow_ids[item.name] | string }}"]
+  loop: "{{ _awx_job_template_access_workflows | selectattr('teams') }}"
+  loop_control:
+    label: "{{ item.name }}"
+  when: not _awx_job_template_missing_access_template | bool
 
 - name: Allow teams to read the temporary access jobs
   awx.awx.role:
@@ -114,27 +121,18 @@
       {{ (awx_job_template_temporary_access.teams | default([]) + awx_job_template_approvers + awx_job_template_readers)
          | unique }}
     role: read
-    workflows: ["{{ _awx_job_template_request_result.id | string }}"]
+    workflows: "{{ _awx_job_template_access_workflow_ids.values() | map('string') | list }}"
     job_templates: "{{ _awx_job_template_access_ids.values() | map('string') | list }}"
-  when: _awx_job_template_request_result.id is defined
+  when: not _awx_job_template_missing_access_template | bool
 
 - name: Allow approvers to approve requests
   awx.awx.role:
     teams: "{{ awx_job_template_approvers }}"
     role: approval
-    workflows: ["{{ _awx_job_template_request_result.id | string }}"]
+    workflows: ["{{ _awx_job_template_access_workflow_ids['request access'] | string }}"]
   when:
     - awx_job_template_approvers | length > 0
-    - _awx_job_template_request_result.id is defined
-
-- name: Allow approvers to revoke access
-  awx.awx.role:
-    teams: "{{ awx_job_template_approvers }}"
-    role: execute
-    job_templates: ["{{ _awx_job_template_access_ids['revoke access'] | string }}"]
-  when:
-    - awx_job_template_approvers | length > 0
-    - _awx_job_template_request_result.id is defined
+    - not _awx_job_template_missing_access_template | bool
 
 - name: Schedule the revocation of expired access
   awx.awx.schedule:

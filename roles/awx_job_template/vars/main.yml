@@ -90,7 +90,8 @@ _awx_job_template_credential:
   update_secrets: "{{ awx_job_template_update_secrets | bool }}"
 
 _awx_job_template_project_defaults:
-  name: "{{ awx_job_template_name }}"
+  # awx.awx.schedule cannot find a workflow that has the name of a project.
+  name: "{{ awx_job_template_name }}: playbooks"
   description: Manifests and playbooks for managing PostgreSQL access
   organization: "{{ awx_job_template_organization }}"
   scm_type: git
@@ -144,7 +145,7 @@ _awx_job_template_job_defaults:
   playbook: "{{ awx_job_template_playbook }}"
   credentials: >-
     {{ [_awx_job_template_credential_result.id | default(awx_job_template_credential) | string]
-       + awx_job_template_extra_credentials }}
+       + [awx_job_template_api_credential] + awx_job_template_extra_credentials }}
   limit: "{{ awx_job_template_limit }}"
   labels: "{{ awx_job_template_labels }}"
   diff_mode: true
@@ -165,9 +166,9 @@ _awx_job_template_job_options: >-
   {{ _awx_job_template_job_defaults | combine(_awx_job_template_no_prompts, _awx_job_template_no_job_prompts,
      _awx_job_template_environment_reference) }}
 
-# An empty pg_access_plan approves nothing. In the workflow, the plan job's artifact overrides it.
+# A job refuses to run in any workflow but pg_access_workflow, and accepts only the approvals of that one.
 _awx_job_template_extra_vars: >-
-  {{ {'pg_access_plan': {}}
+  {{ {'pg_access_workflow': _awx_job_template_workflow_result.id | default(none)}
      | combine({'database': awx_job_template_databases | first} if awx_job_template_databases else {},
                awx_job_template_extra_vars) }}
 
@@ -252,6 +253,9 @@ _awx_job_template_links:
     always_nodes: []
     failure_nodes: []
 
+_awx_job_template_teams: >-
+  {{ (awx_job_template_launchers + awx_job_template_approvers + awx_job_template_readers) | unique }}
+
 # Temporary access
 
 _awx_job_template_group_question:
@@ -294,42 +298,60 @@ _awx_job_template_request_questions:
 
 _awx_job_template_expiry_project_name: "{{ awx_job_template_name }}: expiry playbook"
 
+# Teams launch only workflows. The execute role on a job template would let them pass any variable in a bulk launch.
+_awx_job_template_access_workflows:
+  - name: request access
+    description: Grants the requester temporary membership in a group after approval
+    survey: "{{ _awx_job_template_request_questions + (_awx_job_template_survey.spec if awx_job_template_databases else []) }}"
+    teams: "{{ awx_job_template_temporary_access.teams }}"
+  - name: revoke my access
+    description: Revokes a temporary membership of the user who launches the workflow
+    survey:
+      - "{{ _awx_job_template_group_question }}"
+    teams: "{{ awx_job_template_temporary_access.teams }}"
+  - name: revoke access
+    description: Revokes a temporary membership of any user
+    survey:
+      - "{{ _awx_job_template_group_question }}"
+      - "{{ _awx_job_template_member_question }}"
+    teams: "{{ awx_job_template_approvers }}"
+
 _awx_job_template_access_templates:
   - name: preview access
     description: Shows the privileges that the requester would gain, without granting them
     playbook: grant_temporary_access.yml
     job_type: check
-    survey: []
+    workflow: request access
   - name: grant access
     description: Grants a temporary membership that another user has approved
     playbook: grant_temporary_access.yml
     job_type: run
-    survey: []
-  - name: revoke my access
-    description: Revokes a temporary membership of the user who launches the job
+    workflow: request access
+  - name: revoke own membership
+    description: Revokes a temporary membership of the user who launched the workflow
     playbook: revoke_temporary_access.yml
     job_type: run
-    survey:
-      - "{{ _awx_job_template_group_question }}"
-  - name: revoke access
+    workflow: revoke my access
+  - name: revoke any membership
     description: Revokes a temporary membership of any user
     playbook: revoke_temporary_access.yml
     job_type: run
-    survey:
-      - "{{ _awx_job_template_group_question }}"
-      - "{{ _awx_job_template_member_question }}"
+    workflow: revoke access
   # No team may launch this template, because AWX skips a schedule whose template has ten pending jobs.
   - name: revoke expired access
     description: Revokes access whose recorded expiry has passed
     playbook: revoke_expired.yml
     job_type: run
-    survey: []
+    workflow: ""
     project: "{{ _awx_job_template_expiry_project_result.id | default(_awx_job_template_job_options.project) | string }}"
 
 # The ID of each template by name. It is empty if check mode has not created the template.
 _awx_job_template_access_ids: >-
   {{ dict(_awx_job_template_access_templates_result.results | map(attribute='item.name')
           | zip(_awx_job_template_access_templates_result.results | map(attribute='id', default=''))) }}
+_awx_job_template_access_workflow_ids: >-
+  {{ dict(_awx_job_template_access_workflows_result.results | map(attribute='item.name')
+          | zip(_awx_job_template_access_workflows_result.results | map(attribute='id', default=''))) }}
 
 _awx_job_template_access_job_options: >-
   {{ _awx_job_template_job_options | combine(awx_job_template_apply | dict2items
@@ -340,7 +362,7 @@ _awx_job_template_request_options: >-
 _awx_job_template_syncs_project: >-
   {{ _awx_job_template_manages_project | bool and _awx_job_template_project.scm_type != 'manual' }}
 _awx_job_template_missing_access_template: >-
-  {{ _awx_job_template_access_templates_result.results | default([{}]) | selectattr('id', 'undefined') | length > 0 }}
+  {{ '' in _awx_job_template_access_ids.values() or '' in _awx_job_template_access_workflow_ids.values() }}
 
 # Conditions
 

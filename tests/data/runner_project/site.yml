@@ -11,6 +11,8 @@
         state_db: "{{ state_db | default(omit) }}"
         state_owner: "{{ state_owner | default(omit) }}"
         manifest: "{{ own_manifest | default(['access/shop.yml', 'access/logins.yml']) }}"
+        # These jobs have no AWX API from which to read the approved artifact.
+        plan: "{{ pg_access_plan | default(omit) }}"
         passwords: "{{ own_passwords | default(passwords) }}"
       vars:
         passwords:

@@ -159,4 +159,4 @@ def test_reading_modules_do_not_report_that_no_role_has_access(db: Database) -> 
 
 def test_warning_says_that_no_plan_was_saved(db: Database) -> None:
     (warning,) = db.reconcile(MANIFEST, check=True, login_db="fresh", plan={}).warnings
-    assert warning.endswith(f"{WARNING} and no plan was saved. Hint: Create the database, and run with --check again.")
+    assert warning.endswith(f"{WARNING} and no plan was saved. Hint: Create the database, and plan again.")

@@ -198,9 +198,6 @@ class Controller:
         #: Teams by object role ID.
         self.granted: dict[int, list[int]] = defaultdict(list)
         self._next = 100
-        #: Job details and approvals, by job ID or workflow job ID.
-        self.jobs: dict[str, Any] = {}
-        self.approvals: dict[str, str] = {}
         #: The playbooks that every project has.
         self.playbooks = tuple(playbooks)
         self.writes: list[tuple[str, str, Any]] = []
@@ -290,12 +287,6 @@ class Controller:
             if re.fullmatch(r"/api/v2/projects/\d+/update/", path):
                 done = {"status": "successful", "failed": False, "finished": "now", "event_processing_finished": True}
                 return 202 if method == "POST" else 200, {"id": 1, "url": path, "scm_revision": "", **done}
-            if match := re.fullmatch(r"/api/v2/jobs/(\d+)/", path):
-                return 200, self.jobs[match[1]]
-            if path == "/api/v2/workflow_approvals/":
-                person = self.approvals.get(dict(query)["unified_job_node__workflow_job"])
-                found = [{"summary_fields": {"approved_or_denied_by": {"username": person}}}] if person else []
-                return 200, {"count": len(found), "next": None, "results": found}
             match = re.fullmatch(r"/api/v2/(\w+)/(?:(\d+)/(?:(\w+)/)?)?", path)
             if not match or (match[1] not in KINDS and match[1] != "unified_job_templates"):
                 raise Missing

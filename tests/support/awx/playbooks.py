@@ -29,6 +29,12 @@ class Run:
     output: str
 
     @property
+    def artifacts(self) -> dict[str, Any]:
+        """Return the custom statistics, which AWX stores as the job's artifacts."""
+        match = re.search(r"^\tRUN: (.*)", self.output, re.M)
+        return dict(json.loads(match[1])) if match else {}
+
+    @property
     def changed(self) -> dict[str, list[str]]:
         """Return the tasks that reported a change, with their loop items."""
         found: dict[str, list[str]] = {}
@@ -54,6 +60,7 @@ class Playbooks:
             "ANSIBLE_INVENTORY_UNPARSED_WARNING": "false",
             "ANSIBLE_NOCOLOR": "1",
             "ANSIBLE_PIPELINING": "1",
+            "ANSIBLE_SHOW_CUSTOM_STATS": "1",
             "LC_ALL": "C.UTF-8",
             # The modules of awx.awx load the trusted certificates for every request, even without TLS.
             "SSL_CERT_FILE": os.devnull,

@@ -128,12 +128,14 @@ class Guards:
         max_revokes: The maximum number of revoked privileges and memberships, or None for no limit.
         max_member_removals: The maximum number of removed directory users, or None for the default.
         expected_system_identifier: The system identifier that the cluster must have, or None for any.
+        in_workflow: Whether plans are made and approved in an AWX workflow.
     """
 
     approved_plans: tuple[Mapping[str, Any], ...] | None = None
     max_revokes: int | None = None
     max_member_removals: int | None = None
     expected_system_identifier: str | None = None
+    in_workflow: bool = False
 
     @property
     def requires_approval(self) -> bool:

@@ -106,7 +106,7 @@ class DatabaseRun:
         task.journal.redactor.allow(lambda: [missing.name, *map(str, missing.server.values())])
         warning = f'database "{missing.name}" does not exist, so nothing was evaluated'
         if task.params.get("plan") is not None:
-            warning += " and no plan was saved. Hint: Create the database, and run with --check again."
+            warning += " and no plan was saved. Hint: Create the database, and plan again."
         task.journal.warn(f"{missing.address}: {warning}")
         self.result = missing.describe(task.params["state_db"], diff=task.request.diff)
         self._is_missing = True

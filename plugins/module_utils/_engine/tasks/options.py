@@ -39,6 +39,7 @@ def make_options(request: Request, params: Mapping[str, Any]) -> Options:
         max_revokes=params["max_revokes"],
         max_member_removals=params["max_member_removals"],
         expected_system_identifier=identifier,
+        in_workflow=request.in_workflow,
     )
     mode = choose_mode(request, trial_apply=params["trial_apply"])
     return Options(mode, planning, guards, request.report)

@@ -42,6 +42,7 @@ class Request:
             expired access, and fails with this message.
         runs_on: The machine that executes the request, as messages name it.
         label: The inventory host as a prefix for warnings, such as ``[db1] ``. Empty for localhost.
+        in_workflow: Whether plans are made and approved in an AWX workflow.
     """
 
     arguments: Mapping[str, Any] = field(repr=False)
@@ -55,6 +56,7 @@ class Request:
     output_error: str | None = None
     runs_on: str = "the controller"
     label: str = ""
+    in_workflow: bool = False
 
     def to_module_arguments(self) -> dict[str, str]:
         """Return the arguments for the module.
@@ -75,6 +77,7 @@ class Request:
             "output_error": self.output_error,
             "runs_on": self.runs_on,
             "label": self.label,
+            "in_workflow": self.in_workflow,
         }
         # The arguments include login_password and fingerprint_key.
         secrets = {"arguments": self.arguments, "passwords": passwords, "secrets": self.secrets}
@@ -100,6 +103,7 @@ class Request:
             output_error=request["output_error"],
             runs_on=request["runs_on"],
             label=request["label"],
+            in_workflow=request["in_workflow"],
         )
 
 

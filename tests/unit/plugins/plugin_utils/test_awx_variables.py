@@ -77,12 +77,12 @@ INVALID: list[Any] = [
     ({"workflow": {"ask_variables_on_launch": True}}, "workflow.ask_variables_on_launch cannot be overridden"),
     ({"workflow": {"schema": []}}, "workflow.schema cannot be overridden"),
     ({"workflow": {"copy_from": "x"}}, "workflow.copy_from cannot be overridden"),
-    ({"apply": {"extra_vars": {"pg_access_plan": {}}}}, "apply.extra_vars.pg_access_plan cannot be set"),
+    ({"apply": {"extra_vars": {"pg_access_workflow": {}}}}, "apply.extra_vars.pg_access_workflow cannot be set"),
     ({"apply": {"extra_vars": None}}, "apply.extra_vars must be a dict"),
     ({"apply": {"extra_vars": "{}"}}, "apply.extra_vars must be a dict"),
-    ({"workflow": {"extra_vars": {"pg_access_plan": {}}}}, "workflow.extra_vars.pg_access_plan cannot be set"),
-    ({"extra_vars": {"pg_access_plan": ""}}, "extra_vars.pg_access_plan cannot be set"),
-    ({"workflow": {"survey": survey("pg_access_plan")}}, 'workflow.survey_spec must not ask for "pg_access_plan"'),
+    ({"workflow": {"extra_vars": {"pg_access_workflow": {}}}}, "workflow.extra_vars.pg_access_workflow cannot be set"),
+    ({"extra_vars": {"pg_access_workflow": ""}}, "extra_vars.pg_access_workflow cannot be set"),
+
     # Exposed secrets and misspelled limits
     ({"extra_vars": {"reconcile_passwords": {"a": "s3cret"}}}, "extra_vars.reconcile_passwords would expose a secret"),
     ({"plan": {"extra_vars": {"reconcile_fingerprint_key": "s3cret"}}}, "plan.extra_vars.reconcile_fingerprint_key would expose"),

@@ -42,10 +42,14 @@ def check_approval(outcome: Outcome, options: Options) -> list[Problem]:
     if not (content["sql"] or content["state"] or outcome.impact.digest):
         return []
     if not approved:
-        return [_describe_missing_plan(outcome)]
-    if _matches_any(outcome, approved, options.planning.policy):
+        problem = _describe_missing_plan(outcome)
+    elif _matches_any(outcome, approved, options.planning.policy):
         return []
-    return [_describe_stale_plan(outcome, approved)]
+    else:
+        problem = _describe_stale_plan(outcome, approved)
+    if options.guards.in_workflow:
+        return [replace(problem, hint="Approve the plan if the workflow asks for it. Otherwise, launch the workflow.")]
+    return [problem]
 
 
 def describe_for_approval(outcome: Outcome, state_changes: Sequence[StateChange]) -> dict[str, list[str]]:

@@ -201,7 +201,7 @@ def _summarize_missing_privileges(problems: Sequence[Problem], snapshot: Snapsho
     if login.superuser or login.createrole:
         lines = summarize_problems(problems, snapshot.server.database, is_warning=True)
         if options.guards.requires_approval:
-            lines.append("(Then run with --check again, because new privileges can make the saved plan stale.)")
+            lines.append("(Then plan again, because new privileges can make the saved plan stale.)")
         return [Problem(message=" ".join(lines))]
     message = f"{login.name} lacks the privileges for {len(problems)} changes. Set plan_for to a login that has them"
     return [Problem(message=message)]

@@ -786,7 +786,7 @@ reconcile/pipeline.py:
     tests: tests/server/resilience/test_unattended.py::test_run_waits_for_the_advisory_lock
   - fault: A run succeeds although a trigger reverted part of the plan
     in: reconcile
-    replace: verify_plan(db, proposal, outcome, options, progress)
+    replace: outcome = verify_plan(db, proposal, assessment, outcome, options, progress)
     with: pass
     tests: tests/server/resilience/test_load.py::test_only_changes_by_other_sessions_are_a_concurrent_update
 
@@ -1100,11 +1100,11 @@ reconcile/apply/verify.py:
     replace: if item.oid not in known
     with: if False
     tests: tests/server/checks/test_lock_table.py::test_view_created_during_a_run_gets_no_grants
-  - fault: A run fails because a table was created concurrently
-    in: limit_changes
-    replace: tuple(item for item in change.target.objects if item.oid in objects)
-    with: change.target.objects
-    tests: tests/unit/plugins/module_utils/_engine/planner/checks/test_guards.py::test_recheck_ignores_objects_created_since_planning
+  - fault: A run starts over because another session changed an unrelated table
+    in: verify_plan
+    replace: _find_concurrent_changes(db, before, predicted)
+    with: set()
+    tests: tests/server/resilience/test_event_triggers.py::test_only_a_related_change_by_another_session_restarts_the_run
 
 reconcile/apply/commit.py:
   - fault: A grant is committed without its expiry

@@ -220,7 +220,7 @@ def not_converged(db: Database) -> Result:
     """Have a trigger revoke the privilege that the run has just granted."""
     db.add_event_trigger("REVOKE USAGE ON SCHEMA s FROM app")
     result = grant_on_schema(db)
-    assert any('GRANT USAGE ON SCHEMA "s" TO "app"' in problem["message"] for problem in result.problems)
+    assert [(problem["role"], problem["object"]) for problem in result.problems] == [("app", "schema s")]
     assert result.planned_sql
     return result
 

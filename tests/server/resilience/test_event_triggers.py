@@ -6,9 +6,22 @@
 
 from __future__ import annotations
 
+from typing import Any
+
 import pytest
 
 from tests.support.harness import Database
+from tests.support.state_store import (
+    EXPIRED_ONLY,
+    SOON,
+    AdminLogin,
+    create_shop,
+    declare,
+    has,
+    pass_expiries,
+    select_entry,
+    wait_until,
+)
 
 MANIFEST = """
 roles: [{name: app}]
@@ -35,7 +48,7 @@ def test_event_trigger_that_grants_on_new_schemas_is_reported(db: Database) -> N
         "CREATE EVENT TRIGGER of_tables ON ddl_command_end WHEN TAG IN ('CREATE TABLE') EXECUTE FUNCTION for_auditors()",
         "CREATE EVENT TRIGGER off ON ddl_command_end EXECUTE FUNCTION for_auditors(); ALTER EVENT TRIGGER off DISABLE",
     )
-    result = db.fails(MANIFEST, "not_converged", 'event trigger "For auditors"', "Declare", check_too=False)
+    result = db.fails(MANIFEST, "not_converged", 'event trigger "For auditors"', check_too=False)
     assert "fault" not in result.text
     assert "of_tables" not in result.text
     assert "off" not in result.text
@@ -61,3 +74,96 @@ def test_event_trigger_without_privileges_is_reported(db: Database) -> None:
         {"roles": [{"name": "r"}], "grants": [entry]}, "insufficient_privilege", check_too=False, **options
     )
     assert "event trigger audit, which fires for this statement" in failed.hint
+
+
+@pytest.fixture
+def admin(db: Database, admin_login: AdminLogin) -> dict[str, Any]:
+    return create_shop(db, admin_login)
+
+
+def react_once(db: Database, statement: str, tag: str = "GRANT") -> None:
+    """Run a statement as a superuser, once in each transaction that has a statement with this tag."""
+    is_first = "current_setting('test.fired', true) IS DISTINCT FROM 'yes'"
+    db.add_event_trigger(f"SET LOCAL test.fired = yes; {statement}", tag, when=is_first, definer=True)
+
+
+#: Statements that a manifest with only ann's privilege has no opinion on, and the objects that they change.
+UNPLANNED = {
+    "GRANT DELETE ON s.t TO ben": "table s.t",
+    "GRANT SELECT ON s.t TO ann WITH GRANT OPTION": "table s.t",
+    "GRANT UPDATE (note) ON s.t TO PUBLIC": "table s.t",
+    "REVOKE UPDATE ON s.t FROM editors": "table s.t",
+    "ALTER TABLE s.u OWNER TO ben": "table s.u",
+    "GRANT SELECT ON public.other TO ben": "table public.other",
+    "GRANT CREATE ON SCHEMA s TO ben": "schema s",
+    "ALTER DEFAULT PRIVILEGES FOR ROLE owner GRANT SELECT ON TABLES TO ben": "default privileges of owner on tables",
+    "ALTER ROLE ann CREATEDB": "role ann",
+    "CREATE ROLE backdoor": "role backdoor",
+    "ALTER ROLE ann SET app.token = 'hidden value'": "setting app.token of role ann",
+    "GRANT editors TO ann": "membership of ann in editors",
+}
+
+
+@pytest.mark.smoke
+@pytest.mark.parametrize("statement", UNPLANNED)
+def test_unplanned_change_is_named_and_rolled_back(db: Database, admin: dict[str, Any], statement: str) -> None:
+    db.sql("CREATE TABLE public.other ()")
+    react_once(db, statement)
+    result = db.fails(declare("privilege", None), "not_converged", UNPLANNED[statement], check_too=False, **admin)
+    assert {problem["object"] for problem in result.problems} == {UNPLANNED[statement]}
+    assert "hidden value" not in str(result)
+
+
+@pytest.mark.parametrize(
+    ("statement", "name"),
+    [
+        ("GRANT SELECT ON s.t TO rdsadmin", "rdsadmin"),
+        ("GRANT ann TO rdsadmin", "rdsadmin"),
+        ("GRANT SELECT ON s.u TO ann", "s.u"),
+    ],
+)
+def test_addition_by_a_provider_or_an_extension_is_reported(
+    db: Database, admin: dict[str, Any], statement: str, name: str
+) -> None:
+    db.sql("CREATE ROLE rdsadmin; ALTER EXTENSION plpgsql ADD TABLE s.u")
+    react_once(db, statement)
+    (warning,) = db.reconcile(declare("privilege", None), **admin).warnings
+    assert name in warning
+    assert has(db, "privilege")
+
+
+def test_unplanned_change_does_not_prolong_expired_access(db: Database, admin: dict[str, Any]) -> None:
+    assert db.reconcile(declare("privilege", SOON), **admin).changed
+    pass_expiries(db)
+    react_once(db, "GRANT DELETE ON s.t TO ben", "REVOKE")
+    (warning,) = db.reconcile({}, **EXPIRED_ONLY, **admin).warnings
+    assert "DELETE" in warning
+    assert not has(db, "privilege")
+
+
+@pytest.mark.parametrize(
+    ("statement", "attempts"),
+    [
+        (
+            "CREATE TABLE s.new (); GRANT SELECT ON s.u TO ben; ALTER ROLE ben CREATEDB; CREATE ROLE cy IN ROLE editors",
+            1,
+        ),
+        ("GRANT DELETE ON s.t TO ben", 2),
+    ],
+    ids=["unrelated", "same table"],
+)
+def test_only_a_related_change_by_another_session_restarts_the_run(
+    db: Database, admin: dict[str, Any], statement: str, attempts: int
+) -> None:
+    db.sql(
+        "CREATE SEQUENCE public.attempts; SELECT pg_advisory_lock(7)", f"GRANT CREATE ON DATABASE {db.name} TO PUBLIC"
+    )
+    wait = "WHILE NOT pg_try_advisory_xact_lock(7) LOOP PERFORM pg_sleep(0.05); END LOOP"
+    db.add_event_trigger(f"PERFORM nextval('public.attempts'); {wait}", "CREATE SCHEMA", definer=True)
+    run = db.start_reconcile({"schemas": [{"name": "made"}], "grants": [select_entry("ann", "t")]}, **admin)
+    wait_until(lambda: db.value("SELECT is_called FROM public.attempts"))
+    db.sql(statement, "SELECT pg_advisory_unlock(7)")
+    result = run.result()
+    assert not result.failed, result
+    assert has(db, "privilege")
+    assert db.value("SELECT last_value FROM public.attempts") == attempts

@@ -314,7 +314,7 @@ def test_only_changes_by_other_sessions_are_a_concurrent_update(db: Database, al
         "grants": [{"role": "r1", "privileges": ["SELECT"], "object": {"type": "table", "schema": "s", "name": "t"}}],
     }
     code, role = ("not_converged", "r1") if altered == "1" else ("concurrent_update", "r3")
-    result = db.fails(declared, code, f'still required: ALTER ROLE "{role}" CONNECTION LIMIT -1', check_too=False)
+    result = db.fails(declared, code, f"role {role}", "connection_limit", check_too=False)
     assert result.planned_sql == ['GRANT SELECT ON TABLE "s"."t" TO "r1"']
     db.remove_event_trigger()
     db.converge(declared)

@@ -102,7 +102,7 @@ ERROR_CODES: Mapping[str, tuple[str, str]] = {
         "Run the task again. If the transaction was committed, the new plan is empty.",
     ),
     "not_converged": (
-        "The database still differed from the manifest after the plan had run, so the transaction was rolled back.",
+        "The catalogs differed from the plan after it had run, so the transaction was rolled back.",
         "Check any event triggers named in `msg`. If there are none, please report a bug.",
     ),
     "server_error": ("The server rejected a statement.", "See `msg` and `statement`."),

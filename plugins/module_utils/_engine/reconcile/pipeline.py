@@ -66,7 +66,7 @@ def reconcile(db: Database, store: Store, goal: Goal, options: Options, progress
 
         with saving_undo_script(db, proposal, outcome, options):
             outcome = apply_plan(db, proposal, outcome, progress)
-            verify_plan(db, proposal, outcome, options, progress)
+            outcome = verify_plan(db, proposal, assessment, outcome, options, progress)
         if options.mode is Mode.TRIAL_APPLY:
             return outcome  # Leaving the block rolls back.
 

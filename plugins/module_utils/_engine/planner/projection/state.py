@@ -14,10 +14,21 @@ from dataclasses import replace
 from ...common.grouping import select
 from ...common.privileges import SHARED_KINDS
 from ...model.acl import Acl, drop_roles
-from ...model.changes import AlterOwner, AlterSchemaOwner, Change, CreateSchema, Grant, Plan, Revoke
+from ...model.changes import (
+    AlterOwner,
+    AlterSchemaOwner,
+    Change,
+    CommentRole,
+    CreateSchema,
+    Grant,
+    Plan,
+    Revoke,
+    SetConfig,
+)
 from ...model.desired_state import DesiredState
 from ...model.inheritance import TIMESCALEDB_SCHEMA
-from ...model.snapshot import Database, DefaultAcl, ObjectGroup, ObjectList, Schema, Snapshot
+from ...model.settings import fold_name, format_value
+from ...model.snapshot import Database, DefaultAcl, ObjectGroup, ObjectList, Role, Schema, Snapshot
 from ..checks.permissions.authority import Authority
 from ..decision import Decision
 from ..diff.privileges.defaults import change_layers, read_layers
@@ -64,7 +75,7 @@ def project_snapshot(before: Snapshot, decision: Decision) -> Snapshot:
     return replace(
         apply_membership_changes(after, plan.changes),
         default_acls=_project_default_acls(after, plan.changes, retiring),
-        roles={oid: role for oid, role in after.roles.items() if oid not in retiring.roles},
+        roles=_project_roles(after, plan.changes, retiring),
         schemas=schemas,
         databases=databases,
         groups=tuple(group for group in groups if group.schema is None or group.schema in schemas),
@@ -74,6 +85,24 @@ def project_snapshot(before: Snapshot, decision: Decision) -> Snapshot:
         _names={},
         _schema_names={},
     )
+
+
+def _project_roles(after: Snapshot, changes: Sequence[Change], retiring: RetiringRoles) -> dict[int, Role]:
+    """Return the roles that remain, with their new comments and settings."""
+    roles = dict(after.roles)
+    for comment in select(changes, CommentRole):
+        roles[comment.role.oid] = replace(roles[comment.role.oid], comment=comment.comment or None)
+    for change in select(changes, SetConfig):
+        role = roles[change.role.oid]
+        current = role.config if change.in_database is None else role.database_config
+        settings = {name: value for name, value in current.items() if fold_name(name) != fold_name(change.name)}
+        if change.value is not None:
+            settings[change.name] = format_value(change.name, change.value)
+        if change.in_database is None:
+            roles[role.oid] = replace(role, config=settings)
+        else:
+            roles[role.oid] = replace(role, database_config=settings)
+    return {oid: role for oid, role in roles.items() if oid not in retiring.roles}
 
 
 def _partition_groups(

@@ -95,7 +95,7 @@ def _commit(db: Database, plan: Plan) -> list[str]:
         raise
 
 
-def compute_fingerprints(
+def _compute_fingerprints(
     plan: Plan, policy: Policy, snapshot: Snapshot, role_oids: Mapping[str, int], key: bytes | None
 ) -> dict[str, bytes]:
     """Return the fingerprints that a plan records, by role name. ``role_oids`` must include the new roles."""
@@ -132,7 +132,7 @@ def _read_pending_write(connection: Connection, plan: Plan, outcome: Outcome, ke
     for (table, number), name in read_column_names(connection, tables).items():
         column_numbers[table, name] = number
 
-    fingerprints = compute_fingerprints(plan, outcome.desired, outcome.snapshot, role_oids, key)
+    fingerprints = _compute_fingerprints(plan, outcome.desired, outcome.snapshot, role_oids, key)
     schema_oids = dict(schema_rows)
     return PendingWrite(
         plan.state_changes, transaction_id, role_oids, row_versions, fingerprints, column_numbers, grantors, schema_oids

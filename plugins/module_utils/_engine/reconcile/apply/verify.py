@@ -4,80 +4,158 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Verify an applied plan before the commit: inspect the database again, and check that no changes remain."""
+"""Verify an applied plan before the commit: read the catalogs again, and compare them with the prediction."""
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence, Set
+from collections.abc import Iterable, Iterator, Sequence
+from contextlib import suppress
 from dataclasses import replace
 
-from ...catalog.objects import read_event_triggers
+from ...catalog.cluster import read_cluster
+from ...catalog.objects import read_event_triggers, read_objects, read_schemaless_objects
 from ...common.driver import Connection
 from ...common.failure import Failure
 from ...common.grouping import select
+from ...common.privileges import API_ROLES, is_provider_here, is_system_schema
 from ...common.problems import Problem, join_names
 from ...db.commit_status import read_login_access
 from ...db.database import Database
 from ...db.send import concurrent_update
-from ...model.changes import AlterOwner, Change, CreateRole, CreateSchema, Grant, Plan, Revoke
+from ...model.changes import CreateRole
+from ...model.inheritance import TIMESCALEDB_SCHEMA
 from ...model.options import Options
 from ...model.snapshot import ObjectGroup, Snapshot
-from ...model.state_changes import DeleteFingerprint
 from ...model.statement import Statement
-from ...planner.checks.permissions.privileges import describe_target
-from ...planner.diff.owners import index_new_owners
-from ...planner.diff.roles.passwords import make_verification_options
-from ...planner.plan import make_plan
+from ...planner.projection.differences import Difference, compare_snapshots
 from ...planner.sql.digest import list_schema_wide_changes
-from ...planner.sql.order import compose_statements
 from ...result.outcome import Outcome
-from ..inspect.objects import Inspection, inspect_objects, read_roles
+from ..other_databases import open_transaction_in
 from ..progress import Progress
 from ..proposal import Proposal
-from .commit import compute_fingerprints
+from ..validate.assessment import Assessment
 
 
-def verify_plan(db: Database, proposal: Proposal, outcome: Outcome, options: Options, progress: Progress) -> None:
-    """Plan again in the same transaction, and check that the database has converged.
+def verify_plan(
+    db: Database, proposal: Proposal, assessment: Assessment, outcome: Outcome, options: Options, progress: Progress
+) -> Outcome:
+    """Check that the open transaction has made the planned changes and no others.
 
-    Objects and roles that appeared since the first inspection are left to the next run, unless a statement of this
-    plan may have affected them.
+    Returns:
+        The outcome, with a warning about any unplanned changes that do not prevent the commit.
 
     Raises:
         Failure: With ``not_converged``, ``concurrent_update`` or ``self_protection``. The plan must be rolled back.
     """
     if not outcome.statements:
-        return
+        return outcome
+    if assessment.snapshots is None:
+        raise RuntimeError("a plan has run without a prediction")
     progress.start("verify")
-    options = options.with_planning(passwords=make_verification_options(options.planning.passwords))
-    planning = options.planning
-    before = outcome.snapshot
-    inspection = _inspect_again(db.connection, proposal.plan, outcome, options)
-    after = inspection.snapshot
-    _check_schema_wide_statements(before, after, outcome.statements)
-
-    decision = make_plan(
-        inspection.desired, after, inspection.scope, inspection.lookups, planning.policy, planning.passwords
-    )
-    remaining: Sequence[Statement] = []
-    if decision.plan.changes:
-        objects, roles = _find_known_oids(before, after, proposal.plan)
-        remaining = compose_statements(limit_changes(decision.plan.changes, objects, roles), {}, after.server.version)
-    if decision.problems or remaining:
-        raise _describe_divergence(db.connection, outcome.statements, decision.problems, remaining)
+    before, predicted = assessment.snapshots
     _check_login_access(db, outcome.sql)
 
+    # A statement changes only the objects that it names, unless it fires an event trigger.
+    triggers = read_event_triggers(db.connection, outcome.sql)
+    unaffected = set() if triggers else set(map(id, (*before.groups, *before.named)))
+    # The prediction has only some of the ACLs in a system schema, unless the manifest names that schema.
+    inspected = proposal.inspection.scope.inspected
+    partial = {
+        oid for oid, each in before.schemas.items() if is_system_schema(each.name) and each.name not in inspected
+    }
+    groups = tuple(group for group in predicted.groups if id(group) not in unaffected and group.schema not in partial)
+    predicted = replace(predicted, groups=groups)
 
-def _inspect_again(connection: Connection, plan: Plan, outcome: Outcome, options: Options) -> Inspection:
-    snapshot = read_roles(connection, outcome.desired, options)
-    # The store receives the new fingerprints only after the commit.
-    fingerprints = dict(outcome.snapshot.passwords.fingerprints)
-    for deleted in select(plan.state_changes, DeleteFingerprint):
-        fingerprints.pop(deleted.role, None)
-    role_oids = {role.name: role.oid for role in snapshot.roles.values()}
-    key = options.planning.passwords.key
-    fingerprints.update(compute_fingerprints(plan, outcome.desired, snapshot, role_oids, key))
-    return inspect_objects(connection, outcome.desired, snapshot.with_fingerprints(fingerprints), options)
+    actual = _read_catalogs(db.connection, predicted)
+    _check_schema_wide_statements(before, actual, outcome.statements)
+    differences = compare_snapshots(predicted, actual)
+    if not differences:
+        return outcome
+
+    planned = {(change.subject, change.fact) for change in compare_snapshots(before, predicted)}
+    suspects = {subject for subject, _fact in planned}
+    # No other session can see a new role.
+    created = {change.role.name for change in select(outcome.plan.changes, CreateRole)}
+    suspects.update(difference.subject for difference in differences if created.intersection(difference.fact.roles))
+    if triggers:
+        suspects |= {difference.subject for difference in differences} - _find_concurrent_changes(db, before, predicted)
+
+    rejected = [difference for difference in differences if (difference.subject, difference.fact) in planned]
+    unplanned = []
+    for difference in differences:
+        is_ours = difference.subject in suspects and not _is_chunk(difference, before)
+        if is_ours and (difference.subject, difference.fact) not in planned:
+            unplanned.append(difference)
+    # Any holder of a grant option can cause a difference, which must not prolong expired access.
+    if not options.planning.enforces_expiry:
+        rejected += _select_preventable(unplanned, before)
+    if rejected:
+        raise _describe_failure(rejected, triggers, outcome.sql)
+    if not unplanned:
+        return outcome
+    warning = f"the catalogs differ from the plan: {join_names(list(map(_describe, unplanned)), comma='; ')}"
+    return replace(outcome, warnings=(*outcome.warnings, warning))
+
+
+def _read_catalogs(connection: Connection, predicted: Snapshot) -> Snapshot:
+    """Return the current state of all roles, schemas and default privileges, and of a prediction's objects."""
+    snapshot = read_cluster(connection, [database.name for database in predicted.databases.values()])
+    schemas = set()
+    names: dict[str, list[str]] = {}
+    for group in predicted.groups:
+        if group.schema is None:
+            names.setdefault(group.kind, []).extend(item.name for item in group.members.objects())
+        elif group.schema in snapshot.schemas:
+            schemas.add(group.schema)
+    groups, default_acls, _triggers = read_objects(connection, list(schemas))
+    named, _untrusted = read_schemaless_objects(connection, names)
+    return replace(snapshot, groups=groups, named=named, default_acls=default_acls)
+
+
+def _find_concurrent_changes(db: Database, before: Snapshot, predicted: Snapshot) -> set[str]:
+    """Return the subjects that other sessions have changed. A second connection sees their changes, but not ours."""
+    with suppress(Failure), open_transaction_in(db, before.server.database, read_only=True) as observer:
+        committed = _read_catalogs(observer.connection, predicted)
+        return {difference.subject for difference in compare_snapshots(before, committed)}
+    return set()
+
+
+def _select_preventable(differences: Sequence[Difference], before: Snapshot) -> Iterator[Difference]:
+    """Yield the differences other than additions for the objects of an extension or the roles of a cloud provider."""
+    names = {role.name for role in before.roles.values()}
+    providers = {name for name in names - API_ROLES if is_provider_here(name, names)}
+    for difference in differences:
+        if not difference.added or not (difference.extension or providers.intersection(difference.fact.roles)):
+            yield difference
+
+
+def _is_chunk(difference: Difference, before: Snapshot) -> bool:
+    """Return whether TimescaleDB may have repeated a statement on the subject, as the plan announces."""
+    if difference.name is None or before.schema_named(TIMESCALEDB_SCHEMA) is None:
+        return False
+    return difference.name.schema == TIMESCALEDB_SCHEMA or bool(before.inheritance.find_parents(difference.name))
+
+
+def _describe(difference: Difference) -> str:
+    return f"{difference.subject}: {'unplanned' if difference.added else 'missing'} {difference.fact.text}"
+
+
+def _describe_failure(differences: Sequence[Difference], triggers: Sequence[str], sql: Sequence[str]) -> Failure:
+    hint = "No event trigger is involved, so this is a bug in the collection or in a server library. Please report it."
+    if triggers:
+        disable = "; ".join(f"ALTER EVENT TRIGGER {name} DISABLE" for name in triggers)
+        hint = f"Declare the changes of event trigger {join_names(triggers)}, or disable it for the run: {disable}"
+    problems = []
+    for difference in differences:
+        role = difference.fact.roles[0]
+        problems.append(
+            Problem(
+                role=role, object=difference.subject, message=_describe(difference), hint=hint, code="not_converged"
+            )
+        )
+    details = join_names([problem.message for problem in problems], most=5, comma="; ")
+    message = f"the plan was rolled back, because the catalogs differed from it: {details}"
+    return Failure("not_converged", message, problems=problems, hint=hint, plan=list(sql))
 
 
 def _check_schema_wide_statements(before: Snapshot, after: Snapshot, statements: Sequence[Statement]) -> None:
@@ -102,66 +180,6 @@ def _list_oids(groups: Iterable[ObjectGroup]) -> set[int]:
     for group in groups:
         oids.update(item.oid for item in group.members.objects())
     return oids
-
-
-def _find_known_oids(before: Snapshot, after: Snapshot, plan: Plan) -> tuple[set[int], set[int]]:
-    """Return the OIDs of the objects, and of the roles, that were inspected before the plan or created by it."""
-    objects = _list_oids([*before.groups, *before.named, *after.named])
-    objects.update(before.schemas, before.databases)
-    objects.update(oid for _catalog, oid in index_new_owners(plan.changes))
-    new_schemas = {change.name for change in select(plan.changes, CreateSchema)}
-    objects.update(schema.oid for schema in after.schemas.values() if schema.name in new_schemas)
-
-    roles = set(before.roles)
-    new_roles = {change.role.name for change in select(plan.changes, CreateRole)}
-    roles.update(role.oid for role in after.roles.values() if role.name in new_roles)
-    return objects, roles
-
-
-def limit_changes(changes: Iterable[Change], objects: Set[int], roles: Set[int]) -> list[Change]:
-    """Return the changes, restricted to the objects and grantees with the given OIDs."""
-    limited = []
-    for change in changes:
-        grantee = getattr(change, "grantee", None)
-        # PUBLIC has OID 0, and a role that has yet to be created has a negative one.
-        if grantee is not None and grantee.oid > 0 and grantee.oid not in roles:
-            continue
-        if isinstance(change, AlterOwner) and objects.isdisjoint(item.oid for _kind, item in change.list_objects()):
-            continue
-        if not isinstance(change, (Grant, Revoke)):
-            limited.append(change)
-            continue
-        known = tuple(item for item in change.target.objects if item.oid in objects)
-        if known:
-            limited.append(replace(change, target=change.target._replace(objects=known)))
-    return limited
-
-
-def _describe_divergence(
-    connection: Connection, executed: Sequence[Statement], problems: Sequence[Problem], remaining: Sequence[Statement]
-) -> Failure:
-    sql = [statement.text for statement in executed]
-    message = "the plan was rolled back, because the database did not match the manifest afterward"
-    hint = "No event trigger is involved, so this is a bug in the collection or in a server library. Please report it."
-    triggers = read_event_triggers(connection, sql)
-    if triggers:
-        noun = "event trigger" if len(triggers) == 1 else "event triggers"
-        message += f": {noun} {join_names(triggers)} may have made further changes"
-        disable = "; ".join(f"ALTER EVENT TRIGGER {name} DISABLE" for name in triggers)
-        hint = f"Declare the privileges that the trigger grants, or disable it for the run: {disable}"
-
-    all_problems = list(problems)
-    for statement in remaining:
-        all_problems.append(_describe_remaining_statement(statement, hint))
-    return Failure("not_converged", message, problems=all_problems, hint=hint, plan=sql)
-
-
-def _describe_remaining_statement(statement: Statement, hint: str) -> Problem:
-    problem = Problem(message=f"still required: {statement.text}", hint=hint, code="not_converged")
-    for change in statement.changes:
-        if isinstance(change, (Grant, Revoke)):
-            return replace(problem, role=change.grantee.name, object=describe_target(change.target))
-    return problem
 
 
 def _check_login_access(db: Database, sql: Sequence[str]) -> None:

@@ -51,6 +51,7 @@ class Assessment:
         problems: Why the plan must not run at all, including failed assertions.
         warnings: Warnings for the result.
         overview: The access of all roles, if a report is requested.
+        snapshots: The snapshot with all objects, and its predicted state after the plan. None if nothing was assessed.
     """
 
     impact: Impact = field(default_factory=Impact)
@@ -58,6 +59,7 @@ class Assessment:
     problems: list[Problem] = field(default_factory=list)
     warnings: list[str] = field(default_factory=list)
     overview: AccessOverview | None = None
+    snapshots: tuple[Snapshot, Snapshot] | None = None
 
 
 class _Losses(NamedTuple):
@@ -122,7 +124,7 @@ def _read_all_objects(db: Database, inspection: Inspection, plan: Plan, planning
 def _assess_access(
     connection: Connection, access: PlannedAccess, plan: Plan, desired: DesiredState, planning: Planning
 ) -> Assessment:
-    assessment = Assessment()
+    assessment = Assessment(snapshots=(access.before.state, access.after.state))
     if plan.changes:
         losses = _assess_losses(connection, access, plan, desired, planning)
         assessment.impact = _summarize_impact(access, losses, plan.changes, planning.selection)

@@ -10,7 +10,6 @@ from __future__ import annotations
 
 import hmac
 from collections.abc import Iterable, Iterator, Sequence
-from dataclasses import replace
 
 from ....common.verifiers import MD5, SCRAM, detect_verifier_kind, fingerprint, matches
 from ....model.changes import Change, DropRole, SetPassword
@@ -150,10 +149,3 @@ def plan_fingerprints(changes: Sequence[Change], records: Records, options: Pass
         for oid, name in records.orphaned_fingerprints.items():
             planned.append(DeleteFingerprint(name, oid))
     return planned
-
-
-def make_verification_options(options: PasswordOptions) -> PasswordOptions:
-    """Return the options for verifying an applied plan, which do not send the same passwords again."""
-    if options.update == "always" or (options.update == "on_change" and not options.keyed):
-        return replace(options, update="on_create")
-    return options

@@ -12,7 +12,6 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.checks.guards.limits import (
     check_max_revokes,
 )
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.reconcile.apply.verify import limit_changes
 from ansible_collections.pg_access.reconcile.tests.support.unit.world import (
     Plan,
     World,
@@ -157,17 +156,3 @@ def test_plan_exceeding_its_limit_is_blocked() -> None:
     assert check_max_revokes(Plan(changes), 3) == []
     (problem,) = check_max_revokes(Plan(changes), 2)
     assert problem.message == "the plan revokes 3 privileges, and max_revokes is 2"
-
-
-def test_recheck_ignores_objects_created_since_planning() -> None:
-    world = build()
-    first, later = (world.table("s", name, "postgres") for name in ("first", "later"))
-    target = world.target("table", "s", [first, later], "postgres")
-    only = target._replace(objects=(later,))
-    changes = [
-        world.grant(target, "app", "SELECT"),
-        world.revoke(only, "app", "SELECT"),
-        world.revoke(target._replace(objects=(first,)), "stranger", "SELECT"),
-    ]
-    known: Any = limit_changes(changes, {first.oid}, {world.oid("app")})
-    assert [change.target.objects for change in known] == [(first,)]

@@ -50,7 +50,6 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planne
     compute_fingerprint,
     find_password_changes,
     get_declared_passwords,
-    make_verification_options,
     plan_fingerprints,
 )
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.plan import make_plan
@@ -550,37 +549,6 @@ def test_orphaned_fingerprints_are_deleted_only_along_with_another_write() -> No
 
 
 # Verification
-
-
-@pytest.mark.parametrize(
-    ("options", "update"),
-    [
-        (options("always"), "on_create"),
-        (options("always", key=None), "on_create"),
-        (PasswordOptions(), "on_create"),
-        (KEYED, "on_change"),
-        (options("on_drift"), "on_drift"),
-        (options("on_drift", key=None), "on_drift"),
-        (options("on_create"), "on_create"),
-    ],
-)
-def test_verification_does_not_resend_a_password_before_commit(options: PasswordOptions, update: str) -> None:
-    assert make_verification_options(options) == replace(options, update=update)
-
-
-@pytest.mark.parametrize("update", ["on_change", "on_drift", "on_create", "always"])
-@pytest.mark.parametrize("key", [KEY, None])
-@pytest.mark.parametrize("readable", [True, False])
-def test_verification_finds_no_changes_after_a_successful_apply(update: str, key: bytes | None, readable: bool) -> None:
-    used = options(update, key=key)
-    case = Case()
-    if readable and update == "on_drift":
-        case.stores(scram(HUSH))
-    if key is not None:
-        case.remembers()
-    if check_fingerprint_key(case.policy, used, readable=readable and update == "on_drift"):
-        return  # the apply would not have started
-    assert not case.sent(make_verification_options(used))
 
 
 def test_no_representation_shows_the_key() -> None:

@@ -23,7 +23,7 @@ from ansible import constants
 from ansible.errors import AnsibleActionFail
 from ansible.plugins.action import ActionBase
 
-from ..module_utils._engine.common.problems import escape_invisible
+from ..module_utils._engine.common.escaping import escape_invisible
 from ..module_utils._engine.tasks.argument_secrets import find_maskable_secrets
 from ..module_utils._engine.tasks.protocol import Request, Response
 from ._awx_job import WORKFLOW_VARIABLE

@@ -21,7 +21,7 @@ from typing import Any
 import yaml
 from ansible.errors import AnsibleActionFail, AnsibleError
 
-from ..module_utils._engine.common.problems import escape_invisible
+from ..module_utils._engine.common.escaping import escape_invisible
 
 #: The variable in which a job template names the ID of the only workflow template that may run it. A launch can
 #: override its value but cannot remove it.

@@ -16,7 +16,7 @@ import os
 from ansible import constants, context
 from ansible.utils.display import Display
 
-from ..module_utils._engine.common.problems import escape_invisible
+from ..module_utils._engine.common.escaping import escape_invisible
 
 #: The stdout callbacks that print free-form text. A callback does not declare its format, so any other one could be
 #: feeding a parser.

@@ -13,9 +13,10 @@ from collections.abc import Mapping
 from dataclasses import replace
 from typing import Any
 
+from ...module_utils._engine.common.escaping import escape_invisible
 from ...module_utils._engine.common.failure import Failure
 from ...module_utils._engine.common.formatting import describe_value
-from ...module_utils._engine.common.problems import Problem, escape_invisible
+from ...module_utils._engine.common.problems import Problem
 from ...module_utils._engine.model.policy import Policy
 from ...module_utils._engine.tasks.arguments import read_fingerprint_key
 from ...module_utils._engine.tasks.failures import errors_as_failures

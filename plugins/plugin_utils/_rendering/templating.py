@@ -19,7 +19,7 @@ from typing import Any
 from jinja2 import Environment, FileSystemLoader, StrictUndefined, select_autoescape
 from markupsafe import Markup
 
-from ...module_utils._engine.common.problems import escape_invisible
+from ...module_utils._engine.common.escaping import escape_invisible
 from ...module_utils._engine.usage.status import format_usage
 
 _DIRECTORY = Path(__file__).parent

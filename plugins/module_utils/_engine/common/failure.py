@@ -14,8 +14,9 @@ from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from typing import Any, Callable
 
+from .escaping import escape_invisible
 from .problem_summary import summarize_problems
-from .problems import MAX_TEXT_LENGTH, Problem, escape_invisible, find_line, truncate_text
+from .problems import MAX_TEXT_LENGTH, Problem, find_line, truncate_text
 
 #: The maximum size of a result, in characters of JSON. AWX drops the result of an event that exceeds 700,000.
 MAX_RESULT_SIZE = 500_000

@@ -15,7 +15,7 @@ from dataclasses import dataclass
 from datetime import date
 from typing import Any
 
-from .problems import escape_invisible
+from .escaping import escape_invisible
 
 #: A message shows this many characters of a value.
 _MAX_SHOWN_LENGTH = 70

@@ -16,8 +16,9 @@ from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from itertools import chain, repeat
 
+from .escaping import escape_invisible
 from .grouping import group_by
-from .problems import INSUFFICIENT_PRIVILEGE, SUPERUSER, Problem, escape_invisible, join_names
+from .problems import INSUFFICIENT_PRIVILEGE, SUPERUSER, Problem, join_names
 
 _MAX_LINES = 15
 _MAX_STATEMENTS = 8

@@ -14,6 +14,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from .abbreviations import note_abbreviation
+from .escaping import escape_invisible
 
 MANIFEST_INVALID = "manifest_invalid"
 INSUFFICIENT_PRIVILEGE = "insufficient_privilege"
@@ -40,12 +41,6 @@ _ENTRY_PATH = re.compile(
     """,
     re.VERBOSE,
 )
-
-#: Characters that Python considers printable, but that most fonts draw as nothing.
-_BLANK = re.compile("[\u034f\u115f\u1160\u17b4\u17b5\u180b-\u180f\u2800\u3164\ufe00-\ufe0f\uffa0\U000e0100-\U000e01ef]")
-
-_JOINERS = "\u200c\u200d"
-_SHORT_ESCAPES = {"\n": "\\n", "\r": "\\r", "\t": "\\t"}
 
 
 @dataclass(frozen=True)
@@ -159,59 +154,6 @@ def add_line_numbers(text: str, lines: Mapping[str, int]) -> str:
         return f"{path} (line {line})"
 
     return _ENTRY_PATH.sub(annotate, text)
-
-
-def is_visible(text: str) -> bool:
-    """Return whether a reader can see every character of a string."""
-    if not text.isprintable():
-        return False
-    return text.isascii() or not _BLANK.search(text)
-
-
-def escape_invisible(text: str) -> str:
-    """Return a string on one line, with every invisible character escaped.
-
-    A name can contain characters that control a terminal, end a line or reverse the direction of the surrounding text,
-    as well as bytes that are not valid UTF-8.
-    """
-    if is_visible(text):
-        return text
-    pieces = []
-    previous = " "
-    for char in text:
-        if _is_harmless(char, previous):
-            pieces.append(char)
-        else:
-            pieces.append(_escape(char))
-        previous = char
-    return "".join(pieces)
-
-
-def require_visible(line: str) -> str:
-    """Return a statement or a line of a script, after checking that its names have been escaped.
-
-    Raises:
-        ValueError: It contains a line break, or a character that could control a terminal or hide text. That is a bug.
-    """
-    if not is_visible(line) and not all(is_visible(char) or char in _JOINERS for char in line):
-        # The line could contain a secret.
-        raise ValueError("a line of output contains a control character")
-    return line
-
-
-def _is_harmless(char: str, previous: str) -> bool:
-    # Joiners shape emoji and the letters of scripts from Hebrew upward.
-    is_needed_joiner = char in _JOINERS and previous > "\u0590"
-    return is_visible(char) or is_needed_joiner
-
-
-def _escape(char: str) -> str:
-    if char in _SHORT_ESCAPES:
-        return _SHORT_ESCAPES[char]
-    code_point = ord(char)
-    if code_point < 0x10000:
-        return f"\\u{code_point:04x}"
-    return f"\\U{code_point:08x}"
 
 
 def join_names(

@@ -17,7 +17,7 @@ import textwrap
 from collections.abc import Callable, Mapping
 from typing import Any
 
-from .problems import is_visible
+from .escaping import is_visible
 
 #: The limit of ansible-lint's rule ``yaml[line-length]``.
 MAX_LINE_LENGTH = 160

@@ -8,7 +8,7 @@
 
 from __future__ import annotations
 
-from ..common.problems import escape_invisible
+from ..common.escaping import escape_invisible
 from ..common.redaction import Redactor
 from ..model.scripts import Script, UndoLog
 from .activity import Activity

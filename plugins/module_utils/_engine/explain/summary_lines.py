@@ -12,7 +12,8 @@ from collections import defaultdict
 from collections.abc import Mapping, Sequence
 from typing import Any, NamedTuple
 
-from ..common.problems import escape_invisible, join_names
+from ..common.escaping import escape_invisible
+from ..common.problems import join_names
 from .model import BY_PUBLIC, DIRECT, EVERYTHING, OWNER, OWNS, SUPERUSER
 
 _MAX_ROWS = 100

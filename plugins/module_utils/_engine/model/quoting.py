@@ -8,13 +8,12 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Iterator
 from typing import Any
 
 from ..common.driver import sql
+from ..common.escaping import escape_invisible, escape_name, escape_names, is_visible
 from ..common.privileges import PUBLIC_OID
-from ..common.problems import escape_invisible, is_visible
 from .snapshot import RoleRef
 
 
@@ -79,42 +78,6 @@ def _escape(part: Any) -> str:
     return (prefix or "E") + "'" + escape_invisible(rest)
 
 
-def escape_names(text: str) -> str:
-    """Return SQL with Unicode escapes for the invisible characters in its quoted identifiers.
-
-    Every name in a statement passes through here, including those that the server has quoted, as format_type() does.
-
-    Args:
-        text: Names, keywords and punctuation, but no string literals or comments.
-
-    Raises:
-        UnicodeEncodeError: A name is not valid UTF-8.
-    """
-    if is_visible(text):
-        return text
-    return re.sub('"(?:[^"]|"")*"', lambda match: _escape_name(match[0]), text.encode().decode())
-
-
-def _escape_name(quoted: str, also: str = "") -> str:
-    """Return a quoted identifier with Unicode escapes for invisible characters and for those in ``also``."""
-    if is_visible(quoted) and set(also).isdisjoint(quoted):
-        return quoted
-    escaped = "U&"
-    for char in quoted.replace("\\", "\\\\"):
-        if is_visible(char) and char not in also:
-            escaped += char
-        else:
-            escaped += _escape_character(char)
-    return escaped
-
-
-def _escape_character(char: str) -> str:
-    code_point = ord(char)
-    if code_point < 0x10000:
-        return f"\\{code_point:04X}"
-    return f"\\+{code_point:06X}"
-
-
 def make_comment(text: str) -> Any:
     """Return an SQL block comment that no name in ``text`` can break out of."""
     # Block comments nest in PostgreSQL, so opening delimiters must be defused too.
@@ -127,7 +90,7 @@ def make_database_comment(name: str) -> Any:
     quoted = str(sql.Identifier(name).as_string(None))
     if "*/" in name or "/*" in name:
         # An unescaped delimiter would end the comment or open a nested one.
-        escaped = _escape_name(quoted, also="*")
+        escaped = escape_name(quoted, also="*")
     else:
-        escaped = _escape_name(quoted)
+        escaped = escape_name(quoted)
     return sql.SQL("/* in database {} */").format(sql.SQL(escaped))

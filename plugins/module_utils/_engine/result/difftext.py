@@ -18,8 +18,8 @@ from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Any, Callable, Final, NamedTuple
 
+from ..common.escaping import escape_invisible
 from ..common.privileges import KINDS, sort_privileges
-from ..common.problems import escape_invisible
 from ..common.secrets import MASK
 from ..common.yaml_text import RESERVED_WORDS, format_flow
 from ..model.changes import Change, Grant, GrantDefault, Plan, Revoke, RevokeDefault

@@ -20,8 +20,9 @@ from dataclasses import dataclass, field
 from itertools import groupby
 
 from ..common.driver import sql
+from ..common.escaping import escape_invisible, require_visible
 from ..common.grouping import select
-from ..common.problems import Problem, escape_invisible, require_visible
+from ..common.problems import Problem
 from ..db.settings import ConnectionSettings
 from ..model.changes import ReassignOwned, select_sent_passwords
 from ..model.options import Planning

@@ -12,8 +12,9 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from operator import itemgetter
 from typing import Any
 
+from ..common.escaping import escape_invisible
 from ..common.grouping import group_by
-from ..common.problems import Problem, escape_invisible, join_names
+from ..common.problems import Problem, join_names
 from ..planner.diff.filters import OBJECT_MISSING
 from ..summary.events import WOULD_FAIL, list_findings, list_remaining_sessions
 from ..summary.impact import list_plan_lines, sort_lines

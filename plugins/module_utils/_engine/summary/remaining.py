@@ -11,8 +11,8 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 
+from ..common.escaping import escape_invisible
 from ..common.grouping import select
-from ..common.problems import escape_invisible
 from ..model.changes import AlterOwner, SetConfig, SkippedChange
 from ..model.snapshot import Snapshot
 from .events import name_setting

@@ -13,11 +13,12 @@ from collections.abc import Sequence
 from typing import Any
 
 from ..catalog.cluster import read_identity
+from ..common.escaping import escape_invisible
 from ..common.failure import MAX_RESULT_SIZE, as_failure
 from ..common.formatting import show_value
 from ..common.patterns import matches
 from ..common.privileges import is_system_schema
-from ..common.problems import Problem, escape_invisible
+from ..common.problems import Problem
 from ..common.yaml_text import to_yaml
 from ..db.database import Database
 from ..export.build import build_manifest, count_entries

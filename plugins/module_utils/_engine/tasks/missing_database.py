@@ -18,8 +18,8 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from ..catalog.cluster import read_cluster
+from ..common.escaping import escape_invisible
 from ..common.failure import Failure
-from ..common.problems import escape_invisible
 from ..db.connection import connect, format_address, get_server_address
 from ..db.database import Database
 from ..db.journal import Journal

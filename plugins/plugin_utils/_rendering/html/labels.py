@@ -10,7 +10,7 @@ from __future__ import annotations
 
 import unicodedata
 
-from ....module_utils._engine.common.problems import escape_invisible
+from ....module_utils._engine.common.escaping import escape_invisible
 
 _ELLIPSIS = "…"
 _NARROW = frozenset("iIjl.,:;'|!()[]{} ")

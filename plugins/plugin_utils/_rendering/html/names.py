@@ -12,7 +12,7 @@ from collections.abc import Sequence
 
 from markupsafe import Markup, escape
 
-from ....module_utils._engine.common.problems import escape_invisible
+from ....module_utils._engine.common.escaping import escape_invisible
 
 #: The number of names that are always visible.
 _VISIBLE = 8

@@ -14,7 +14,7 @@ from typing import Any
 
 from markupsafe import Markup
 
-from ....module_utils._engine.common.problems import escape_invisible
+from ....module_utils._engine.common.escaping import escape_invisible
 from ....module_utils._engine.explain.model import UNCHANGED
 from ....module_utils._engine.usage.status import COLUMN_USAGE, NOT_SEEN, format_period
 from ..templating import format_time

@@ -16,7 +16,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from itertools import zip_longest
 from zlib import crc32
 
-from ....module_utils._engine.common.problems import escape_invisible
+from ....module_utils._engine.common.escaping import escape_invisible
 from ....module_utils._engine.result.report.review_terms import ReviewRow
 from ..html.wording import StatusWording
 from ..templating import format_time

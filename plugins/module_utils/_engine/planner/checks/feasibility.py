@@ -14,8 +14,9 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 from typing import NamedTuple
 
+from ...common.escaping import escape_invisible
 from ...common.grouping import select
-from ...common.problems import INSUFFICIENT_PRIVILEGE, Problem, escape_invisible
+from ...common.problems import INSUFFICIENT_PRIVILEGE, Problem
 from ...model.changes import (
     AddMember,
     AlterOwner,

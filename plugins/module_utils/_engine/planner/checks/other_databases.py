@@ -14,9 +14,10 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Mapping, Sequence, Set
 from dataclasses import replace
 
+from ...common.escaping import escape_invisible
 from ...common.grouping import select
 from ...common.privileges import SHARED_KINDS
-from ...common.problems import Problem, escape_invisible
+from ...common.problems import Problem
 from ...model.acl import Acl
 from ...model.changes import AddMember, Change, DropOwned, DropRole, Grant, ReassignOwned, RemoveMember, Revoke
 from ...model.dependencies import RoleDependencies, find_destroyed_objects, group_by_role

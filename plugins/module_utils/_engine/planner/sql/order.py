@@ -13,9 +13,9 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from itertools import groupby
 from typing import Callable
 
+from ...common.escaping import require_visible
 from ...common.grouping import group_by
 from ...common.privileges import KINDS
-from ...common.problems import require_visible
 from ...model import changes as model
 from ...model.changes import Change
 from ...model.quoting import compose, make_database_comment, to_text

@@ -11,9 +11,10 @@ from __future__ import annotations
 from collections.abc import Iterator
 
 from ...common.driver import sql
+from ...common.escaping import escape_names
 from ...common.owned_kinds import OWNED_KINDS
 from ...model.changes import AlterOwner, Target
-from ...model.quoting import escape_names, quote, to_text
+from ...model.quoting import quote, to_text
 from ...model.snapshot import Object
 from ...model.statement import ByKind, Section, Statement, sort_by_role
 from .privileges import Inventory, quote_object

@@ -14,10 +14,11 @@ from functools import cache
 from typing import Any, NamedTuple
 
 from ...common.driver import sql
+from ...common.escaping import escape_names
 from ...common.grouping import group_by
 from ...common.privileges import KINDS, sort_privileges
 from ...model.changes import BATCH, Grant, PrivilegeChange, Revoke
-from ...model.quoting import escape_names, quote, quote_setting, to_text
+from ...model.quoting import quote, quote_setting, to_text
 from ...model.snapshot import Object, RoleRef, Snapshot
 from ...model.statement import SHOWN, ByKind, Section, Statement, sort_by_role, sort_roles
 

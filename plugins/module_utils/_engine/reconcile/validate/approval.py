@@ -13,8 +13,9 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
 from typing import Any
 
+from ...common.escaping import escape_invisible
 from ...common.grouping import select
-from ...common.problems import Problem, escape_invisible, join_names
+from ...common.problems import Problem, join_names
 from ...model.options import Options, PolicyOptions
 from ...model.state_changes import CreateStore, SetFingerprint, StateChange
 from ...planner.sql.digest import compute_digest, list_state_to_approve, list_to_approve, needs_approval

@@ -21,7 +21,7 @@ from typing import Any
 from xml.etree import ElementTree
 
 import pytest
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.problems import escape_invisible
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.escaping import escape_invisible
 from ansible_collections.pg_access.reconcile.plugins.plugin_utils._rendering.html.access import AccessReport
 from ansible_collections.pg_access.reconcile.plugins.plugin_utils._rendering.html.document import (
     SCRIPTS,

@@ -12,10 +12,8 @@ from typing import Any
 
 import pytest
 import yaml
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.problems import (
-    Problem,
-    escape_invisible,
-)
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.escaping import escape_invisible
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.problems import Problem
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.changes import (
     AddMember,
     Grant,

@@ -203,7 +203,7 @@ common/verifiers.py:
     with: (system_identifier, role, encryption, password)
     tests: tests/unit/plugins/module_utils/_engine/common/test_verifiers.py::test_every_input_affects_the_fingerprint
 
-common/problems.py:
+common/escaping.py:
   - fault: A line break in a name injects a psql command
     in: _is_harmless
     replace: return is_visible(char)

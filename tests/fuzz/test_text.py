@@ -6,12 +6,7 @@
 
 from __future__ import annotations
 
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.problem_summary import (
-    extract_statements,
-)
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.problems import (
-    INSUFFICIENT_PRIVILEGE,
-    Problem,
     add_line_numbers,
 )
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.usage.statement_text import (
@@ -37,10 +32,3 @@ def test_message_with_a_long_word() -> None:
     with limit_time(TIMEOUT):
         annotated = add_line_numbers(f"grants[0]: {message}", {"grants[0]": 3})
     assert annotated == f"grants[0] (line 3): {message}"
-
-
-def test_hint_with_unbalanced_quotes() -> None:
-    name = '"' * 61 + "'"
-    problem = Problem(message="denied", hint=f"GRANT USAGE ON SCHEMA {name} TO adm", code=INSUFFICIENT_PRIVILEGE)
-    with limit_time(TIMEOUT):
-        assert extract_statements(problem) == []

@@ -22,7 +22,7 @@ from typing import Any
 
 import psycopg
 import yaml
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common import problem_summary
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common import remedies
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.problems import ManifestInvalid
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.sections import build_policy
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.options import Options, PolicyOptions
@@ -297,18 +297,20 @@ def follow_hints(scenario: dict[str, Any], connection: psycopg.Connection[Any], 
         return "another problem"
     if not problems:
         return "allowed"
-    hints = [problem_summary.extract_statements(problem) for problem in problems]
+    hints = [problem.remedy.prerequisites for problem in problems]
     if not all(hints):
         return "only a superuser"
-    given = problem_summary.merge_statements([statement for some in hints for statement in some])
-    note(f"hints: {given} {problem_summary.format_declarations(problems)}")
+    given = remedies.compose_statements([statement for some in hints for statement in some])
+    note(f"hints: {given} {remedies.format_declarations(problem.remedy for problem in problems)}")
     connection.execute("RESET ROLE; RESET SESSION AUTHORIZATION")
     for statement in given:
         connection.execute(statement)
     connection.execute(f"SET LOCAL SESSION AUTHORIZATION {EXECUTOR}")
     if session_role:
         connection.execute(f"SET LOCAL ROLE {quote(session_role)}")
-    for section, entries in yaml.safe_load(f"{{{problem_summary.format_declarations(problems)}}}").items():
+    for section, entries in yaml.safe_load(
+        f"{{{remedies.format_declarations(problem.remedy for problem in problems)}}}"
+    ).items():
         manifest[section] = [*manifest.get(section, []), *entries]
     _outcome, sql, problems = plan_example(manifest, connection, session_role)
     assert not problems, "the next run requires more privileges"

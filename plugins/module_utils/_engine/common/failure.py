@@ -126,7 +126,9 @@ class Failure(Exception):
 
     def as_problem(self, problem: Problem) -> Failure:
         """Return the failure with the code, message and hint of a problem that explains it better."""
-        return self._copy(code=problem.code, message=problem.message, hint=problem.hint, problems=[problem])
+        return self._copy(
+            code=problem.code, message=problem.message, hint=problem.full_hint or None, problems=[problem]
+        )
 
     def as_problems(self) -> list[Problem]:
         """Return the failure as problems that a task can report after it has done its remaining work."""
@@ -176,7 +178,7 @@ class Failure(Exception):
 
         problems = []
         for problem in self.problems:
-            problems.append(replace(problem, message=mask(problem.message), hint=mask_optional(problem.hint)))
+            problems.append(replace(problem, message=mask(problem.message), hint=mask(problem.full_hint) or None))
         return self._copy(
             message=mask(self.message),
             more=list(map(mask, self.more)),

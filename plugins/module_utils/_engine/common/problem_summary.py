@@ -11,26 +11,18 @@ The SQL statements that grant missing privileges come first. Every other problem
 
 from __future__ import annotations
 
-import re
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from itertools import chain, repeat
 
 from .escaping import escape_invisible
 from .grouping import group_by
-from .problems import INSUFFICIENT_PRIVILEGE, SUPERUSER, Problem, join_names
+from .problems import INSUFFICIENT_PRIVILEGE, Problem, join_names
+from .remedies import SUPERUSER, Prerequisite, compose_statements, format_declarations
 
 _MAX_LINES = 15
 _MAX_STATEMENTS = 8
 _MAX_CAUSES = 5
-
-_NAME = r'"(?:[^"]|"")+"(?:\."(?:[^"]|"")+")*'
-
-#: One statement at the start of a hint. A quoted name counts as one word, because it can contain a semicolon. A doubled
-#: quote simply starts another word: allowing it within a word as well would make a failed match exponential.
-_STATEMENT = re.compile(r"""((?:GRANT|ALTER ROLE) (?:"[^"]*"|'[^']*'|[^"';])+)(?:; |$)""")
-_GRANT = re.compile(rf"(GRANT (?:[A-Z ]+ ON [A-Z ]+ )?)({_NAME})( TO {_NAME})(?: WITH ([A-Z, ]+))?")
-_ALTER_ROLE = re.compile(rf"(ALTER ROLE {_NAME})((?: [A-Z]+)+)")
 
 
 def summarize_problems(problems: Sequence[Problem], database: str = "", *, is_warning: bool = False) -> list[str]:
@@ -44,24 +36,25 @@ def summarize_problems(problems: Sequence[Problem], database: str = "", *, is_wa
     if len(problems) == 1:
         return [escape_invisible(problems[0].text)]
 
-    statements: dict[str, list[str]] = {}
+    by_runner: dict[str, list[Prerequisite]] = {}
     solved = []
     others = []
     for problem in problems:
-        remedy = extract_statements(problem)
-        for statement, runner in zip(remedy, chain(problem.runners, repeat(SUPERUSER))):
-            statements.setdefault(runner, []).append(statement)
-        if remedy:
-            solved.append(problem)
-        else:
+        remedy = problem.remedy
+        if not remedy.prerequisites or remedy.database is not None:
             others.append(problem)
+            continue
+        solved.append(problem)
+        for prerequisite, runner in zip(remedy.prerequisites, chain(remedy.runners, repeat(SUPERUSER))):
+            by_runner.setdefault(runner, []).append(prerequisite)
+
     reference = "" if is_warning else ' (see "problems")'
-    if not statements:
+    if not solved:
         return [f"{len(problems)} problems:", *_list_problems(problems, _MAX_LINES - 2, reference)]
 
-    lines = _describe_remedy(statements, database, reference)
+    lines = _describe_remedy(by_runner, database, reference)
     lines[0] = f"{_describe_causes(solved, is_warning=is_warning)}. Hint: {lines[0]}"
-    declarations = format_declarations(problems)
+    declarations = format_declarations(problem.remedy for problem in problems)
     if declarations:
         lines.append("Also add these entries to the manifest, or the next run will undo the statements:")
         lines.append(declarations)
@@ -86,12 +79,12 @@ def _describe_causes(problems: Sequence[Problem], *, is_warning: bool) -> str:
     return escape_invisible(f"{text}: {join_names(messages, most=_MAX_CAUSES, comma='; ')}")
 
 
-def _describe_remedy(statements: Mapping[str, Sequence[str]], database: str, reference: str) -> list[str]:
+def _describe_remedy(by_runner: Mapping[str, Sequence[Prerequisite]], database: str, reference: str) -> list[str]:
     """Return the lines that list the statements, under one heading for each role that can run them."""
     location = f' in database "{database}"' if database else ""
     merged = []
-    for runner, own_statements in statements.items():
-        merged += [(runner, statement) for statement in merge_statements(own_statements)]
+    for runner, prerequisites in by_runner.items():
+        merged += [(runner, statement) for statement in compose_statements(prerequisites)]
 
     lines = []
     for runner, shown in group_by(merged[:_MAX_STATEMENTS], lambda pair: pair[0]).items():
@@ -124,73 +117,9 @@ def _list_problems(problems: Sequence[Problem], limit: int, reference: str) -> l
     return lines
 
 
-def _get_similarity_key(problem: Problem) -> tuple[str, ...]:
+def _get_similarity_key(problem: Problem) -> tuple[object, ...]:
     if problem.code == INSUFFICIENT_PRIVILEGE and problem.hint:
         return (problem.hint,)
     # With a message such as "is required", only the end of the path says which key is meant.
     key = (problem.path or "").rpartition("]")[2]
     return (problem.message, problem.hint or "", key)
-
-
-def extract_statements(problem: Problem) -> list[str]:
-    """Return the SQL statements with which the hint starts, if the problem is a missing privilege."""
-    if problem.code != INSUFFICIENT_PRIVILEGE or not problem.hint:
-        return []
-    statements = []
-    match = _STATEMENT.match(problem.hint)
-    while match is not None:
-        statements.append(escape_invisible(match.group(1)))
-        match = _STATEMENT.match(problem.hint, match.end())
-    return statements
-
-
-def format_declarations(problems: Sequence[Problem]) -> str:
-    """Return the manifest entries that the problems ask for, as one line of YAML without duplicates."""
-    sections: dict[str, dict[str, None]] = {}
-    for problem in problems:
-        for section, entry in problem.declare:
-            sections.setdefault(section, {})[entry] = None
-    return ", ".join(f"{section}: [{', '.join(entries)}]" for section, entries in sections.items())
-
-
-def merge_statements(statements: Sequence[str]) -> list[str]:
-    """Return as few statements as possible with the same effect: GRANT first, then ALTER ROLE, then all others."""
-    grants = []
-    attributes: dict[str, list[str]] = {}
-    others = []
-    for statement in statements:
-        grant = _GRANT.fullmatch(statement)
-        alter = _ALTER_ROLE.fullmatch(statement)
-        if grant:
-            grants.append(grant)
-        elif alter:
-            prefix, keywords = alter.groups()
-            attributes.setdefault(prefix, []).extend(keywords.split())
-        else:
-            others.append(statement)
-
-    merged = _merge_grants(grants)
-    for prefix, words in attributes.items():
-        merged.append(f"{prefix} {' '.join(dict.fromkeys(words))}")
-    merged += dict.fromkeys(others)
-    return merged
-
-
-def _merge_grants(grants: Sequence[re.Match[str]]) -> list[str]:
-    """Combine the options of grants on the same role or object, and then the names of otherwise equal grants."""
-    options_by_grant: dict[tuple[str, str, str], dict[str, str]] = {}
-    for grant in grants:
-        prefix, name, to_clause, option_list = grant.groups()
-        options = options_by_grant.setdefault((prefix, name, to_clause), {})
-        for option, value in re.findall(r"(\w+) (\w+)", option_list or ""):
-            # The merged statement needs every option that one of its parts needs.
-            if value != "FALSE" or option not in options:
-                options[option] = value
-
-    names_by_form: dict[tuple[str, str], list[str]] = {}
-    for (prefix, name, to_clause), options in options_by_grant.items():
-        suffix = to_clause
-        if options:
-            suffix += " WITH " + ", ".join(map(" ".join, sorted(options.items())))
-        names_by_form.setdefault((prefix, suffix), []).append(name)
-    return [prefix + ", ".join(names) + suffix for (prefix, suffix), names in names_by_form.items()]

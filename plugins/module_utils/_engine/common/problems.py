@@ -15,12 +15,11 @@ from typing import Any
 
 from .abbreviations import note_abbreviation
 from .escaping import escape_invisible
+from .remedies import Remedy
 
 MANIFEST_INVALID = "manifest_invalid"
 INSUFFICIENT_PRIVILEGE = "insufficient_privilege"
 
-#: Who must run a statement that no other role can run. See ``Problem.runners``.
-SUPERUSER = "a superuser"
 
 #: The maximum length of a path, role name or object name in a result, in characters.
 MAX_NAME_LENGTH = 500
@@ -56,12 +55,10 @@ class Problem:
         message: A statement of fact that is understandable without the hint.
         hint: How to fix the problem.
         code: The documented error code.
-        declare: Pairs of a section name and an entry that the manifest needs in order to keep what the hint grants.
         line: The line number in ``file``.
         brief: Replaces the message in a plan summary, which already lists the details. Problems with the same
             ``brief`` share a line.
         roles: The roles concerned, if there can be several.
-        runners: Who can run each of the statements that the hint starts with, as phrases that follow "Run as".
     """
 
     path: str | None = None
@@ -69,13 +66,18 @@ class Problem:
     role: str | None = None
     object: str | None = None
     message: str = ""
-    hint: str | None = None
+    hint: str | Remedy | None = None
     code: str = MANIFEST_INVALID
-    declare: tuple[tuple[str, str], ...] = ()
     line: int | None = None
     brief: str | None = None
     roles: tuple[str, ...] = ()
-    runners: tuple[str, ...] = ()
+
+    @property
+    def remedy(self) -> Remedy:
+        """The hint as a remedy. If it is only a sentence, the remedy has no prerequisites."""
+        if isinstance(self.hint, Remedy):
+            return self.hint
+        return Remedy(advice=self.hint or "")
 
     @property
     def text(self) -> str:
@@ -95,16 +97,16 @@ class Problem:
     @property
     def full_hint(self) -> str:
         """The hint, preceded by the roles that can run its statements. It is empty if there is no hint."""
-        if not self.hint or not self.runners:
-            return self.hint or ""
-        runners = self.runners if len(set(self.runners)) > 1 else self.runners[:1]
+        runners = self.remedy.runners
+        if not runners:
+            return str(self.remedy)
+        if len(set(runners)) == 1:
+            runners = runners[:1]
         return f"Run as {', then as '.join(runners)}: {self.hint}"
 
     def as_dict(self) -> dict[str, Any]:
         """Return the problem as an item of the ``problems`` return value."""
-        hint = self.hint
-        if hint is not None:
-            hint = escape_invisible(hint)
+        hint = None if self.hint is None else escape_invisible(str(self.hint))
         return {
             "path": truncate_text(self.path, MAX_NAME_LENGTH),
             "file": self.file,

@@ -16,13 +16,13 @@ from ..catalog import temporary_access as catalog
 from ..common.driver import Connection
 from ..common.failure import as_failure
 from ..common.problems import INSUFFICIENT_PRIVILEGE, Problem, join_names
+from ..common.remedies import MissingMembership, Remedy
 from ..db.database import Database
 from ..model.changes import Plan
 from ..model.desired_state import DesiredState, TemporaryMembership
 from ..model.memberships import Memberships
 from ..model.options import Planning
 from ..model.policy import DesiredMembership, Policy
-from ..model.quoting import compose, to_text
 from ..model.records import Records, TemporaryAccess
 from ..model.snapshot import Snapshot
 from ..model.state_changes import OpenTemporaryAccess
@@ -201,5 +201,5 @@ def _check_admin_login(snapshot: Snapshot) -> Iterator[Problem]:
     for name, verb in (("pg_read_all_stats", "identify"), ("pg_signal_backend", "terminate")):
         if not admin.superuser and snapshot.role_oid(name) not in inherited:
             message = f'role "{admin.name}" cannot {verb} sessions that outlast temporary access'
-            hint = to_text(compose(f"GRANT {name} TO {{}}", admin.name))
+            hint = Remedy.of(MissingMembership(name, admin.name))
             yield Problem(message=message, hint=hint, code=INSUFFICIENT_PRIVILEGE)

@@ -19,7 +19,8 @@ from typing import NamedTuple
 
 from ..common.driver import Connection
 from ..common.privileges import STORE_SCHEMA
-from ..common.problems import INSUFFICIENT_PRIVILEGE, SUPERUSER, Problem, join_names
+from ..common.problems import INSUFFICIENT_PRIVILEGE, Problem, join_names
+from ..common.remedies import SUPERUSER
 from ..db.queries import fetch
 from ..db.settings import AdminLogin
 from ..model.quoting import compose, to_text

@@ -18,6 +18,7 @@ from ...common.escaping import escape_invisible
 from ...common.grouping import select
 from ...common.privileges import SHARED_KINDS
 from ...common.problems import Problem
+from ...common.remedies import MissingPrivilege
 from ...model.acl import Acl
 from ...model.changes import AddMember, Change, DropOwned, DropRole, Grant, ReassignOwned, RemoveMember, Revoke
 from ...model.dependencies import RoleDependencies, find_destroyed_objects, group_by_role
@@ -240,8 +241,8 @@ def _mention_database(problem: Problem, database: str) -> Problem:
     if problem.code == "dependent_privileges":
         # The manifest describes the connected database, so it cannot declare these privileges.
         problem = replace(problem, hint=f'Have the owner grant them to "{problem.role}", or revoke them first.')
-    elif " ON " in (problem.hint or ""):
-        problem = replace(problem, hint=f"In {location}: {problem.hint}")
+    elif select(problem.remedy.prerequisites, MissingPrivilege):
+        problem = replace(problem, hint=replace(problem.remedy, database=database))
     if location in problem.message:
         return problem
     return replace(problem, message=f"in {location}, {problem.message}")

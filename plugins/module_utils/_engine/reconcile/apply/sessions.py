@@ -14,7 +14,8 @@ from contextlib import ExitStack
 
 from ...common.driver import Connection
 from ...common.failure import Failure
-from ...common.problems import INSUFFICIENT_PRIVILEGE, SUPERUSER, Problem
+from ...common.problems import INSUFFICIENT_PRIVILEGE, Problem
+from ...common.remedies import SUPERUSER
 from ...db.blockers import watch_blockers
 from ...db.database import Database
 from ...db.exclusive_locks import BLOCKER_POLL, run_with_exclusive_locks

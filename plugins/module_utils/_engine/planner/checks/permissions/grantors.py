@@ -329,7 +329,7 @@ class _ChainResolver:
         # Revoking as each grantor would work, because the owner's grant still supports the others at that point.
         admin = self._state.ref(self._state.server.current_user)
         hint = suggest_membership(admin, change.grantor, "set", self._state, self._authority)
-        return _report_irrevocable(change, "its grantors have their grant options from each other", hint)
+        return _report_irrevocable(change, "its grantors have their grant options from each other", str(hint))
 
     def _report_unmanaged(self, entry: Entry) -> Problem:
         grantee = self._state.ref(entry.grantee)

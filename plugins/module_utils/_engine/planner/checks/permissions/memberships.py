@@ -17,6 +17,9 @@ from typing import NamedTuple
 
 from ....common.grouping import select
 from ....common.problems import Problem
+from ....common.remedies import (
+    Remedy,
+)
 from ....model.changes import AddMember, Change, RemoveMember
 from ....model.snapshot import RoleRef, Snapshot
 from ...sql.memberships import sort_into_phases
@@ -115,7 +118,7 @@ def _check_change(change: AddMember | RemoveMember, state: Snapshot, authority: 
         return None
     hint = hints.suggest_admin_option(admin, group, state.server.version, authority)
     if state.server.version < 16:
-        hint += f"; or {hints.suggest_attribute(admin, 'createrole')}"
+        hint = hint.or_else(str(hints.suggest_attribute(admin, "createrole")))
     return _report(change, reason, hint)
 
 
@@ -154,7 +157,7 @@ def _report_other_grantor(
     hint = hints.suggest_membership(admin, grantor, "inherit", state, authority)
     if hint == hints.RUN_AS_SUPERUSER and isinstance(change, RemoveMember):
         declaration = f"{change.option}: true" if change.option else "the membership"
-        hint = f"Run as a superuser, or declare {declaration} to keep it."
+        hint = Remedy(advice=f"Run as a superuser, or declare {declaration} to keep it.")
     return _report(change, message, hint)
 
 
@@ -162,5 +165,5 @@ def _get_verb(change: AddMember | RemoveMember) -> str:
     return "grant" if isinstance(change, AddMember) else "revoke"
 
 
-def _report(change: AddMember | RemoveMember, message: str, hint: str) -> Problem:
+def _report(change: AddMember | RemoveMember, message: str, hint: Remedy) -> Problem:
     return hints.report_denied(change.member, f"role {change.group.name}", message, hint, change.source)

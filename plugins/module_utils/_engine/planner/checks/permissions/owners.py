@@ -15,6 +15,10 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 
 from ....common.problems import Problem
+from ....common.remedies import (
+    MissingPrivilege,
+    Remedy,
+)
 from ....model.changes import AlterOwner, Change
 from ....model.snapshot import RoleRef, Snapshot
 from . import hints
@@ -49,12 +53,12 @@ def _list_denials(change: AlterOwner, role: RoleRef, state: Snapshot, authority:
         hint = hints.suggest_membership(role, change.owner, "set", state, authority)
         yield Denial(f'it cannot SET ROLE to "{change.owner.name}"', hint)
     if not authority.can_create_in_schema(change.owner.oid, change.schema):
-        hint = hints.compose("GRANT CREATE ON SCHEMA {} TO {}", change.schema, change.owner)
+        hint = Remedy.of(MissingPrivilege("CREATE", "SCHEMA", change.schema, change.owner.name))
         yield Denial(f'"{change.owner.name}" lacks CREATE on schema "{change.schema}"', hint)
     for schema in sorted(_find_named_schemas(change)):
         if authority.can_use_schema(role.oid, schema):
             continue
-        hint = hints.compose("GRANT USAGE ON SCHEMA {} TO {}", schema, role)
+        hint = Remedy.of(MissingPrivilege("USAGE", "SCHEMA", schema, role.name))
         if authority.can_use_schema(change.owner.oid, schema):
             # Unlike a grant on a managed schema, the membership survives the plan.
             hint = hints.suggest_membership(role, change.owner, "inherit", state, authority)

@@ -19,6 +19,11 @@ from dataclasses import replace
 
 from ....common.grouping import select
 from ....common.problems import Problem
+from ....common.remedies import (
+    MissingMembership,
+    MissingPrivilege,
+    Remedy,
+)
 from ....model.acl import GrantOption, find_grant_options
 from ....model.acl_lookup import AclLookup, select_groups
 from ....model.changes import Change, Grant, Revoke, Target
@@ -29,8 +34,6 @@ from .authority import Authority
 
 #: An identifier in a list of type names. The second group matches if the identifier is a schema name.
 _IDENTIFIER = re.compile(r'("(?:[^"]|"")*"|[^\s",.]+)(\.)?')
-
-_GRANT_USAGE = "GRANT USAGE ON SCHEMA {} TO {}"
 
 
 def authorize_privileges(
@@ -205,7 +208,7 @@ class _RoleSelector:
             f'a REVOKE on {label} by role "{self._admin.name}" may not act as the owner "{owner.name}", '
             "because it also inherits a role that has the grant option"
         )
-        hint = hints.compose("GRANT {} TO {} WITH SET TRUE", owner, self._admin)
+        hint = Remedy.of(MissingMembership(owner.name, self._admin.name, (("SET", "TRUE"),)))
         return hints.report_denied(change.grantee, label, message, hint)
 
     def _report_not_owner(self, change: Grant | Revoke) -> Problem:
@@ -218,16 +221,16 @@ class _RoleSelector:
             message += ", because the plan revokes its grant option"
         return hints.report_denied(change.grantee, label, message, self._suggest_acting_as_owner(change.target))
 
-    def _suggest_acting_as_owner(self, target: Target) -> str:
+    def _suggest_acting_as_owner(self, target: Target) -> Remedy:
         owner = target.owner
         hint = hints.suggest_membership(self._admin, owner, "set", self._state, self._authority)
-        if hint.startswith("Run as "):
-            return f'Run as "{owner.name}" or a superuser.'
+        if hint.needs_other_login:
+            return hints.suggest_login(owner)
         if target.schema is None or self._authority.can_use_schema(owner.oid, target.schema):
             return hint
         # The statement would then run as the owner, so the next run would fail for lack of USAGE.
         if owner.oid > 0 and self._authority.plan_transient_usage(owner, target.schema) is None:
-            hint += f"; {hints.compose(_GRANT_USAGE, target.schema, owner)}"
+            return Remedy.of(*hint.prerequisites, MissingPrivilege("USAGE", "SCHEMA", target.schema, owner.name))
         return hint
 
 
@@ -237,7 +240,9 @@ def _list_grant_options(change: Grant | Revoke) -> set[GrantOption]:
 
 def _report_missing_usage(role: RoleRef, schema: str, grantee: RoleRef, label: str) -> Problem:
     message = f'role "{role.name}" cannot refer to {label} without USAGE on schema "{schema}"'
-    return hints.report_denied(grantee, label, message, hints.compose(_GRANT_USAGE, schema, role))
+    return hints.report_denied(
+        grantee, label, message, Remedy.of(MissingPrivilege("USAGE", "SCHEMA", schema, role.name))
+    )
 
 
 def check_argument_types(statements: Iterable[Statement], state: Snapshot, authority: Authority) -> list[Problem]:

@@ -25,6 +25,10 @@ from typing import Union
 from ....common.grouping import select
 from ....common.privileges import KINDS, PUBLIC_OID
 from ....common.problems import Problem, join_names
+from ....common.remedies import (
+    MissingPrivilege,
+    Remedy,
+)
 from ....model.changes import Change, DropOwned, DropRole, Grant, ReassignOwned, RemoveMember, Revoke
 from ....model.dependencies import OWNER, Wrapper, group_by_role
 from ....model.snapshot import Database, RoleRef, Schema, Snapshot
@@ -180,10 +184,11 @@ class _RetirementChecker:
             f'role "{role.name}" lacks {privilege} on {label}, which is required to reassign the {contents} '
             f'of "{change.role.name}"'
         )
+        hint: str | Remedy
         if privilege in container.acl.of(role.oid):
             hint = f'Declare {privilege} on {label} for "{role.name}" in grants, because the plan revokes it.'
         else:
-            hint = hints.compose(f"GRANT {privilege} ON {keyword} {{}} TO {{}}", container.name, role)
+            hint = Remedy.of(MissingPrivilege(privilege, keyword, container.name, role.name))
         yield _report(change, role, message, hint, f"{kind} {container.name}")
 
     def _find_planned_grantees(self, privilege: str, kind: str, container: _Container) -> set[int]:
@@ -259,10 +264,8 @@ class _RetirementChecker:
                 f'role "{self._admin.name}" cannot {action} of "{owner.name}" without the privileges of that role: '
                 f"{join_names(labels)}"
             )
-            membership = self._suggest_membership(owner, "inherit").rstrip(".")
-            yield _report(
-                change, change.role, message, f'{membership}; or let "{owner.name}" {alternative}.', labels[0]
-            )
+            hint = self._suggest_membership(owner, "inherit").or_else(f'let "{owner.name}" {alternative}.')
+            yield _report(change, change.role, message, hint, labels[0])
 
     def check_drop_role(self, change: DropRole) -> Iterator[Problem]:
         """Yield a problem for each privilege that is missing for DROP ROLE, or for terminating the role's sessions."""
@@ -289,12 +292,12 @@ class _RetirementChecker:
             hint = hints.suggest_admin_option(admin, role, version, self._authority)
             yield _report(change, role, f"{denied} without ADMIN OPTION on it", hint)
 
-    def _suggest_membership(self, group: RoleRef, option: str) -> str:
+    def _suggest_membership(self, group: RoleRef, option: str) -> Remedy:
         return hints.suggest_membership(self._admin, group, option, self._state, self._authority)
 
 
 def _report(
-    change: ReassignOwned | DropOwned | DropRole, role: RoleRef, message: str, hint: str, label: str = ""
+    change: ReassignOwned | DropOwned | DropRole, role: RoleRef, message: str, hint: str | Remedy, label: str = ""
 ) -> Problem:
     """Return a problem about the object ``label``. Without one, it is about the role and applies in every database."""
     return hints.report_denied(role, label or f"role {role.name}", message, hint, change.source)

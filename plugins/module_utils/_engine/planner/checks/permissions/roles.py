@@ -16,6 +16,9 @@ from collections.abc import Iterator, Sequence
 from typing import Union
 
 from ....common.problems import Problem
+from ....common.remedies import (
+    Remedy,
+)
 from ....model.changes import AlterRole, Change, CommentRole, CreateRole, SetConfig, SetPassword
 from ....model.snapshot import Snapshot
 from . import hints
@@ -100,7 +103,7 @@ def _check_role(change: _RoleChange, state: Snapshot, authority: Authority) -> I
         yield _report(change, f"{denied} without ADMIN OPTION on it", hint)
 
 
-def _suggest_createrole(state: Snapshot, authority: Authority) -> str:
+def _suggest_createrole(state: Snapshot, authority: Authority) -> Remedy:
     """Return a hint that gives the admin login CREATEROLE, either as an attribute or through ``session_role``."""
     hint = hints.suggest_attribute(state.ref(state.server.current_user), "createrole")
     candidates = []
@@ -108,9 +111,9 @@ def _suggest_createrole(state: Snapshot, authority: Authority) -> str:
         if authority.has_attribute(role, "createrole"):
             candidates.append(state.ref(role).name)
     if candidates:
-        hint += f"; or set session_role: {min(candidates)}, which has it"
+        return hint.or_else(f"set session_role: {min(candidates)}, which has it")
     return hint
 
 
-def _report(change: _RoleChange, message: str, hint: str) -> Problem:
+def _report(change: _RoleChange, message: str, hint: Remedy) -> Problem:
     return hints.report_denied(change.role, f"role {change.role.name}", message, hint, change.source)

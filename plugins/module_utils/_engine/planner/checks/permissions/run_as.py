@@ -13,6 +13,9 @@ from dataclasses import replace
 from typing import NamedTuple, TypeVar, Union
 
 from ....common.problems import Problem
+from ....common.remedies import (
+    Remedy,
+)
 from ....model.changes import AlterOwner, AlterSchemaOwner, Change, CreateSchema
 from ....model.snapshot import RoleRef, Snapshot
 from . import hints
@@ -26,7 +29,7 @@ class Denial(NamedTuple):
     """A reason why a role cannot make a change, and a hint for resolving it."""
 
     reason: str
-    hint: str
+    hint: Remedy
 
 
 def assign_roles(
@@ -77,13 +80,14 @@ def _list_owners(change: _OwnerChange) -> list[RoleRef]:
     return [change.owner]
 
 
-def describe_denials(admin: RoleRef, action: str, denials: Sequence[Denial]) -> tuple[str, str]:
+def describe_denials(admin: RoleRef, action: str, denials: Sequence[Denial]) -> tuple[str, Remedy]:
     """Return the message and the hint for an action that the admin login cannot perform."""
     reasons = " and ".join(denial.reason for denial in denials)
     remedies = dict.fromkeys(denial.hint for denial in denials)
-    hint = "; ".join(remedies)
+    prerequisites = dict.fromkeys(item for remedy in remedies for item in remedy.prerequisites)
+    hint = Remedy(tuple(prerequisites), "; ".join(remedy.advice for remedy in remedies if remedy.advice))
     # If any denial cannot be resolved with SQL, suggesting SQL for the others would not help.
-    other_logins = [remedy for remedy in remedies if remedy.startswith("Run as ")]
+    other_logins = [remedy for remedy in remedies if remedy.needs_other_login]
     if other_logins:
         hint = hints.RUN_AS_SUPERUSER if hints.RUN_AS_SUPERUSER in remedies else other_logins[0]
     return f'role "{admin.name}" cannot {action}: {reasons}', hint

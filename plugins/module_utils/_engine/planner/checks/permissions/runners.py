@@ -8,20 +8,20 @@
 
 from __future__ import annotations
 
-import re
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Iterator
 from dataclasses import replace
 
-from ....common.problem_summary import extract_statements
-from ....common.problems import SUPERUSER, Problem
+from ....common.problems import Problem
+from ....common.remedies import (
+    SUPERUSER,
+    MissingAttribute,
+    MissingMembership,
+    MissingSelfGrant,
+    Prerequisite,
+)
 from ....model.snapshot import Database, Schema, Snapshot
 from .authority import Authority
-
-_NAME = '"((?:[^"]|"")+)"'
-_GRANT_ROLE = re.compile(f"GRANT {_NAME} TO ")
-_GRANT_ON = re.compile(rf"GRANT (\w+) ON ([A-Z ]+) {_NAME}")
-_ALTER_ROLE = re.compile(f"ALTER ROLE {_NAME} ([A-Z]+)")
 
 
 class RunnerFinder:
@@ -58,25 +58,23 @@ class RunnerFinder:
             if row.admin:
                 self._admins_by_group[row.group].append(row.member)
 
-    def describe_runner(self, statement: str) -> str:
-        """Return who can run a statement from a hint, as a phrase that follows "Run as"."""
-        runner = None
-        if match := _GRANT_ROLE.match(statement):
-            runner = self._find_for_membership(self._find_oid(match[1]))
-        elif match := _ALTER_ROLE.match(statement):
-            runner = self._find_for_alteration(self._find_oid(match[1]), match[2].lower())
-        elif match := _GRANT_ON.match(statement):
-            container = self._find_container(match[2], _unquote(match[3]))
+    def describe_runner(self, missing: Prerequisite) -> str:
+        """Return who can grant a prerequisite, as a phrase that follows "Run as"."""
+        if isinstance(missing, MissingMembership):
+            runner = self._find_for_membership(self._state.role_oid(missing.group))
+        elif isinstance(missing, MissingAttribute):
+            runner = self._find_for_alteration(self._state.role_oid(missing.role), missing.attribute)
+        elif isinstance(missing, MissingSelfGrant):
+            runner = self._state.role_oid(missing.role)  # A role can change its own settings.
+        else:
+            container = self._find_container(missing.kind, missing.name)
             if container is None:
                 # The snapshot lacks the privileges on this object, which only a superuser can own.
                 return f"a role with the grant option, or {SUPERUSER}"
-            runner = self._find_with_privileges_of(_list_grantors(container, match[1]))
+            runner = self._find_with_privileges_of(_list_grantors(container, missing.privilege))
         if runner is None:
             return SUPERUSER
         return f'"{self._state.ref(runner).name}"'
-
-    def _find_oid(self, quoted: str) -> int | None:
-        return self._state.role_oid(_unquote(quoted))
 
     def _find_container(self, keyword: str, name: str) -> Schema | Database | None:
         if keyword == "SCHEMA":
@@ -104,9 +102,9 @@ class RunnerFinder:
         return self._find_with_privileges_of(self._admins_by_group[group])
 
     def _find_for_alteration(self, role: int | None, attribute: str) -> int | None:
-        """Return a role that can set another role's attribute. For ``set``, a role can change its own settings."""
-        if role is None or attribute == "set":
-            return role
+        """Return a role that can set another role's attribute."""
+        if role is None:
+            return None
         before_16 = self._state.server.version < 16
         if before_16 and self._state.roles[role].replication:
             return None
@@ -126,10 +124,6 @@ def _list_grantors(container: Schema | Database, privilege: str) -> Iterator[int
             yield entry.grantee
 
 
-def _unquote(name: str) -> str:
-    return name.replace('""', '"')
-
-
 def add_runners(problems: Iterable[Problem], state: Snapshot, retired: Collection[str]) -> list[Problem]:
     """Return the problems with the role that can run each statement of their hints.
 
@@ -141,6 +135,9 @@ def add_runners(problems: Iterable[Problem], state: Snapshot, retired: Collectio
     finder = RunnerFinder(state, retired)
     extended = []
     for problem in problems:
-        runners = tuple(map(finder.describe_runner, extract_statements(problem)))
-        extended.append(replace(problem, runners=runners))
+        remedy = problem.remedy
+        if remedy.prerequisites and remedy.database is None:
+            runners = tuple(map(finder.describe_runner, remedy.prerequisites))
+            problem = replace(problem, hint=replace(remedy, runners=runners))
+        extended.append(problem)
     return extended

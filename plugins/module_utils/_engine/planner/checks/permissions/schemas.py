@@ -15,6 +15,10 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from ....common.problems import Problem
+from ....common.remedies import (
+    MissingPrivilege,
+    Remedy,
+)
 from ....model.changes import AlterSchemaOwner, Change, CreateSchema
 from ....model.snapshot import RoleRef, Snapshot
 from . import hints
@@ -45,7 +49,7 @@ def _list_denials(
     denials = []
     if not authority.can_create_schemas(role.oid):
         database = state.server.database
-        hint = hints.compose("GRANT CREATE ON DATABASE {} TO {}", database, role)
+        hint = Remedy.of(MissingPrivilege("CREATE", "DATABASE", database, role.name))
         denials.append(Denial(f'it lacks CREATE on database "{database}"', hint))
     if isinstance(change, AlterSchemaOwner) and not authority.has_privileges_of(role.oid, change.before.oid):
         hint = hints.suggest_membership(role, change.before, "inherit", state, authority)

@@ -12,6 +12,10 @@ from collections.abc import Iterable
 
 from ....common.grouping import select
 from ....common.problems import Problem
+from ....common.remedies import (
+    MissingPrivilege,
+    Remedy,
+)
 from ....model.changes import Change, SetConfig
 from ....model.settings import fold_name
 from ....model.snapshot import Snapshot
@@ -43,14 +47,12 @@ def _report_denied(change: SetConfig, state: Snapshot, *, is_known: bool) -> Pro
     admin = state.ref(state.server.current_user)
     hint = hints.RUN_AS_SUPERUSER
     if state.server.version >= 15:
-        parts = change.name.split(".")
-        placeholders = ".".join(["{}"] * len(parts))
-        hint = hints.compose(f"GRANT SET ON PARAMETER {placeholders} TO {{}}", *parts, admin)
+        hint = Remedy.of(MissingPrivilege("SET", "PARAMETER", change.name, admin.name))
 
     verb = "set"
     if change.value is None:
         verb = "reset"
-        hint = f"{hint.rstrip('.')}; or declare it to keep it"
+        hint = hint.or_else("declare it to keep it")
     message = f'role "{admin.name}" cannot {verb} parameter "{change.name}" for role "{change.role.name}"'
     if is_known:
         message += ": it is restricted to superusers"

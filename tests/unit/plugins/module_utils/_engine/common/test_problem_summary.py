@@ -8,23 +8,31 @@ from __future__ import annotations
 
 import pytest
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.problem_summary import (
-    merge_statements,
     summarize_problems,
 )
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.problems import Problem, join_names
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.remedies import (
+    MissingAttribute,
+    MissingMembership,
+    MissingPrivilege,
+    Prerequisite,
+    Remedy,
+    compose_statements,
+)
 
 
-def make_problem(what: str, hint: str) -> Problem:
-    return Problem(message=f"adm may not {what}", hint=hint, code="insufficient_privilege")
+def make_problem(what: str, missing: Prerequisite) -> Problem:
+    return Problem(message=f"adm may not {what}", hint=Remedy.of(missing), code="insufficient_privilege")
 
 
 def test_statements_that_solve_most_problems_come_first() -> None:
     problems = [
-        make_problem(f"grant SELECT on table t{number}", 'GRANT "o" TO "adm" WITH SET TRUE') for number in range(15)
+        make_problem(f"grant SELECT on table t{number}", MissingMembership("o", "adm", (("SET", "TRUE"),)))
+        for number in range(15)
     ]
     problems += [
-        make_problem("create role a", 'ALTER ROLE "adm" CREATEROLE; or session_role: boss, which has it'),
-        make_problem("create role b", 'ALTER ROLE "adm" CREATEDB'),
+        make_problem("create role a", MissingAttribute("adm", "createrole")),
+        make_problem("create role b", MissingAttribute("adm", "createdb")),
         Problem(path="grants[3].object", message="table s.x does not exist", code="object_missing"),
     ]
     assert summarize_problems(problems, "shop") == [
@@ -36,34 +44,31 @@ def test_statements_that_solve_most_problems_come_first() -> None:
     ]
 
 
-@pytest.mark.parametrize(
-    ("statements", "result"),
-    [
-        (['GRANT "a" TO "x"', 'GRANT "b" TO "x"', 'GRANT "a" TO "y"'], ['GRANT "a", "b" TO "x"', 'GRANT "a" TO "y"']),
-        (
-            ['GRANT "a" TO "x" WITH ADMIN TRUE, INHERIT FALSE, SET FALSE', 'GRANT "a" TO "x" WITH SET TRUE'],
-            ['GRANT "a" TO "x" WITH ADMIN TRUE, INHERIT FALSE, SET TRUE'],
-        ),
-        (['GRANT "a" TO "x" WITH ADMIN OPTION', 'GRANT "a" TO "x"'], ['GRANT "a" TO "x" WITH ADMIN OPTION']),
-        (
-            ['GRANT USAGE ON SCHEMA "a" TO "x"', 'GRANT USAGE ON SCHEMA "b" TO "x"', 'GRANT CREATE ON SCHEMA "a" TO "x"'],
-            ['GRANT USAGE ON SCHEMA "a", "b" TO "x"', 'GRANT CREATE ON SCHEMA "a" TO "x"'],
-        ),
-        (['GRANT "a; or ""b" TO "x"', 'GRANT "c" TO "x"'], ['GRANT "a; or ""b", "c" TO "x"']),
-    ],
-)  # fmt: skip
-def test_compatible_statements_are_merged(statements: list[str], result: list[str]) -> None:
-    assert merge_statements(statements) == result
-
-
-def test_role_name_that_resembles_the_end_of_a_statement_is_not_split() -> None:
-    name = '"a; DROP ROLE b; or ""c"'
-    problems = [make_problem("x", f"GRANT {name} TO \"adm\"; or ask"), make_problem("y", f"GRANT {name} TO \"adm\"")]  # fmt: skip
-    assert summarize_problems(problems)[1:] == [f'GRANT {name} TO "adm";']
+def test_compatible_statements_are_merged() -> None:
+    missing: list[Prerequisite] = [
+        MissingMembership('a; or "b', "x"),
+        MissingMembership("c\n", "x"),
+        MissingMembership("a", "y", (("SET", "TRUE"),)),
+        MissingMembership("a", "y", (("ADMIN", "TRUE"), ("INHERIT", "FALSE"), ("SET", "FALSE"))),
+        MissingMembership("a", "z", (("ADMIN", "OPTION"),)),
+        MissingMembership("a", "z"),
+        MissingPrivilege("USAGE", "SCHEMA", "a", "x"),
+        MissingPrivilege("CREATE", "SCHEMA", "a", "x"),
+        MissingPrivilege("USAGE", "SCHEMA", "b.c", "x"),
+        MissingPrivilege("SET", "PARAMETER", "b.c", "x"),
+    ]
+    assert compose_statements(missing) == [
+        r'GRANT "a; or ""b", U&"c\000A" TO "x"',
+        'GRANT "a" TO "y" WITH ADMIN TRUE, INHERIT FALSE, SET TRUE',
+        'GRANT "a" TO "z" WITH ADMIN OPTION',
+        'GRANT USAGE ON SCHEMA "a", "b.c" TO "x"',
+        'GRANT CREATE ON SCHEMA "a" TO "x"',
+        'GRANT SET ON PARAMETER "b"."c" TO "x"',
+    ]
 
 
 def test_any_number_of_problems_fits_on_a_screen() -> None:
-    problems = [make_problem(f"do {n}", f'GRANT SELECT ON t{n} TO "adm"') for n in range(50)]
+    problems = [make_problem(f"do {n}", MissingMembership("o", f"adm{n}")) for n in range(50)]
     problems += [Problem(path=f"roles[{n}]", message=f"wrong\n{n}") for n in range(50)]
     lines = summarize_problems(problems)
     assert len(lines) == 15

@@ -545,4 +545,4 @@ def test_hint_suggests_no_circular_membership() -> None:
     world.role("old")
     world.member("old", "adm")
     problems = check_retirement_permissions(drops(world, "old", drop_owned=True), world.state, Authority(world.state))
-    assert {problem.hint for problem in problems} == {'Run as "old" or a superuser.', "Run as a superuser."}
+    assert {problem.full_hint for problem in problems} == {'Run as "old" or a superuser.', "Run as a superuser."}

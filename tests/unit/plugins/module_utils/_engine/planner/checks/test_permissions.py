@@ -246,14 +246,15 @@ def test_hints_quote_names() -> None:
     admin_login, group = world.ref('a "b"'), world.ref("g; h")
     authority = Authority(world.state)
     assert (
-        hints.suggest_admin_option(admin_login, group, 14, authority) == 'GRANT "g; h" TO "a ""b""" WITH ADMIN OPTION'
+        str(hints.suggest_admin_option(admin_login, group, 14, authority))
+        == 'GRANT "g; h" TO "a ""b""" WITH ADMIN OPTION'
     )
     granted = 'GRANT "g; h" TO "a ""b""" WITH ADMIN TRUE, INHERIT FALSE, SET FALSE'
-    assert hints.suggest_admin_option(admin_login, group, 16, authority) == granted
+    assert str(hints.suggest_admin_option(admin_login, group, 16, authority)) == granted
     assert hints.suggest_admin_option(admin_login, admin_login, 16, authority) == hints.RUN_AS_SUPERUSER
-    assert hints.suggest_attribute(admin_login, "createrole") == 'ALTER ROLE "a ""b""" CREATEROLE'
+    assert str(hints.suggest_attribute(admin_login, "createrole")) == 'ALTER ROLE "a ""b""" CREATEROLE'
     assert (
-        hints.suggest_membership(admin_login, group, "set", world.state, authority)
+        str(hints.suggest_membership(admin_login, group, "set", world.state, authority))
         == 'GRANT "g; h" TO "a ""b""" WITH SET TRUE'
     )
 

@@ -1080,7 +1080,7 @@ reconcile/retries.py:
     with: '("not_converged",)'
     tests: tests/server/resilience/test_unattended.py::test_concurrent_grant_on_the_same_table_is_retried
 
-reconcile/validate/findings.py:
+reconcile/validate/verdict.py:
   - fault: A password that matches a statement hides that statement from the approver
     in: validate_plan
     replace: _check_for_secrets(outcome, db.journal.redactor)

@@ -15,14 +15,14 @@ from typing import Any
 
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.assertions.evaluate import find_violations
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.assertions.links import ObjectLinks
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.findings import (
+    ManifestInvalid,
+    add_line_numbers,
+)
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.privileges import (
     BOOTSTRAP_OID,
     is_predefined,
     is_system_schema,
-)
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.problems import (
-    ManifestInvalid,
-    add_line_numbers,
 )
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.signatures import (
     list_argument_types,

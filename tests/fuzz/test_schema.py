@@ -17,7 +17,7 @@ from typing import Any
 import pytest
 import yaml
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common import privileges
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.problems import ManifestInvalid
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.findings import ManifestInvalid
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.spec import SECTIONS
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.spec_privileges import ON_TYPES
 from ansible_collections.pg_access.reconcile.plugins.plugin_utils._loading.foreign.formats import Format, detect_format

@@ -6,7 +6,7 @@
 
 from __future__ import annotations
 
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.problems import (
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.findings import (
     add_line_numbers,
 )
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.usage.statement_text import (

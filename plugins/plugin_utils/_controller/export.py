@@ -12,7 +12,7 @@ import os
 from typing import Any
 
 from ...module_utils._engine.common.failure import Failure, as_failure
-from ...module_utils._engine.common.problems import Problem
+from ...module_utils._engine.common.findings import Finding
 from ...module_utils._engine.common.text_checks import is_evaluated
 from ...module_utils._engine.tasks.failures import errors_as_failures
 from ...module_utils._engine.tasks.protocol import Response
@@ -28,14 +28,14 @@ class ExportController(ControllerTask):
     SPEC = EXPORT_OPTIONS
     TASK = "export.ExportTask"
 
-    def check_params(self) -> list[Problem]:
+    def check_params(self) -> list[Finding]:
         problems = []
         for index, pattern in enumerate(self.params["ignore_roles"] or ()):
             # The manifest repeats these patterns, and a playbook may have read them from a database.
             if is_evaluated(pattern):
                 message = "would be evaluated as a template"
                 hint = "Write [{] for { and [#] for #."
-                problems.append(Problem(path=f"ignore_roles[{index}]", message=message, hint=hint))
+                problems.append(Finding(path=f"ignore_roles[{index}]", message=message, hint=hint))
         return problems
 
     def render(self, response: Response) -> dict[str, Any]:
@@ -56,7 +56,7 @@ class ExportController(ControllerTask):
         if self.invocation.number_server(os.path.realpath(path), database) > 1:
             message = f'file "{path}" is already the destination of another export in this run'
             hint = "Include the inventory host or the loop item in dest."
-            raise as_failure([Problem(path="dest", message=message, hint=hint)])
+            raise as_failure([Finding(path="dest", message=message, hint=hint)])
 
     def _get_database(self, result: dict[str, Any]) -> str:
         """Return the name that the task gives its database, if any, so that a host cannot choose the file."""

@@ -15,8 +15,8 @@ from typing import Any
 
 from ...module_utils._engine.common.escaping import escape_invisible
 from ...module_utils._engine.common.failure import Failure
+from ...module_utils._engine.common.findings import Finding
 from ...module_utils._engine.common.formatting import describe_value
-from ...module_utils._engine.common.problems import Problem
 from ...module_utils._engine.model.policy import Policy
 from ...module_utils._engine.tasks.arguments import read_fingerprint_key
 from ...module_utils._engine.tasks.failures import errors_as_failures
@@ -38,15 +38,15 @@ class ReconcileController(ControllerTask):
 
     _directory: OutputDirectory | None = None
 
-    def check_params(self) -> list[Problem]:
+    def check_params(self) -> list[Finding]:
         params = self.params
         _key, problems = read_fingerprint_key(params["fingerprint_key"], {})
         if params["plan"] is not None and not isinstance(params["plan"], Mapping):
             message = f"must be a path or a dict, not {describe_value(params['plan'])}"
-            problems.append(Problem(path="plan", message=message))
+            problems.append(Finding(path="plan", message=message))
         for name in ("output_dir", "expected_system_identifier"):
             if params[name] == "":
-                problems.append(Problem(path=name, message="is empty", hint="Set it, or remove the option."))
+                problems.append(Finding(path=name, message="is empty", hint="Set it, or remove the option."))
         return problems
 
     def compile_manifests(self) -> Mapping[str, Policy]:

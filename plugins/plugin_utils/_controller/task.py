@@ -16,7 +16,7 @@ from dataclasses import dataclass, field
 from typing import Any, ClassVar, Protocol
 
 from ...module_utils._engine.common.failure import Failure
-from ...module_utils._engine.common.problems import ManifestInvalid, Problem
+from ...module_utils._engine.common.findings import Finding, ManifestInvalid
 from ...module_utils._engine.common.redaction import Redactor
 from ...module_utils._engine.common.secrets import Secrets
 from ...module_utils._engine.model.policy import Policy
@@ -137,7 +137,7 @@ class ControllerTask:
         response = self.execute(request, executor)
         return self.render(response)
 
-    def check_params(self) -> list[Problem]:
+    def check_params(self) -> list[Finding]:
         """Return the problems in ``params`` that the option spec cannot express."""
         return []
 

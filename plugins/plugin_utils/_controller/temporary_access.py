@@ -11,7 +11,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 
 from ...module_utils._engine.common.durations import parse_duration
-from ...module_utils._engine.common.problems import Problem
+from ...module_utils._engine.common.findings import Finding
 from ...module_utils._engine.model.policy import Policy
 from ...module_utils._engine.tasks.specs.temporary_access import TEMPORARY_ACCESS_OPTIONS
 from .._loading.compile import compile_policy
@@ -31,20 +31,20 @@ class TemporaryAccessController(ControllerTask):
     SPEC = TEMPORARY_ACCESS_OPTIONS
     TASK = "temporary_access.TemporaryAccessTask"
 
-    def check_params(self) -> list[Problem]:
+    def check_params(self) -> list[Finding]:
         if not self._is_grant():
             return []
         problems = []
         for name, hint in _REQUIRED_FOR_GRANT.items():
             if not str(self.arguments.get(name, "")).strip():
-                problems.append(Problem(path=name, message='is required if state is "present"', hint=hint))
+                problems.append(Finding(path=name, message='is required if state is "present"', hint=hint))
 
         duration = self.params["duration"]
         if duration is not None and str(duration).strip():
             try:
                 parse_duration(str(duration))
             except ValueError as error:
-                problems.append(Problem(path="duration", message=str(error)))
+                problems.append(Finding(path="duration", message=str(error)))
         return problems
 
     def compile_manifests(self) -> Mapping[str, Policy]:

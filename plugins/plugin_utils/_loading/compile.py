@@ -12,8 +12,8 @@ from collections.abc import Iterable, Mapping
 from dataclasses import replace
 from typing import Any
 
+from ...module_utils._engine.common.findings import Finding, ManifestInvalid
 from ...module_utils._engine.common.formatting import describe_value, join_path
-from ...module_utils._engine.common.problems import ManifestInvalid, Problem
 from ...module_utils._engine.common.secrets import Secrets
 from ...module_utils._engine.manifest.declarations import Declarations
 from ...module_utils._engine.manifest.expand import expand
@@ -81,13 +81,13 @@ def compile_policy(arguments: Mapping[str, Any], secrets: Secrets | None = None)
 def _check_databases_option(databases: Any) -> None:
     if not isinstance(databases, Mapping):
         message = f"must be a dict with a manifest for each database, not {describe_value(databases)}"
-        raise ManifestInvalid([Problem(path="databases", message=message)])
+        raise ManifestInvalid([Finding(path="databases", message=message)])
     if not databases:
-        raise ManifestInvalid([Problem(path="databases", message="must not be empty")])
+        raise ManifestInvalid([Finding(path="databases", message="must not be empty")])
     for name in databases:
         if not isinstance(name, str) or not name:
             message = f"the database name must be a nonempty string, not {describe_value(name)}"
-            raise ManifestInvalid([Problem(path=join_path("databases", name), message=message, hint="Quote it.")])
+            raise ManifestInvalid([Finding(path=join_path("databases", name), message=message, hint="Quote it.")])
 
 
 def _raise_problems(declarations: Iterable[Declarations]) -> None:

@@ -14,7 +14,7 @@ import re
 from typing import Any
 
 from ...module_utils._engine.common.failure import MAX_RESULT_SIZE, as_failure
-from ...module_utils._engine.common.problems import Problem
+from ...module_utils._engine.common.findings import Finding
 from ...module_utils._engine.common.read_file import read_regular_file
 from .files import find_fault, write
 
@@ -39,7 +39,7 @@ def write_export(result: dict[str, Any], path: str, *, check_mode: bool, diff: b
     """
     fault = find_fault(path)
     if fault is not None:
-        raise as_failure([Problem(path="dest", message=f"{path!r} {fault}")])
+        raise as_failure([Finding(path="dest", message=f"{path!r} {fault}")])
     before = _read_existing_file(path)
     after = result["yaml"]
     changed = before != after.encode("utf-8")
@@ -79,7 +79,7 @@ def _read_existing_file(path: str) -> bytes | None:
         return read_regular_file(path)[0]
     except (OSError, ValueError) as error:
         reason = getattr(error, "strerror", None) or type(error).__name__
-        raise as_failure([Problem(path="dest", message=f'could not read file "{path}": {reason}')]) from None
+        raise as_failure([Finding(path="dest", message=f'could not read file "{path}": {reason}')]) from None
 
 
 def _show_in_diff(content: bytes | None) -> str:

@@ -13,7 +13,7 @@ import secrets
 from contextlib import closing, suppress
 
 from ...module_utils._engine.common.failure import Failure
-from ...module_utils._engine.common.problems import Problem
+from ...module_utils._engine.common.findings import Finding
 
 
 def escape_file_name(name: str) -> str:
@@ -109,7 +109,7 @@ class Draft:
 
     def _make_failure(self, reason: str | None) -> Failure:
         message = f'could not write file "{self._path}": {reason}'
-        return Failure("manifest_invalid", message, problems=[Problem(path=self._option, message=message)])
+        return Failure("manifest_invalid", message, problems=[Finding(path=self._option, message=message)])
 
 
 def _sync_directory(directory: str) -> None:

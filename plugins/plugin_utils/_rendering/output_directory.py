@@ -14,7 +14,7 @@ from collections.abc import Iterable, Iterator
 from contextlib import closing, contextmanager, suppress
 
 from ...module_utils._engine.common.failure import Failure, as_failure
-from ...module_utils._engine.common.problems import Problem
+from ...module_utils._engine.common.findings import Finding
 from ...module_utils._engine.model.scripts import Script
 from .files import Draft, escape_file_name, write
 
@@ -50,9 +50,9 @@ class OutputDirectory:
         except (OSError, ValueError) as error:
             reason = getattr(error, "strerror", None) or error
             message = f'could not create directory "{path}": {reason}'
-            raise as_failure([Problem(path="output_dir", message=message)]) from None
+            raise as_failure([Finding(path="output_dir", message=message)]) from None
         if not os.access(path, os.W_OK | os.X_OK):
-            raise as_failure([Problem(path="output_dir", message=f'directory "{path}" is not writable')])
+            raise as_failure([Finding(path="output_dir", message=f'directory "{path}" is not writable')])
         return cls(path)
 
     def write_script(self, script: Script) -> None:
@@ -105,7 +105,7 @@ class OutputDirectory:
 
     def _get_path(self, script: Script) -> str:
         if not _SCRIPT_SUFFIX.fullmatch(script.suffix):
-            raise as_failure([Problem(path="output_dir", message="the module returned a script with an invalid name")])
+            raise as_failure([Finding(path="output_dir", message="the module returned a script with an invalid name")])
         return os.path.join(self.path, escape_file_name(script.database) + script.suffix)
 
 

@@ -23,8 +23,8 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.access
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.catalog.cluster import read_cluster
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.catalog.code_use import read_code_use
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.catalog.objects import read_objects
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.findings import ManifestInvalid
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.privileges import KINDS
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.problems import ManifestInvalid
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.sections import build_policy
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.options import Options, PolicyOptions
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.plan import make_plan

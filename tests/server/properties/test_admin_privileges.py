@@ -23,7 +23,7 @@ from typing import Any
 import psycopg
 import yaml
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common import remedies
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.problems import ManifestInvalid
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.findings import ManifestInvalid
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.sections import build_policy
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.options import Options, PolicyOptions
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.checks.permissions.hints import (

@@ -17,9 +17,9 @@ from ..access.effective import EffectiveAccess
 from ..access.grants import OWNS
 from ..access.object_lookup import LocatedObject
 from ..access.role_sets import EVERY_ROLE, PUBLIC_BIT, RoleSet, split_roles
+from ..common.findings import add_line_numbers
 from ..common.patterns import matches, matches_any
 from ..common.privileges import ALL, PUBLIC
-from ..common.problems import add_line_numbers
 from ..model.memberships import MembershipChain, Memberships
 from ..model.policy import Assertion, GrantEntry, Policy
 from .baseline import Baseline

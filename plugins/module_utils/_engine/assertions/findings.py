@@ -12,7 +12,7 @@ from collections.abc import Iterable, Sequence
 from typing import NamedTuple
 
 from ..common.driver import Connection
-from ..common.problems import Problem
+from ..common.findings import Finding
 from ..model.policy import Policy
 from ..planner.projection.access import PlannedAccess
 from .evaluate import NAMES_PER_MESSAGE, Violation, find_violations
@@ -37,7 +37,7 @@ class AssertionFindings(NamedTuple):
         warnings: Missing objects, and the existing violations if there are no problems.
     """
 
-    problems: tuple[Problem, ...]
+    problems: tuple[Finding, ...]
     warnings: tuple[str, ...]
 
 
@@ -58,7 +58,7 @@ def check_assertions(connection: Connection, policy: Policy, access: PlannedAcce
     return AssertionFindings((), tuple(warnings))
 
 
-def _list_problems(violations: Sequence[Violation]) -> tuple[Problem, ...]:
+def _list_problems(violations: Sequence[Violation]) -> tuple[Finding, ...]:
     """Return the problems, new violations first so that they survive a truncation."""
     pairs = 0
     for violation in violations:
@@ -68,8 +68,8 @@ def _list_problems(violations: Sequence[Violation]) -> tuple[Problem, ...]:
     return tuple(map(_make_problem, _split_all(new_first, size)))
 
 
-def _make_problem(violation: Violation) -> Problem:
-    return Problem(
+def _make_problem(violation: Violation) -> Finding:
+    return Finding(
         path=violation.assertion.source,
         role=_get_only(violation.roles),
         object=_get_only(violation.objects),

@@ -17,7 +17,7 @@ from dataclasses import replace
 
 from ..common.driver import Connection
 from ..common.failure import as_failure
-from ..common.problems import INSUFFICIENT_PRIVILEGE, Problem
+from ..common.findings import INSUFFICIENT_PRIVILEGE, Finding
 from ..db.queries import fetch
 from ..db.settings import AdminLogin
 from ..model.memberships import Memberships
@@ -56,7 +56,7 @@ def assume_admin_login(connection: Connection, snapshot: Snapshot, admin: AdminL
     if not snapshot.roles[login].superuser and current_user not in Memberships(snapshot).find_settable(login):
         message = f'role "{admin.name}" cannot switch to session_role "{admin.current_user}"'
         hint = "Check plan_for and session_role."
-        raise as_failure([Problem(path="session_role", message=message, hint=hint, code=INSUFFICIENT_PRIVILEGE)])
+        raise as_failure([Finding(path="session_role", message=message, hint=hint, code=INSUFFICIENT_PRIVILEGE)])
 
     (rows,) = fetch(connection, [(_SELF_GRANT, (login,))])
     server = replace(
@@ -73,5 +73,5 @@ def _find_role(snapshot: Snapshot, name: str, option: str) -> int:
     oid = snapshot.role_oid(name)
     if oid is None:
         message = f'role "{name}" does not exist'
-        raise as_failure([Problem(path=option, role=name, message=message, code="object_missing")])
+        raise as_failure([Finding(path=option, role=name, message=message, code="object_missing")])
     return oid

@@ -18,8 +18,8 @@ from collections.abc import Iterable, Sequence, Set
 from typing import Any
 
 from ..common.driver import Connection
+from ..common.findings import MAX_LISTED_NAMES
 from ..common.privileges import DEFAULT_ACL_KINDS
-from ..common.problems import MAX_LISTED_NAMES
 from ..db.queries import EXPLODED, AclDecoder, Query, fetch
 from ..model.acl import Acl
 from ..model.dependencies import (

@@ -15,8 +15,8 @@ from dataclasses import replace
 from typing import Any, Callable
 
 from .escaping import escape_invisible
+from .findings import MAX_TEXT_LENGTH, Finding, find_line, truncate_text
 from .problem_summary import summarize_problems
-from .problems import MAX_TEXT_LENGTH, Problem, find_line, truncate_text
 
 #: The maximum size of a result, in characters of JSON. AWX drops the result of an event that exceeds 700,000.
 MAX_RESULT_SIZE = 500_000
@@ -50,7 +50,7 @@ class Failure(Exception):
         code: str,
         message: str,
         *,
-        problems: Sequence[Problem] = (),
+        problems: Sequence[Finding] = (),
         sqlstate: str | None = None,
         statement: str | None = None,
         detail: str | None = None,
@@ -98,7 +98,7 @@ class Failure(Exception):
         """Return the failure with a different message."""
         return self._copy(message=message)
 
-    def with_problems(self, others: Sequence[Problem]) -> Failure:
+    def with_problems(self, others: Sequence[Finding]) -> Failure:
         """Return the failure with an additional message line for each of these problems."""
         lines = dict.fromkeys(problem.text for problem in others)
         return self._copy(more=[*self.more, *lines])
@@ -124,20 +124,20 @@ class Failure(Exception):
                 texts = [text.replace(old_text, new_text) for text in texts]
         return self._copy(message=texts[0], more=texts[1:], problems=problems)
 
-    def as_problem(self, problem: Problem) -> Failure:
+    def as_problem(self, problem: Finding) -> Failure:
         """Return the failure with the code, message and hint of a problem that explains it better."""
         return self._copy(
             code=problem.code, message=problem.message, hint=problem.full_hint or None, problems=[problem]
         )
 
-    def as_problems(self) -> list[Problem]:
+    def as_problems(self) -> list[Finding]:
         """Return the failure as problems that a task can report after it has done its remaining work."""
         if self.problems and self.sqlstate is None:
             return list(self.problems)
         return [self._to_problem()]
 
-    def _to_problem(self) -> Problem:
-        return Problem(message=self.message, hint=self.hint, code=self.code)
+    def _to_problem(self) -> Finding:
+        return Finding(message=self.message, hint=self.hint, code=self.code)
 
     def partially_applied(self, databases: Sequence[str], sql: Sequence[str], plan: Sequence[str]) -> Failure:
         """Return the failure of a task that has already committed ``sql``, part of ``plan``, in other databases."""
@@ -193,11 +193,11 @@ class Failure(Exception):
         A failure without problems is listed as its only problem, without repeating the hint. If a list had to be
         shortened, the result has ``truncated``.
         """
-        problems = self.problems or (Problem(message=self.message, code=self.code),)
+        problems = self.problems or (Finding(message=self.message, code=self.code),)
         listed = _limit_size([problem.as_dict() for problem in problems], MAX_PROBLEMS_SIZE)
         omitted = len(problems) - len(listed)
         if omitted:
-            notice = Problem(message=f"{omitted} of {len(problems)} problems omitted", hint="Fix these first.")
+            notice = Finding(message=f"{omitted} of {len(problems)} problems omitted", hint="Fix these first.")
             listed.append(notice.as_dict())
 
         sql = _limit_size(self.sql, MAX_SQL_SIZE)
@@ -229,7 +229,7 @@ def _limit_size(items: Sequence[Any], size: int) -> list[Any]:
     return kept
 
 
-def _move_hint_to_own_line(text: str, problem: Problem) -> str:
+def _move_hint_to_own_line(text: str, problem: Finding) -> str:
     """Return a message that ends with the text of a problem, with a line break before the problem's hint."""
     inline = escape_invisible(problem.text)
     if not problem.hint or not text.endswith(inline):
@@ -239,7 +239,7 @@ def _move_hint_to_own_line(text: str, problem: Problem) -> str:
 
 
 def as_failure(
-    problems: Sequence[Problem], plan: Sequence[str] | None = None, code: str | None = None, database: str = ""
+    problems: Sequence[Finding], plan: Sequence[str] | None = None, code: str | None = None, database: str = ""
 ) -> Failure:
     """Return one failure for several problems.
 

@@ -16,8 +16,8 @@ from dataclasses import replace
 from itertools import chain, repeat
 
 from .escaping import escape_invisible
+from .findings import INSUFFICIENT_PRIVILEGE, Finding, join_names
 from .grouping import group_by
-from .problems import INSUFFICIENT_PRIVILEGE, Problem, join_names
 from .remedies import SUPERUSER, Prerequisite, compose_statements, format_declarations
 
 _MAX_LINES = 15
@@ -25,7 +25,7 @@ _MAX_STATEMENTS = 8
 _MAX_CAUSES = 5
 
 
-def summarize_problems(problems: Sequence[Problem], database: str = "", *, is_warning: bool = False) -> list[str]:
+def summarize_problems(problems: Sequence[Finding], database: str = "", *, is_warning: bool = False) -> list[str]:
     """Return the lines of an error message: one for a single problem, and at most about fifteen otherwise.
 
     Args:
@@ -71,7 +71,7 @@ def _count(number: int, noun: str) -> str:
     return f"{number} {noun}s"
 
 
-def _describe_causes(problems: Sequence[Problem], *, is_warning: bool) -> str:
+def _describe_causes(problems: Sequence[Finding], *, is_warning: bool) -> str:
     text = f"missing privileges cause {_count(len(problems), 'problem')}"
     if not is_warning:
         return f'{text} (listed in "problems")'
@@ -96,7 +96,7 @@ def _describe_remedy(by_runner: Mapping[str, Sequence[Prerequisite]], database: 
     return lines
 
 
-def _list_problems(problems: Sequence[Problem], limit: int, reference: str) -> list[str]:
+def _list_problems(problems: Sequence[Finding], limit: int, reference: str) -> list[str]:
     """Return a line for each of at most ``limit`` problems, and one that counts the rest. No hint is repeated."""
     shown = problems
     if len(problems) > limit:
@@ -117,7 +117,7 @@ def _list_problems(problems: Sequence[Problem], limit: int, reference: str) -> l
     return lines
 
 
-def _get_similarity_key(problem: Problem) -> tuple[object, ...]:
+def _get_similarity_key(problem: Finding) -> tuple[object, ...]:
     if problem.code == INSUFFICIENT_PRIVILEGE and problem.hint:
         return (problem.hint,)
     # With a message such as "is required", only the end of the path says which key is meant.

@@ -19,8 +19,8 @@ from typing import Any
 
 from ..common.driver import PSYCOPG_PROBLEM, Connection, get_psycopg_version, psycopg
 from ..common.failure import Failure, as_failure
+from ..common.findings import Finding
 from ..common.formatting import describe_non_string, join_path
-from ..common.problems import Problem
 from ..common.secrets import SECRET_PARAMETERS
 from ..common.suggestions import Suggester
 from ..common.text_checks import InvalidValue, check_name, check_text
@@ -64,7 +64,7 @@ def build_connection_parameters(options: Mapping[str, Any], environment: Mapping
     in_options = "dbname" in parameters or "service" in parameters
     in_environment = environment.get("PGDATABASE") or environment.get("PGSERVICE")
     if not (in_options or in_environment):
-        problems.append(Problem(path="login_db", message="is missing", hint="Set login_db."))
+        problems.append(Finding(path="login_db", message="is missing", hint="Set login_db."))
     if problems:
         raise as_failure(problems)
     # libpq would use the name of the operating system user, unlike community.postgresql.
@@ -77,30 +77,30 @@ def _remove_empty(values: Mapping[str, Any]) -> dict[str, Any]:
     return {name: value for name, value in values.items() if value not in (None, "")}
 
 
-def _find_problems(given: Mapping[str, Any], extra: Mapping[str, Any]) -> Iterator[Problem]:
+def _find_problems(given: Mapping[str, Any], extra: Mapping[str, Any]) -> Iterator[Finding]:
     """Yield a problem for each invalid connection option. ``extra`` is the value of ``connect_params``."""
     for name in SECRET_PARAMETERS:
         if name in extra:
             message = f"{name} does not belong in connect_params, which Ansible does not mask"
-            yield Problem(path=f"connect_params.{name}", message=message, hint="Use login_password.")
+            yield Finding(path=f"connect_params.{name}", message=message, hint="Use login_password.")
     values = dict(given)
     for name, value in extra.items():
         values[join_path("connect_params", name)] = value
     for path, value in values.items():
         fault = _check_value(path, value)
         if fault is not None:
-            yield Problem(path=path, message=fault)
+            yield Finding(path=path, message=fault)
     # psycopg would treat an unknown name as one of its own keyword arguments.
     known = _list_libpq_parameters()
     suggester = Suggester(known)
     for name in extra:
         if known and name not in known:
             message = f"libpq has no such parameter{suggester.hint(str(name))}"
-            yield Problem(path=join_path("connect_params", name), message=message)
+            yield Finding(path=join_path("connect_params", name), message=message)
     for path in ("login_db", "connect_params.dbname"):
         if re.search(r"^\w+://|\bpassword\s*=", str(values.get(path))):
             message = "must be a database name, not a connection string"
-            yield Problem(path=path, message=message, hint="Use login_host, login_user and login_password.")
+            yield Finding(path=path, message=message, hint="Use login_host, login_user and login_password.")
 
 
 def _check_value(path: str, value: Any) -> str | None:
@@ -170,7 +170,7 @@ def connect(
         if target:
             raise Failure(code, message.rstrip(".")) from None
         message = f"could not connect: {message}"
-        problem = Problem(object=_get_requested_database(exc, parameters), message=message, hint=hint, code=code)
+        problem = Finding(object=_get_requested_database(exc, parameters), message=message, hint=hint, code=code)
         raise Failure(code, message, problems=[problem], hint=hint) from None
     version = connection.info.server_version // 10000
     if version < OLDEST_SERVER:

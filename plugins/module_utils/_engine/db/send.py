@@ -14,7 +14,7 @@ from typing import Any, NamedTuple
 
 from ..common.driver import Connection, psycopg
 from ..common.failure import Failure
-from ..common.problems import Problem, truncate_text
+from ..common.findings import Finding, truncate_text
 from .signals import preserve_interruption
 
 #: serialization_failure, which includes recovery conflicts on a standby, and deadlock_detected.
@@ -58,7 +58,7 @@ class _Warning(NamedTuple):
     hint: str
 
 
-def concurrent_update(detail: str, *, problems: Sequence[Problem] = (), plan: Sequence[str] | None = None) -> Failure:
+def concurrent_update(detail: str, *, problems: Sequence[Finding] = (), plan: Sequence[str] | None = None) -> Failure:
     """Return the failure for a conflict with another session, after which the transaction is retried.
 
     Args:
@@ -117,7 +117,7 @@ def _failure_from_warnings(warnings: Sequence[_Warning], sql: Sequence[str]) -> 
         code = "concurrent_update"  # Another session has already revoked the membership.
     problems = []
     for warning in warnings:
-        problems.append(Problem(message=f"{warning.sqlstate}: {warning.message} (in: {warning.statement})", code=code))
+        problems.append(Finding(message=f"{warning.sqlstate}: {warning.message} (in: {warning.statement})", code=code))
     return Failure(
         code,
         f"the plan was rolled back, because a statement raised a warning: {first.message}",
@@ -289,7 +289,7 @@ def failure_from_error(
     return Failure(
         code,
         message,
-        problems=[Problem(message=message, hint=hint, code=code)],
+        problems=[Finding(message=message, hint=hint, code=code)],
         sqlstate=exc.sqlstate,
         statement=statement,
         detail=exc.diag.message_detail or None,

@@ -13,7 +13,7 @@ from contextlib import contextmanager
 
 from ..common.driver import Connection, psycopg
 from ..common.failure import Failure
-from ..common.problems import Problem
+from ..common.findings import Finding
 from ..model.quoting import compose, to_text
 from ..model.session_settings import compose_pinned_settings, compose_set_role, compose_timeouts
 from .send import CATALOG_ACCESS_HINT, failure_from_error, send
@@ -91,17 +91,17 @@ def _begin(connection: Connection, settings: ConnectionSettings, characteristics
         raise
 
 
-def _describe_set_role_error(connection: Connection, role: str, failure: Failure) -> Problem:
+def _describe_set_role_error(connection: Connection, role: str, failure: Failure) -> Finding:
     message = f'could not switch to session_role "{role}": {failure.message}'
     if failure.sqlstate != _INSUFFICIENT_PRIVILEGE:
         hint = "Check session_role."
-        return Problem(path="session_role", role=role, message=message, hint=hint, code="object_missing")
+        return Finding(path="session_role", role=role, message=message, hint=hint, code="object_missing")
 
     grant = to_text(compose("GRANT {} TO {}", role, connection.info.user))
     if connection.info.server_version >= 160000:
         grant += " WITH SET TRUE"
     hint = f'Run as a role that can grant membership in "{role}": {grant}'
-    return Problem(path="session_role", role=role, message=message, hint=hint, code="insufficient_privilege")
+    return Finding(path="session_role", role=role, message=message, hint=hint, code="insufficient_privilege")
 
 
 @contextmanager

@@ -11,8 +11,8 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import Any
 
+from ..common.findings import join_names
 from ..common.names import describe_object
-from ..common.problems import join_names
 from ..model.statement import SHOWN
 from .model import EVERYTHING, Explanation
 

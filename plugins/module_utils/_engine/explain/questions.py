@@ -13,8 +13,8 @@ from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 
 from ..common.failure import as_failure
+from ..common.findings import Finding
 from ..common.privileges import COVERS, PUBLIC, is_predefined
-from ..common.problems import Problem
 from ..model.snapshot import Snapshot
 from ..planner.decision import Decision
 from ..planner.diff.privileges.bound_entries import Lookups
@@ -80,15 +80,15 @@ def explain_access(
     return list(dict.fromkeys(explanations))
 
 
-def _check_roles_exist(names: Sequence[str], before: Snapshot, after: Snapshot) -> Iterator[Problem]:
+def _check_roles_exist(names: Sequence[str], before: Snapshot, after: Snapshot) -> Iterator[Finding]:
     for position, name in enumerate(names):
         if name.lower() == PUBLIC or before.role_oid(name) is not None or after.role_oid(name) is not None:
             continue
         message = f'role "{name}" does not exist'
-        yield Problem(path=f"roles[{position}]", role=name, message=message, code="object_missing")
+        yield Finding(path=f"roles[{position}]", role=name, message=message, code="object_missing")
 
 
-def _report_missing_table(name: str, path: str, objects: Iterable[ComparedObjects]) -> Problem:
+def _report_missing_table(name: str, path: str, objects: Iterable[ComparedObjects]) -> Finding:
     hint = None
     if "." not in name:
         hint = "Qualify the name with its schema."
@@ -97,7 +97,7 @@ def _report_missing_table(name: str, path: str, objects: Iterable[ComparedObject
             hint = f'Did you mean "{compared.schema}.{name}"?'
             break
     message = f'table "{name}" does not exist'
-    return Problem(path=path, object=f"table {name}", message=message, hint=hint, code="object_missing")
+    return Finding(path=path, object=f"table {name}", message=message, hint=hint, code="object_missing")
 
 
 def _list_all_roles(state: Snapshot) -> list[str]:

@@ -13,7 +13,7 @@ from collections.abc import Mapping, Sequence
 from typing import Any, NamedTuple
 
 from ..common.escaping import escape_invisible
-from ..common.problems import join_names
+from ..common.findings import join_names
 from .model import BY_PUBLIC, DIRECT, EVERYTHING, OWNER, OWNS, SUPERUSER
 
 _MAX_ROWS = 100

@@ -19,8 +19,8 @@ from ..catalog.objects import read_objects, read_schemaless_objects_with_acl
 from ..catalog.superuser_code import read_risky_users
 from ..common.driver import Connection
 from ..common.failure import Failure
+from ..common.findings import Finding, ManifestInvalid
 from ..common.nested import iter_leaves
-from ..common.problems import ManifestInvalid, Problem
 from ..common.text_checks import is_evaluated
 from ..manifest.sections import build_policy
 from ..model.options import Options, PolicyOptions
@@ -89,5 +89,5 @@ def verify_export(connection: Connection, manifest: Mapping[str, Any]) -> None:
     statements = [format_sql(change, brief=True) for change in (*plan.changes, *plan.suppressed)]
     problems = list(outcome.problems)
     if not problems:
-        problems = [Problem(message=f"applying the manifest would run: {statement}") for statement in statements]
+        problems = [Finding(message=f"applying the manifest would run: {statement}") for statement in statements]
     raise Failure("not_converged", message, problems=problems, hint=hint, plan=statements)

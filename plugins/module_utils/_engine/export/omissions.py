@@ -10,8 +10,8 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
+from ..common.findings import MAX_NAME_LENGTH, join_names, truncate_text
 from ..common.grouping import group_by
-from ..common.problems import MAX_NAME_LENGTH, join_names, truncate_text
 from .model import ExportedManifest, Omission
 
 #: The maximum number of schemas with a warning of their own, and of names in a summary line.

@@ -11,7 +11,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import Any
 
-from ..common.problems import ManifestInvalid
+from ..common.findings import ManifestInvalid
 from ..model.policy import Policy
 from .builder import Builder
 from .declarations import Declarations

@@ -18,8 +18,8 @@ from dataclasses import dataclass, field
 from itertools import zip_longest
 from typing import NamedTuple
 
+from ..common.findings import MAX_LISTED_NAMES
 from ..common.grouping import group_by
-from ..common.problems import MAX_LISTED_NAMES
 from .acl import Acl
 
 #: An ACL entry's grantee, privilege and grantor.

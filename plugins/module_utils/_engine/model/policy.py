@@ -16,8 +16,8 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 from datetime import datetime, timedelta
 
+from ..common.findings import join_names
 from ..common.privileges import DEFAULT_COVERS
-from ..common.problems import join_names
 from ..common.text_checks import fill_pattern
 from ..common.timestamps import Timestamp
 from .inheritance import TableName
@@ -272,7 +272,7 @@ class GrantEntry:
 
     @property
     def role(self) -> str | None:
-        """The only grantee, for use in a ``Problem``, or None if there are several."""
+        """The only grantee, for use in a ``Finding``, or None if there are several."""
         if len(self.roles) != 1:
             return None
         return self.roles[0]

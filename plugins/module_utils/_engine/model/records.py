@@ -16,7 +16,7 @@ from dataclasses import dataclass, field
 from datetime import datetime
 from typing import Any, NamedTuple
 
-from ..common.problems import Problem
+from ..common.findings import Finding
 from .inheritance import TableName
 from .policy import TemporaryAccessPolicy
 from .snapshot import RoleRef
@@ -196,10 +196,10 @@ class StoreStatus:
     database: str = ""
     reachable: bool = True
     exists: bool = False
-    read_problem: Problem | None = None
-    password_record_problem: Problem | None = None
-    fingerprint_problem: Problem | None = None
-    write_problem: Problem | None = None
+    read_problem: Finding | None = None
+    password_record_problem: Finding | None = None
+    fingerprint_problem: Finding | None = None
+    write_problem: Finding | None = None
     owners: frozenset[str] = frozenset()
     code_grantees: frozenset[str] = frozenset()
     superusers: frozenset[str] = frozenset()

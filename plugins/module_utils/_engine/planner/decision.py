@@ -10,7 +10,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from ..common.problems import Problem
+from ..common.findings import Finding
 from ..model.changes import AlterRole, Change, Plan, Revoke, RevokeDefault, RoleChange, SkippedChange
 from ..model.desired_state import DesiredState
 from ..model.snapshot import Snapshot
@@ -59,9 +59,9 @@ class Differences:
     skipped: tuple[SkippedChange, ...]
     skipped_drops: tuple[SkippedChange, ...]
     warnings: tuple[str, ...]
-    role_problems: tuple[Problem, ...]
-    membership_problems: tuple[Problem, ...]
-    object_problems: tuple[Problem, ...]
+    role_problems: tuple[Finding, ...]
+    membership_problems: tuple[Finding, ...]
+    object_problems: tuple[Finding, ...]
 
     @property
     def nothing_to_check(self) -> bool:
@@ -72,7 +72,7 @@ class Differences:
         return not any(isinstance(item.change, AlterRole) for item in self.skipped)
 
     @property
-    def problems(self) -> tuple[Problem, ...]:
+    def problems(self) -> tuple[Finding, ...]:
         """All problems with the manifest."""
         return self.role_problems + self.membership_problems + self.object_problems
 
@@ -91,8 +91,8 @@ class Decision:
     """
 
     plan: Plan
-    problems: tuple[Problem, ...]
+    problems: tuple[Finding, ...]
     after: Snapshot
     authority: Authority | None
     desired: DesiredState
-    unrevoked: tuple[Problem, ...] = ()
+    unrevoked: tuple[Finding, ...] = ()

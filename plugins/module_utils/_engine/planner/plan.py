@@ -12,8 +12,8 @@ from collections.abc import Iterable, Sequence
 from dataclasses import replace
 from typing import NamedTuple
 
+from ..common.findings import INSUFFICIENT_PRIVILEGE, Finding, join_names
 from ..common.grouping import select
-from ..common.problems import INSUFFICIENT_PRIVILEGE, Problem, join_names
 from ..model.acl import Acl
 from ..model.changes import (
     AlterOwner,
@@ -82,7 +82,7 @@ def make_plan(
     after = differences.after
 
     checked = CheckedChanges((), differences.problems)
-    unrevoked: tuple[Problem, ...] = ()
+    unrevoked: tuple[Finding, ...] = ()
     if not differences.nothing_to_check or after.triggers or may_have_large_acl((), after):
         checked, unrevoked = _check_differences(differences, desired, scope, options)
 
@@ -114,7 +114,7 @@ def make_plan(
 
 def _check_differences(
     differences: Differences, desired: DesiredState, scope: Scope, options: PolicyOptions
-) -> tuple[CheckedChanges, tuple[Problem, ...]]:
+) -> tuple[CheckedChanges, tuple[Finding, ...]]:
     """Return the checked changes, and the problems with any membership removals that had to be omitted.
 
     When access expires or directory users are removed, a membership that the admin login cannot revoke must not
@@ -229,7 +229,7 @@ class _PrivilegeDifferences(NamedTuple):
     with_other_grantors: list[ObjectSet]
     warnings: list[str]
     entry_warnings: list[str]
-    problems: list[Problem]
+    problems: list[Finding]
 
 
 class _PrivilegePlanner:

@@ -15,7 +15,7 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping
 
-from ..common.problems import join_names
+from ..common.findings import join_names
 from ..model.inheritance import Family
 from ..model.memberships import Memberships
 from ..model.policy import Policy

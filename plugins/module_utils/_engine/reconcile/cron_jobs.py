@@ -12,8 +12,8 @@ from collections.abc import Sequence
 
 from ..catalog.cron_jobs import CronJob, find_cron_databases, read_cron_jobs
 from ..common.failure import Failure
+from ..common.findings import MAX_NAME_LENGTH, join_names, truncate_text
 from ..common.grouping import group_by, select
-from ..common.problems import MAX_NAME_LENGTH, join_names, truncate_text
 from ..db.database import Database
 from ..model.changes import Change, DropRole
 from ..planner.diff.warnings import limit_warnings

@@ -15,8 +15,8 @@ from dataclasses import replace
 
 from ..catalog.inheritance import read_inheritance
 from ..common.failure import Failure
+from ..common.findings import Finding
 from ..common.grouping import select
-from ..common.problems import Problem
 from ..db.database import Database
 from ..expiry.due import DueRecord, group_by_holders
 from ..expiry.isolation import read_busy_relations, split_failed_batch
@@ -55,7 +55,7 @@ class ExpiryPass:
 
     def __init__(self) -> None:
         self.outcomes: list[Outcome] = []
-        self.problems: list[Problem] = []
+        self.problems: list[Finding] = []
 
     def revoke(self, db: Database, store: Store, due: Sequence[DueRecord], options: Options) -> None:
         """Revoke the access behind the records, in one transaction if possible.

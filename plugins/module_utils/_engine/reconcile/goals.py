@@ -13,8 +13,8 @@ from dataclasses import replace
 from datetime import datetime
 
 from ..common.failure import as_failure
+from ..common.findings import Finding
 from ..common.grouping import select
-from ..common.problems import Problem
 from ..db.database import Database
 from ..expiry.due import make_revocation_policy
 from ..expiry.planning import plan_expiries
@@ -135,7 +135,7 @@ def _check_grant_options(policy: Policy) -> None:
             continue
         for name in sorted(expiring.intersection(entry.roles)):
             message = f'with_grant_option is not allowed for role "{name}", which has an expiry'
-            problems.append(Problem(path=entry.source, role=name, message=message, hint="Remove one of the two."))
+            problems.append(Finding(path=entry.source, role=name, message=message, hint="Remove one of the two."))
     if problems:
         raise as_failure(problems)
 

@@ -21,8 +21,8 @@ from ..catalog.cluster import read_cluster
 from ..catalog.dependencies import read_role_dependencies
 from ..catalog.owners import read_subscribed_tables
 from ..common.failure import Failure
+from ..common.findings import Finding
 from ..common.grouping import select
-from ..common.problems import Problem
 from ..db.advisory_lock import acquire_advisory_lock
 from ..db.commit import commit
 from ..db.database import Database
@@ -145,7 +145,7 @@ def _check_nothing_remains(snapshot: Snapshot, plan: Plan) -> None:
             role = snapshot.ref(dependency.role).name
             message = f'role "{role}" still has dependencies: {dependency.count} in {dependency.catalog}'
             location = f"database {snapshot.server.database}"
-            problems.append(Problem(role=role, object=location, message=message, code="not_converged"))
+            problems.append(Finding(role=role, object=location, message=message, code="not_converged"))
     if problems:
         message = f"REASSIGN OWNED and DROP OWNED were rolled back, because {problems[0].message}"
         raise Failure("not_converged", message, problems=problems)

@@ -26,7 +26,7 @@ from .planning import compose_outcome, plan_changes
 from .progress import Progress
 from .scripts import record_scripts, saving_undo_script
 from .validate.assessment import assess_plan
-from .validate.findings import validate_plan
+from .validate.verdict import validate_plan
 
 
 def reconcile(db: Database, store: Store, goal: Goal, options: Options, progress: Progress) -> Outcome:
@@ -61,7 +61,7 @@ def reconcile(db: Database, store: Store, goal: Goal, options: Options, progress
         outcome = compose_outcome(db, proposal, assessment, options, progress)
         outcome = validate_plan(db, proposal, assessment, outcome, options, progress)
         record_scripts(db, proposal, outcome, options, progress)
-        if options.mode is Mode.CHECK or outcome.findings.blocking or not outcome.changed:
+        if options.mode is Mode.CHECK or outcome.verdict.blocking or not outcome.changed:
             return outcome
 
         with saving_undo_script(db, proposal, outcome, options):

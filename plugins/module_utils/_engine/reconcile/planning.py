@@ -11,7 +11,7 @@ from __future__ import annotations
 from dataclasses import replace
 
 from ..catalog.superuser_code import read_risky_users
-from ..common.problems import join_names
+from ..common.findings import join_names
 from ..common.versions import SUPPORTED_SERVERS
 from ..db.database import Database
 from ..model.changes import Plan

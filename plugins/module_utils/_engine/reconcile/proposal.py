@@ -11,8 +11,8 @@ from __future__ import annotations
 from collections.abc import Collection, Iterator, Sequence
 from dataclasses import dataclass, replace
 
+from ..common.findings import Finding
 from ..common.grouping import select
-from ..common.problems import Problem
 from ..model.changes import (
     AlterOwner,
     Change,
@@ -95,7 +95,7 @@ def anticipate_shared_roles(proposal: Proposal, selection: Selection) -> tuple[P
     return plan, assume_retired(before, retiring), assume_retired(after, retiring)
 
 
-def _check_late_transfers(changes: Sequence[Change]) -> Iterator[Problem]:
+def _check_late_transfers(changes: Sequence[Change]) -> Iterator[Finding]:
     """Yield a problem for each transfer of objects that a retirement would already have reassigned or dropped."""
     retired = {change.role.oid for change in select(changes, DropRole)}
     for change in select(changes, AlterOwner):
@@ -106,7 +106,7 @@ def _check_late_transfers(changes: Sequence[Change]) -> Iterator[Problem]:
                 "first database retires that role"
             )
             hint = "Retire the role in a later run."
-            yield Problem(path=change.source, role=name, message=message, hint=hint, code="drop_blocked")
+            yield Finding(path=change.source, role=name, message=message, hint=hint, code="drop_blocked")
 
 
 def select_changes(changes: Sequence[Change], selection: Selection) -> tuple[Change, ...]:

@@ -15,8 +15,8 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from ..catalog.cluster import read_cluster
+from ..common.findings import join_names
 from ..common.grouping import group_by
-from ..common.problems import join_names
 from ..common.timestamps import to_microseconds
 from ..db.database import Database
 from ..db.sessions import Session, read_sessions

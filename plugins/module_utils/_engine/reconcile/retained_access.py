@@ -12,8 +12,8 @@ from collections.abc import Collection
 
 from ..catalog import temporary_access as catalog
 from ..common.failure import Failure
+from ..common.findings import Finding, join_names
 from ..common.grouping import select
-from ..common.problems import Problem, join_names
 from ..db.database import Database
 from ..model.memberships import Memberships
 from ..model.records import TemporaryAccess
@@ -25,7 +25,7 @@ from ..result.outcome import Outcome
 _MAX_OBJECTS = 10
 
 
-def check_retained_access(db: Database, outcome: Outcome) -> list[Problem]:
+def check_retained_access(db: Database, outcome: Outcome) -> list[Finding]:
     """Warn about the objects and memberships that members retain after a transaction closes their temporary access.
 
     Returns:
@@ -59,14 +59,14 @@ def _warn_about_other_grantors(db: Database, record: TemporaryAccess, group: int
 
 def _check_objects_of_group(
     db: Database, record: TemporaryAccess, snapshot: Snapshot, group: int, member: int
-) -> list[Problem]:
+) -> list[Finding]:
     """Before PostgreSQL 16, a member can make the group own a view or function, which then has its privileges."""
     objects = _describe_acquired_objects(db, record, member, Memberships(snapshot).find_groups(group))
     if not objects:
         return []
     message = f'role "{record.member}" may still have access through objects that "{record.group}" now owns: {objects}'
     hint = "Drop these objects, or change their owner."
-    return [Problem(role=record.member, message=message, hint=hint, code="unsafe_plan")]
+    return [Finding(role=record.member, message=message, hint=hint, code="unsafe_plan")]
 
 
 def _describe_acquired_objects(db: Database, record: TemporaryAccess, member: int, owners: Collection[int]) -> str:

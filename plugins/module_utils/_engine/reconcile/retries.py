@@ -22,7 +22,7 @@ from .goals import Goal
 from .pipeline import reconcile
 from .progress import Progress
 from .validate.approval import check_approval
-from .validate.findings import READ_ONLY_SERVER, check_primary
+from .validate.verdict import READ_ONLY_SERVER, check_primary
 
 MAX_ATTEMPTS = 3
 
@@ -64,9 +64,9 @@ def preview_apply(db: Database, store: Store, goal: Goal, options: Options) -> O
     """
     options = replace(options, mode=Mode.CHECK, report=False)
     outcome = _retry(db, store, goal, options, Progress(db.journal.activity))
-    problems = outcome.findings.problems or tuple(check_primary(outcome) or check_approval(outcome, options))
-    findings = replace(outcome.findings, errors=problems)
-    _raise_if_rejected(replace(outcome, findings=findings), replace(options, mode=Mode.APPLY))
+    problems = outcome.verdict.problems or tuple(check_primary(outcome) or check_approval(outcome, options))
+    verdict = replace(outcome.verdict, errors=problems)
+    _raise_if_rejected(replace(outcome, verdict=verdict), replace(options, mode=Mode.APPLY))
     return outcome
 
 
@@ -92,11 +92,11 @@ def _attribute_failure(last: Failure, previous: Failure) -> Failure:
 
 
 def _raise_if_rejected(outcome: Outcome, options: Options) -> None:
-    findings = outcome.findings
-    if findings.errors:
-        raise as_failure(findings.errors, plan=list(outcome.sql) or None, database=outcome.server.database)
+    verdict = outcome.verdict
+    if verdict.errors:
+        raise as_failure(verdict.errors, plan=list(outcome.sql) or None, database=outcome.server.database)
     # Check mode only warns about guards, unless it would save a plan that can never be applied.
     # A plan from a standby can be applied on the primary.
-    guards = [guard for guard in findings.guards if options.mode is Mode.APPLY or guard.code != READ_ONLY_SERVER]
+    guards = [guard for guard in verdict.guards if options.mode is Mode.APPLY or guard.code != READ_ONLY_SERVER]
     if guards and (options.mode is Mode.APPLY or options.guards.requires_approval):
         raise as_failure(guards, plan=list(outcome.sql))

@@ -12,7 +12,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import replace
 
-from ..common.problems import join_names
+from ..common.findings import join_names
 from ..db.database import Database
 from ..model.options import Mode, Options
 from ..model.scripts import Script
@@ -32,12 +32,12 @@ def record_scripts(db: Database, proposal: Proposal, outcome: Outcome, options: 
     if not options.report:
         return
     progress.start("scripts")
-    findings = outcome.findings
+    verdict = outcome.verdict
     context = _make_context(db, outcome, options)
-    rejections = findings.errors or findings.guards
+    rejections = verdict.errors or verdict.guards
     db.journal.scripts.append(make_plan_script(context, outcome.statements, rejections, outcome.plan.state_changes))
 
-    if options.mode is not Mode.APPLY and outcome.statements and not findings.errors:
+    if options.mode is not Mode.APPLY and outcome.statements and not verdict.errors:
         db.journal.scripts.append(_compose_undo_script(db, proposal, outcome, options))
 
 
@@ -63,7 +63,7 @@ def _compose_undo_script(db: Database, proposal: Proposal, outcome: Outcome, opt
     plan, before, after = anticipate_shared_roles(proposal, options.planning.selection)
     undo = compose_undo(plan, before, after, decision.authority, session_role=session_role)
     # If the login cannot even run the plan, check mode says so already.
-    if undo.denied and not outcome.findings.problems:
+    if undo.denied and not outcome.verdict.problems:
         reasons = join_names(list(dict.fromkeys(problem.message for problem in undo.denied)), comma="; ")
         db.warn(f"the undo script cannot restore everything: {reasons}")
     limitations = list(undo.limitations)

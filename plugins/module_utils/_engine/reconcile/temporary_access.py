@@ -15,7 +15,7 @@ from datetime import datetime, timedelta
 from ..catalog import temporary_access as catalog
 from ..common.driver import Connection
 from ..common.failure import as_failure
-from ..common.problems import INSUFFICIENT_PRIVILEGE, Problem, join_names
+from ..common.findings import INSUFFICIENT_PRIVILEGE, Finding, join_names
 from ..common.remedies import MissingMembership, Remedy
 from ..db.database import Database
 from ..model.changes import Plan
@@ -116,7 +116,7 @@ class GrantTemporaryAccess(Goal):
             persistent_privileges=_read_persistent_privileges(db, granted, other_databases),
         )
 
-        problems: list[Problem] = []
+        problems: list[Finding] = []
         if records.status.read_problem is None:
             problems += check_request(request, self._manifest, snapshot, context)
         problems += _check_admin_login(snapshot)
@@ -194,7 +194,7 @@ def _describe_persistent_privileges(connection: Connection, roles: list[int]) ->
     return descriptions
 
 
-def _check_admin_login(snapshot: Snapshot) -> Iterator[Problem]:
+def _check_admin_login(snapshot: Snapshot) -> Iterator[Finding]:
     """Yield a problem for each predefined role that the admin login will need to revoke the access."""
     admin = snapshot.roles[snapshot.server.current_user]
     inherited = Memberships(snapshot).find_inherited(admin.oid)
@@ -202,4 +202,4 @@ def _check_admin_login(snapshot: Snapshot) -> Iterator[Problem]:
         if not admin.superuser and snapshot.role_oid(name) not in inherited:
             message = f'role "{admin.name}" cannot {verb} sessions that outlast temporary access'
             hint = Remedy.of(MissingMembership(name, admin.name))
-            yield Problem(message=message, hint=hint, code=INSUFFICIENT_PRIVILEGE)
+            yield Finding(message=message, hint=hint, code=INSUFFICIENT_PRIVILEGE)

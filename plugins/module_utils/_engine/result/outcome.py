@@ -11,7 +11,7 @@ from __future__ import annotations
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 
-from ..common.problems import Problem
+from ..common.findings import Finding
 from ..explain.overview import AccessOverview
 from ..model.changes import Plan
 from ..model.desired_state import DesiredState, TemporaryMembership
@@ -25,7 +25,7 @@ from ..usage.report import UsageReport
 
 
 @dataclass(frozen=True)
-class Findings:
+class Verdict:
     """The result of validating a plan.
 
     Attributes:
@@ -33,12 +33,12 @@ class Findings:
         errors: The problems that fail the task. In check mode, missing privileges do not, because a reviewer with a
             read-only login still needs the plan.
         guards: The guards that stop the plan. They are evaluated only if there are no errors.
-        lines: In check mode, the summary lines that announce the findings.
+        lines: In check mode, the summary lines that announce these findings.
     """
 
-    problems: tuple[Problem, ...] = ()
-    errors: tuple[Problem, ...] = ()
-    guards: tuple[Problem, ...] = ()
+    problems: tuple[Finding, ...] = ()
+    errors: tuple[Finding, ...] = ()
+    guards: tuple[Finding, ...] = ()
     lines: tuple[EventLine, ...] = ()
 
     @property
@@ -58,7 +58,7 @@ class Outcome:
         statements: The last attempt's part of ``sql``, with the changes behind each statement.
         digest: The plan digest.
         impact: The plan's effect on access.
-        findings: The problems and guards that stop the plan.
+        verdict: The problems and guards that stop the plan.
         desired: The desired state.
         after: The snapshot with the plan's roles and schemas.
         records: The state store's records before the plan.
@@ -78,14 +78,14 @@ class Outcome:
     statements: tuple[Statement, ...] = ()
     digest: str = ""
     impact: Impact = field(default_factory=Impact)
-    findings: Findings = field(default_factory=Findings)
+    verdict: Verdict = field(default_factory=Verdict)
     desired: DesiredState = field(default_factory=DesiredState)
     after: Snapshot | None = None
     records: Records = field(default_factory=Records)
     temporary_access: tuple[TemporaryMembership, ...] = ()
     usage: UsageReport | None = None
     overview: AccessOverview | None = None
-    unrevoked: tuple[Problem, ...] = ()
+    unrevoked: tuple[Finding, ...] = ()
     unterminated_roles: frozenset[str] = frozenset()
     warnings: tuple[str, ...] = ()
     timings: Mapping[str, float] = field(default_factory=dict)

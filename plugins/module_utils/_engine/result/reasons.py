@@ -11,7 +11,7 @@ from __future__ import annotations
 import re
 from collections.abc import Iterable
 
-from ..common.problems import join_names
+from ..common.findings import join_names
 from ..model.changes import Change
 
 #: The number of manifest entries that a reason names. Any others are counted.

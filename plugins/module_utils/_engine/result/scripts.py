@@ -21,8 +21,8 @@ from itertools import groupby
 
 from ..common.driver import sql
 from ..common.escaping import escape_invisible, require_visible
+from ..common.findings import Finding
 from ..common.grouping import select
-from ..common.problems import Problem
 from ..db.settings import ConnectionSettings
 from ..model.changes import ReassignOwned, select_sent_passwords
 from ..model.options import Planning
@@ -96,7 +96,7 @@ class ScriptContext:
 def make_plan_script(
     context: ScriptContext,
     statements: Sequence[Statement],
-    problems: Sequence[Problem] = (),
+    problems: Sequence[Finding] = (),
     state_changes: Sequence[StateChange] = (),
 ) -> Script:
     """Return a plan as a script. If running it by hand would be unsafe, its statements are commented out.
@@ -182,7 +182,7 @@ def _compose_undo_blocks(context: ScriptContext, undo: Undo, leaks: Callable[[st
 
 
 def _find_hazard(
-    statements: Sequence[Statement], problems: Sequence[Problem], state_changes: Sequence[StateChange]
+    statements: Sequence[Statement], problems: Sequence[Finding], state_changes: Sequence[StateChange]
 ) -> str | None:
     """Return why the plan must not be run by hand, or None."""
     if any(problem.code not in _COMPLETE_PLAN_CODES for problem in problems):

@@ -14,9 +14,9 @@ from itertools import groupby
 from operator import itemgetter
 from typing import Any, NamedTuple
 
+from ..common.findings import join_names
 from ..common.names import describe_object
 from ..common.privileges import KINDS, sort_privileges
-from ..common.problems import join_names
 from ..model.changes import AlterOwner, Change, Grant, GrantDefault, Revoke, RevokeDefault, SkippedChange, SkippedEntry
 from ..model.snapshot import Object
 from ..model.statement import SHOWN

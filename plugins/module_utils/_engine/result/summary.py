@@ -13,8 +13,8 @@ from operator import itemgetter
 from typing import Any
 
 from ..common.escaping import escape_invisible
+from ..common.findings import Finding, join_names
 from ..common.grouping import group_by
-from ..common.problems import Problem, join_names
 from ..planner.diff.filters import OBJECT_MISSING
 from ..summary.events import WOULD_FAIL, list_findings, list_remaining_sessions
 from ..summary.impact import list_plan_lines, sort_lines
@@ -30,7 +30,7 @@ from .state_changes import list_state_lines
 _MAX_SKIPPED_ROLES = 10
 
 
-def collect_lines(outcomes: Sequence[Outcome], failures: Iterable[Problem] = ()) -> list[PlanLine]:
+def collect_lines(outcomes: Sequence[Outcome], failures: Iterable[Finding] = ()) -> list[PlanLine]:
     """Return the sorted plan lines of one database.
 
     Args:
@@ -42,7 +42,7 @@ def collect_lines(outcomes: Sequence[Outcome], failures: Iterable[Problem] = ())
         lines += filter(outcome.should_report, list_plan_lines(outcome.plan.changes, outcome.snapshot, outcome.impact))
         lines += list_state_lines(outcome.plan.state_changes)
         lines += list_remaining_sessions(outcome.plan.remaining_sessions)
-        lines += outcome.findings.lines
+        lines += outcome.verdict.lines
     return sort_lines([*lines, *list_findings(Action.FAILURE, WOULD_FAIL, failures)])
 
 

@@ -15,9 +15,9 @@ from typing import Any
 from ..catalog.cluster import read_identity
 from ..common.driver import Connection
 from ..common.failure import Failure, as_failure
+from ..common.findings import Finding
 from ..common.grouping import select
 from ..common.privileges import STORE_SCHEMA
-from ..common.problems import Problem
 from ..db.blockers import Blocker, watch_blockers
 from ..db.commit import commit
 from ..db.database import Database
@@ -101,7 +101,7 @@ class Store:
                 )
         except Failure as failure:
             self._managed.journal.signals.resume()  # Raises if the failure came from a signal.
-            problem = Problem(message=failure.message, hint=failure.hint, code=failure.code)
+            problem = Finding(message=failure.message, hint=failure.hint, code=failure.code)
             reachable = failure.code != UNUSABLE
             self._unavailable = StoreStatus(self._database, reachable=reachable, read_problem=problem)
             return Records(self._unavailable)
@@ -257,7 +257,7 @@ def _commit(db: Database, *, interruptible: bool) -> None:
         db.warn(warning)
 
 
-def _raise_problem(problem: Problem | None) -> None:
+def _raise_problem(problem: Finding | None) -> None:
     if problem is not None:
         raise as_failure([problem])
 

@@ -18,8 +18,8 @@ from dataclasses import replace
 from typing import NamedTuple
 
 from ..common.driver import Connection
+from ..common.findings import INSUFFICIENT_PRIVILEGE, Finding, join_names
 from ..common.privileges import STORE_SCHEMA
-from ..common.problems import INSUFFICIENT_PRIVILEGE, Problem, join_names
 from ..common.remedies import SUPERUSER
 from ..db.queries import fetch
 from ..db.settings import AdminLogin
@@ -225,16 +225,16 @@ def _check_schema(connection: Connection, status: StoreStatus, environment: _Env
     return _check_privileges(status, environment, tables)
 
 
-def _report_untrusted(database: str, reason: str, hint: str) -> Problem:
+def _report_untrusted(database: str, reason: str, hint: str) -> Finding:
     message = f'the state store (schema {STORE_SCHEMA} in database "{database}") is not trusted: {reason}'
-    return Problem(message=message, hint=hint, code=UNUSABLE)
+    return Finding(message=message, hint=hint, code=UNUSABLE)
 
 
 def _suggest_statement(database: str, statement: str, *names: str) -> str:
     return f'In database "{database}", run: {to_text(compose(statement, *names))}'
 
 
-def _check_owners(status: StoreStatus) -> Problem | None:
+def _check_owners(status: StoreStatus) -> Finding | None:
     """Return a problem if an untrusted role owns the schema or any object in it."""
     untrusted = sorted(status.owners - status.trusted)
     if not untrusted:
@@ -247,7 +247,7 @@ def _check_owners(status: StoreStatus) -> Problem | None:
     return _report_untrusted(status.database, f'role "{owner}" owns the schema or an object in it', hint)
 
 
-def _check_grants(status: StoreStatus, grants: list[tuple[str, ...]]) -> Problem | None:
+def _check_grants(status: StoreStatus, grants: list[tuple[str, ...]]) -> Finding | None:
     """Return a problem for the first row of ``_UNSAFE_GRANTS`` whose grantee is not trusted."""
     for grantee, privilege, target in grants:
         if grantee in status.trusted:
@@ -261,7 +261,7 @@ def _check_grants(status: StoreStatus, grants: list[tuple[str, ...]]) -> Problem
     return None
 
 
-def _check_tables(connection: Connection, database: str, tables: dict[str, _Table]) -> Problem | None:
+def _check_tables(connection: Connection, database: str, tables: dict[str, _Table]) -> Finding | None:
     """Return a problem if the store has another version, or if a table deviates from its definition."""
     # The version comes first, because another release may define the remaining tables differently.
     problem = _check_definition(database, VERSION_TABLE, tables)
@@ -276,7 +276,7 @@ def _check_tables(connection: Connection, database: str, tables: dict[str, _Tabl
     return None
 
 
-def _check_definition(database: str, name: str, tables: dict[str, _Table]) -> Problem | None:
+def _check_definition(database: str, name: str, tables: dict[str, _Table]) -> Finding | None:
     table = tables.get(name)
     if table is None:
         fault = "is missing"
@@ -291,20 +291,20 @@ def _check_definition(database: str, name: str, tables: dict[str, _Table]) -> Pr
     )
 
 
-def _check_version(connection: Connection, database: str) -> Problem | None:
+def _check_version(connection: Connection, database: str) -> Finding | None:
     (rows,) = fetch(connection, [(f"SELECT version::text FROM {STORE_SCHEMA}.{VERSION_TABLE}", ())])
     found = join_names([version for (version,) in rows])
     if found == str(VERSION):
         return None
     message = f'the state store in database "{database}" has schema version {found or "unknown"}, not {VERSION}'
-    return Problem(message=message, hint="Upgrade the collection.", code=UNUSABLE)
+    return Finding(message=message, hint="Upgrade the collection.", code=UNUSABLE)
 
 
-def _check_creation(database: str, environment: _Environment, state_owner: str | None) -> Problem | None:
+def _check_creation(database: str, environment: _Environment, state_owner: str | None) -> Finding | None:
     """Return a problem if the admin login cannot create the store."""
     if state_owner and state_owner not in environment.trusted_by_name:
         message = f'role "{state_owner}" does not exist'
-        return Problem(path="state_owner", message=message, hint="Correct the name.", code="object_missing")
+        return Finding(path="state_owner", message=message, hint="Correct the name.", code="object_missing")
     runner = SUPERUSER
     if not environment.has_plpgsql:
         statement = "CREATE EXTENSION IF NOT EXISTS plpgsql; GRANT USAGE ON LANGUAGE plpgsql TO {0}"
@@ -325,7 +325,7 @@ def _check_creation(database: str, environment: _Environment, state_owner: str |
         f'Set state_db to a dedicated database that "{writer}" owns. '
         f'Or, as {runner} in database "{database}", run: {to_text(compose(statement, writer, database))}'
     )
-    return Problem(message=message, hint=hint, code=INSUFFICIENT_PRIVILEGE)
+    return Finding(message=message, hint=hint, code=INSUFFICIENT_PRIVILEGE)
 
 
 def _check_privileges(status: StoreStatus, environment: _Environment, tables: dict[str, _Table]) -> StoreStatus:
@@ -361,7 +361,7 @@ def _compose_reviewer_grants() -> str:
     return f"GRANT SELECT ON {tables} TO {{0}}; GRANT SELECT ({columns}) ON {STORE_SCHEMA}.{FINGERPRINT_TABLE} TO {{0}}"
 
 
-def _report_denied(database: str, login: str, action: str, statement: str) -> Problem:
+def _report_denied(database: str, login: str, action: str, statement: str) -> Finding:
     message = f'role "{login}" cannot {action} the state store in database "{database}"'
     hint = f'As the owner of the store, in database "{database}", run: {to_text(compose(statement, login))}'
-    return Problem(message=message, hint=hint, code=INSUFFICIENT_PRIVILEGE)
+    return Finding(message=message, hint=hint, code=INSUFFICIENT_PRIVILEGE)

@@ -14,8 +14,8 @@ from datetime import datetime
 from typing import NamedTuple
 
 from ..catalog.hba_rules import AuthenticationChange
+from ..common.findings import Finding
 from ..common.grouping import group_by, select
-from ..common.problems import Problem
 from ..common.timestamps import format_timestamp
 from ..model.changes import (
     AlterRole,
@@ -90,7 +90,7 @@ def list_authentication_changes(moved: Mapping[str, AuthenticationChange]) -> li
     return lines
 
 
-def list_findings(action: Action, label: str, problems: Iterable[Problem]) -> list[EventLine]:
+def list_findings(action: Action, label: str, problems: Iterable[Finding]) -> list[EventLine]:
     """Return one line for each distinct problem, beginning with ``label``."""
     lines = []
     for text, same in group_by(problems, lambda problem: problem.brief or problem.text).items():

@@ -14,9 +14,9 @@ from typing import Any, NamedTuple
 from ..access.changes import ONLY_COLUMNS, WITHOUT_SET_ROLE
 from ..access.role_sets import AFTER_SET_ROLE
 from ..common.escaping import escape_invisible
+from ..common.findings import MAX_LISTED_NAMES, truncate_text
 from ..common.grouping import group_by
 from ..common.privileges import PUBLIC
-from ..common.problems import MAX_LISTED_NAMES, truncate_text
 from .lines import ATTRIBUTE, Action, EventLine, Form, PlanLine, PrivilegeLine
 from .tenants import FoldedLine, fold_tenants
 from .wording import describe, get_sign, join_schemas, list_phrases

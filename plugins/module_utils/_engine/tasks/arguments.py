@@ -12,7 +12,7 @@ import os
 from collections.abc import Mapping
 from typing import Any
 
-from ..common.problems import Problem
+from ..common.findings import Finding
 from ..common.secrets import KEY_VARIABLE
 from ..validation.options import Options
 from ..validation.report import Report
@@ -41,7 +41,7 @@ def remove_unset(arguments: Mapping[str, Any]) -> dict[str, Any]:
     return remaining
 
 
-def read_params(arguments: Mapping[str, Any], spec: Options) -> tuple[dict[str, Any], list[Problem]]:
+def read_params(arguments: Mapping[str, Any], spec: Options) -> tuple[dict[str, Any], list[Finding]]:
     """Validate and convert a task's arguments.
 
     Returns:
@@ -84,7 +84,7 @@ def _convert(value: Any, option: Mapping[str, Any]) -> Any:
     return value
 
 
-def read_fingerprint_key(option: str | None, environment: Mapping[str, str]) -> tuple[bytes | None, list[Problem]]:
+def read_fingerprint_key(option: str | None, environment: Mapping[str, str]) -> tuple[bytes | None, list[Finding]]:
     """Return the key from the ``fingerprint_key`` option or the environment, and its problems. Empty means no key."""
     text = option
     path = "fingerprint_key"
@@ -96,7 +96,7 @@ def read_fingerprint_key(option: str | None, environment: Mapping[str, str]) -> 
     try:
         key = text.encode("utf-8")
     except UnicodeEncodeError:
-        return None, [Problem(path=path, message="is not valid Unicode text")]
+        return None, [Finding(path=path, message="is not valid Unicode text")]
     if len(key) < MIN_KEY_LENGTH:
-        return None, [Problem(path=path, message=f"is shorter than {MIN_KEY_LENGTH} bytes")]
+        return None, [Finding(path=path, message=f"is shorter than {MIN_KEY_LENGTH} bytes")]
     return key, []

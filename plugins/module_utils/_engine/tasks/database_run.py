@@ -15,7 +15,7 @@ from typing import Any
 
 from ..catalog.cluster import read_identity
 from ..common.failure import Failure, as_failure
-from ..common.problems import Problem, add_line_numbers
+from ..common.findings import Finding, add_line_numbers
 from ..db.database import Database
 from ..expiry.due import DueRecord
 from ..model.options import AssumedChanges, Mode, Options
@@ -65,7 +65,7 @@ class DatabaseRun:
         self.cutoff: datetime | None = None
         self.preliminary: list[Outcome] = []
         self.main: Outcome | None = None
-        self.problems: list[Problem] = []
+        self.problems: list[Finding] = []
         self.result: dict[str, Any] | None = None
         self._is_missing = False
 
@@ -154,7 +154,7 @@ class DatabaseRun:
         """
         output_error = self._task.request.output_error
         if output_error is not None:
-            raise as_failure([Problem(path="output_dir", message=output_error)])
+            raise as_failure([Finding(path="output_dir", message=output_error)])
         if options.mode is not Mode.APPLY:
             options = options.assuming(assume_committed(self.preliminary))
         outcome = reconcile_with_retries(db, store, goal, options)

@@ -15,10 +15,10 @@ from typing import Any
 from ..catalog.cluster import read_identity
 from ..common.escaping import escape_invisible
 from ..common.failure import MAX_RESULT_SIZE, as_failure
+from ..common.findings import Finding
 from ..common.formatting import show_value
 from ..common.patterns import matches
 from ..common.privileges import is_system_schema
-from ..common.problems import Problem
 from ..common.yaml_text import to_yaml
 from ..db.database import Database
 from ..export.build import build_manifest, count_entries
@@ -94,7 +94,7 @@ def _check_patterns(db: Database, snapshot: Snapshot, selection: Selection) -> N
         raise as_failure(problems)
 
 
-def _check_option(db: Database, option: str, noun: str, patterns: Sequence[str], names: Sequence[str]) -> list[Problem]:
+def _check_option(db: Database, option: str, noun: str, patterns: Sequence[str], names: Sequence[str]) -> list[Finding]:
     unmatched = []
     for index, pattern in enumerate(patterns):
         if not any(matches(name, pattern) for name in names):
@@ -105,7 +105,7 @@ def _check_option(db: Database, option: str, noun: str, patterns: Sequence[str],
         db.warn(f"no {noun} matches {', '.join(unmatched)}")
         return []
     listed = ", ".join(map(show_value, patterns))
-    return [Problem(path=option, message=f"no {noun} matches {listed}", code="object_missing")]
+    return [Finding(path=option, message=f"no {noun} matches {listed}", code="object_missing")]
 
 
 def _describe_export(snapshot: Snapshot, exported: ExportedManifest) -> dict[str, Any]:

@@ -13,7 +13,7 @@ from contextlib import contextmanager
 from typing import Any
 
 from ..common.failure import Failure, as_failure, internal_failure
-from ..common.problems import MAX_TEXT_LENGTH, ManifestInvalid, Problem, truncate_text
+from ..common.findings import MAX_TEXT_LENGTH, Finding, ManifestInvalid, truncate_text
 from ..common.redaction import Redactor
 from ..db.signals import Interrupted
 
@@ -33,7 +33,7 @@ def errors_as_failures() -> Iterator[None]:
     except ManifestInvalid as invalid:
         raise as_failure(invalid.problems, code=invalid.code) from None
     except RecursionError:
-        raise as_failure([Problem(message="the task's options are nested too deeply")]) from None
+        raise as_failure([Finding(message="the task's options are nested too deeply")]) from None
     except Exception as bug:
         raise internal_failure(bug, "") from None
 

@@ -12,7 +12,7 @@ import os
 from collections.abc import Mapping
 from typing import Any
 
-from ..common.problems import ManifestInvalid
+from ..common.findings import ManifestInvalid
 from ..model.options import Guards, Mode, Options, PasswordOptions, Planning, PolicyOptions
 from .arguments import read_fingerprint_key
 from .protocol import Request

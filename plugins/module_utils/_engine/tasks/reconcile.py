@@ -15,8 +15,8 @@ from typing import Any
 
 from ..common.abbreviations import Abbreviations, record_abbreviations
 from ..common.failure import Failure, as_failure, internal_failure
+from ..common.findings import join_names
 from ..common.grouping import select
-from ..common.problems import join_names
 from ..db.connection import is_private
 from ..db.database import Database
 from ..db.driver_check import require_psycopg

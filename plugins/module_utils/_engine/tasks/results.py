@@ -13,8 +13,8 @@ from dataclasses import replace
 from typing import Any
 
 from ..common.failure import Failure
+from ..common.findings import Finding
 from ..common.nested import iter_leaves
-from ..common.problems import Problem
 from ..common.redaction import Redactor
 from ..db.database import Database
 from ..result.outcome import Outcome
@@ -44,7 +44,7 @@ class DatabaseResult:
         values: The return values. ``summary`` has the header and the plan, but not the remaining temporary access.
     """
 
-    def __init__(self, db: Database, outcomes: Sequence[Outcome], problems: Sequence[Problem], *, diff: bool) -> None:
+    def __init__(self, db: Database, outcomes: Sequence[Outcome], problems: Sequence[Finding], *, diff: bool) -> None:
         *preliminary, main = outcomes
         outcomes = [outcome for outcome in preliminary if outcome.changed] + [main]
         self._redactor = db.journal.redactor
@@ -81,7 +81,7 @@ class DatabaseResult:
         self._redactor.allow(lambda: [row.text for row in rows])
         return [*rows, *list_temporary_access(self.values)]
 
-    def _collect_lines(self, outcomes: Sequence[Outcome], problems: Sequence[Problem]) -> list[PlanLine]:
+    def _collect_lines(self, outcomes: Sequence[Outcome], problems: Sequence[Finding]) -> list[PlanLine]:
         if self._applied:
             return collect_lines(outcomes)
         # Problems can quote the server, which may repeat a secret.

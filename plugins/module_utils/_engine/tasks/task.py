@@ -13,7 +13,7 @@ from contextlib import AbstractContextManager, closing
 from typing import Any, ClassVar
 
 from ..common.failure import Failure, as_failure
-from ..common.problems import ManifestInvalid, Problem
+from ..common.findings import Finding, ManifestInvalid
 from ..common.redaction import Redactor
 from ..common.secrets import Secrets
 from ..db.database import Database
@@ -125,7 +125,7 @@ class Task:
         with db:
             message = f'role "{db.connection.info.user}" cannot run a plan for role "{admin.name}"'
         hint = f'Connect as "{admin.name}", or run in check mode without trial_apply.'
-        raise as_failure([Problem(path="plan_for", message=message, hint=hint)])
+        raise as_failure([Finding(path="plan_for", message=message, hint=hint)])
 
     def get_login(self, database: str = "") -> dict[str, Any]:
         """Return the connection options for a database, by default the one that they name."""

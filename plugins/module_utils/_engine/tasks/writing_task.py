@@ -14,7 +14,7 @@ from dataclasses import replace
 from typing import Any
 
 from ..common.failure import Failure, as_failure
-from ..common.problems import Problem
+from ..common.findings import Finding
 from ..db.database import Database
 from ..result.outcome import Outcome
 from .database_run import DatabaseRun, DatabaseSkipped
@@ -65,7 +65,7 @@ class WritingTask(Task):
             return {**completed, **describe_failure(failure, self.journal.redactor)}
         return describe_partial_failure(failure, self.runs, completed, self.journal.redactor)
 
-    def _list_problems(self) -> list[Problem]:
+    def _list_problems(self) -> list[Finding]:
         problems = []
         for run in self.runs:
             problems += run.problems

@@ -8,8 +8,8 @@
 
 from __future__ import annotations
 
+from ..common.findings import Finding, find_line
 from ..common.privileges import PUBLIC
-from ..common.problems import Problem, find_line
 
 #: The maximum number of problems. Any further ones are dropped.
 _MAX_PROBLEMS = 10_000
@@ -25,7 +25,7 @@ class Report:
     """
 
     def __init__(self) -> None:
-        self.problems: list[Problem] = []
+        self.problems: list[Finding] = []
         self.files: dict[str, str] = {}
         self.lines: dict[str, int] = {}
 
@@ -45,7 +45,7 @@ class Report:
             hint = "Fix these first."
         if role == PUBLIC:
             role = None
-        problem = Problem(
+        problem = Finding(
             path=path.removesuffix(": "),
             file=self.find_file(path),
             line=find_line(path, self.lines),

@@ -14,7 +14,7 @@ import os
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from ....module_utils._engine.common.problems import add_line_numbers
+from ....module_utils._engine.common.findings import add_line_numbers
 from ....module_utils._engine.common.read_file import read_regular_file
 from ....module_utils._engine.common.yaml_text import to_yaml
 from ....module_utils._engine.result.report.review_terms import ReviewRow

@@ -16,8 +16,8 @@ from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, field, replace
 from typing import Any, NamedTuple
 
+from ...common.findings import join_names
 from ...common.grouping import group_by
-from ...common.problems import join_names
 from ..dependencies import Dependency
 from ..quoting import compose, make_comment
 from ..snapshot import RoleRef

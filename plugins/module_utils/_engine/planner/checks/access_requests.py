@@ -13,9 +13,9 @@ from dataclasses import dataclass
 from datetime import datetime, timedelta
 
 from ...common.durations import format_duration
+from ...common.findings import Finding, join_names
 from ...common.patterns import matches_any
 from ...common.privileges import is_predefined, is_provider_here
-from ...common.problems import Problem, join_names
 from ...common.timestamps import format_timestamp
 from ...model.memberships import Memberships
 from ...model.policy import Policy, TemporaryAccessPolicy
@@ -59,7 +59,7 @@ class RequestContext:
 
 def check_request(
     request: AccessRequest, manifest: Policy, state: Snapshot, context: RequestContext
-) -> Iterator[Problem]:
+) -> Iterator[Finding]:
     """Yield a problem for each reason to deny a request.
 
     Args:
@@ -83,7 +83,7 @@ def check_request(
 
     memberships = Memberships(state)
 
-    def check_policy(policy: TemporaryAccessPolicy) -> list[Problem]:
+    def check_policy(policy: TemporaryAccessPolicy) -> list[Finding]:
         problems = list(_check_eligibility(request, policy, state, memberships, member))
         problems += _check_duration(request, policy.max_duration, context.series_start, state.server.clock)
         return problems
@@ -93,19 +93,19 @@ def check_request(
         yield from problems
     elif context.recorded_policy is None or check_policy(context.recorded_policy):
         message = f'the temporary_access policy of role "{request.group}" has not been applied'
-        yield Problem(
+        yield Finding(
             path="manifest", role=request.group, message=message, hint="Apply the manifest first.", code="not_approved"
         )
     is_member = any(row.group == group and row.member == member for row in state.memberships)
     if is_member and not context.is_temporary_member:
         message = f'role "{request.member}" is already a permanent member of "{request.group}"'
-        yield Problem(path="member", role=request.member, message=message)
+        yield Finding(path="member", role=request.member, message=message)
     yield from _check_approver(request)
     yield from _check_database(manifest, state)
     yield from _check_escalation(request, state, memberships.find_groups(group), context)
 
 
-def _report_unavailable_group(request: AccessRequest, manifest: Policy) -> Problem:
+def _report_unavailable_group(request: AccessRequest, manifest: Policy) -> Finding:
     available = [
         f'"{name}"' for name, role in manifest.roles.items() if role.temporary_access and role.temporary_access.eligible
     ]
@@ -113,29 +113,29 @@ def _report_unavailable_group(request: AccessRequest, manifest: Policy) -> Probl
     if available:
         hint = f"It allows temporary access to {join_names(sorted(available))}."
     message = f'the manifest does not allow temporary access to role "{request.group}"'
-    return Problem(path="group", role=request.group, message=message, hint=hint)
+    return Finding(path="group", role=request.group, message=message, hint=hint)
 
 
-def _report_missing_role(option: str, name: str) -> Problem:
+def _report_missing_role(option: str, name: str) -> Finding:
     hint = "Apply the manifest first, or correct the name."
-    return Problem(path=option, role=name, message=f'role "{name}" does not exist', hint=hint, code="object_missing")
+    return Finding(path=option, role=name, message=f'role "{name}" does not exist', hint=hint, code="object_missing")
 
 
 def _check_eligibility(
     request: AccessRequest, policy: TemporaryAccessPolicy, state: Snapshot, memberships: Memberships, member: int
-) -> Iterator[Problem]:
+) -> Iterator[Finding]:
     if not state.roles[member].login:
-        yield Problem(path="member", role=request.member, message=f'role "{request.member}" cannot log in')
+        yield Finding(path="member", role=request.member, message=f'role "{request.member}" cannot log in')
     elif not is_eligible(memberships, state, member, policy):
         eligible = join_names([f'"{name}"' for name in policy.eligible])
         message = f'role "{request.member}" is not eligible for temporary access to "{request.group}"'
         hint = f"Eligibility is limited to {eligible}, including any members."
-        yield Problem(path="member", role=request.member, message=message, hint=hint)
+        yield Finding(path="member", role=request.member, message=message, hint=hint)
 
 
 def _check_duration(
     request: AccessRequest, max_duration: timedelta, series_start: datetime | None, now: datetime
-) -> Iterator[Problem]:
+) -> Iterator[Finding]:
     """Yield a problem if the access would exceed ``max_duration``, counted from the first grant of its series."""
     remaining = (series_start or now) + max_duration - now
     if request.duration <= remaining:
@@ -146,10 +146,10 @@ def _check_duration(
     hint = "Request it again one hour after it has been revoked."
     if remaining >= timedelta(minutes=1):
         hint = f"Request {format_duration(remaining)} or less."
-    yield Problem(path="duration", role=request.member, message=message, hint=hint)
+    yield Finding(path="duration", role=request.member, message=message, hint=hint)
 
 
-def _check_approver(request: AccessRequest) -> Iterator[Problem]:
+def _check_approver(request: AccessRequest) -> Iterator[Finding]:
     if not request.approved_by:
         return
     beneficiaries = {request.member.lower()}
@@ -157,10 +157,10 @@ def _check_approver(request: AccessRequest) -> Iterator[Problem]:
         beneficiaries.add(request.requested_by.lower())
     if request.approved_by.lower() in beneficiaries:
         message = f'"{request.approved_by}" cannot approve their own request'
-        yield Problem(path="approved_by", message=message, hint="Ask another person to approve it.")
+        yield Finding(path="approved_by", message=message, hint="Ask another person to approve it.")
 
 
-def _check_database(manifest: Policy, state: Snapshot) -> Iterator[Problem]:
+def _check_database(manifest: Policy, state: Snapshot) -> Iterator[Finding]:
     """Yield a problem if the assertions would hold only because the task is connected to an unrelated database."""
     if not manifest.assertions or not manifest.schemas:
         return
@@ -169,12 +169,12 @@ def _check_database(manifest: Policy, state: Snapshot) -> Iterator[Problem]:
         return
     database = state.server.database
     message = f'database "{database}" has none of the manifest\'s schemas, so the assertions cannot be evaluated'
-    yield Problem(path="login_db", message=message, hint="Connect to the database that the manifest describes.")
+    yield Finding(path="login_db", message=message, hint="Connect to the database that the manifest describes.")
 
 
 def _check_escalation(
     request: AccessRequest, state: Snapshot, granted: Collection[int], context: RequestContext
-) -> Iterator[Problem]:
+) -> Iterator[Finding]:
     """Yield a problem for each granted role with which the member could make its access permanent."""
     administrators = {row.member for row in state.memberships if row.admin}
     names = {role.name for role in state.roles.values()}
@@ -183,13 +183,13 @@ def _check_escalation(
         is_reserved = is_predefined(role.name) or is_provider_here(role.name, names)
         if is_reserved and role.name not in _ALLOWED_RESERVED_ROLES:
             message = f'temporary access cannot include role "{role.name}", whose members might obstruct the revocation'
-            yield Problem(path="group", role=request.group, message=message, hint="Use a group with object privileges.")
+            yield Finding(path="group", role=request.group, message=message, hint="Use a group with object privileges.")
             continue
         risks = _list_risks(role, context, state.server.version, has_admin_option=oid in administrators)
         if risks:
             message = f'role "{role.name}" {join_names(risks)}, so "{request.member}" could keep access indefinitely'
             hint = "Remove that from the role, or request another group."
-            yield Problem(path="group", role=request.group, message=message, hint=hint)
+            yield Finding(path="group", role=request.group, message=message, hint=hint)
 
 
 def _list_risks(role: Role, context: RequestContext, version: int, *, has_admin_option: bool) -> list[str]:

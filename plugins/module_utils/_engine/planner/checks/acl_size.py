@@ -19,7 +19,7 @@ from dataclasses import replace
 from typing import NamedTuple
 
 from ...common.failure import Failure
-from ...common.problems import Problem
+from ...common.findings import Finding
 from ...model.acl import Acl
 from ...model.acl_lookup import AclLookup
 from ...model.changes import Change, Grant, Revoke, Target
@@ -50,7 +50,7 @@ class AclSizeCheck(NamedTuple):
 
     changes: list[Change]
     warnings: list[str]
-    problems: list[Problem]
+    problems: list[Finding]
 
 
 class _AclKey(NamedTuple):
@@ -87,7 +87,7 @@ def check_acl_sizes(changes: Sequence[Change], state: Snapshot) -> AclSizeCheck:
     for large in _find_large_acls(changes, state):
         if large.grows and large.grantees > _MAX_GRANTEES:
             message = f"{large.label} would have {large.grantees} grantees, and PostgreSQL allows about 2,400"
-            problems.append(Problem(object=large.label, message=message, hint=_HINT, code="not_supported"))
+            problems.append(Finding(object=large.label, message=message, hint=_HINT, code="not_supported"))
         elif large.grantees >= LARGE_ACL_GRANTEES:
             warnings.append(f"{large.label} has {large.grantees} grantees, and PostgreSQL allows about 2,400. {_HINT}")
         # Dependent privileges must be regranted before a grant option is revoked, so grant chains keep their order.
@@ -115,7 +115,7 @@ def explain_acl_overflow(changes: Sequence[Change], state: Snapshot) -> Iterator
             raise
         largest = large_acls[0]
         message = f"{largest.label} has no room for {largest.grantees} grantees: {failure.message}"
-        problem = Problem(object=largest.label, message=message, hint=_HINT, code=failure.code)
+        problem = Finding(object=largest.label, message=message, hint=_HINT, code=failure.code)
         raise failure.as_problem(problem) from None
 
 

@@ -17,9 +17,9 @@ from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence, Set
 from dataclasses import replace
 
+from ...common.findings import MAX_LISTED_NAMES, Finding, join_names
 from ...common.grouping import select
 from ...common.privileges import BOOTSTRAP_OID, PUBLIC_OID
-from ...common.problems import MAX_LISTED_NAMES, Problem, join_names
 from ...model.acl import Acl
 from ...model.changes import AlterOwner, AlterSchemaOwner, Change, DropOwned, DropRole, RemoveMember
 from ...model.dependencies import (
@@ -46,7 +46,7 @@ _REASSIGN = "reassign_owned_to"
 _DROP_OWNED = "drop_owned: true"
 
 
-def find_drop_blockers(changes: Sequence[Change], state: Snapshot) -> list[Problem]:
+def find_drop_blockers(changes: Sequence[Change], state: Snapshot) -> list[Finding]:
     """Return a problem for each reason why a DROP ROLE in the plan would fail or is never allowed.
 
     Args:
@@ -57,7 +57,7 @@ def find_drop_blockers(changes: Sequence[Change], state: Snapshot) -> list[Probl
     if not drops:
         return []
     finder = _BlockerFinder(changes, state)
-    problems: list[Problem] = []
+    problems: list[Finding] = []
     for drop in drops:
         problems += finder.find(drop)
     return problems
@@ -129,13 +129,13 @@ class _BlockerFinder:
             if not is_from_owner:
                 self._granted_entries[remaining.entry.grantor].append(remaining)
 
-    def find(self, drop: DropRole) -> Iterator[Problem]:
+    def find(self, drop: DropRole) -> Iterator[Finding]:
         """Yield a problem for each reason why a drop would fail."""
         role = drop.role
         if is_never_dropped(role, self._state):
             identity = "the bootstrap superuser" if role.oid == BOOTSTRAP_OID else "the role that this run acts as"
             message = f'role "{role.name}" cannot be dropped because it is {identity}'
-            yield Problem(path=drop.source, role=role.name, message=message, code="self_protection")
+            yield Finding(path=drop.source, role=role.name, message=message, code="self_protection")
             return
 
         yield from self._check_connected_database(drop)
@@ -151,7 +151,7 @@ class _BlockerFinder:
             yield from self._check_dependent_objects(drop)
         yield from self._check_sessions(drop)
 
-    def _check_connected_database(self, drop: DropRole) -> Iterator[Problem]:
+    def _check_connected_database(self, drop: DropRole) -> Iterator[Finding]:
         """Check shared objects and those in the connected database."""
         role = drop.role
         labels = []
@@ -201,7 +201,7 @@ class _BlockerFinder:
             return False
         return dependency.deptype != OWNER or address not in self._transferred_schemas
 
-    def _check_other_databases(self, drop: DropRole) -> Iterator[Problem]:
+    def _check_other_databases(self, drop: DropRole) -> Iterator[Finding]:
         """Check the databases in which the plan runs no statements. Their objects can only be counted from here."""
         state = self._state
         by_database: dict[str, list[Dependency]] = defaultdict(list)
@@ -215,7 +215,7 @@ class _BlockerFinder:
         for database in sorted(by_database):
             yield self._report_other_database(drop, database, by_database[database])
 
-    def _report_other_database(self, drop: DropRole, database: str, dependencies: Sequence[Dependency]) -> Problem:
+    def _report_other_database(self, drop: DropRole, database: str, dependencies: Sequence[Dependency]) -> Finding:
         role = drop.role
         counts: dict[str, int] = defaultdict(int)
         options = set()
@@ -265,7 +265,7 @@ class _BlockerFinder:
             descriptions.append(f'{_count(count, "object")} in database "{database}"')
         return descriptions
 
-    def _check_granted_privileges(self, drop: DropRole) -> Iterator[Problem]:
+    def _check_granted_privileges(self, drop: DropRole) -> Iterator[Finding]:
         """Check for privileges that other roles would lose because the dropped role granted them."""
         role = drop.role
         labels = index_labels(self._dependencies[role.oid])
@@ -279,7 +279,7 @@ class _BlockerFinder:
             granted = sorted(by_grantee[oid])
             privileges = join_names([f"{privilege} on {label}" for label, privilege in granted])
             first_label, _privilege = granted[0]
-            yield Problem(
+            yield Finding(
                 path=drop.source,
                 role=grantee,
                 object=first_label,
@@ -289,7 +289,7 @@ class _BlockerFinder:
                 code="dependent_privileges",
             )
 
-    def _check_superuser_objects(self, drop: DropRole, new_owner: RoleRef) -> Iterator[Problem]:
+    def _check_superuser_objects(self, drop: DropRole, new_owner: RoleRef) -> Iterator[Finding]:
         """Check for objects that only a superuser can own."""
         owner = self._state.roles.get(new_owner.oid)
         if owner is None or owner.superuser:
@@ -307,7 +307,7 @@ class _BlockerFinder:
             message = f'role "{new_owner.name}" cannot own {join_names(labels)} because it is not a superuser'
             yield _report(drop, message, "Drop these objects or transfer them to a superuser first.")
 
-    def _check_subscriptions(self, drop: DropRole, new_owner: RoleRef) -> Iterator[Problem]:
+    def _check_subscriptions(self, drop: DropRole, new_owner: RoleRef) -> Iterator[Finding]:
         """Check for subscriptions that could no longer connect under their new owner."""
         for subscription in self._state.role_dependencies.server_subscriptions:
             if subscription.role != drop.role.oid or subscription.mapped & {new_owner.oid, PUBLIC_OID}:
@@ -320,7 +320,7 @@ class _BlockerFinder:
             statement = compose("CREATE USER MAPPING FOR {} SERVER {} OPTIONS (...)", new_owner, subscription.server)
             yield _report(drop, message, f"Run {statement} with the user and password for the publisher.", label)
 
-    def _check_partial_transfer(self, drop: DropRole) -> Iterator[Problem]:
+    def _check_partial_transfer(self, drop: DropRole) -> Iterator[Finding]:
         """Refuse to drop some objects of a role while others are transferred, because those may depend on them."""
         change = self._destroyed[drop.role.oid]
         if change.destroyed_count:
@@ -330,7 +330,7 @@ class _BlockerFinder:
             )
             yield _report(drop, message, "Set reassign_owned_to, or retire the role in a later run.")
 
-    def _check_dependent_objects(self, drop: DropRole) -> Iterator[Problem]:
+    def _check_dependent_objects(self, drop: DropRole) -> Iterator[Finding]:
         count, dependents = self._state.role_dependencies.dependents.get(drop.role.oid, (0, ()))
         if count:
             labels = join_names([_describe_dependent(dependent) for dependent in dependents], count)
@@ -339,7 +339,7 @@ class _BlockerFinder:
             )
             yield _report(drop, message, "Set reassign_owned_to, or drop or detach the other objects first.")
 
-    def _check_sessions(self, drop: DropRole) -> Iterator[Problem]:
+    def _check_sessions(self, drop: DropRole) -> Iterator[Finding]:
         dependencies = self._state.role_dependencies
         count = dependencies.sessions.get(drop.role.oid, 0)
         if count and not drop.terminate_sessions:
@@ -388,5 +388,5 @@ def _count(number: int, noun: str) -> str:
     return f"1 {noun}" if number == 1 else f"{number} {noun}s"
 
 
-def _report(drop: DropRole, message: str, hint: str, label: str | None = None) -> Problem:
-    return Problem(path=drop.source, role=drop.role.name, object=label, message=message, hint=hint, code="drop_blocked")
+def _report(drop: DropRole, message: str, hint: str, label: str | None = None) -> Finding:
+    return Finding(path=drop.source, role=drop.role.name, object=label, message=message, hint=hint, code="drop_blocked")

@@ -15,8 +15,8 @@ from collections.abc import Iterable, Sequence
 from typing import NamedTuple
 
 from ...common.escaping import escape_invisible
+from ...common.findings import INSUFFICIENT_PRIVILEGE, Finding
 from ...common.grouping import select
-from ...common.problems import INSUFFICIENT_PRIVILEGE, Problem
 from ...model.changes import (
     AddMember,
     AlterOwner,
@@ -66,7 +66,7 @@ class CheckedChanges(NamedTuple):
     """
 
     changes: tuple[Change, ...]
-    problems: tuple[Problem, ...]
+    problems: tuple[Finding, ...]
     authority: Authority | None = None
     warnings: tuple[str, ...] = ()
     skipped: tuple[SkippedChange, ...] = ()
@@ -123,7 +123,7 @@ def check_feasibility(differences: Differences, policy: DesiredState, options: P
     )
 
 
-def _check_role_changes(differences: Differences, mode: str, authority: Authority) -> list[Problem]:
+def _check_role_changes(differences: Differences, mode: str, authority: Authority) -> list[Finding]:
     skipped = () if mode == "additive" else differences.skipped
     drops = select(differences.retired, DropRole)
     # Self-protection comes first, because it determines the error code and other problems can result from it.
@@ -138,7 +138,7 @@ def _check_role_changes(differences: Differences, mode: str, authority: Authorit
 
 def _check_retirements(
     changes: Sequence[Change], before: Snapshot, after: Snapshot, authority: Authority
-) -> list[Problem]:
+) -> list[Finding]:
     problems = find_drop_blockers(changes, after)
     problems += check_retirement_permissions(changes, after, authority)
     problems += check_new_owners(changes)
@@ -156,7 +156,7 @@ def _warn_about_skipped_defaults(owners: Iterable[RoleRef], state: Snapshot) -> 
     return limit_warnings(warnings, "roles whose default privileges cannot be changed")
 
 
-def _find_invalid_names(changes: Iterable[Change]) -> list[Problem]:
+def _find_invalid_names(changes: Iterable[Change]) -> list[Finding]:
     """Return a problem for each name that is not valid UTF-8, and therefore cannot appear in a statement.
 
     A role can have such a name if it was created from a database with a different encoding.
@@ -166,7 +166,7 @@ def _find_invalid_names(changes: Iterable[Change]) -> list[Problem]:
         if name.encode(errors="ignore").decode() != name:
             message = f'name "{escape_invisible(name)}" is not valid UTF-8 and cannot be used in a statement'
             hint = "Rename it or, if it is a role, add it to ignore_roles."
-            problems.append(Problem(object=escape_invisible(name), message=message, hint=hint, code="not_supported"))
+            problems.append(Finding(object=escape_invisible(name), message=message, hint=hint, code="not_supported"))
     return problems
 
 
@@ -191,9 +191,9 @@ def _collect_names(changes: Iterable[Change]) -> set[str]:
     return names
 
 
-def _check_ignored_roles(changes: Iterable[Change], context: FilterContext) -> list[Problem]:
+def _check_ignored_roles(changes: Iterable[Change], context: FilterContext) -> list[Finding]:
     """Return a problem for each prerequisite change whose statement would have to name an ignored role."""
-    problems: dict[tuple[str, str], Problem] = {}
+    problems: dict[tuple[str, str], Finding] = {}
     for change in changes:
         if not names_ignored_role(change, context):
             continue
@@ -213,6 +213,6 @@ def _check_ignored_roles(changes: Iterable[Change], context: FilterContext) -> l
             continue
         message = f"{fact}, but one of these roles is in ignore_roles"
         hint = f"{remedy}, or remove the role from ignore_roles."
-        problem = Problem(role=role, object=label, message=message, hint=hint, code="dependent_privileges")
+        problem = Finding(role=role, object=label, message=message, hint=hint, code="dependent_privileges")
         problems.setdefault((role, label), problem)
     return list(problems.values())

@@ -19,8 +19,8 @@ from dataclasses import replace
 from functools import cached_property
 from typing import TypeVar
 
+from ...common.findings import Finding, join_names
 from ...common.grouping import group_by, select
-from ...common.problems import Problem, join_names
 from ...model.changes import AlterOwner, Change, OwnerRelation, ReassignOwned
 from ...model.snapshot import RoleRef, Snapshot
 from ..diff.owners import index_new_owners
@@ -110,7 +110,7 @@ def _list_capabilities(role: int, state: Snapshot, authority: Authority) -> list
     return capabilities
 
 
-def check_new_owners(changes: Sequence[Change]) -> list[Problem]:
+def check_new_owners(changes: Sequence[Change]) -> list[Finding]:
     """Return a problem for each retired role whose objects would go to a role that bypasses object privileges."""
     problems = []
     for change in select(changes, ReassignOwned):
@@ -122,12 +122,12 @@ def check_new_owners(changes: Sequence[Change]) -> list[Problem]:
             path = f"{change.source}.reassign_owned_to"
             hint = "Name an ordinary role as the new owner."
             problems.append(
-                Problem(path=path, role=change.new_owner.name, message=message, hint=hint, code="drop_blocked")
+                Finding(path=path, role=change.new_owner.name, message=message, hint=hint, code="drop_blocked")
             )
     return list(dict.fromkeys(problems))
 
 
-def find_transfer_guards(changes: Sequence[Change], before: Snapshot, authority: Authority) -> list[Problem]:
+def find_transfer_guards(changes: Sequence[Change], before: Snapshot, authority: Authority) -> list[Finding]:
     """Return a problem for each transfer that needs approval.
 
     Args:
@@ -135,7 +135,7 @@ def find_transfer_guards(changes: Sequence[Change], before: Snapshot, authority:
         before: The snapshot before the plan.
         authority: The memberships after the plan.
     """
-    guards: list[Problem] = []
+    guards: list[Finding] = []
     for change in select(changes, AlterOwner):
         routines = [f"{change.schema}.{item.label}" for kind, item in change.list_objects() if kind == "function"]
         guards += _guard_transfer(change, change.before, change.owner, routines)
@@ -151,21 +151,21 @@ def find_transfer_guards(changes: Sequence[Change], before: Snapshot, authority:
 
 def _guard_transfer(
     change: AlterOwner | ReassignOwned, previous: RoleRef, new: RoleRef, routines: Sequence[str]
-) -> Iterator[Problem]:
+) -> Iterator[Finding]:
     if not change.relation.trusted:
         message = f'"{previous.name}" may obtain the privileges of "{new.name}" through code in its objects'
         hint = f'If you trust "{previous.name}" and its members, approve the plan with the plan option.'
-        yield Problem(path=change.source, role=previous.name, message=message, hint=hint, code="unsafe_plan")
+        yield Finding(path=change.source, role=previous.name, message=message, hint=hint, code="unsafe_plan")
     if routines:
         message = (
             f'"{new.name}" can replace the routines that it receives from "{previous.name}", and those with '
             f"SECURITY DEFINER can stop working: {join_names(routines)}"
         )
         hint = "Review the routines, and approve the plan with the plan option."
-        yield Problem(path=change.source, role=new.name, message=message, hint=hint, code="unsafe_plan")
+        yield Finding(path=change.source, role=new.name, message=message, hint=hint, code="unsafe_plan")
 
 
-def _guard_subscriptions(changes: Sequence[Change], snapshot: Snapshot, authority: Authority) -> Iterator[Problem]:
+def _guard_subscriptions(changes: Sequence[Change], snapshot: Snapshot, authority: Authority) -> Iterator[Finding]:
     """Yield a problem for each subscription whose owner could no longer act as the owner of one of its tables.
 
     An apply worker switches to the table's owner (SwitchToUntrustedUser in usercontext.c). With ``run_as_owner``, and
@@ -183,4 +183,4 @@ def _guard_subscriptions(changes: Sequence[Change], snapshot: Snapshot, authorit
                 "owner could not SET ROLE to the owner of its tables"
             )
             hint = "Make the subscription's owner a member of that role, or approve the plan with the plan option."
-            yield Problem(object=f"subscription {table.subscription}", message=message, hint=hint, code="unsafe_plan")
+            yield Finding(object=f"subscription {table.subscription}", message=message, hint=hint, code="unsafe_plan")

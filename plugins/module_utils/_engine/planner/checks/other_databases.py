@@ -15,9 +15,9 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence, Set
 from dataclasses import replace
 
 from ...common.escaping import escape_invisible
+from ...common.findings import Finding
 from ...common.grouping import select
 from ...common.privileges import SHARED_KINDS
-from ...common.problems import Problem
 from ...common.remedies import MissingPrivilege
 from ...model.acl import Acl
 from ...model.changes import AddMember, Change, DropOwned, DropRole, Grant, ReassignOwned, RemoveMember, Revoke
@@ -160,8 +160,8 @@ def _must_run_first(
 
 
 def check_other_databases(
-    changes: Sequence[Change], state: Snapshot, before: Snapshot, known: Sequence[Problem]
-) -> list[Problem]:
+    changes: Sequence[Change], state: Snapshot, before: Snapshot, known: Sequence[Finding]
+) -> list[Finding]:
     """Return a problem for everything that would fail in other databases.
 
     Args:
@@ -186,7 +186,7 @@ def check_other_databases(
     return problems
 
 
-def _check_unreadable_databases(changes: Sequence[Change], state: Snapshot) -> Iterator[Problem]:
+def _check_unreadable_databases(changes: Sequence[Change], state: Snapshot) -> Iterator[Finding]:
     for database, reason in state.unreadable_databases.items():
         dependent_roles = set()
         for dependency in state.role_dependencies.dependencies:
@@ -194,7 +194,7 @@ def _check_unreadable_databases(changes: Sequence[Change], state: Snapshot) -> I
                 dependent_roles.add(dependency.role)
         roles = ", ".join(f'"{drop.role.name}"' for drop in _select_drops(changes, dependent_roles))
         name = escape_invisible(database)
-        yield Problem(
+        yield Finding(
             object=f"database {name}",
             message=f'could not read database "{name}", which has objects that depend on {roles}: {reason}',
             hint="Allow the admin login to connect to it, or run REASSIGN OWNED and DROP OWNED there manually.",
@@ -202,7 +202,7 @@ def _check_unreadable_databases(changes: Sequence[Change], state: Snapshot) -> I
         )
 
 
-def _check_missing_new_owners(changes: Iterable[Change]) -> Iterator[Problem]:
+def _check_missing_new_owners(changes: Iterable[Change]) -> Iterator[Finding]:
     """Report new owners that the plan creates, which happens only after the other databases have been changed."""
     for change in select(changes, ReassignOwned):
         if change.database is not None and change.new_owner.oid < 0:
@@ -210,7 +210,7 @@ def _check_missing_new_owners(changes: Iterable[Change]) -> Iterator[Problem]:
                 f'cannot reassign the objects of "{change.role.name}" in database "{change.database}" because role '
                 f'"{change.new_owner.name}" does not exist yet'
             )
-            yield Problem(
+            yield Finding(
                 path=f"{change.source}.reassign_owned_to",
                 role=change.new_owner.name,
                 object=f"database {change.database}",
@@ -235,7 +235,7 @@ def _select_drops(changes: Iterable[Change], roles: Set[int]) -> list[DropRole]:
     return [drop for drop in select(changes, DropRole) if drop.role.oid in roles]
 
 
-def _mention_database(problem: Problem, database: str) -> Problem:
+def _mention_database(problem: Finding, database: str) -> Finding:
     """Return the problem with a message and hint that name the database."""
     location = f'database "{database}"'
     if problem.code == "dependent_privileges":

@@ -11,7 +11,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
-from ...common.problems import INSUFFICIENT_PRIVILEGE, Problem
+from ...common.findings import INSUFFICIENT_PRIVILEGE, Finding
 from ...model.changes import Change, SetPassword, select_sent_passwords
 from ...model.options import PasswordOptions
 from ...model.policy import Policy
@@ -24,7 +24,7 @@ _KEY_EXAMPLE = (
 )
 
 
-def check_fingerprint_key(policy: Policy, options: PasswordOptions, *, readable: bool) -> Problem | None:
+def check_fingerprint_key(policy: Policy, options: PasswordOptions, *, readable: bool) -> Finding | None:
     """Return a problem if the run needs a fingerprint key and has none.
 
     Args:
@@ -42,7 +42,7 @@ def check_fingerprint_key(policy: Policy, options: PasswordOptions, *, readable:
     subject = f'the password of role "{name}" has'
     if others:
         subject = f'the passwords of role "{name}" and {len(others)} more have'
-    return Problem(
+    return Finding(
         path=passwords[name].source,
         role=name,
         message=f"fingerprint_key is required to determine whether {subject} changed",
@@ -53,7 +53,7 @@ def check_fingerprint_key(policy: Policy, options: PasswordOptions, *, readable:
 
 def check_passwords(
     changes: Sequence[Change], policy: Policy, state: Snapshot, options: PasswordOptions
-) -> list[Problem]:
+) -> list[Finding]:
     """Return a problem for a missing fingerprint key, and for each password that cannot be sent safely."""
     problems = []
     detects_drift = options.update == "on_drift"
@@ -74,15 +74,15 @@ def check_passwords(
     return problems
 
 
-def _check_cleartext(change: SetPassword, options: PasswordOptions, logs: Sequence[str]) -> Iterator[Problem]:
+def _check_cleartext(change: SetPassword, options: PasswordOptions, logs: Sequence[str]) -> Iterator[Finding]:
     """Yield a problem for each reason why a password must not be sent in cleartext."""
     role = change.role.name
     fact = f'password_encryption: server sends the password of role "{role}" in clear text'
     if not options.cleartext:
         message = f"{fact}, and the connection is not encrypted with a verified certificate"
         hint = "Connect with ssl_mode: verify-full, or set password_encryption: scram-sha-256 or allow_cleartext: true."
-        yield Problem(path=change.source, role=role, message=message, hint=hint)
+        yield Finding(path=change.source, role=role, message=message, hint=hint)
     if logs:
         message = f"{fact}, and {' and '.join(logs)} would record it on the server"
         hint = "Set password_encryption: scram-sha-256, or disable that logging for the admin login."
-        yield Problem(path=change.source, role=role, message=message, hint=hint)
+        yield Finding(path=change.source, role=role, message=message, hint=hint)

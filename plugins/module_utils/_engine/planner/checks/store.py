@@ -11,9 +11,9 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import replace
 
+from ...common.findings import Finding, join_names
 from ...common.grouping import select
 from ...common.privileges import STORE_SCHEMA
-from ...common.problems import Problem, join_names
 from ...model.changes import DropRole, Plan, ReassignOwned, SetPassword
 from ...model.options import DEFAULT_STATE_DB, EXPIRY_MODE
 from ...model.records import StoreStatus
@@ -119,7 +119,7 @@ def _warn_about_dumps(status: StoreStatus, verb: str) -> list[str]:
     ]
 
 
-def find_publication_guards(plan: Plan) -> list[Problem]:
+def find_publication_guards(plan: Plan) -> list[Finding]:
     """Return a problem if the plan creates state tables that a publication includes.
 
     Logical replication does not copy DDL, so a subscriber stops at the first row for a table that it lacks.
@@ -135,11 +135,11 @@ def find_publication_guards(plan: Plan) -> list[Problem]:
             hint = (
                 "Set state_db to another database, or approve the plan and then create the tables on each subscriber."
             )
-            problems.append(Problem(path="state_db", message=message, hint=hint, code="unsafe_plan"))
+            problems.append(Finding(path="state_db", message=message, hint=hint, code="unsafe_plan"))
     return problems
 
 
-def _check_planned_trust(plan: Plan, status: StoreStatus, after: Snapshot) -> list[Problem]:
+def _check_planned_trust(plan: Plan, status: StoreStatus, after: Snapshot) -> list[Finding]:
     """Refuse a plan that would drop the store or make it untrusted, or that reassigns an untrusted one.
 
     No run enforces the expiries in an untrusted store, so an approval cannot override this.
@@ -161,7 +161,7 @@ def _check_planned_trust(plan: Plan, status: StoreStatus, after: Snapshot) -> li
         else:
             continue
         message = f'role "{name}" owns {store}'
-        problems.append(Problem(path=dropped[name].source, role=name, message=message, hint=hint, code="drop_blocked"))
+        problems.append(Finding(path=dropped[name].source, role=name, message=message, hint=hint, code="drop_blocked"))
 
     demoted = status.trusted - trusted_after - dropped.keys()
     for name in sorted(demoted & (status.owners | status.code_grantees)):
@@ -170,5 +170,5 @@ def _check_planned_trust(plan: Plan, status: StoreStatus, after: Snapshot) -> li
             f'First transfer the schema and its objects to the admin login, and revoke the privileges of "{name}" on'
             f" them. Or set state_owner: {name} in every task."
         )
-        problems.append(Problem(role=name, message=message, hint=hint, code="self_protection"))
+        problems.append(Finding(role=name, message=message, hint=hint, code="self_protection"))
     return problems

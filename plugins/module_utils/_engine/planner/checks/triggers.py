@@ -15,9 +15,9 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Sequence
 
+from ...common.findings import join_names
 from ...common.grouping import select
 from ...common.privileges import PUBLIC_OID
-from ...common.problems import join_names
 from ...model.changes import Change, DropRole
 from ...model.snapshot import Snapshot
 from ..diff.scope import Scope

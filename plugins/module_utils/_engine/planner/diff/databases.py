@@ -11,15 +11,15 @@ from __future__ import annotations
 from collections.abc import Mapping
 from dataclasses import replace
 
-from ...common.problems import Problem
+from ...common.findings import Finding
 from ...model.policy import ExpectedDatabase, Policy
 from ...model.snapshot import Snapshot
 
 
-def check_databases(policy: Policy, snapshot: Snapshot) -> list[Problem]:
+def check_databases(policy: Policy, snapshot: Snapshot) -> list[Finding]:
     """Return a problem for each database that is missing, has the wrong owner, or should be the connected one."""
     owners = {database.name: snapshot.ref(database.owner).name for database in snapshot.databases.values()}
-    problems: dict[str, Problem] = {}
+    problems: dict[str, Finding] = {}
     for entry in policy.databases:
         problem = _check_database(entry, owners, snapshot.server.database)
         if problem is not None:
@@ -28,9 +28,9 @@ def check_databases(policy: Policy, snapshot: Snapshot) -> list[Problem]:
     return list(problems.values())
 
 
-def _check_database(entry: ExpectedDatabase, owners: Mapping[str, str], connected: str) -> Problem | None:
+def _check_database(entry: ExpectedDatabase, owners: Mapping[str, str], connected: str) -> Finding | None:
     owner = owners.get(entry.name)
-    problem = Problem(path=entry.source, role=entry.owner if owner else None, object=entry.name)
+    problem = Finding(path=entry.source, role=entry.owner if owner else None, object=entry.name)
     if entry.connected and entry.name != connected:
         return replace(
             problem,

@@ -11,8 +11,8 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Mapping
 
+from ...common.findings import join_names
 from ...common.privileges import is_provider
-from ...common.problems import join_names
 from ...model.changes import Revoke, RevokeDefault, SkippedChange
 from ...summary.names import quote_role
 from .scope import Scope

@@ -12,9 +12,9 @@ from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
 from ...common.failure import as_failure
+from ...common.findings import Finding, join_names
 from ...common.patterns import is_pattern, matches
 from ...common.privileges import is_system_schema
-from ...common.problems import Problem, join_names
 from ...common.text_checks import fill_pattern
 from ...model.desired_state import DesiredState
 from ...model.policy import DefaultPrivilegeEntry, DesiredRole, DesiredSchema, GrantEntry, Policy, fill_settings
@@ -135,7 +135,7 @@ class _PatternExpander:
                     f'profile "{profile}" generates role "{name}" for schema "{schema}", '
                     f"but {roles[name].source} already declares it"
                 )
-                raise as_failure([Problem(path=template.source, role=name, message=message)])
+                raise as_failure([Finding(path=template.source, role=name, message=message)])
             config = template.config
             if config:
                 config = fill_settings(config, schema, profile)

@@ -18,10 +18,10 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence, Set
 from typing import NamedTuple
 
 from ...catalog.superuser_code import SuperuserCode
+from ...common.findings import join_names
 from ...common.grouping import select
 from ...common.patterns import is_pattern
 from ...common.privileges import is_predefined
-from ...common.problems import join_names
 from ...model.changes import Change, Grant, Revoke
 from ...model.policy import Policy
 from ...model.snapshot import Object, Snapshot

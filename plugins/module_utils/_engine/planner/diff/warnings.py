@@ -17,9 +17,9 @@ from collections.abc import Iterable, Sequence
 from datetime import datetime, timedelta
 
 from ...common.abbreviations import note_abbreviation
+from ...common.findings import join_names
 from ...common.grouping import select
 from ...common.privileges import PUBLIC, is_provider
-from ...common.problems import join_names
 from ...common.timestamps import format_timestamp
 from ...model.changes import (
     AlterRole,

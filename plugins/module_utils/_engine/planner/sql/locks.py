@@ -25,9 +25,9 @@ from contextlib import contextmanager
 from typing import NamedTuple
 
 from ...common.failure import Failure
+from ...common.findings import Finding
 from ...common.grouping import group_by
 from ...common.privileges import PUBLIC_OID
-from ...common.problems import Problem
 from ...model.changes import AlterOwner, Change, DropOwned, Grant, ReassignOwned, Revoke, Target, TransientUsage
 from ...model.dependencies import OWNER, POLICY, RoleDependencies
 from ...model.snapshot import LockTable, Snapshot
@@ -191,14 +191,14 @@ def is_harmless(locks: Locks, table: LockTable) -> bool:
     return 2 * locks.total <= table.locks
 
 
-def find_lock_problems(counts: Mapping[str | None, Locks], table: LockTable) -> list[Problem]:
+def find_lock_problems(counts: Mapping[str | None, Locks], table: LockTable) -> list[Finding]:
     """Return a problem for each transaction whose locks cannot fit in the lock table."""
     problems = []
     for database, locks in counts.items():
         if locks.total > table.capacity:
             label = None if database is None else f"database {database}"
             message = _describe_usage(database, locks, table)
-            problems.append(Problem(object=label, message=message, hint=_write_hint(counts, table), code=CODE))
+            problems.append(Finding(object=label, message=message, hint=_write_hint(counts, table), code=CODE))
     return problems
 
 

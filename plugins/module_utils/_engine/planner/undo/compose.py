@@ -17,8 +17,8 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from typing import NamedTuple
 
+from ...common.findings import Finding
 from ...common.grouping import group_by, select
-from ...common.problems import Problem
 from ...model.changes import (
     BATCH,
     AlterOwner,
@@ -60,7 +60,7 @@ class Undo:
 
     blocks: tuple[tuple[str, tuple[Statement, ...]], ...] = ()
     limitations: tuple[str, ...] = ()
-    denied: tuple[Problem, ...] = ()
+    denied: tuple[Finding, ...] = ()
 
 
 def compose_undo(
@@ -185,12 +185,12 @@ class _OwnerUndo(NamedTuple):
 
     changes: list[Change]
     kept: list[Change]
-    problems: list[Problem]
+    problems: list[Finding]
 
 
 def _restore_owners(
     inversions: Iterable[tuple[Change, Change]],
-    authorize: Callable[[Sequence[Change], Snapshot, Authority], tuple[list[Change], list[Problem]]],
+    authorize: Callable[[Sequence[Change], Snapshot, Authority], tuple[list[Change], list[Finding]]],
     after: Snapshot,
     authority: Authority,
 ) -> _OwnerUndo:

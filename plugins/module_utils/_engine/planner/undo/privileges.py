@@ -21,7 +21,7 @@ from collections.abc import Iterator, Mapping, Sequence, Set
 from enum import IntEnum
 from typing import NamedTuple
 
-from ...common.problems import Problem
+from ...common.findings import Finding
 from ...model import acl
 from ...model.acl import Acl, Entries, Entry, GrantOption, MutableEntries
 from ...model.changes import Change, Grant, Plan, Revoke, Target
@@ -60,7 +60,7 @@ class PrivilegeUndo(NamedTuple):
     schema_grants: list[list[Change]]
     stages: list[list[Change]]
     limitations: list[str]
-    problems: list[Problem]
+    problems: list[Finding]
 
 
 class _Stage(IntEnum):
@@ -130,7 +130,7 @@ def restore_privileges(
     return undo
 
 
-def _omit_denied(changes: Sequence[Change], problems: Sequence[Problem]) -> list[Change]:
+def _omit_denied(changes: Sequence[Change], problems: Sequence[Finding]) -> list[Change]:
     """Return the changes that no problem is about. One refused statement would roll back the whole script."""
     denied = {(problem.role, problem.object) for problem in problems}
     permitted = []

@@ -13,8 +13,8 @@ from dataclasses import replace
 
 from ...common.driver import Connection
 from ...common.failure import Failure
+from ...common.findings import Finding
 from ...common.grouping import select
-from ...common.problems import Problem
 from ...db.commit import commit
 from ...db.database import Database
 from ...db.queries import Query, fetch
@@ -67,7 +67,7 @@ def commit_plan(
         signaled = signal_sessions(db, terminations)
     warnings = _commit(db, plan)
 
-    problems: list[Problem] = []
+    problems: list[Finding] = []
     if write is not None:
         try:
             store.confirm(write)

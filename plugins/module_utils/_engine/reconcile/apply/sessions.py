@@ -14,7 +14,7 @@ from contextlib import ExitStack
 
 from ...common.driver import Connection
 from ...common.failure import Failure
-from ...common.problems import INSUFFICIENT_PRIVILEGE, Problem
+from ...common.findings import INSUFFICIENT_PRIVILEGE, Finding
 from ...common.remedies import SUPERUSER
 from ...db.blockers import watch_blockers
 from ...db.database import Database
@@ -115,13 +115,13 @@ def terminate_and_wait(db: Database, reasons: Mapping[Session, str], signaled: S
     return {session.process for session in reasons} - {session.process for session in signaled}
 
 
-def report_survivor(session: Session, snapshot: Snapshot) -> Problem:
+def report_survivor(session: Session, snapshot: Snapshot) -> Finding:
     """Return the problem for a session that the admin login was not allowed to terminate."""
     message = f"{session.description} could not be terminated, and may still have the revoked access"
     role = snapshot.roles.get(session.role_oid)
     runner = SUPERUSER if role is not None and role.superuser else "a member of pg_signal_backend"
     hint = f"Run as {runner}: SELECT pg_terminate_backend({session.process})"
-    return Problem(message=message, hint=hint, code=INSUFFICIENT_PRIVILEGE)
+    return Finding(message=message, hint=hint, code=INSUFFICIENT_PRIVILEGE)
 
 
 def _find_sessions(connection: Connection, terminations: Mapping[int, Termination]) -> dict[Session, str]:

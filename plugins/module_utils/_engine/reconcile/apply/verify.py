@@ -16,9 +16,9 @@ from ...catalog.cluster import read_cluster
 from ...catalog.objects import read_event_triggers, read_objects, read_schemaless_objects
 from ...common.driver import Connection
 from ...common.failure import Failure
+from ...common.findings import Finding, join_names
 from ...common.grouping import select
 from ...common.privileges import API_ROLES, is_provider_here, is_system_schema
-from ...common.problems import Problem, join_names
 from ...db.commit_status import read_login_access
 from ...db.database import Database
 from ...db.send import concurrent_update
@@ -149,7 +149,7 @@ def _describe_failure(differences: Sequence[Difference], triggers: Sequence[str]
     for difference in differences:
         role = difference.fact.roles[0]
         problems.append(
-            Problem(
+            Finding(
                 role=role, object=difference.subject, message=_describe(difference), hint=hint, code="not_converged"
             )
         )
@@ -193,5 +193,5 @@ def _check_login_access(db: Database, sql: Sequence[str]) -> None:
     else:
         return
     message = f"the plan was rolled back, because the admin login could no longer {lost}"
-    problem = Problem(message=message, code="self_protection")
+    problem = Finding(message=message, code="self_protection")
     raise Failure("self_protection", message, problems=[problem], plan=list(sql))

@@ -14,7 +14,7 @@ from dataclasses import replace
 from ...catalog.admin_login import assume_admin_login
 from ...catalog.uninspected import read_uninspected
 from ...common.failure import as_failure
-from ...common.problems import INSUFFICIENT_PRIVILEGE
+from ...common.findings import INSUFFICIENT_PRIVILEGE
 from ...db.database import Database
 from ...expiry.due import assume_closed
 from ...expiry.renames import follow_renames

@@ -14,8 +14,8 @@ from dataclasses import replace
 from ...catalog.objects import read_relations_by_column, read_routine_types, read_serial_sequences
 from ...common.driver import Connection, psycopg
 from ...common.failure import as_failure
+from ...common.findings import Finding
 from ...common.privileges import ALL
-from ...common.problems import Problem
 from ...common.signatures import list_argument_types, split_signature
 from ...model.policy import GrantEntry, Policy
 from ...model.snapshot import Snapshot
@@ -96,7 +96,7 @@ def _look_up_routines(connection: Connection, policy: Policy, snapshot: Snapshot
     return Lookups(argument_types, type_oids)
 
 
-def _find_invalid_types(connection: Connection, policy: Policy, error: psycopg.Error) -> list[Problem]:
+def _find_invalid_types(connection: Connection, policy: Policy, error: psycopg.Error) -> list[Finding]:
     """Find the entries that caused an error in the combined query, by trying each argument type separately."""
     problems = []
     for entry in policy.grants:
@@ -104,16 +104,16 @@ def _find_invalid_types(connection: Connection, policy: Policy, error: psycopg.E
             problem = _check_argument_types(connection, entry)
             if problem is not None:
                 problems.append(problem)
-    return problems or [Problem(message=str(error.diag.message_primary), code="object_missing")]
+    return problems or [Finding(message=str(error.diag.message_primary), code="object_missing")]
 
 
-def _check_argument_types(connection: Connection, entry: GrantEntry) -> Problem | None:
+def _check_argument_types(connection: Connection, entry: GrantEntry) -> Finding | None:
     routine = f"{entry.schema}.{entry.name}"
     for type_name in list_argument_types([str(entry.name)]):
         try:
             read_routine_types(connection, [], [], {type_name: None})
         except psycopg.Error as error:
-            return Problem(
+            return Finding(
                 path=f"{entry.source}.object.name",
                 role=entry.role,
                 object=routine,

@@ -19,8 +19,8 @@ from ...catalog.objects import read_objects, read_schemaless_objects
 from ...catalog.owners import ExpectedOwner, read_stray_objects, read_subscribed_tables
 from ...common.driver import Connection
 from ...common.failure import Failure
+from ...common.findings import Finding
 from ...common.privileges import KINDS, NAMED_KINDS
-from ...common.problems import Problem
 from ...model.changes import Change
 from ...model.desired_state import DesiredState
 from ...model.memberships import DATABASE_OWNER
@@ -91,7 +91,7 @@ def check_cluster(identifier: str, expected: str | None) -> None:
         message = f"the cluster has system identifier {identifier}, not {expected}"
     else:
         message = f"could not read the cluster's system identifier to compare it with {expected}"
-    raise Failure("wrong_cluster", message, problems=[Problem(path="expected_system_identifier", message=message)])
+    raise Failure("wrong_cluster", message, problems=[Finding(path="expected_system_identifier", message=message)])
 
 
 def inspect_objects(connection: Connection, desired: DesiredState, snapshot: Snapshot, options: Options) -> Inspection:

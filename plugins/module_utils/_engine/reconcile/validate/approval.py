@@ -14,8 +14,8 @@ from dataclasses import replace
 from typing import Any
 
 from ...common.escaping import escape_invisible
+from ...common.findings import Finding, join_names
 from ...common.grouping import select
-from ...common.problems import Problem, join_names
 from ...model.options import Options, PolicyOptions
 from ...model.state_changes import CreateStore, SetFingerprint, StateChange
 from ...planner.sql.digest import compute_digest, list_state_to_approve, list_to_approve, needs_approval
@@ -30,7 +30,7 @@ _MAX_DIFFERENCES = 12
 _FINDINGS = (Action.GUARD.value, Action.FAILURE.value)
 
 
-def check_approval(outcome: Outcome, options: Options) -> list[Problem]:
+def check_approval(outcome: Outcome, options: Options) -> list[Finding]:
     """Return a problem if the task requires approval and this plan is not the approved one.
 
     Only the ``digest`` of a saved plan is compared. Its ``access_changes`` and ``sql``, if present, explain a mismatch.
@@ -98,7 +98,7 @@ def _compute_digest_with(outcome: Outcome, policy: PolicyOptions, state_changes:
     return compute_digest(outcome.server, policy, outcome.sql, outcome.statements, access, state_changes, changes)
 
 
-def _describe_missing_plan(outcome: Outcome) -> Problem:
+def _describe_missing_plan(outcome: Outcome) -> Finding:
     """List the changes that need approval, which may be unrelated to the reason for the run."""
     changes = tuple(filter(needs_approval, outcome.plan.changes))
     state_changes = tuple(change for change in outcome.plan.state_changes if change.approval_key is not None)
@@ -114,7 +114,7 @@ def _describe_missing_plan(outcome: Outcome) -> Problem:
     return _make_problem(message, "Run with --check, review the plan, and run again.")
 
 
-def _describe_stale_plan(outcome: Outcome, approved: Sequence[Mapping[str, Any]]) -> Problem:
+def _describe_stale_plan(outcome: Outcome, approved: Sequence[Mapping[str, Any]]) -> Finding:
     same_cluster = [plan for plan in approved if plan.get("system_identifier") == outcome.server.system_identifier]
     saved = (same_cluster or approved)[0]
     items = [make_item(line, applied=False) for line in collect_lines([outcome])]
@@ -132,8 +132,8 @@ def _describe_stale_plan(outcome: Outcome, approved: Sequence[Mapping[str, Any]]
     return _make_problem(f'the approved plan for database "{outcome.server.database}" is stale: {detail}', hint)
 
 
-def _make_problem(message: str, hint: str) -> Problem:
-    return Problem(path="plan", message=message, hint=hint, code="not_approved")
+def _make_problem(message: str, hint: str) -> Finding:
+    return Finding(path="plan", message=message, hint=hint, code="not_approved")
 
 
 def _compare(saved: Any, current: Iterable[Any]) -> tuple[list[str], list[str]]:

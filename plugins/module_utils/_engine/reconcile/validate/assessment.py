@@ -17,8 +17,8 @@ from ...catalog.built_in import add_built_in_objects, read_initial_privileges
 from ...catalog.hba_rules import AuthenticationChange, find_authentication_changes, read_hba_rules
 from ...catalog.objects import read_role_usage
 from ...common.driver import Connection
+from ...common.findings import INSUFFICIENT_PRIVILEGE, Finding
 from ...common.privileges import KINDS
-from ...common.problems import INSUFFICIENT_PRIVILEGE, Problem
 from ...db.database import Database
 from ...explain.overview import AccessOverview, build_overview
 from ...model.changes import AddMember, Change, DropRole, Plan, RemoveMember
@@ -55,8 +55,8 @@ class Assessment:
     """
 
     impact: Impact = field(default_factory=Impact)
-    guards: list[Problem] = field(default_factory=list)
-    problems: list[Problem] = field(default_factory=list)
+    guards: list[Finding] = field(default_factory=list)
+    problems: list[Finding] = field(default_factory=list)
     warnings: list[str] = field(default_factory=list)
     overview: AccessOverview | None = None
     snapshots: tuple[Snapshot, Snapshot] | None = None
@@ -73,8 +73,8 @@ class _Losses(NamedTuple):
         authentication: The logins that ``pg_hba.conf`` will treat differently.
     """
 
-    guards: Sequence[Problem]
-    problems: Sequence[Problem]
+    guards: Sequence[Finding]
+    problems: Sequence[Finding]
     warnings: Sequence[str]
     marks: RoleMarks
     authentication: Mapping[str, AuthenticationChange]
@@ -193,7 +193,7 @@ def _summarize_impact(
 
 def _assess_scheduled_revokes(
     connection: Connection, access: PlannedAccess, plan: Plan, desired: DesiredState, planning: Planning
-) -> tuple[list[Problem], list[Problem]]:
+) -> tuple[list[Finding], list[Finding]]:
     """Return the guards and the problems for the access that new or shortened expiries will revoke.
 
     This is the only opportunity, because a recorded expiry is later enforced without them.
@@ -213,5 +213,5 @@ def _assess_scheduled_revokes(
     return guards, problems
 
 
-def _at_expiry(problem: Problem, hint: str) -> Problem:
+def _at_expiry(problem: Finding, hint: str) -> Finding:
     return replace(problem, message=f"once the new expiry passes, {problem.message}", hint=hint, brief=None)

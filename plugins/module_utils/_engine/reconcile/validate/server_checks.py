@@ -13,8 +13,8 @@ from collections.abc import Iterable, Sequence
 from typing import Any
 
 from ...common.driver import Connection, psycopg
+from ...common.findings import Finding
 from ...common.grouping import select
-from ...common.problems import Problem
 from ...db.queries import fetch
 from ...model.changes import Change, SetConfig
 from ...model.settings import fold_name, is_quoted_list
@@ -45,7 +45,7 @@ _NON_ASCII_ESCAPE = re.compile(r"(?<!\\)\\(?:u?(?!00[0-7])[0-9A-Fa-f]{4}|[+U])")
 _INSUFFICIENT_PRIVILEGE = "42501"
 
 
-def check_encoding(connection: Connection, statements: Iterable[Statement]) -> list[Problem]:
+def check_encoding(connection: Connection, statements: Iterable[Statement]) -> list[Finding]:
     """Return a problem for each statement with a character that the database's encoding cannot represent."""
     encoding = connection.info.parameter_status("server_encoding")
     if encoding == "UTF8":
@@ -59,7 +59,7 @@ def check_encoding(connection: Connection, statements: Iterable[Statement]) -> l
     for statement in invalid:
         message = f"database encoding {encoding} cannot represent a character in this statement: {statement.brief}"
         hint = f"Use only characters that {encoding} supports."
-        problems.append(Problem(message=message, hint=hint, code="not_supported"))
+        problems.append(Finding(message=message, hint=hint, code="not_supported"))
     return problems
 
 
@@ -75,7 +75,7 @@ def _find_unconvertible(connection: Connection, statements: Iterable[Statement])
     return unconvertible
 
 
-def check_setting_values(connection: Connection, changes: Iterable[Change], snapshot: Snapshot) -> list[Problem]:
+def check_setting_values(connection: Connection, changes: Iterable[Change], snapshot: Snapshot) -> list[Finding]:
     """Return a problem for each role setting whose value the server rejects. If all are valid, this is one query."""
     changes_by_setting: dict[tuple[str, str], list[SetConfig]] = {}
     for change in select(changes, SetConfig):
@@ -93,8 +93,8 @@ def check_setting_values(connection: Connection, changes: Iterable[Change], snap
     return problems
 
 
-def _describe_invalid_value(change: SetConfig, error: psycopg.Error) -> Problem:
-    return Problem(
+def _describe_invalid_value(change: SetConfig, error: psycopg.Error) -> Finding:
+    return Finding(
         path=change.source or None,
         role=change.role.name,
         object=change.name,

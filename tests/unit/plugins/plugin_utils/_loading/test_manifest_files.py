@@ -16,9 +16,9 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common
 
 pytest.importorskip("yaml")
 
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.problems import (
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.findings import (
+    Finding,
     ManifestInvalid,
-    Problem,
 )
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.declarations import Declarations
 from ansible_collections.pg_access.reconcile.plugins.plugin_utils._loading import yaml_documents
@@ -39,19 +39,19 @@ def read(parent: Path, *texts: str) -> Declarations:
     return read_files(paths)
 
 
-def problems(parent: Path, *texts: str) -> tuple[Problem, ...]:
+def problems(parent: Path, *texts: str) -> tuple[Finding, ...]:
     with pytest.raises(ManifestInvalid) as caught:
         read(parent, *texts)
     return caught.value.problems
 
 
-def only(parent: Path, *texts: str) -> Problem:
+def only(parent: Path, *texts: str) -> Finding:
     found = problems(parent, *texts)
     assert len(found) == 1, [problem.text for problem in found]
     return found[0]
 
 
-def file_problems(path: Path) -> list[Problem]:
+def file_problems(path: Path) -> list[Finding]:
     with pytest.raises(ManifestInvalid) as caught:
         read_files([str(path)])
     return list(caught.value.problems)
@@ -322,7 +322,7 @@ TWICE: list[tuple[str, str, str, str]] = [
 ]
 
 
-def find_conflicts(parent: Path, one: str, other: str) -> list[Problem]:
+def find_conflicts(parent: Path, one: str, other: str) -> list[Finding]:
     """Return the conflicts between two files."""
     paths = [write(parent, one, "a.yml"), write(parent, other, "b.yml")]
     try:

@@ -19,9 +19,9 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common
 pytest.importorskip("yaml")
 
 import yaml
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.problems import (
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.findings import (
+    Finding,
     ManifestInvalid,
-    Problem,
 )
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.secrets import Secrets
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.declarations import Declarations
@@ -84,13 +84,13 @@ def policy(directory: Path, *contents: Any, secrets: Any = None, **options: Any)
     return read_policy({"manifest": paths, **options}, secrets)
 
 
-def problems(directory: Path, *contents: Any, **options: Any) -> tuple[Problem, ...]:
+def problems(directory: Path, *contents: Any, **options: Any) -> tuple[Finding, ...]:
     with pytest.raises(ManifestInvalid) as caught:
         policy(directory, *contents, **options)
     return caught.value.problems
 
 
-def only(directory: Path, *contents: Any, **options: Any) -> Problem:
+def only(directory: Path, *contents: Any, **options: Any) -> Finding:
     found = problems(directory, *contents, **options)
     assert len(found) == 1, [problem.text for problem in found]
     return found[0]

@@ -16,7 +16,7 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common
 
 pytest.importorskip("yaml")
 
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.problems import ManifestInvalid
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.findings import ManifestInvalid
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.secrets import Secrets
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.declarations import Declarations
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.policy import Policy

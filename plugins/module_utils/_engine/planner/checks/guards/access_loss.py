@@ -19,10 +19,10 @@ from ....access.changes import ADMIN, ATTRIBUTES, CONNECTION_LIMIT, AccessChange
 from ....access.effective import EffectiveAccess
 from ....access.grants import GroupKey
 from ....access.role_sets import AFTER_SET_ROLE, PUBLIC_BIT, RoleSet, list_bits
+from ....common.findings import Finding, join_names
 from ....common.grouping import select
 from ....common.patterns import matches
 from ....common.privileges import KINDS, PUBLIC_OID
-from ....common.problems import Problem, join_names
 from ....model.changes import AlterOwner, AlterRole, AlterSchemaOwner, DropRole, Plan, RemoveMember, Revoke
 from ....model.desired_state import DesiredState
 from ....summary.effective import list_effective_facts, list_role_names
@@ -107,7 +107,7 @@ class AccessLossGuard:
             self._undeclared, in_use, self._connected_here, self._connected, self._short_lived, self._patterns
         )
 
-    def find_guards(self) -> list[Problem]:
+    def find_guards(self) -> list[Finding]:
         """Return a problem for each loss that requires approval."""
         problems = self._report(self._select_undeclared, "undeclared roles will lose access")
         problems += self._report(self._select_in_use, "roles that are in use will lose access")
@@ -163,7 +163,7 @@ class AccessLossGuard:
                 owners |= self._key_owners_by_schema.get(schema, 0)
         return owners
 
-    def _report(self, select_roles: _Selector, headline: str, suffix: str = "") -> list[Problem]:
+    def _report(self, select_roles: _Selector, headline: str, suffix: str = "") -> list[Finding]:
         """Return a problem for each summary line of the selected losses. All of them share one brief."""
         lines = self._summarize_losses(select_roles)
         roles: set[str] = set()
@@ -181,7 +181,7 @@ class AccessLossGuard:
             role = line.roles[0] if len(line.roles) == 1 else None
             hint = self._write_hint(line)
             problems.append(
-                Problem(role=role, roles=line.roles, message=message, hint=hint, code="unsafe_plan", brief=brief)
+                Finding(role=role, roles=line.roles, message=message, hint=hint, code="unsafe_plan", brief=brief)
             )
         return problems
 

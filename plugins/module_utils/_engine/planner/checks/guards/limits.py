@@ -11,8 +11,8 @@ from __future__ import annotations
 from collections import Counter, defaultdict
 from collections.abc import Collection, Iterator, Sequence
 
+from ....common.findings import Finding, join_names
 from ....common.grouping import select
-from ....common.problems import Problem, join_names
 from ....model.changes import (
     AddMember,
     AlterOwner,
@@ -34,7 +34,7 @@ _DEFAULT_MAX_MEMBER_REMOVALS = 10
 _FEW_REMOVALS = 2
 
 
-def check_max_revokes(plan: Plan, max_revokes: int | None) -> list[Problem]:
+def check_max_revokes(plan: Plan, max_revokes: int | None) -> list[Finding]:
     """Return a problem if the plan revokes too many privileges.
 
     A new or earlier expiry counts as a revoke, and so does the transfer of an object.
@@ -57,10 +57,10 @@ def check_max_revokes(plan: Plan, max_revokes: int | None) -> list[Problem]:
     if transferred:
         message += " (each object that gets a new owner counts as a revoke)"
     hint = "Review the plan and, if it is correct, raise max_revokes for this run."
-    return [Problem(path="max_revokes", message=message, hint=hint, code="plan_too_large")]
+    return [Finding(path="max_revokes", message=message, hint=hint, code="plan_too_large")]
 
 
-def check_member_removals(plan: Plan, state: Snapshot, policy: Policy, limit: int | None) -> list[Problem]:
+def check_member_removals(plan: Plan, state: Snapshot, policy: Policy, limit: int | None) -> list[Finding]:
     """Return a problem for each group that loses too many members, starting with the largest loss.
 
     Args:
@@ -101,7 +101,7 @@ def _is_excessive(count: int, size: int, limit: int | None, *, is_directory_grou
     return count > _FEW_REMOVALS and 3 * count >= size
 
 
-def _report_removals(group: str, count: int, size: int) -> Problem:
+def _report_removals(group: str, count: int, size: int) -> Finding:
     if size == 1:
         members = "its only member"
     elif count == size:
@@ -110,7 +110,7 @@ def _report_removals(group: str, count: int, size: int) -> Problem:
         members = f"{count} of its {size} members"
     message = f'role "{group}" would lose {members}'
     hint = f"If the member list is correct, approve the plan or set max_member_removals to {count}."
-    return Problem(path="max_member_removals", role=group, message=message, hint=hint, code="plan_too_large")
+    return Finding(path="max_member_removals", role=group, message=message, hint=hint, code="plan_too_large")
 
 
 def _list_deliberate_memberships(state: Snapshot) -> Iterator[Membership]:
@@ -134,7 +134,7 @@ def find_joining_roles(plan: Plan, state: Snapshot, policy: Policy) -> list[Role
     return [state.roles[oid] for oid in sorted(joining)]
 
 
-def find_adopted_roles(joining: Sequence[Role], used: Collection[int], state: Snapshot) -> list[Problem]:
+def find_adopted_roles(joining: Sequence[Role], used: Collection[int], state: Snapshot) -> list[Finding]:
     """Return a problem if directory users would get existing roles, which might belong to an application.
 
     A role without LOGIN, special attributes, memberships or objects is assumed to be that of a returning user.
@@ -159,12 +159,12 @@ def find_adopted_roles(joining: Sequence[Role], used: Collection[int], state: Sn
     hint = "If the roles belong to these users, approve the plan; otherwise, remove the names from the member list."
     if len(names) == 1:
         message = f'role "{names[0]}" already exists and would become the login of a directory user'
-        return [Problem(role=names[0], message=message, hint=hint, code="unsafe_plan")]
+        return [Finding(role=names[0], message=message, hint=hint, code="unsafe_plan")]
     message = f"roles {_join_quoted(names)} already exist and would become the logins of directory users"
-    return [Problem(message=message, hint=hint, code="unsafe_plan")]
+    return [Finding(message=message, hint=hint, code="unsafe_plan")]
 
 
-def find_unlisted_members(plan: Plan, policy: DesiredState) -> list[Problem]:
+def find_unlisted_members(plan: Plan, policy: DesiredState) -> list[Finding]:
     """Return a problem if the plan disables members of a directory group who were never recorded as directory users."""
     altered = {change.role.name for change in select(plan.changes, AlterRole)}
     unlisted = policy.unrecorded_users & altered
@@ -174,7 +174,7 @@ def find_unlisted_members(plan: Plan, policy: DesiredState) -> list[Problem]:
         f"members that are not listed as directory users would lose LOGIN and all memberships: {_join_quoted(unlisted)}"
     )
     hint = "If these users have left, approve the plan; otherwise, list them or remove them from the group first."
-    return [Problem(message=message, hint=hint, code="unsafe_plan")]
+    return [Finding(message=message, hint=hint, code="unsafe_plan")]
 
 
 def _join_quoted(names: Collection[str]) -> str:

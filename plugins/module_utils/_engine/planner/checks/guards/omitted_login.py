@@ -8,8 +8,8 @@
 
 from __future__ import annotations
 
+from ....common.findings import Finding
 from ....common.grouping import select
-from ....common.problems import Problem
 from ....model.changes import AlterRole, Plan
 
 _HINT = (
@@ -18,7 +18,7 @@ _HINT = (
 )
 
 
-def find_omitted_logins(plan: Plan) -> list[Problem]:
+def find_omitted_logins(plan: Plan) -> list[Finding]:
     """Return a guard finding for each role that loses LOGIN although the manifest does not set ``login: false``.
 
     Sessions and privileges do not matter, because the role may be in use in any database of the cluster.
@@ -28,5 +28,5 @@ def find_omitted_logins(plan: Plan) -> list[Problem]:
         if change.removes_login_by_omission:
             name = change.role.name
             message = f'role "{name}" will lose LOGIN, because it has neither login: true nor an entry in passwords'
-            problems.append(Problem(path=change.source, role=name, message=message, hint=_HINT, code="unsafe_plan"))
+            problems.append(Finding(path=change.source, role=name, message=message, hint=_HINT, code="unsafe_plan"))
     return problems

@@ -17,9 +17,9 @@ from datetime import datetime
 
 from ....access.role_sets import AFTER_SET_ROLE
 from ....catalog.hba_rules import AuthenticationChange
+from ....common.findings import Finding
 from ....common.grouping import group_by, select
 from ....common.privileges import BOOTSTRAP_OID
-from ....common.problems import Problem
 from ....common.timestamps import is_past
 from ....model.changes import AlterRole, Change, DropRole, SetConfig, SkippedChange
 from ....model.snapshot import RoleRef, Snapshot
@@ -54,7 +54,7 @@ def check_protected_roles(
     before: Snapshot,
     after: Snapshot,
     drops: Sequence[DropRole] = (),
-) -> list[Problem]:
+) -> list[Finding]:
     """Return a problem for each protected role that the plan would lock out or demote.
 
     Args:
@@ -88,7 +88,7 @@ def check_protected_roles(
 
 def _report_last_superusers(
     superusers: Set[int], alterations: Iterable[AlterRole], drops: Iterable[DropRole], before: Snapshot
-) -> Iterator[Problem]:
+) -> Iterator[Finding]:
     """Yield a problem for each of these superusers that the plan drops or makes unusable."""
     for drop in drops:
         # find_drop_blockers reports the roles that are never dropped.
@@ -154,17 +154,17 @@ def _describe_protection(oid: int, state: Snapshot) -> str:
     return "the bootstrap superuser"
 
 
-def _report_alteration(change: AlterRole, harmed: Sequence[str], protection: str, hint: str) -> Problem:
+def _report_alteration(change: AlterRole, harmed: Sequence[str], protection: str, hint: str) -> Finding:
     effects = " and ".join(_EFFECTS[name] for name in harmed)
     return _report(change, f'role "{change.role.name}", {protection}, would {effects}', hint)
 
 
-def _report(change: AlterRole | DropRole | SetConfig, message: str, hint: str) -> Problem:
+def _report(change: AlterRole | DropRole | SetConfig, message: str, hint: str) -> Finding:
     name = change.role.name
-    return Problem(path=change.source, role=name, object=f"role {name}", message=message, hint=hint, code=CODE)
+    return Finding(path=change.source, role=name, object=f"role {name}", message=message, hint=hint, code=CODE)
 
 
-def check_admin_settings(changes: Iterable[Change], state: Snapshot) -> list[Problem]:
+def check_admin_settings(changes: Iterable[Change], state: Snapshot) -> list[Finding]:
     """Return a problem for each setting that could make the admin login's next session fail or end immediately."""
     problems = []
     for change in select(changes, SetConfig):
@@ -191,7 +191,7 @@ def _can_prevent_login(name: str, value: str) -> bool:
     return 0 < seconds < 1
 
 
-def find_lockout(access: PlannedAccess) -> list[Problem]:
+def find_lockout(access: PlannedAccess) -> list[Finding]:
     """Return a problem if the admin login could no longer set its ``session_role`` or connect to the database."""
     before = access.before
     after = access.after
@@ -216,12 +216,12 @@ def find_lockout(access: PlannedAccess) -> list[Problem]:
     return problems
 
 
-def _report_lockout(login: RoleRef, label: str, action: str, hint: str) -> Problem:
+def _report_lockout(login: RoleRef, label: str, action: str, hint: str) -> Finding:
     message = f'role "{login.name}", {_ADMIN_LOGIN}, could no longer {action}'
-    return Problem(role=login.name, object=label, message=message, hint=hint, code=CODE)
+    return Finding(role=login.name, object=label, message=message, hint=hint, code=CODE)
 
 
-def check_admin_authentication(changes: Mapping[str, AuthenticationChange], state: Snapshot) -> list[Problem]:
+def check_admin_authentication(changes: Mapping[str, AuthenticationChange], state: Snapshot) -> list[Finding]:
     """Return a problem if the admin login is among the logins that pg_hba.conf would treat differently."""
     login = state.ref(state.server.session_user)
     change = changes.get(login.name)
@@ -233,4 +233,4 @@ def check_admin_authentication(changes: Mapping[str, AuthenticationChange], stat
         f'role "{login.name}", {_ADMIN_LOGIN}, would {verb} subject to the pg_hba.conf rules for members of {groups}'
     )
     hint = "Keep its memberships unchanged, or run as another login."
-    return [Problem(role=login.name, object=f"role {groups}", message=message, hint=hint, code=CODE)]
+    return [Finding(role=login.name, object=f"role {groups}", message=message, hint=hint, code=CODE)]

@@ -16,8 +16,8 @@ from collections.abc import Sequence
 from dataclasses import replace
 from typing import NamedTuple
 
+from ....common.findings import Finding
 from ....common.privileges import is_provider
-from ....common.problems import Problem
 from ....model.changes import Change, GrantDefault, RevokeDefault, SkippedChange
 from ....model.snapshot import RoleRef, Snapshot
 from . import hints
@@ -35,7 +35,7 @@ class AuthorizedDefaults(NamedTuple):
     """
 
     changes: list[Change]
-    problems: list[Problem]
+    problems: list[Finding]
     skipped_owners: list[RoleRef]
     skipped: list[SkippedChange]
 
@@ -48,7 +48,7 @@ def authorize_defaults(
     An optional change that no available role can make is omitted, unless ``keep_optional`` is set.
     """
     authorized: list[Change] = []
-    problems: dict[RoleRef, Problem] = {}
+    problems: dict[RoleRef, Finding] = {}
     skipped_owners: dict[RoleRef, None] = {}
     skipped: list[SkippedChange] = []
     for change in changes:
@@ -75,7 +75,7 @@ def _can_alter_for(owner: RoleRef, state: Snapshot, authority: Authority) -> boo
     return authority.can_set_role(state.server.current_user, owner.oid)
 
 
-def _report_denied(owner: RoleRef, state: Snapshot, authority: Authority) -> Problem:
+def _report_denied(owner: RoleRef, state: Snapshot, authority: Authority) -> Finding:
     admin = state.ref(state.server.current_user)
     message = (
         f'role "{admin.name}" cannot change default privileges of role "{owner.name}" '

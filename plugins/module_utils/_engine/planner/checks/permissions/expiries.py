@@ -10,8 +10,8 @@ from __future__ import annotations
 
 from dataclasses import replace
 
+from ....common.findings import join_names
 from ....common.grouping import select
-from ....common.problems import join_names
 from ....model.changes import Plan, RemoveMember, Revoke
 from ....model.snapshot import Snapshot
 from ....model.state_changes import SetExpiry

@@ -26,7 +26,7 @@ from collections import defaultdict
 from collections.abc import Iterable, Sequence, Set
 from dataclasses import replace
 
-from ....common.problems import Problem
+from ....common.findings import Finding
 from ....model import acl
 from ....model.acl import Entries, Entry, GrantOption, MutableEntries
 from ....model.acl_lookup import AclLookup
@@ -42,7 +42,7 @@ from .privileges import describe_target
 
 def resolve_grant_chains(
     changes: Sequence[Change], object_sets: Sequence[ObjectSet], state: Snapshot, authority: Authority
-) -> tuple[list[Change], list[Problem]]:
+) -> tuple[list[Change], list[Finding]]:
     """Extend privilege changes so that they work on objects with grantors other than the owner.
 
     Args:
@@ -64,7 +64,7 @@ def resolve_grant_chains(
         else:
             resolved.append(change)
 
-    problems: list[Problem] = []
+    problems: list[Finding] = []
     acls = AclLookup(state)
     # Tables come first, because a REVOKE on a table also affects its columns.
     for on_columns in (False, True):
@@ -103,7 +103,7 @@ class _ChainResolver:
         state: Snapshot,
         authority: Authority,
     ) -> None:
-        self.problems: list[Problem] = []
+        self.problems: list[Finding] = []
         self._object_set = object_set
         self._changes = changes
         self._acls = acls
@@ -325,13 +325,13 @@ class _ChainResolver:
         wanted = acl.merge_grantors(self._owner, self._planned)
         return acl.find_missing(wanted, acl.merge_grantors(self._owner, surviving))
 
-    def _report_circular(self, change: Revoke) -> Problem:
+    def _report_circular(self, change: Revoke) -> Finding:
         # Revoking as each grantor would work, because the owner's grant still supports the others at that point.
         admin = self._state.ref(self._state.server.current_user)
         hint = suggest_membership(admin, change.grantor, "set", self._state, self._authority)
         return _report_irrevocable(change, "its grantors have their grant options from each other", str(hint))
 
-    def _report_unmanaged(self, entry: Entry) -> Problem:
+    def _report_unmanaged(self, entry: Entry) -> Finding:
         grantee = self._state.ref(entry.grantee)
         grantor = self._state.ref(entry.grantor)
         message = (
@@ -342,7 +342,7 @@ class _ChainResolver:
         return _report_dependent(grantee, self._target, message, hint)
 
 
-def _report_irrevocable(change: Revoke, reason: str, hint: str) -> Problem:
+def _report_irrevocable(change: Revoke, reason: str, hint: str) -> Finding:
     privileges = ", ".join(sorted(change.privileges))
     message = (
         f'cannot revoke {privileges} on {describe_target(change.target)}, granted to "{change.grantee.name}" by '
@@ -351,6 +351,6 @@ def _report_irrevocable(change: Revoke, reason: str, hint: str) -> Problem:
     return _report_dependent(change.grantee, change.target, message, hint)
 
 
-def _report_dependent(grantee: RoleRef, target: Target, message: str, hint: str) -> Problem:
+def _report_dependent(grantee: RoleRef, target: Target, message: str, hint: str) -> Finding:
     label = describe_target(target)
-    return Problem(role=grantee.name, object=label, message=message, hint=hint, code="dependent_privileges")
+    return Finding(role=grantee.name, object=label, message=message, hint=hint, code="dependent_privileges")

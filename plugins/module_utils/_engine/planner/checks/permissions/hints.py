@@ -13,9 +13,9 @@ from collections.abc import Iterable, Iterator, Mapping, Set
 from dataclasses import replace
 from typing import Any
 
+from ....common.findings import INSUFFICIENT_PRIVILEGE, Finding
 from ....common.grouping import select
 from ....common.privileges import SHARED_KINDS
-from ....common.problems import INSUFFICIENT_PRIVILEGE, Problem
 from ....common.remedies import (
     MissingAttribute,
     MissingMembership,
@@ -40,7 +40,7 @@ _ADMIN_ONLY = (*_ADMIN, ("INHERIT", "FALSE"), ("SET", "FALSE"))
 
 def report_denied(
     role: RoleRef | None, label: str | None, message: str, hint: str | Remedy, source: str = ""
-) -> Problem:
+) -> Finding:
     """Return an ``insufficient_privilege`` problem.
 
     Args:
@@ -51,7 +51,7 @@ def report_denied(
         source: The path of the manifest entry, if there is one.
     """
     name = role.name if role else None
-    return Problem(
+    return Finding(
         path=source or None, role=name, object=label, message=message, hint=hint, code=INSUFFICIENT_PRIVILEGE
     )
 
@@ -127,7 +127,7 @@ def _suggest_membership_in_new_role(admin: RoleRef, group: RoleRef, option: str,
     return Remedy.of(MissingSelfGrant(login.name)).or_else(f"declare {entry}, with {option}: true")
 
 
-def harmonize_hints(problems: Iterable[Problem]) -> list[Problem]:
+def harmonize_hints(problems: Iterable[Finding]) -> list[Finding]:
     """Return the problems without duplicates, and with hints that do not cancel each other.
 
     If one hint grants a group WITH SET TRUE, another must not grant it WITH ADMIN TRUE, INHERIT FALSE, SET FALSE.
@@ -149,8 +149,8 @@ def harmonize_hints(problems: Iterable[Problem]) -> list[Problem]:
 
 
 def add_declarations(
-    problems: Iterable[Problem], managed: Mapping[str, object], policy: Policy, options: PolicyOptions, state: Snapshot
-) -> list[Problem]:
+    problems: Iterable[Finding], managed: Mapping[str, object], policy: Policy, options: PolicyOptions, state: Snapshot
+) -> list[Finding]:
     """Extend hints with the manifest entries that keep the next run from reverting their statements.
 
     Args:

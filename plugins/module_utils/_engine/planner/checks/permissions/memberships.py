@@ -15,8 +15,8 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import NamedTuple
 
+from ....common.findings import Finding
 from ....common.grouping import select
-from ....common.problems import Problem
 from ....common.remedies import (
     Remedy,
 )
@@ -37,7 +37,7 @@ class AuthorizedMemberships(NamedTuple):
     """
 
     changes: list[Change]
-    problems: list[Problem]
+    problems: list[Finding]
     authority: Authority
 
 
@@ -54,7 +54,7 @@ def authorize_members(changes: Sequence[Change], state: Snapshot, authority: Aut
     late_revokes = _authorize_revokes(phases.late_revokes, state, grants.authority)
 
     ordered: list[Change] = []
-    problems: list[Problem] = []
+    problems: list[Finding] = []
     for phase in (regrants, early_revokes, grants, late_revokes):
         ordered += phase.changes
         problems += phase.problems
@@ -100,7 +100,7 @@ def _authorize_revokes(changes: Sequence[RemoveMember], state: Snapshot, authori
     return AuthorizedMemberships(list(changes), problems, authority.with_changes(allowed))
 
 
-def _check_change(change: AddMember | RemoveMember, state: Snapshot, authority: Authority) -> Problem | None:
+def _check_change(change: AddMember | RemoveMember, state: Snapshot, authority: Authority) -> Finding | None:
     """Return the reason why the admin login cannot make a change, or None if it can."""
     group = change.group
     if group.oid < 0:
@@ -148,7 +148,7 @@ def _describe_missing_admin_option(
 
 def _report_other_grantor(
     change: AddMember | RemoveMember, grantor: RoleRef, state: Snapshot, authority: Authority
-) -> Problem:
+) -> Finding:
     admin = state.ref(state.server.current_user)
     message = (
         f'role "{admin.name}" cannot {_get_verb(change)} the membership of "{change.member.name}" in '
@@ -165,5 +165,5 @@ def _get_verb(change: AddMember | RemoveMember) -> str:
     return "grant" if isinstance(change, AddMember) else "revoke"
 
 
-def _report(change: AddMember | RemoveMember, message: str, hint: Remedy) -> Problem:
+def _report(change: AddMember | RemoveMember, message: str, hint: Remedy) -> Finding:
     return hints.report_denied(change.member, f"role {change.group.name}", message, hint, change.source)

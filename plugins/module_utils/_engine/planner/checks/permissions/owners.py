@@ -14,7 +14,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 
-from ....common.problems import Problem
+from ....common.findings import Finding
 from ....common.remedies import (
     MissingPrivilege,
     Remedy,
@@ -29,7 +29,7 @@ from .run_as import Denial, assign_roles, describe_denials
 
 def authorize_transfers(
     changes: Sequence[Change], state: Snapshot, authority: Authority
-) -> tuple[list[Change], list[Problem]]:
+) -> tuple[list[Change], list[Finding]]:
     """Choose the role that runs each transfer of objects. Other changes pass through unmodified.
 
     Args:
@@ -74,7 +74,7 @@ def _find_named_schemas(change: AlterOwner) -> set[str]:
     return schemas
 
 
-def _report_denied(change: AlterOwner, admin: RoleRef, denials: Sequence[Denial]) -> Problem:
+def _report_denied(change: AlterOwner, admin: RoleRef, denials: Sequence[Denial]) -> Finding:
     action = f'transfer the objects of "{change.before.name}" in schema "{change.schema}" to "{change.owner.name}"'
     message, hint = describe_denials(admin, action, denials)
     return hints.report_denied(change.owner, describe_target(change.targets[0]), message, hint, change.source)

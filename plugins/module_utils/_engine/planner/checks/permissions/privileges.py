@@ -17,8 +17,8 @@ from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence, Set
 from dataclasses import replace
 
+from ....common.findings import Finding
 from ....common.grouping import select
-from ....common.problems import Problem
 from ....common.remedies import (
     MissingMembership,
     MissingPrivilege,
@@ -38,7 +38,7 @@ _IDENTIFIER = re.compile(r'("(?:[^"]|"")*"|[^\s",.]+)(\.)?')
 
 def authorize_privileges(
     changes: Sequence[Change], state: Snapshot, authority: Authority, *, earlier_changes: Sequence[Change] = ()
-) -> tuple[list[Change], list[Problem]]:
+) -> tuple[list[Change], list[Finding]]:
     """Choose the role that runs each grant and revoke. Other changes pass through unmodified.
 
     If that role lacks USAGE on the object's schema, it is granted USAGE for the duration of its statements.
@@ -55,7 +55,7 @@ def authorize_privileges(
     admin = state.ref(state.server.current_user)
     selector = _RoleSelector(state, authority, changes, earlier_changes)
     authorized: list[Change] = []
-    problems: list[Problem] = []
+    problems: list[Finding] = []
     for change in changes:
         if not isinstance(change, (Grant, Revoke)):
             authorized.append(change)
@@ -109,7 +109,7 @@ class _RoleSelector:
             for column in revoke.target.columns or (None,):
                 self._lost_options[revoke.target.kind, item.oid, column] |= options
 
-    def select_role(self, change: Grant | Revoke) -> tuple[RoleRef, Problem | None]:
+    def select_role(self, change: Grant | Revoke) -> tuple[RoleRef, Finding | None]:
         """Return the role that runs the statement. If none can, return the admin login with a problem."""
         if change.run_as:
             return change.run_as, None
@@ -201,7 +201,7 @@ class _RoleSelector:
         lost_on_object = self._lost_options.get((kind, oid, None), ())  # A REVOKE on a table includes its columns.
         return option in lost_on_column or option in lost_on_object
 
-    def _report_ambiguous_grantor(self, change: Revoke) -> Problem:
+    def _report_ambiguous_grantor(self, change: Revoke) -> Finding:
         owner = change.target.owner
         label = describe_target(change.target)
         message = (
@@ -211,7 +211,7 @@ class _RoleSelector:
         hint = Remedy.of(MissingMembership(owner.name, self._admin.name, (("SET", "TRUE"),)))
         return hints.report_denied(change.grantee, label, message, hint)
 
-    def _report_not_owner(self, change: Grant | Revoke) -> Problem:
+    def _report_not_owner(self, change: Grant | Revoke) -> Finding:
         label = describe_target(change.target)
         verb = "grant" if isinstance(change, Grant) else "revoke"
         privileges = ", ".join(sorted(change.privileges))
@@ -238,14 +238,14 @@ def _list_grant_options(change: Grant | Revoke) -> set[GrantOption]:
     return {(change.grantee.oid, privilege) for privilege in change.privileges}
 
 
-def _report_missing_usage(role: RoleRef, schema: str, grantee: RoleRef, label: str) -> Problem:
+def _report_missing_usage(role: RoleRef, schema: str, grantee: RoleRef, label: str) -> Finding:
     message = f'role "{role.name}" cannot refer to {label} without USAGE on schema "{schema}"'
     return hints.report_denied(
         grantee, label, message, Remedy.of(MissingPrivilege("USAGE", "SCHEMA", schema, role.name))
     )
 
 
-def check_argument_types(statements: Iterable[Statement], state: Snapshot, authority: Authority) -> list[Problem]:
+def check_argument_types(statements: Iterable[Statement], state: Snapshot, authority: Authority) -> list[Finding]:
     """Return a problem for each overloaded routine whose signature uses a type from an inaccessible schema.
 
     A statement must name such a routine with its argument types, which requires USAGE on their schemas.
@@ -253,7 +253,7 @@ def check_argument_types(statements: Iterable[Statement], state: Snapshot, autho
     admin = state.ref(state.server.current_user)
     if authority.is_superuser(admin.oid):
         return []
-    problems: dict[tuple[int, str], Problem] = {}
+    problems: dict[tuple[int, str], Finding] = {}
     for change in _list_named_routine_changes(statements):
         role = change.run_as or admin
         for routine in change.target.objects:

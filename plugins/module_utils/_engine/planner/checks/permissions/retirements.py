@@ -22,9 +22,9 @@ from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Union
 
+from ....common.findings import Finding, join_names
 from ....common.grouping import select
 from ....common.privileges import KINDS, PUBLIC_OID
-from ....common.problems import Problem, join_names
 from ....common.remedies import (
     MissingPrivilege,
     Remedy,
@@ -50,7 +50,7 @@ _Container = Union[Schema, Database, Wrapper]
 _Owned = Mapping[str, Sequence[str]]
 
 
-def check_retirement_permissions(changes: Sequence[Change], state: Snapshot, authority: Authority) -> list[Problem]:
+def check_retirement_permissions(changes: Sequence[Change], state: Snapshot, authority: Authority) -> list[Finding]:
     """Return a problem for each privilege that the admin login lacks for the plan's retirements.
 
     Args:
@@ -63,7 +63,7 @@ def check_retirement_permissions(changes: Sequence[Change], state: Snapshot, aut
     late_revokes = [change for change in select(changes, RemoveMember) if not change.early]
     checker = _RetirementChecker(changes, state, authority.with_changes(late_revokes))
 
-    problems: list[Problem] = []
+    problems: list[Finding] = []
     for change in changes:
         if not isinstance(change, (ReassignOwned, DropOwned, DropRole)) or is_never_dropped(change.role, state):
             continue
@@ -86,7 +86,7 @@ class _RetirementChecker:
         self._admin = state.ref(state.server.current_user)
         self._dependencies = group_by_role(state.role_dependencies.dependencies)
 
-    def check_reassign_owned(self, change: ReassignOwned) -> Iterator[Problem]:
+    def check_reassign_owned(self, change: ReassignOwned) -> Iterator[Finding]:
         """Yield a problem for each privilege that is missing for REASSIGN OWNED."""
         for role in (change.role, change.new_owner):
             if not self._authority.has_privileges_of(self._admin.oid, role.oid):
@@ -109,7 +109,7 @@ class _RetirementChecker:
             f'to "{change.new_owner.name}"'
         )
 
-    def _check_ownership_change(self, change: ReassignOwned, owned: _Owned) -> Iterator[Problem]:
+    def _check_ownership_change(self, change: ReassignOwned, owned: _Owned) -> Iterator[Finding]:
         """Check the requirements that REASSIGN OWNED shares with ALTER ... OWNER TO."""
         admin = self._admin
         new_owner = change.new_owner
@@ -131,7 +131,7 @@ class _RetirementChecker:
             message = f"{denied} without CREATEDB, which is required for {join_names(databases)}"
             yield _report(change, admin, message, hints.suggest_attribute(admin, "createdb"))
 
-    def _check_superuser_objects(self, change: ReassignOwned, owned: _Owned) -> Iterator[Problem]:
+    def _check_superuser_objects(self, change: ReassignOwned, owned: _Owned) -> Iterator[Finding]:
         labels = [*owned.get("pg_event_trigger", []), *owned.get("pg_foreign_data_wrapper", [])]
         to_superuser = self._authority.is_superuser(change.new_owner.oid)
         for label in self._state.role_dependencies.superuser_objects.get(change.role.oid, ()):
@@ -142,7 +142,7 @@ class _RetirementChecker:
             message = f'only a superuser can reassign {join_names(labels)} of role "{change.role.name}"'
             yield _report(change, change.role, message, hints.RUN_AS_SUPERUSER)
 
-    def _check_container_privileges(self, change: ReassignOwned, owned: _Owned) -> Iterator[Problem]:
+    def _check_container_privileges(self, change: ReassignOwned, owned: _Owned) -> Iterator[Finding]:
         """Check the privileges on the schemas, database and foreign-data wrappers that contain the role's objects."""
         role = change.role
         new_owner = change.new_owner
@@ -170,7 +170,7 @@ class _RetirementChecker:
 
     def _check_privilege(
         self, change: ReassignOwned, role: RoleRef, privilege: str, kind: str, container: _Container, contents: str
-    ) -> Iterator[Problem]:
+    ) -> Iterator[Finding]:
         """Yield a problem if a role lacks a privilege after the plan. ``contents`` names the objects that need it."""
         if self._authority.is_superuser(role.oid):
             return
@@ -211,7 +211,7 @@ class _RetirementChecker:
                 grantees.add(entry.grantee)
         return grantees
 
-    def check_drop_owned(self, change: DropOwned) -> Iterator[Problem]:
+    def check_drop_owned(self, change: DropOwned) -> Iterator[Finding]:
         """Yield a problem for each privilege that is missing for DROP OWNED."""
         role = change.role
         if not self._authority.has_privileges_of(self._admin.oid, role.oid):
@@ -245,7 +245,7 @@ class _RetirementChecker:
 
     def _check_owners(
         self, change: DropOwned, objects: Iterable[tuple[int, str]], action: str, alternative: str
-    ) -> Iterator[Problem]:
+    ) -> Iterator[Finding]:
         """Yield a problem for each owner whose privileges the admin login lacks.
 
         Args:
@@ -267,7 +267,7 @@ class _RetirementChecker:
             hint = self._suggest_membership(owner, "inherit").or_else(f'let "{owner.name}" {alternative}.')
             yield _report(change, change.role, message, hint, labels[0])
 
-    def check_drop_role(self, change: DropRole) -> Iterator[Problem]:
+    def check_drop_role(self, change: DropRole) -> Iterator[Finding]:
         """Yield a problem for each privilege that is missing for DROP ROLE, or for terminating the role's sessions."""
         role = change.role
         admin = self._admin
@@ -298,6 +298,6 @@ class _RetirementChecker:
 
 def _report(
     change: ReassignOwned | DropOwned | DropRole, role: RoleRef, message: str, hint: str | Remedy, label: str = ""
-) -> Problem:
+) -> Finding:
     """Return a problem about the object ``label``. Without one, it is about the role and applies in every database."""
     return hints.report_denied(role, label or f"role {role.name}", message, hint, change.source)

@@ -15,7 +15,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from typing import Union
 
-from ....common.problems import Problem
+from ....common.findings import Finding
 from ....common.remedies import (
     Remedy,
 )
@@ -33,7 +33,7 @@ _HOLDER_ONLY = ("createdb", "replication", "bypassrls")
 _RoleChange = Union[CreateRole, AlterRole, CommentRole, SetConfig, SetPassword]
 
 
-def check_roles(changes: Sequence[Change], state: Snapshot, authority: Authority) -> list[Problem]:
+def check_roles(changes: Sequence[Change], state: Snapshot, authority: Authority) -> list[Finding]:
     """Return a problem for each privilege that the admin login lacks to create or alter a role.
 
     Args:
@@ -43,7 +43,7 @@ def check_roles(changes: Sequence[Change], state: Snapshot, authority: Authority
     """
     if authority.is_superuser(state.server.current_user):
         return []
-    found: list[Problem] = []
+    found: list[Finding] = []
     for change in changes:
         if isinstance(change, (CreateRole, AlterRole)):
             found += _check_attributes(change, state, authority)
@@ -52,14 +52,14 @@ def check_roles(changes: Sequence[Change], state: Snapshot, authority: Authority
 
     # If a role requires a superuser, its other problems are irrelevant.
     superuser_required = {problem.role for problem in found if problem.hint == hints.RUN_AS_SUPERUSER}
-    problems: dict[tuple[str | None, str], Problem] = {}
+    problems: dict[tuple[str | None, str], Finding] = {}
     for problem in found:
         if problem.hint == hints.RUN_AS_SUPERUSER or problem.role not in superuser_required:
             problems.setdefault((problem.role, problem.message), problem)
     return list(problems.values())
 
 
-def _check_attributes(change: CreateRole | AlterRole, state: Snapshot, authority: Authority) -> Iterator[Problem]:
+def _check_attributes(change: CreateRole | AlterRole, state: Snapshot, authority: Authority) -> Iterator[Finding]:
     """Yield a problem for each attribute that the admin login cannot change."""
     name = change.role.name
     admin = state.ref(state.server.current_user)
@@ -73,7 +73,7 @@ def _check_attributes(change: CreateRole | AlterRole, state: Snapshot, authority
             yield _report(change, message, hints.suggest_attribute(admin, attribute))
 
 
-def _check_role(change: _RoleChange, state: Snapshot, authority: Authority) -> Iterator[Problem]:
+def _check_role(change: _RoleChange, state: Snapshot, authority: Authority) -> Iterator[Finding]:
     """Yield a problem for each missing privilege on the role itself."""
     name = change.role.name
     admin = state.ref(state.server.current_user)
@@ -115,5 +115,5 @@ def _suggest_createrole(state: Snapshot, authority: Authority) -> Remedy:
     return hint
 
 
-def _report(change: _RoleChange, message: str, hint: Remedy) -> Problem:
+def _report(change: _RoleChange, message: str, hint: Remedy) -> Finding:
     return hints.report_denied(change.role, f"role {change.role.name}", message, hint, change.source)

@@ -12,7 +12,7 @@ from collections.abc import Callable, Iterable, Sequence
 from dataclasses import replace
 from typing import NamedTuple, TypeVar, Union
 
-from ....common.problems import Problem
+from ....common.findings import Finding
 from ....common.remedies import (
     Remedy,
 )
@@ -38,8 +38,8 @@ def assign_roles(
     state: Snapshot,
     authority: Authority,
     list_denials: Callable[[_Kind, RoleRef, Snapshot, Authority], Iterable[Denial]],
-    report_denied: Callable[[_Kind, RoleRef, Sequence[Denial]], Problem],
-) -> tuple[list[Change], list[Problem]]:
+    report_denied: Callable[[_Kind, RoleRef, Sequence[Denial]], Finding],
+) -> tuple[list[Change], list[Finding]]:
     """Run each change as the first role that can make it: the admin login, the current owner or the new owner.
 
     Args:

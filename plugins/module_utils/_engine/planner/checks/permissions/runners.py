@@ -12,7 +12,7 @@ from collections import defaultdict
 from collections.abc import Collection, Iterable, Iterator
 from dataclasses import replace
 
-from ....common.problems import Problem
+from ....common.findings import Finding
 from ....common.remedies import (
     SUPERUSER,
     MissingAttribute,
@@ -124,7 +124,7 @@ def _list_grantors(container: Schema | Database, privilege: str) -> Iterator[int
             yield entry.grantee
 
 
-def add_runners(problems: Iterable[Problem], state: Snapshot, retired: Collection[str]) -> list[Problem]:
+def add_runners(problems: Iterable[Finding], state: Snapshot, retired: Collection[str]) -> list[Finding]:
     """Return the problems with the role that can run each statement of their hints.
 
     Args:

@@ -14,7 +14,7 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from ....common.problems import Problem
+from ....common.findings import Finding
 from ....common.remedies import (
     MissingPrivilege,
     Remedy,
@@ -28,7 +28,7 @@ from .run_as import Denial, assign_roles, describe_denials
 
 def authorize_schemas(
     changes: Sequence[Change], state: Snapshot, authority: Authority
-) -> tuple[list[Change], list[Problem]]:
+) -> tuple[list[Change], list[Finding]]:
     """Choose the role that runs each schema change. Other changes pass through unmodified.
 
     Args:
@@ -60,7 +60,7 @@ def _list_denials(
     return denials
 
 
-def _report_denied(change: CreateSchema | AlterSchemaOwner, admin: RoleRef, denials: Sequence[Denial]) -> Problem:
+def _report_denied(change: CreateSchema | AlterSchemaOwner, admin: RoleRef, denials: Sequence[Denial]) -> Finding:
     action = f'create schema "{change.name}"'
     if isinstance(change, AlterSchemaOwner):
         action = f'make "{change.owner.name}" the owner of schema "{change.name}"'

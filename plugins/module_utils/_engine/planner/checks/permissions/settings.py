@@ -10,8 +10,8 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
+from ....common.findings import Finding
 from ....common.grouping import select
-from ....common.problems import Problem
 from ....common.remedies import (
     MissingPrivilege,
     Remedy,
@@ -23,7 +23,7 @@ from ...diff.roles.settings import can_be_set
 from . import hints
 
 
-def check_setting_permissions(changes: Iterable[Change], state: Snapshot) -> list[Problem]:
+def check_setting_permissions(changes: Iterable[Change], state: Snapshot) -> list[Finding]:
     """Return a problem for each parameter that the admin login cannot set or reset.
 
     Any role can set parameters with the context ``user``. The others require a superuser or, in PostgreSQL 15 and
@@ -43,7 +43,7 @@ def check_setting_permissions(changes: Iterable[Change], state: Snapshot) -> lis
     return problems
 
 
-def _report_denied(change: SetConfig, state: Snapshot, *, is_known: bool) -> Problem:
+def _report_denied(change: SetConfig, state: Snapshot, *, is_known: bool) -> Finding:
     admin = state.ref(state.server.current_user)
     hint = hints.RUN_AS_SUPERUSER
     if state.server.version >= 15:

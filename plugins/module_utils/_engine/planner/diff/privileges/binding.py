@@ -12,9 +12,9 @@ from collections import defaultdict
 from collections.abc import Mapping
 from dataclasses import replace
 
+from ....common.findings import Finding
 from ....common.patterns import is_pattern
 from ....common.privileges import ALL, KINDS, PUBLIC, PUBLIC_OID, is_system_schema
-from ....common.problems import Problem
 from ....model.changes import SkippedEntry
 from ....model.policy import GrantEntry, Policy
 from ....model.snapshot import Snapshot
@@ -26,7 +26,7 @@ _USAGE = frozenset({"USAGE"})
 _EntryIndex = dict[Location, dict[ObjectKey, list[int]]]
 
 
-def bind_entries(policy: Policy, snapshot: Snapshot, lookups: Lookups) -> tuple[BoundEntries, list[Problem]]:
+def bind_entries(policy: Policy, snapshot: Snapshot, lookups: Lookups) -> tuple[BoundEntries, list[Finding]]:
     """Resolve the names in a policy's grant entries.
 
     Returns:
@@ -55,7 +55,7 @@ def expand_privileges(privileges: frozenset[str], kind: str, version: int) -> fr
 
 def check_server_version(
     privileges: frozenset[str], kind: str, version: int, source: str, *, default: bool = False
-) -> Problem | None:
+) -> Finding | None:
     """Return a problem if the server is too old for an entry's object kind or for one of its privileges.
 
     Args:
@@ -73,7 +73,7 @@ def check_server_version(
         since = definition.default_since
     if since > version:
         message = f"{subject} require PostgreSQL {since}, but the server is version {version}"
-        return Problem(path=source, message=message, code="unsupported_version")
+        return Finding(path=source, message=message, code="unsupported_version")
 
     unsupported = {name for name in privileges - {ALL} if definition.privileges.get(name, 0) > version}
     if not unsupported:
@@ -83,7 +83,7 @@ def check_server_version(
     if supported == definition.privileges_on(version):
         hint += ", or use ALL, which is equivalent to the entry's other privileges on this version"
     first = min(unsupported)
-    return Problem(
+    return Finding(
         path=f"{source}.privileges",
         message=f"{first} requires PostgreSQL {definition.privileges[first]}, but the server is version {version}",
         hint=f"{hint}.",
@@ -105,11 +105,11 @@ class _Binder:
         self._matched: _EntryIndex = defaultdict(lambda: defaultdict(list))
         self._excepted: _EntryIndex = defaultdict(lambda: defaultdict(list))
         self._columns: dict[tuple[str, str], set[str]] = defaultdict(set)
-        self._problems: list[Problem] = []
+        self._problems: list[Finding] = []
         self._skipped: list[SkippedEntry] = []
         self._unbound: set[GrantEntry] = set()
         # Keyed by source location and name: under a schema pattern, it suffices that one schema has the object.
-        self._missing: dict[tuple[str, str | None], Problem] = {}
+        self._missing: dict[tuple[str, str | None], Finding] = {}
         self._resolved: set[tuple[str, str | None]] = set()
         #: The grantees that need USAGE on each schema, each with the first entry that requires it.
         self._schema_users: dict[str, dict[int, str]] = defaultdict(dict)
@@ -130,7 +130,7 @@ class _Binder:
             return
         if isinstance(objects, Missing):
             objects = objects.problem
-        if isinstance(objects, Problem):
+        if isinstance(objects, Finding):
             self._record_missing(entry, objects)
             return
 
@@ -165,7 +165,7 @@ class _Binder:
                 index = self._append(BoundEntry((grantee,), _USAGE, source, implied=True))
                 self._named["schema", "", None][schema].append(index)
 
-    def finish(self) -> tuple[BoundEntries, list[Problem]]:
+    def finish(self) -> tuple[BoundEntries, list[Finding]]:
         """Return the bound entries and the distinct problems."""
         for key, problem in self._missing.items():
             if key not in self._resolved:
@@ -213,7 +213,7 @@ class _Binder:
         else:
             self._unbound.add(entry)
 
-    def _record_missing(self, entry: GrantEntry, problem: Problem) -> None:
+    def _record_missing(self, entry: GrantEntry, problem: Finding) -> None:
         if entry.expired:
             return  # There is nothing to revoke on an object that no longer exists.
         if entry.from_schema_pattern:

@@ -11,8 +11,8 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Iterator, Mapping, Set
 
+from ....common.findings import join_names
 from ....common.privileges import PUBLIC_OID, sort_privileges
-from ....common.problems import join_names
 from ....model.inheritance import Family, TableName
 from ....model.memberships import find_inheriting, index_inheriting
 from ....model.snapshot import ObjectGroup, Snapshot

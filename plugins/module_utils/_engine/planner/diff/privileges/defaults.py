@@ -17,9 +17,9 @@ from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Set
 from typing import NamedTuple, Optional
 
+from ....common.findings import Finding
 from ....common.grouping import select
 from ....common.privileges import DEFAULT_COVERS, KINDS, PUBLIC, PUBLIC_OID
-from ....common.problems import Problem
 from ....model.acl import Acl, MutableEntries, default_acl
 from ....model.changes import Change, DefaultChange, GrantDefault, RevokeDefault
 from ....model.policy import DefaultPrivilegeEntry, Policy
@@ -93,7 +93,7 @@ class BoundDefaults(NamedTuple):
     required: Set[int]
 
 
-def bind_defaults(policy: Policy, snapshot: Snapshot) -> tuple[BoundDefaults, list[Problem]]:
+def bind_defaults(policy: Policy, snapshot: Snapshot) -> tuple[BoundDefaults, list[Finding]]:
     """Resolve the names in a policy's default privileges.
 
     Returns:
@@ -104,7 +104,7 @@ def bind_defaults(policy: Policy, snapshot: Snapshot) -> tuple[BoundDefaults, li
     permitted: dict[Layer, list[BoundEntry]] = defaultdict(list)
     claimed: set[Layer] = set()
     required: set[int] = set()
-    problems: list[Problem] = []
+    problems: list[Finding] = []
     for entry in policy.default_privileges:
         problem = check_server_version(entry.privileges, entry.kind, version, entry.source, default=True)
         if problem:
@@ -137,8 +137,8 @@ def _combine_layers(layers: Mapping[Layer, list[BoundEntry]]) -> dict[Layer, Gra
     return {layer: combine_entries(entries) for layer, entries in layers.items()}
 
 
-def _report_missing_schema(entry: DefaultPrivilegeEntry) -> Problem:
-    return Problem(
+def _report_missing_schema(entry: DefaultPrivilegeEntry) -> Finding:
+    return Finding(
         path=entry.source,
         object=entry.schema,
         message=f'schema "{entry.schema}" does not exist',

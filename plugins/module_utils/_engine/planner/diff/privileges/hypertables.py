@@ -14,8 +14,8 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 
+from ....common.findings import join_names
 from ....common.grouping import group_by, select
-from ....common.problems import join_names
 from ....model.acl import Acl
 from ....model.changes import AlterOwner, Change, Grant, PrivilegeChange, Revoke, Target
 from ....model.inheritance import TIMESCALEDB_SCHEMA, Parent, TableName

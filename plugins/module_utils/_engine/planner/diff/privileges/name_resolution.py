@@ -15,9 +15,9 @@ from collections.abc import Collection, Iterable, Iterator, Mapping, Set
 from dataclasses import replace
 from typing import NamedTuple, Optional, Union
 
+from ....common.findings import Finding
 from ....common.patterns import is_pattern, matches, matches_any
 from ....common.privileges import KINDS, PUBLIC, PUBLIC_OID
-from ....common.problems import Problem
 from ....common.signatures import split_signature
 from ....model.acl import Acl
 from ....model.inheritance import TableName
@@ -42,11 +42,11 @@ class Missing(NamedTuple):
         columns: The missing columns, or none if the object itself is missing.
     """
 
-    problem: Problem
+    problem: Finding
     columns: tuple[str, ...] = ()
 
 
-Resolution = Union[ResolvedObjects, Missing, Problem]
+Resolution = Union[ResolvedObjects, Missing, Finding]
 
 
 class NameResolver:
@@ -147,7 +147,7 @@ class NameResolver:
     def _report_missing_schema(self, entry: GrantEntry, schema: str) -> Missing:
         names = [known.name for known in self._snapshot.schemas.values()]
         key = "object" if entry.object_path is None else "schema"
-        problem = Problem(
+        problem = Finding(
             path=f"{entry.source}.{key}",
             role=entry.role,
             object=schema,
@@ -234,7 +234,7 @@ class NameResolver:
             return {kind: (name,)}
         return self._report_missing_object(entry, schema, name)
 
-    def _report_missing_object(self, entry: GrantEntry, schema: str, name: str) -> Missing | Problem:
+    def _report_missing_object(self, entry: GrantEntry, schema: str, name: str) -> Missing | Finding:
         expected = entry.kind.replace("_", " ")
         for (kind, kind_schema), names in self._objects.items():
             if kind_schema == schema and kind != "function" and name in names:
@@ -335,7 +335,7 @@ def _report_missing_columns(entry: GrantEntry, statement: str, columns: tuple[st
     return _make_missing(entry, _make_problem(entry, f"{statement} {names}", key="columns"), columns)
 
 
-def _make_missing(entry: GrantEntry, problem: Problem, columns: tuple[str, ...] = ()) -> Missing:
+def _make_missing(entry: GrantEntry, problem: Finding, columns: tuple[str, ...] = ()) -> Missing:
     """Add if_exists to a problem's hint, unless the entry is in another tool's format, which has no such key."""
     if entry.without_implied:
         return Missing(problem, columns)
@@ -347,7 +347,7 @@ def _join_signatures(routines: Iterable[Object]) -> str:
     return ", ".join(routine.label for routine in routines)
 
 
-def _make_problem(entry: GrantEntry, message: str, hint: str | None = None, *, key: str = "object.name") -> Problem:
+def _make_problem(entry: GrantEntry, message: str, hint: str | None = None, *, key: str = "object.name") -> Finding:
     """Return a problem that points to a key of the entry."""
     path = entry.object_path
     if path is None:
@@ -355,4 +355,4 @@ def _make_problem(entry: GrantEntry, message: str, hint: str | None = None, *, k
     name = str(entry.name)
     if entry.schema:
         name = f"{entry.schema}.{name}"
-    return Problem(path=path, role=entry.role, object=name, message=message, hint=hint, code="object_missing")
+    return Finding(path=path, role=entry.role, object=name, message=message, hint=hint, code="object_missing")

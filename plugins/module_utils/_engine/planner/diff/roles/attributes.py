@@ -14,8 +14,8 @@ from dataclasses import replace
 from datetime import datetime
 from typing import Any
 
+from ....common.findings import Finding
 from ....common.privileges import BOOTSTRAP_OID, is_predefined
-from ....common.problems import Problem
 from ....common.timestamps import MINUS_INFINITY, is_past
 from ....model.changes import AlterRole, Change, CommentRole, CreateRole, Value
 from ....model.policy import ATTRIBUTE_DEFAULTS, DesiredRole, Policy
@@ -29,11 +29,11 @@ _MAX_SUGGESTIONS = 20
 _SINGLE_LINE_NAMES_SINCE = 19
 
 
-def find_missing_roles(policy: Policy, snapshot: Snapshot) -> list[Problem]:
+def find_missing_roles(policy: Policy, snapshot: Snapshot) -> list[Finding]:
     """Return a problem for each role that the manifest names, but that neither exists nor will be created."""
     known_names = [role.name for role in snapshot.roles.values()]
     known_names += policy.roles
-    problems: list[Problem] = []
+    problems: list[Finding] = []
     for name, source in policy.named_roles.items():
         declared = policy.roles.get(name)
         is_managed = declared is not None and not declared.external
@@ -48,11 +48,11 @@ def find_missing_roles(policy: Policy, snapshot: Snapshot) -> list[Problem]:
             similar = difflib.get_close_matches(name, known_names, n=1)
             if similar and similar[0] != name:
                 hint = f'Did you mean "{similar[0]}"?'
-        problems.append(Problem(path=source, role=name, message=message, hint=hint, code="object_missing"))
+        problems.append(Finding(path=source, role=name, message=message, hint=hint, code="object_missing"))
     return problems
 
 
-def check_role_names(policy: Policy, snapshot: Snapshot) -> list[Problem]:
+def check_role_names(policy: Policy, snapshot: Snapshot) -> list[Finding]:
     """Return a problem for each new role whose name the server would reject."""
     version = snapshot.server.version
     if version < _SINGLE_LINE_NAMES_SINCE:
@@ -63,7 +63,7 @@ def check_role_names(policy: Policy, snapshot: Snapshot) -> list[Problem]:
         if has_line_break and snapshot.role_oid(name) is None and not declared.external:
             message = f"role name {name!r} contains a line break, which PostgreSQL {version} does not allow"
             hint = "Choose a name without line breaks."
-            problems.append(Problem(path=declared.source, role=name, message=message, hint=hint, code="not_supported"))
+            problems.append(Finding(path=declared.source, role=name, message=message, hint=hint, code="not_supported"))
     return problems
 
 

@@ -11,15 +11,15 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import replace
 
+from ....common.findings import Finding
 from ....common.grouping import select
-from ....common.problems import Problem
 from ....model.changes import AddMember, Change, RemoveMember
 from ....model.memberships import Memberships
 from ....model.snapshot import Snapshot
 from .memberships import apply_membership_changes
 
 
-def prevent_cycles(changes: Sequence[Change], snapshot: Snapshot) -> tuple[list[Change], list[Problem]]:
+def prevent_cycles(changes: Sequence[Change], snapshot: Snapshot) -> tuple[list[Change], list[Finding]]:
     """Mark the removals that must precede the additions to avoid a temporary cycle.
 
     All removals from the same group are marked together, because they can depend on each other.
@@ -57,13 +57,13 @@ def prevent_cycles(changes: Sequence[Change], snapshot: Snapshot) -> tuple[list[
     return marked, []
 
 
-def _report_cycle(addition: AddMember, after: Memberships, snapshot: Snapshot) -> Problem:
+def _report_cycle(addition: AddMember, after: Memberships, snapshot: Snapshot) -> Finding:
     """Describe a cycle, starting at the granted group and following its members back to it."""
     group = addition.group.oid
     chain = after.find_paths(group, "member")[addition.member.oid]
     cycle = [group, *reversed(chain), group]
     names = " -> ".join(snapshot.ref(oid).name for oid in cycle)
-    return Problem(
+    return Finding(
         path=addition.source,
         role=addition.member.name,
         message=f"memberships would form a cycle: {names}",

@@ -17,8 +17,8 @@ from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 from typing import Any
 
+from ....common.findings import Finding
 from ....common.privileges import BOOTSTRAP_OID, is_predefined, is_provider
-from ....common.problems import Problem
 from ....model.changes import AddMember, Change, DropRole, MemberChange, RemoveMember
 from ....model.desired_state import DesiredState, MembershipKey
 from ....model.memberships import Memberships
@@ -33,7 +33,7 @@ Edge = tuple[int, int]
 _TEMPORARY_SOURCE = "temporary access"
 
 
-def check_options(policy: Policy, snapshot: Snapshot) -> list[Problem]:
+def check_options(policy: Policy, snapshot: Snapshot) -> list[Finding]:
     """Return a problem for each membership option that the server is too old to support.
 
     Args:
@@ -42,7 +42,7 @@ def check_options(policy: Policy, snapshot: Snapshot) -> list[Problem]:
     """
     if snapshot.server.version >= 16:
         return []
-    problems: list[Problem] = []
+    problems: list[Finding] = []
     for entry in policy.memberships.values():
         oid = snapshot.role_oid(entry.member)
         role_inherits = oid is None or snapshot.roles[oid].inherit
@@ -56,7 +56,7 @@ def check_options(policy: Policy, snapshot: Snapshot) -> list[Problem]:
             continue
         message = f'membership of "{entry.member}" in "{entry.group}": {option} requires PostgreSQL 16'
         problems.append(
-            Problem(path=entry.source, role=entry.member, message=message, hint=hint, code="unsupported_version")
+            Finding(path=entry.source, role=entry.member, message=message, hint=hint, code="unsupported_version")
         )
     return problems
 

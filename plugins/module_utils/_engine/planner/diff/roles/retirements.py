@@ -12,8 +12,8 @@ from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence, Set
 from dataclasses import dataclass, field, replace
 
+from ....common.findings import Finding
 from ....common.grouping import select
-from ....common.problems import Problem
 from ....model.changes import Change, DropOwned, DropRole, ReassignOwned, RoleChange
 from ....model.dependencies import find_destroyed_objects, group_by_role
 from ....model.policy import Policy
@@ -127,7 +127,7 @@ def find_retirement_changes(policy: Policy, snapshot: Snapshot) -> list[RoleChan
 
 def exclude_dropped_objects(
     policy: Policy, snapshot: Snapshot, retiring: RetiringRoles
-) -> tuple[Snapshot, list[Problem]]:
+) -> tuple[Snapshot, list[Finding]]:
     """Remove the schemas, objects and default privileges that DROP OWNED drops from a snapshot.
 
     Returns:
@@ -164,9 +164,9 @@ def exclude_dropped_objects(
     return reduced, problems
 
 
-def _report_dropped_schema(schema: Schema, policy: Policy, snapshot: Snapshot) -> Problem:
+def _report_dropped_schema(schema: Schema, policy: Policy, snapshot: Snapshot) -> Finding:
     owner = snapshot.ref(schema.owner).name
-    return Problem(
+    return Finding(
         path=policy.schemas[schema.name].source,
         role=owner,
         object=f"schema {schema.name}",
@@ -177,8 +177,8 @@ def _report_dropped_schema(schema: Schema, policy: Policy, snapshot: Snapshot) -
 
 
 def explain_missing(
-    missing: Sequence[Problem], missing_anyway: Sequence[Problem], snapshot: Snapshot, retiring: RetiringRoles
-) -> list[Problem]:
+    missing: Sequence[Finding], missing_anyway: Sequence[Finding], snapshot: Snapshot, retiring: RetiringRoles
+) -> list[Finding]:
     """Return the problems about missing objects, reworded where the plan itself drops the object.
 
     Args:

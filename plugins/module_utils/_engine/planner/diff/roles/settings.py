@@ -11,7 +11,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from dataclasses import replace
 
-from ....common.problems import Problem
+from ....common.findings import Finding
 from ....common.suggestions import Suggester
 from ....model.changes import SetConfig
 from ....model.policy import Config, DesiredRole, Policy
@@ -105,9 +105,9 @@ def can_be_reset(name: str, snapshot: Snapshot) -> bool:
     return name in _TRANSACTION_SETTINGS and snapshot.server.version < 16
 
 
-def check_settings(policy: Policy, snapshot: Snapshot) -> list[Problem]:
+def check_settings(policy: Policy, snapshot: Snapshot) -> list[Finding]:
     """Return a problem for each declared setting whose name or value the server would reject."""
-    problems: list[Problem] = []
+    problems: list[Finding] = []
     for role in policy.roles.values():
         for key, declared, stored in _list_managed_settings(role, snapshot):
             for name, problem in _check_values(declared, stored, snapshot):
@@ -128,7 +128,7 @@ def _list_managed_settings(
         yield "database_config", declared.database_config, role.database_config if role else {}
 
 
-def _check_values(declared: Config, stored: Mapping[str, str], snapshot: Snapshot) -> Iterator[tuple[str, Problem]]:
+def _check_values(declared: Config, stored: Mapping[str, str], snapshot: Snapshot) -> Iterator[tuple[str, Finding]]:
     current = {fold_name(name): value for name, value in stored.items()}
     for name, value in declared.items():
         problem = _check_name(name, snapshot)
@@ -138,7 +138,7 @@ def _check_values(declared: Config, stored: Mapping[str, str], snapshot: Snapsho
             yield name, problem
 
 
-def _check_name(name: str, snapshot: Snapshot) -> Problem | None:
+def _check_name(name: str, snapshot: Snapshot) -> Finding | None:
     if can_be_set(name, snapshot):
         return None
     if name in _TRANSACTION_SETTINGS:
@@ -150,7 +150,7 @@ def _check_name(name: str, snapshot: Snapshot) -> Problem | None:
     else:
         message = f'unrecognized configuration parameter "{name}"'
         hint = _suggest_parameter(name, snapshot)
-    return Problem(message=message, hint=hint, code="object_missing")
+    return Finding(message=message, hint=hint, code="object_missing")
 
 
 def _suggest_parameter(name: str, snapshot: Snapshot) -> str:
@@ -161,7 +161,7 @@ def _suggest_parameter(name: str, snapshot: Snapshot) -> str:
     return "See pg_settings for the available parameters."
 
 
-def _check_value(name: str, value: Value, version: int) -> Problem | None:
+def _check_value(name: str, value: Value, version: int) -> Finding | None:
     """Check for values that only some versions reject. The server validates all others."""
     if not value and version < _EMPTY_LISTS_SINCE:
         message = f'an empty "{name}" requires PostgreSQL {_EMPTY_LISTS_SINCE}, but the server is version {version}'
@@ -173,4 +173,4 @@ def _check_value(name: str, value: Value, version: int) -> Problem | None:
         message = f'parameter "{name}" cannot be turned off in PostgreSQL {version}'
     else:
         return None
-    return Problem(message=message, hint="Remove it.", code="unsupported_version")
+    return Finding(message=message, hint="Remove it.", code="unsupported_version")

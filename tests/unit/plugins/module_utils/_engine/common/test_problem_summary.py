@@ -7,10 +7,10 @@
 from __future__ import annotations
 
 import pytest
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.findings import Finding, join_names
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.problem_summary import (
     summarize_problems,
 )
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.problems import Problem, join_names
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.remedies import (
     MissingAttribute,
     MissingMembership,
@@ -21,8 +21,8 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common
 )
 
 
-def make_problem(what: str, missing: Prerequisite) -> Problem:
-    return Problem(message=f"adm may not {what}", hint=Remedy.of(missing), code="insufficient_privilege")
+def make_problem(what: str, missing: Prerequisite) -> Finding:
+    return Finding(message=f"adm may not {what}", hint=Remedy.of(missing), code="insufficient_privilege")
 
 
 def test_statements_that_solve_most_problems_come_first() -> None:
@@ -33,7 +33,7 @@ def test_statements_that_solve_most_problems_come_first() -> None:
     problems += [
         make_problem("create role a", MissingAttribute("adm", "createrole")),
         make_problem("create role b", MissingAttribute("adm", "createdb")),
-        Problem(path="grants[3].object", message="table s.x does not exist", code="object_missing"),
+        Finding(path="grants[3].object", message="table s.x does not exist", code="object_missing"),
     ]
     assert summarize_problems(problems, "shop") == [
         'missing privileges cause 17 problems (listed in "problems"). Hint: Run as a superuser in database "shop":',
@@ -69,7 +69,7 @@ def test_compatible_statements_are_merged() -> None:
 
 def test_any_number_of_problems_fits_on_a_screen() -> None:
     problems = [make_problem(f"do {n}", MissingMembership("o", f"adm{n}")) for n in range(50)]
-    problems += [Problem(path=f"roles[{n}]", message=f"wrong\n{n}") for n in range(50)]
+    problems += [Finding(path=f"roles[{n}]", message=f"wrong\n{n}") for n in range(50)]
     lines = summarize_problems(problems)
     assert len(lines) == 15
     assert not any("\n" in line for line in lines)
@@ -77,8 +77,8 @@ def test_any_number_of_problems_fits_on_a_screen() -> None:
 
 
 def test_repeated_error_does_not_hide_other_errors() -> None:
-    problems = [Problem(path=f"grants[{n}].role", message="is required") for n in range(30)]
-    problems.append(Problem(path="grants[30].object", message="is required"))
+    problems = [Finding(path=f"grants[{n}].role", message="is required") for n in range(30)]
+    problems.append(Finding(path="grants[30].object", message="is required"))
     assert summarize_problems(problems) == [
         "31 problems:",
         "grants[0].role: is required",
@@ -88,7 +88,7 @@ def test_repeated_error_does_not_hide_other_errors() -> None:
 
 
 def test_few_problems_are_all_listed_with_one_hint() -> None:
-    problems = [Problem(path=f"roles[{n}].name", message="must be a string", hint="Quote it.") for n in range(3)]
+    problems = [Finding(path=f"roles[{n}].name", message="must be a string", hint="Quote it.") for n in range(3)]
     assert summarize_problems(problems) == [
         "3 problems:",
         "roles[0].name: must be a string. Hint: Quote it.",
@@ -100,7 +100,7 @@ def test_few_problems_are_all_listed_with_one_hint() -> None:
 @pytest.mark.parametrize("count", [2, 13, 14, 100])
 @pytest.mark.parametrize("distinct", [1, 2, 100])
 def test_listed_and_omitted_problems_add_up(count: int, distinct: int) -> None:
-    problems = [Problem(path=f"roles[{n}]", message=f"mistake {n % distinct}") for n in range(count)]
+    problems = [Finding(path=f"roles[{n}]", message=f"mistake {n % distinct}") for n in range(count)]
     heading, *lines = summarize_problems(problems)
     listed = sum(line.startswith("roles[") for line in lines)
     omitted = sum(int(line.split()[1]) for line in lines if line.startswith("and "))

@@ -17,7 +17,7 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common
     Failure,
     as_failure,
 )
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.problems import Problem
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.findings import Finding
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.db.connection import (
     build_connection_parameters,
     clean_environment,
@@ -154,7 +154,7 @@ def test_failure_omits_unknown_fields() -> None:
 
 
 def test_failure_of_any_size_fits_in_an_awx_event() -> None:
-    problems = [Problem(message=f"{number} {'x' * 100}") for number in range(10_000)]
+    problems = [Finding(message=f"{number} {'x' * 100}") for number in range(10_000)]
     plan = [f"GRANT {number} {'x' * 300}" for number in range(10_000)]
     result = Failure("unsafe_plan", "x", problems=problems, plan=plan).as_result()
     assert len(json.dumps(result)) <= MAX_RESULT_SIZE
@@ -180,11 +180,11 @@ def test_failure_includes_all_known_fields() -> None:
 
 
 def test_one_failure_summarizes_all_problems() -> None:
-    first = Problem(path="roles[0]", message="is wrong", hint="Mend it.", code="object_missing", role="a")
+    first = Finding(path="roles[0]", message="is wrong", hint="Mend it.", code="object_missing", role="a")
     one = as_failure([first])
     assert (one.code, one.message) == ("object_missing", "roles[0]: is wrong. Hint: Mend it.")
     assert one.text == "roles[0]: is wrong\nHint: Mend it."
-    both = as_failure([first, Problem(message="other", code="unsafe_plan")], plan=["SELECT"])
+    both = as_failure([first, Finding(message="other", code="unsafe_plan")], plan=["SELECT"])
     assert (both.code, both.message) == ("object_missing", "2 problems:")
     assert both.text == "2 problems:\nroles[0]: is wrong. Hint: Mend it.\nother"
     assert both.plan == ["SELECT"]

@@ -11,9 +11,9 @@ from typing import Any
 
 import pytest
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common import privileges
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.problems import (
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.findings import (
+    Finding,
     ManifestInvalid,
-    Problem,
 )
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.secrets import Secrets
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.text_checks import CHECKS
@@ -43,7 +43,7 @@ from ansible_collections.pg_access.reconcile.tests.support.unit.declared import 
 LONG = "a" * 64
 
 
-def problems(raw: dict[str, Any]) -> tuple[Problem, ...]:
+def problems(raw: dict[str, Any]) -> tuple[Finding, ...]:
     with pytest.raises(ManifestInvalid) as caught:
         read(raw)
     return caught.value.problems
@@ -53,7 +53,7 @@ def places(raw: dict[str, Any]) -> list[str]:
     return [str(problem.path) for problem in problems(raw)]
 
 
-def only(raw: dict[str, Any]) -> Problem:
+def only(raw: dict[str, Any]) -> Finding:
     found = problems(raw)
     assert len(found) == 1, [problem.text for problem in found]
     return found[0]

@@ -10,9 +10,9 @@ import hashlib
 from typing import Any
 
 import pytest
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.problems import (
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.findings import (
+    Finding,
     ManifestInvalid,
-    Problem,
 )
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.secrets import Secrets
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.passwords import read_passwords
@@ -34,14 +34,14 @@ def one(entry: dict[str, Any], **options: Any) -> tuple[Password | None, Any]:
     return role.password, role.attributes.get("login")
 
 
-def problems(raw: dict[str, Any]) -> list[Problem]:
+def problems(raw: dict[str, Any]) -> list[Finding]:
     with pytest.raises(ManifestInvalid) as caught:
         policy(raw)
     assert HUSH not in str(caught.value) + repr(caught.value.problems)
     return list(caught.value.problems)
 
 
-def problem(raw: dict[str, Any]) -> Problem:
+def problem(raw: dict[str, Any]) -> Finding:
     (found,) = problems(raw)
     return found
 

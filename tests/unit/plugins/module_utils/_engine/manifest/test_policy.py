@@ -10,11 +10,11 @@ import time
 from typing import Any
 
 import pytest
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.privileges import COVERS
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.problems import (
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.findings import (
+    Finding,
     ManifestInvalid,
-    Problem,
 )
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.privileges import COVERS
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.declarations import Declarations
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.expand import expand
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.policy import (
@@ -48,13 +48,13 @@ def rule(role: str = "app", privileges: tuple[str, ...] = ("SELECT",), **keys: A
     }
 
 
-def problems(raw: dict[str, Any]) -> tuple[Problem, ...]:
+def problems(raw: dict[str, Any]) -> tuple[Finding, ...]:
     with pytest.raises(ManifestInvalid) as caught:
         read_policy(raw)
     return caught.value.problems
 
 
-def only(raw: dict[str, Any]) -> Problem:
+def only(raw: dict[str, Any]) -> Finding:
     found = problems(raw)
     assert len(found) == 1, [problem.text for problem in found]
     return found[0]

@@ -13,7 +13,7 @@ from typing import Any
 import pytest
 import yaml
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.escaping import escape_invisible
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.problems import Problem
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.findings import Finding
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.changes import (
     AddMember,
     Grant,
@@ -42,7 +42,7 @@ def make_context(world: World, **changed: Any) -> ScriptContext:
     return ScriptContext(world.state, "sha256:0", **changed)
 
 
-def of_plan(world: World, manifest: dict[str, Any], refused: Sequence[Problem] = (), **changed: Any) -> str:
+def of_plan(world: World, manifest: dict[str, Any], refused: Sequence[Finding] = (), **changed: Any) -> str:
     composed = compose_statements(world.plan(manifest).changes, {}, world.version)
     return make_plan_script(make_context(world, **changed), composed, refused).text
 
@@ -187,8 +187,8 @@ def test_the_undo_checksum_depends_on_the_database_and_the_statements_only() -> 
 def test_plan_blocked_by_more_than_missing_privileges_is_commented_out() -> None:
     world = World()
     problems = [
-        Problem(message="no", code="insufficient_privilege"),
-        Problem(message="not there\nat all", code="object_missing"),
+        Finding(message="no", code="insufficient_privilege"),
+        Finding(message="not there\nat all", code="object_missing"),
     ]
     manifest = {"roles": declared("a", comment="two\nlines")}
     whole = of_plan(world, manifest, problems[:1])
@@ -201,7 +201,7 @@ def test_plan_blocked_by_more_than_missing_privileges_is_commented_out() -> None
 
 
 def test_the_first_of_many_problems_are_shown() -> None:
-    problems = [Problem(message=f"problem {number}", code="unsafe_plan") for number in range(25)]
+    problems = [Finding(message=f"problem {number}", code="unsafe_plan") for number in range(25)]
     text = make_plan_script(make_context(World()), [], problems).text
     assert text.count("-- An apply would fail") == 20
     assert "-- and 5 more" in text

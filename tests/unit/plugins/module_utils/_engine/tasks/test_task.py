@@ -15,7 +15,7 @@ from unittest.mock import MagicMock
 
 import pytest
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.failure import Failure
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.problems import Problem
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.findings import Finding
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.secrets import KEY_VARIABLE, MASK
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.options import Mode, Options
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.scripts import Script
@@ -78,7 +78,7 @@ class ExampleTask(Task):
 
 
 def make_server_error(message: str, **more: Any) -> Failure:
-    problem = Problem(message=message, hint=message, code="server_error")
+    problem = Finding(message=message, hint=message, code="server_error")
     return Failure("server_error", message, problems=[problem], sqlstate="XX001", detail=message, hint=message, **more)
 
 
@@ -227,7 +227,7 @@ def test_a_password_that_is_also_a_comment_is_masked() -> None:
 
 
 def test_names_are_shown_although_they_contain_a_secret() -> None:
-    failure = Failure("unsafe_plan", f"role {SECRET} is connected", problems=[Problem(role=SECRET, message=SECRET)])
+    failure = Failure("unsafe_plan", f"role {SECRET} is connected", problems=[Finding(role=SECRET, message=SECRET)])
     assert ExampleTask(failure).run().result["msg"] == f"role {MASK} is connected"
     result = ExampleTask(failure, public_names=(f"{SECRET}_reader",)).run().result
     assert result["msg"] == f"role {SECRET} is connected"
@@ -241,7 +241,7 @@ def test_failure_is_returned_as_a_result() -> None:
 
 
 def test_a_long_plan_is_truncated_in_a_failure() -> None:
-    failure = Failure("unsafe_plan", "stop", problems=[Problem(message="stop")], plan=["SELECT 1"] * 100_000)
+    failure = Failure("unsafe_plan", "stop", problems=[Finding(message="stop")], plan=["SELECT 1"] * 100_000)
     result = ExampleTask(failure).run().result
     assert 10_000 < len(result["planned_sql"]) < 100_000
     assert result["truncated"] is True

@@ -11,7 +11,7 @@ from dataclasses import replace
 from typing import Any
 
 import pytest
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.problems import Problem
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.findings import Finding
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.changes import (
     AlterSchemaOwner,
     Change,
@@ -84,7 +84,7 @@ def drops(
     return changes
 
 
-def texts(problems: Sequence[Problem]) -> list[str]:
+def texts(problems: Sequence[Finding]) -> list[str]:
     return [problem.message for problem in problems]
 
 

@@ -13,7 +13,7 @@ from typing import Any
 
 import pytest
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common import verifiers as hashing
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.problems import Problem
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.findings import Finding
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.secrets import Secrets
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.changes import (
     AlterRole,
@@ -435,7 +435,7 @@ def test_removing_a_password_sends_no_cleartext() -> None:
 
 # The state store
 
-DENIED = Problem(message="denied", code="insufficient_privilege")
+DENIED = Finding(message="denied", code="insufficient_privilege")
 MISSING = StoreStatus("postgres")
 USABLE = replace(MISSING, exists=True)
 UNREADABLE = [

@@ -10,7 +10,7 @@ from collections.abc import Sequence
 from typing import Any
 
 import pytest
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.problems import Problem
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.findings import Finding
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.diff.privileges.binding import (
     bind_entries,
     check_server_version,
@@ -273,7 +273,7 @@ def test_default_privileges_on_large_objects_need_18() -> None:
 # Resolving entries to objects
 
 
-def only_problem(world: World, *grants: Any, lookups: Lookups | None = None) -> Problem:
+def only_problem(world: World, *grants: Any, lookups: Lookups | None = None) -> Finding:
     _rules, problems = bind_entries(read_policy(manifest(*grants)), world.state, lookups or Lookups())
     assert len(problems) == 1, [problem.text for problem in problems]
     return problems[0]

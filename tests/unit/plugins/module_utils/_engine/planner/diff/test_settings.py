@@ -10,8 +10,8 @@ import datetime
 from typing import Any
 
 import pytest
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.findings import ManifestInvalid
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.formatting import RawNumber
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.problems import ManifestInvalid
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.text_checks import InvalidValue
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.manifest_validator import (
     ManifestValidator,

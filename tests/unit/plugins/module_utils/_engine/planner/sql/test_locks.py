@@ -13,7 +13,7 @@ from typing import Any
 
 import pytest
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.failure import Failure
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.problems import Problem
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.findings import Finding
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.changes import (
     AddMember,
     AlterOwner,
@@ -232,7 +232,7 @@ def test_lock_table_error_from_the_server_is_explained() -> None:
     def refused(code: str, hint: str, locks: Mapping[str | None, Locks]) -> Failure:
         with pytest.raises(Failure) as caught, explain_lock_exhaustion(locks, None, TABLE):
             raise Failure(
-                code, "no", problems=[Problem(message="no", hint=hint, code=code)], hint=hint, sqlstate="53200"
+                code, "no", problems=[Finding(message="no", hint=hint, code=code)], hint=hint, sqlstate="53200"
             )
         return caught.value
 

@@ -14,8 +14,8 @@ from dataclasses import replace
 from ...catalog.temporary_access import read_used_roles
 from ...common.driver import Connection
 from ...common.failure import as_failure
+from ...common.findings import INSUFFICIENT_PRIVILEGE, Finding
 from ...common.problem_summary import summarize_problems
-from ...common.problems import INSUFFICIENT_PRIVILEGE, Problem
 from ...common.redaction import Redactor
 from ...db.database import Database
 from ...model.changes import Change
@@ -36,7 +36,7 @@ from ...planner.checks.store import find_publication_guards
 from ...planner.diff.warnings import limit_warnings
 from ...planner.sql.locks import find_lock_problems, find_lock_warnings
 from ...result.difftext import format_diff
-from ...result.outcome import Findings, Outcome
+from ...result.outcome import Outcome, Verdict
 from ...summary.events import WOULD_FAIL, list_findings
 from ...summary.lines import Action
 from ..progress import Progress
@@ -69,27 +69,27 @@ def validate_plan(
         errors = problems
     else:
         errors = [problem for problem in problems if problem.code != INSUFFICIENT_PRIVILEGE]
-    findings = Findings(problems=tuple(problems), errors=tuple(errors))
+    verdict = Verdict(problems=tuple(problems), errors=tuple(errors))
     if errors:
-        return replace(outcome, findings=findings)
+        return replace(outcome, verdict=verdict)
 
     progress.start("guard")
     warnings = list(outcome.warnings)
     warnings += find_lock_warnings(outcome.locks, outcome.server.lock_table)
     warnings += warn_about_plan(db.connection, outcome)
     guards, overridden = _evaluate_guards(db.connection, proposal, assessment, outcome, options)
-    outcome = replace(outcome, findings=replace(findings, guards=tuple(guards)), warnings=tuple(warnings))
+    outcome = replace(outcome, verdict=replace(verdict, guards=tuple(guards)), warnings=tuple(warnings))
     if options.mode is Mode.APPLY:
         return outcome
     return _announce_findings(outcome, overridden, options)
 
 
-def check_primary(outcome: Outcome) -> list[Problem]:
+def check_primary(outcome: Outcome) -> list[Finding]:
     """Return a problem if the plan has changes and the server is a standby. No approval could make it run there."""
     if not (outcome.changed and outcome.server.in_recovery):
         return []
     message = "the plan has changes, but the server is a standby"
-    return [Problem(message=message, hint="Connect to the primary.", code=READ_ONLY_SERVER)]
+    return [Finding(message=message, hint="Connect to the primary.", code=READ_ONLY_SERVER)]
 
 
 def _check_for_secrets(outcome: Outcome, redactor: Redactor) -> None:
@@ -106,7 +106,7 @@ def _check_for_secrets(outcome: Outcome, redactor: Redactor) -> None:
     texts += outcome.warnings
     if redactor.leaks("\0".join(texts)):
         hint = "Remove it from comments and settings, or choose another password."
-        raise as_failure([Problem(message="the plan contains one of the task's passwords or keys", hint=hint)])
+        raise as_failure([Finding(message="the plan contains one of the task's passwords or keys", hint=hint)])
 
 
 def _find_problems(
@@ -115,7 +115,7 @@ def _find_problems(
     assessment: Assessment,
     outcome: Outcome,
     options: Options,
-) -> list[Problem]:
+) -> list[Finding]:
     """Return everything that makes the plan invalid or would make one of its statements fail."""
     snapshot = outcome.snapshot
     decision = proposal.decision
@@ -133,7 +133,7 @@ def _find_problems(
     return add_runners(problems, snapshot, outcome.desired.retirements)
 
 
-def _check_trial_apply(changes: Sequence[Change]) -> list[Problem]:
+def _check_trial_apply(changes: Sequence[Change]) -> list[Finding]:
     """Return a problem if a trial apply could not roll a plan back, or would stall applications while it runs."""
     databases = dict.fromkeys(change.database for change in changes if change.database is not None)
     if databases:
@@ -143,12 +143,12 @@ def _check_trial_apply(changes: Sequence[Change]) -> list[Problem]:
     else:
         return []
     hint = "Run in check mode without trial_apply."
-    return [Problem(path="trial_apply", message=message, hint=hint, code="not_supported")]
+    return [Finding(path="trial_apply", message=message, hint=hint, code="not_supported")]
 
 
 def _evaluate_guards(
     connection: Connection, proposal: Proposal, assessment: Assessment, outcome: Outcome, options: Options
-) -> tuple[list[Problem], list[Problem]]:
+) -> tuple[list[Finding], list[Finding]]:
     """Return the guards that stop the plan, and those that its approval overrides."""
     approved = options.guards.requires_approval
     overridable = list(assessment.guards)
@@ -168,7 +168,7 @@ def _evaluate_guards(
     return [*overridable, *absolute], []
 
 
-def _check_directory_users(connection: Connection, outcome: Outcome, max_removals: int | None) -> list[Problem]:
+def _check_directory_users(connection: Connection, outcome: Outcome, max_removals: int | None) -> list[Finding]:
     """Return the guards against a member list that is probably wrong, such as the result of a bad LDAP search."""
     plan, snapshot, desired = outcome.plan, outcome.snapshot, outcome.desired
     guards = list(check_member_removals(plan, snapshot, desired, max_removals))
@@ -180,20 +180,20 @@ def _check_directory_users(connection: Connection, outcome: Outcome, max_removal
     return guards
 
 
-def _announce_findings(outcome: Outcome, overridden: Sequence[Problem], options: Options) -> Outcome:
+def _announce_findings(outcome: Outcome, overridden: Sequence[Finding], options: Options) -> Outcome:
     """Add the summary lines and warnings with which check mode predicts that an apply would fail."""
-    findings = outcome.findings
-    failures = [*_summarize_missing_privileges(findings.problems, outcome.snapshot, options), *findings.guards]
+    verdict = outcome.verdict
+    failures = [*_summarize_missing_privileges(verdict.problems, outcome.snapshot, options), *verdict.guards]
     lines = list_findings(Action.FAILURE, WOULD_FAIL, failures)
     lines += list_findings(Action.GUARD, "Approval overrides a guard:", overridden)
 
     warnings = list(outcome.warnings)
     warnings += limit_warnings([f"an apply would fail here: {problem.text}" for problem in failures], "reasons")
     warnings += warn_about_removed_users(outcome, options.planning.policy.mode)
-    return replace(outcome, findings=replace(findings, lines=tuple(lines)), warnings=tuple(warnings))
+    return replace(outcome, verdict=replace(verdict, lines=tuple(lines)), warnings=tuple(warnings))
 
 
-def _summarize_missing_privileges(problems: Sequence[Problem], snapshot: Snapshot, options: Options) -> list[Problem]:
+def _summarize_missing_privileges(problems: Sequence[Finding], snapshot: Snapshot, options: Options) -> list[Finding]:
     """Combine the login's missing privileges into one problem. A reviewer's read-only login gets only a count."""
     if not problems:
         return []
@@ -202,6 +202,6 @@ def _summarize_missing_privileges(problems: Sequence[Problem], snapshot: Snapsho
         lines = summarize_problems(problems, snapshot.server.database, is_warning=True)
         if options.guards.requires_approval:
             lines.append("(Then plan again, because new privileges can make the saved plan stale.)")
-        return [Problem(message=" ".join(lines))]
+        return [Finding(message=" ".join(lines))]
     message = f"{login.name} lacks the privileges for {len(problems)} changes. Set plan_for to a login that has them"
-    return [Problem(message=message)]
+    return [Finding(message=message)]

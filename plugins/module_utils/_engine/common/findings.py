@@ -43,7 +43,7 @@ _ENTRY_PATH = re.compile(
 
 
 @dataclass(frozen=True)
-class Problem:
+class Finding:
     """One reason why a task cannot proceed.
 
     Attributes:
@@ -128,8 +128,8 @@ class ManifestInvalid(Exception):
 
     code = MANIFEST_INVALID
 
-    def __init__(self, problems: Sequence[Problem]) -> None:
-        self.problems: tuple[Problem, ...] = tuple(dict.fromkeys(problems))
+    def __init__(self, problems: Sequence[Finding]) -> None:
+        self.problems: tuple[Finding, ...] = tuple(dict.fromkeys(problems))
         super().__init__(self.problems[0].text)
 
 

@@ -291,12 +291,53 @@ error_code:
   returned: failure
   type: str
   sample: manifest_invalid
-problems:
-  description: All problems that the module found, not only the first one.
-  returned: failure
+findings:
+  description: The errors, warnings and notes of the task. After a failure, the errors come first.
+  returned: always
   type: list
   elements: dict
   contains:
+    severity:
+      description: V(error), V(warning) or V(info). If check mode succeeds, an error is a reason why an apply would fail.
+      type: str
+      sample: error
+    code:
+      description: The stable identifier of the finding. See C(docs/messages.md) in the collection for the list of codes.
+      type: str
+      sample: insufficient_privilege
+    address:
+      description: The database and server concerned. It is null for the errors of a failed task.
+      type: str
+      sample: shop@db.example.com:5432
+    roles:
+      description: All affected roles.
+      type: list
+      elements: str
+      sample:
+        - app
+    objects:
+      description: All affected objects.
+      type: list
+      elements: str
+      sample:
+        - inventory.items
+    remedy:
+      description: The statements that grant a missing privilege.
+      type: list
+      elements: dict
+      contains:
+        sql:
+          description: The statement.
+          type: str
+          sample: GRANT CREATE ON DATABASE "shop" TO "access_admin"
+        run_as:
+          description: Who can run it, if that is known.
+          type: str
+          sample: a superuser
+        database:
+          description: The database in which to run it, if that is not the one being planned.
+          type: str
+          sample: billing
     path:
       description: The option or manifest entry that caused the problem.
       type: str
@@ -310,11 +351,11 @@ problems:
       type: int
       sample: 12
     role:
-      description: The affected role.
+      description: The role that an error is mainly about.
       type: str
       sample: app
     object:
-      description: The affected object.
+      description: The object that an error is mainly about.
       type: str
       sample: inventory.items
     message:

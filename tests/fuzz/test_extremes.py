@@ -298,9 +298,9 @@ def test_repetitive_strings(
 def test_omitted_problems_are_counted() -> None:
     result = call_with_options(grants=[{"role": "app"}] * 3000).result
     assert result["truncated"] is True
-    shown = len(result["problems"]) - 1
-    assert result["problems"][-1]["message"] == f"{6000 - shown} of 6000 problems omitted"
-    assert len(json.dumps(result["problems"])) < 260_000
+    shown = len(result["findings"]) - 1
+    assert result["findings"][-1]["message"] == f"{6000 - shown} of 6000 problems omitted"
+    assert len(json.dumps(result["findings"])) < 260_000
     assert result["msg"].startswith("6000 problems:\n") and len(result["msg"].splitlines()) <= 15
 
 

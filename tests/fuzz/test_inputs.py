@@ -49,7 +49,7 @@ def _run_files(contents: list[bytes], call: Call, directory: Path, kind: str, ha
         path.write_bytes(content)
     answer = call_module(call)
     check_answer(call, answer, kind)
-    for problem in answer.result["problems"]:
+    for problem in answer.result["findings"]:
         place, file = str(problem["path"]), problem["file"]
         require(has_includes or file in (None, *map(str, paths)), "a problem's file", problem)
         label = place.partition(": ")[0]

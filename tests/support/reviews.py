@@ -22,8 +22,9 @@ def grant_store_access(db: Database) -> None:
 
 def assert_same_plan(reviewed: Result, own: Result) -> None:
     """Assert that two results of check mode have the same plan and findings, or fail for the same reasons."""
-    for key in ("error_code", "problems", "sql", "planned_sql", "state_changes", "plan_digest", "suppressed_revokes"):
+    for key in ("error_code", "sql", "planned_sql", "state_changes", "plan_digest", "suppressed_revokes"):
         assert reviewed.get(key) == own.get(key), key
+    assert reviewed.problems == own.problems
     assert _list_skipped(reviewed) == _list_skipped(own)
     assert _list_lines(reviewed) == _list_lines(own)
 

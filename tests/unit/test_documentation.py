@@ -252,10 +252,22 @@ def test_kinds_and_reasons_of_skipped_changes() -> None:
     assert {reason for reason in rows if f'"{reason}"' not in source} == set(), "no code reports this reason"
 
 
+def _read_warnings_and_notes() -> str:
+    page = (ROOT / "docs/messages.md").read_text(encoding="utf-8")
+    return page.partition("## Warnings")[2].partition("## Return values")[0]
+
+
+def test_codes_of_warnings_and_notes_are_documented() -> None:
+    source = "".join(path.read_text(encoding="utf-8") for path in ROOT.glob("plugins/**/*.py"))
+    used = re.findall(r'Finding\.(?:warning|info)\(\s*"(\w+)"', source)
+    assert set(used) == set(re.findall(r"^\| `(\w+)` \|", _read_warnings_and_notes(), re.M))
+
+
 def test_documented_warnings_exist() -> None:
     """Search the sources for the fixed parts of each documented text. The server tests check the other direction."""
     sentences = _read_texts()
-    texts = [text for row in _read_rows("Warnings") for text in re.findall("`([^`]+)`", row) if " " in text]
+    rows = re.findall(r"^\| `\w+` \| (`.*?) \|", _read_warnings_and_notes(), re.M)
+    texts = [text for row in rows for text in re.findall("`([^`]+)`", row) if " " in text]
     assert len(texts) > 40
     for text in texts:
         runs = [

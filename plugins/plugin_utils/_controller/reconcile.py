@@ -13,13 +13,12 @@ from collections.abc import Mapping
 from dataclasses import replace
 from typing import Any
 
-from ...module_utils._engine.common.escaping import escape_invisible
 from ...module_utils._engine.common.failure import Failure
 from ...module_utils._engine.common.findings import Finding
 from ...module_utils._engine.common.formatting import describe_value
 from ...module_utils._engine.model.policy import Policy
 from ...module_utils._engine.tasks.arguments import read_fingerprint_key
-from ...module_utils._engine.tasks.failures import errors_as_failures
+from ...module_utils._engine.tasks.failures import add_findings, errors_as_failures
 from ...module_utils._engine.tasks.protocol import Output, ReportData, Request, Response
 from ...module_utils._engine.tasks.specs.reconcile import RECONCILE_OPTIONS
 from .._loading.compile import compile_policies
@@ -114,7 +113,7 @@ class ReconcileController(ControllerTask):
 
     def _announce(self, result: dict[str, Any], report: ReportData, written: WrittenReports) -> None:
         for warning in written.warnings:
-            self._warn_in(result, f"{report.address}: {warning}")
+            self._warn_in(result, warning, report.address)
         lines = [self.redactor.mask_leaks(line) for line in written.summary]
         if "databases" not in result:
             result["summary"] += lines
@@ -122,7 +121,6 @@ class ReconcileController(ControllerTask):
         result["databases"][report.database]["summary"] += lines
         join_summaries(result)
 
-    def _warn_in(self, result: dict[str, Any], text: str) -> None:
-        result.setdefault("warnings", []).append(
-            self.invocation.label + escape_invisible(self.redactor.mask_leaks(text))
-        )
+    def _warn_in(self, result: dict[str, Any], text: str, address: str | None = None) -> None:
+        finding = replace(Finding.warning("file_error", text), address=address)
+        add_findings(result, [finding], self.redactor, self.invocation.label)

@@ -17,6 +17,7 @@ from dataclasses import replace
 from typing import Any
 
 from ...module_utils._engine.common.failure import Failure
+from ...module_utils._engine.common.findings import WARNING
 from ...module_utils._engine.model.scripts import Script
 from ...module_utils._engine.tasks.protocol import Request, Response
 from .._rendering.output_directory import OutputDirectory
@@ -78,7 +79,11 @@ def _merge_warnings(responses: Sequence[Response]) -> Response:
     last = responses[-1]
     if not warnings:
         return last
-    return replace(last, result={**last.result, "warnings": warnings})
+    findings = list(last.result.get("findings", ()))
+    for response in responses[:-1]:
+        earlier = response.result.get("findings", ())
+        findings += [item for item in earlier if item["severity"] == WARNING and item not in findings]
+    return replace(last, result={**last.result, "warnings": warnings, "findings": findings})
 
 
 def _without_trial_apply(request: Request) -> dict[str, Any]:

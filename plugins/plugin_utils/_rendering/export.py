@@ -66,6 +66,7 @@ def limit_size(result: dict[str, Any]) -> dict[str, Any]:
     warning = f"the manifest is too large for a task result, so it is available only in {result['dest']}"
     result = dict(result, manifest={}, yaml="", diff=[], truncated=True)
     result["warnings"] = [*result.get("warnings", ()), warning]
+    result["findings"] = [*result.get("findings", ()), Finding.warning("result_too_large", warning).as_dict()]
     omissions = result["not_exported"] = list(result["not_exported"])
     while omissions and len(json.dumps(result)) > MAX_RESULT_SIZE:
         del omissions[len(omissions) // 2 :]

@@ -635,4 +635,5 @@ def test_truncated_violation_list_says_so(db: Database) -> None:
     assert result["truncated"]
     assert "problems omitted" in result.problems[-1]["message"]
     db.sql("GRANT SELECT ON ALL TABLES IN SCHEMA billing TO team")
-    assert "INCOMPLETE: showing " in db.reconcile(NO_READ, check=True).warnings[-1]
+    existing = db.reconcile(NO_READ, check=True)
+    assert existing["truncated"] and existing.find_findings("assertion_failed")

@@ -254,7 +254,7 @@ def test_message_for_many_problems_solves_all_of_them(db: Database) -> None:
     }
     first, *lines = db.fails(manifest, "insufficient_privilege", login_user="adm").msg.splitlines()
     assert re.fullmatch(
-        rf'missing privileges cause \d+ problems \(listed in "problems"\)\. Hint: Run as a superuser in database "{db.name}":',
+        rf'missing privileges cause \d+ problems \(listed in "findings"\)\. Hint: Run as a superuser in database "{db.name}":',
         first,
     )
     assert len(lines) < 10
@@ -273,5 +273,5 @@ def test_check_mode_names_the_missing_privileges(db: Database, plan: dict[str, A
     assert len(problems) > 1
     (warning,) = db.reconcile(manifest, check=True, plan=plan, **admin).warnings
     assert all(problem["message"] in warning for problem in problems), warning
-    assert '"problems"' not in warning
+    assert '"findings"' not in warning
     assert ("check again" in warning) == (plan is not None)

@@ -142,7 +142,7 @@ def test_missing_approval_lists_only_the_changes_that_need_it(db: Database, admi
     db.converge("roles: [{name: app, login: true}]", passwords={"app": "the first password"}, **options)
     manifest = "roles: [{name: app, login: true, connection_limit: 5}]"
     refused = db.fails(manifest, "not_approved", plan={}, passwords={"app": "the second password"}, **options)
-    assert refused.problems[0]["message"] == (
+    assert refused.findings[0]["message"] == (
         f'there is no approved plan for database "{db.name}", and these changes need approval: '
         "app: CONNECTION LIMIT will change from -1 to 5"
     )

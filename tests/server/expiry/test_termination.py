@@ -181,7 +181,7 @@ def test_session_that_survives_an_expiry_fails_the_run(db: Database) -> None:
     admin = create_shop(db, db.create_admin)
     db.sql("REVOKE pg_signal_backend FROM adm")
     (warning,) = db.converge(declare("login", SOON), approve=True, **admin).warnings
-    assert 'GRANT pg_signal_backend TO "adm"' in warning
+    assert 'GRANT "pg_signal_backend" TO "adm"' in warning
     pass_expiries(db)
     ann = db.connect("ann")
     result = db.reconcile({}, **EXPIRED_ONLY, **admin)
@@ -301,7 +301,7 @@ def test_session_of_unknown_age_is_spared_and_reported(db: Database) -> None:
     admin, ann = survive_expiry(db, "membership")
     db.sql("REVOKE pg_read_all_stats FROM adm")
     (warning,) = db.changes_nothing({}, **EXPIRED_ONLY, **admin).warnings
-    assert 'GRANT pg_read_all_stats TO "adm"' in warning
+    assert 'GRANT "pg_read_all_stats" TO "adm"' in warning
     assert is_alive(ann)
 
 

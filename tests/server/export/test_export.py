@@ -308,7 +308,7 @@ def test_ansible_templates_are_omitted(db: Database, tmp_path: Path, text: str) 
     assert text not in db.export(tmp_path)["yaml"]
     refused = db.run_export(ignore_roles=[text])
     assert refused.error_code == "manifest_invalid"
-    assert refused.problems[0]["path"] == "ignore_roles[0]"
+    assert refused.findings[0]["path"] == "ignore_roles[0]"
 
 
 def test_names_that_are_not_utf_8_are_omitted(db: Database, tmp_path: Path) -> None:

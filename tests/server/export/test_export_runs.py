@@ -288,7 +288,7 @@ def test_pattern_that_matches_nothing_leaves_the_file_unchanged(db: Database, tm
     assert db.run_export(dest=str(file)).changed
     before = file.read_text()
     result = db.run_export(dest=str(file), **{option: ["nosuch", "pg_cat*log"]})
-    assert (result.error_code, result["problems"][0]["path"]) == ("object_missing", option)
+    assert (result.error_code, result["findings"][0]["path"]) == ("object_missing", option)
     assert file.read_text() == before
     good = {"schemas": "s", "roles": "app"}[option]
     (warning,) = db.run_export(**{option: [good, "nosuch"]}).warnings

@@ -103,7 +103,7 @@ def test_every_key_of_a_failure_is_documented(brownfield: Database, documented: 
         assert result.failed
         check_documented(raw, documented)
         returned |= raw.keys()
-    assert {"error_code", "problems", "sql", "changed", "sqlstate", "planned_sql"} <= returned
+    assert {"error_code", "findings", "sql", "changed", "sqlstate", "planned_sql"} <= returned
 
 
 def test_facts_repeat_the_result_unless_disabled(db: Database) -> None:

@@ -27,7 +27,7 @@ APP = "roles: [{name: app}]"
 WITH_PASSWORD = f"roles: [{{name: app, password: {SECRET}}}]"
 KEY = {"fingerprint_key": "a key that only this test knows"}
 #: Keys that every failure can have, besides Ansible's own.
-ALWAYS = {"failed", "changed", "msg", "error_code", "problems", "sql"}
+ALWAYS = {"failed", "changed", "msg", "error_code", "findings", "sql"}
 ANSIBLES = {"invocation", "warnings", "exception", "deprecations"}
 
 

@@ -310,8 +310,8 @@ def test_warnings_and_guards_are_complete_in_the_report(db: Database, tmp_path: 
         ],
     }
     result = db.reconcile(manifest, check=True, output_dir=str(tmp_path))
-    assert any("5 more roles lose LOGIN" in text for text in result.warnings), result.warnings
-    assert "and 22 more can SET ROLE to team" in " ".join([*result.summary, *result.warnings])
+    assert any("5 more warnings" in text for text in result.warnings), result.warnings
+    assert "user24 can SET ROLE to team" in " ".join([*result.summary, *result.warnings])
     report = OutputFiles(tmp_path, db.name).get(".html").read_text(encoding="utf-8")
     assert re.findall(r"\d+ more.{20}", report[: report.index("<script")]) == []
     header = report[report.index("<header>") : report.index("</header>")]

@@ -121,9 +121,9 @@ def test_many_warnings_of_one_kind_end_with_a_count(db: Database) -> None:
     texts = run_both(db, {"roles": [{"name": name} for name in names]}, approve=True)
     assert len(texts) == 42
     assert texts[19].startswith('role "u29" loses LOGIN')
-    assert texts[20] == "30 more roles lose LOGIN"
+    assert texts[20] == '30 more warnings with the code "login_lost"'
     assert texts[21].startswith('role "u10" gains access through omitted attributes: connection_limit is removed')
-    assert texts[41] == "30 more roles gain access through omitted attributes"
+    assert texts[41] == '30 more warnings with the code "attributes_omitted"'
 
 
 # ---- size

@@ -177,8 +177,8 @@ def check_answer(call: Call, answer: Answer, kind: str) -> None:
     require(answer.seconds < SECONDS, f"{answer.seconds:.1f} s", output)
     require(answer.megabytes < MEGABYTES, f"{answer.megabytes:.0f} MB", output)
     if answer.outcome in ("manifest_invalid", "not_supported", "fingerprint_key_missing"):
-        require(result["problems"], "no problems", output)
-    for problem in result["problems"]:
+        require(result["findings"], "no problems", output)
+    for problem in result["findings"]:
         require(
             set(problem) == {"path", "file", "line", "role", "object", "message", "hint"}, "a problem's keys", problem
         )
@@ -194,11 +194,11 @@ def check_paths(arguments: dict[str, Any], answer: Answer) -> None:
     """Check that every problem has a path that exists in the input."""
     sent = as_arguments(arguments)
     # A sample is enough if there are many problems.
-    for problem in answer.result["problems"][:100]:
+    for problem in answer.result["findings"][:100]:
         path = problem["path"]
         if path is None:
             # Only Ansible's own errors for options outside the manifest lack a path.
-            alone = len(answer.result["problems"]) == 1 or answer.result.get("truncated")
+            alone = len(answer.result["findings"]) == 1 or answer.result.get("truncated")
             require(alone, "a problem without a path", problem)
             continue
         require(

@@ -50,7 +50,7 @@ def _read_warning_patterns() -> list[re.Pattern[str]]:
     page = (CHECKOUT / "docs" / "messages.md").read_text(encoding="utf-8")
     section = page.partition("## Warnings")[2].partition("\n## ")[0]
     patterns = [re.compile(r"\d+ more ")]
-    for first_cell in re.findall(r"^\| (`.*?) \|", section, re.M):
+    for first_cell in re.findall(r"^\| `\w+` \| (`.*?) \|", section, re.M):
         for text in re.findall(r"`([^`]+)`", first_cell):
             escaped = re.escape(text).replace(r"\.\.\.", ".*")
             pattern = re.sub(r"\b[A-Z]{4,}\b(?<!LOGIN)(?<!INHERIT)(?<!COMMIT)|\bN\b", ".+", escaped)
@@ -101,7 +101,14 @@ def check_common_shape(result: Result) -> None:
         plan_coverage.check_statements_are_listed(result)
 
 
+@functools.cache
+def _read_codes() -> set[str]:
+    page = (CHECKOUT / "docs" / "messages.md").read_text(encoding="utf-8")
+    return set(re.findall(r"^\| `(\w+)` \|", page.partition("## Return values")[0], re.M))
+
+
 def _check_warnings(result: Result) -> None:
+    assert {item["code"] for item in result.findings} <= _read_codes(), result.findings
     for text in result.warnings:
         # A warning begins with "database@host:port: ". The database name can contain that pattern, too.
         starts = [match.end() for match in re.finditer(r"@.+?:\d+: ", text)]
@@ -118,7 +125,7 @@ def _check_failure(result: Result) -> None:
     assert isinstance(result.problems, list), result
     for problem in result.problems:
         assert problem.get("message"), result
-        assert set(problem) <= {"path", "file", "line", "role", "object", "message", "hint"}, result
+        assert problem["code"] in ERROR_CODES, result
 
 
 def _check_missing_database(result: Result, *, check: bool) -> None:

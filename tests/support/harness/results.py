@@ -20,7 +20,7 @@ class Result(dict[str, Any]):
         "failed": False,
         "sql": [],
         "planned_sql": [],
-        "problems": [],
+        "findings": [],
         "skipped_changes": [],
         "suppressed_revokes": [],
         "suppressed_revoke_count": 0,
@@ -38,11 +38,20 @@ class Result(dict[str, Any]):
         raise AttributeError(f"the result has no {name}: {json.dumps(self, indent=1, default=str)[:4000]}")
 
     @property
+    def problems(self) -> list[dict[str, Any]]:
+        """The findings with which the task has failed."""
+        return [item for item in self.findings if item["severity"] == "error" and item["address"] is None]
+
+    def find_findings(self, code: str) -> list[dict[str, Any]]:
+        """Return the findings that have this code."""
+        return [item for item in self.findings if item["code"] == code]
+
+    @property
     def text(self) -> str:
         """The message, detail, hint and problems of a failure, joined for searching."""
         texts = [self.get("msg"), self.get("detail"), self.get("hint")]
         for problem in self.problems:
-            texts.extend(problem.values())
+            texts.extend(problem[key] for key in ("path", "file", "line", "role", "object", "message", "hint"))
         return "\n".join(str(text) for text in texts if text)
 
     def find_statements(self, pattern: str) -> list[str]:

@@ -8,7 +8,6 @@ from __future__ import annotations
 
 from typing import Any, Callable
 
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.abbreviations import Abbreviations
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.explain.overview import build_overview
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.options import PolicyOptions
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.checks.guards.access_loss import (
@@ -70,7 +69,7 @@ def report_of(
         state,
         outcome.plan,
         tuple(statement.text for statement in composed),
-        warnings=outcome.plan.warnings,
+        findings=outcome.plan.findings,
         impact=assess_impact(
             outcome.plan.changes, (access.before, access.after), access.changes, losses.get_marks(), {}
         ),
@@ -88,7 +87,6 @@ def report_of(
         address=address,
         leaks=leaks,
         summary_rows=rows,
-        abbreviations=Abbreviations(),
     )
     report["access"]["database"] = name
     return report

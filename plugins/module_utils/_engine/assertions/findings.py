@@ -22,8 +22,6 @@ from .selection import list_missing_object_warnings
 #: The maximum number of role and object pairs that get a problem each. More would not fit into a result.
 _MAX_SEPARATE_PROBLEMS = 250
 
-#: The maximum total length of the warnings about failed assertions, which count toward the size limit of a result.
-_MAX_WARNING_CHARACTERS = 100_000
 
 _NEW_HINT = "The plan introduces this access. Correct the manifest or the assertion."
 _EXISTING_HINT = "This is already the case, and does not block the plan."
@@ -38,7 +36,7 @@ class AssertionFindings(NamedTuple):
     """
 
     problems: tuple[Finding, ...]
-    warnings: tuple[str, ...]
+    warnings: tuple[Finding, ...]
 
 
 def check_assertions(connection: Connection, policy: Policy, access: PlannedAccess) -> AssertionFindings:
@@ -73,6 +71,8 @@ def _make_problem(violation: Violation) -> Finding:
         path=violation.assertion.source,
         role=_get_only(violation.roles),
         object=_get_only(violation.objects),
+        roles=tuple(violation.roles),
+        objects=tuple(violation.objects),
         message=violation.message,
         hint=_NEW_HINT if violation.new else _EXISTING_HINT,
         code="assertion_failed",
@@ -83,17 +83,11 @@ def _get_only(names: Sequence[str]) -> str | None:
     return names[0] if len(names) == 1 else None
 
 
-def _list_warnings(violations: Sequence[Violation]) -> list[str]:
-    parts = _split_all(violations, NAMES_PER_MESSAGE)
-    warnings: list[str] = []
-    length = 0
-    for part in parts:
-        warning = f"{part.message} ({part.assertion.source})"
-        length += len(warning)
-        if length > _MAX_WARNING_CHARACTERS:
-            warnings.append(f"assertion failed: INCOMPLETE: showing {len(warnings)} of {len(parts)} violations")
-            break
-        warnings.append(warning)
+def _list_warnings(violations: Sequence[Violation]) -> list[Finding]:
+    warnings = []
+    for part in _split_all(violations, NAMES_PER_MESSAGE):
+        message = f"{part.message} ({part.assertion.source})"
+        warnings.append(Finding.warning("assertion_failed", message, roles=part.roles, objects=part.objects))
     return warnings
 
 

@@ -12,6 +12,7 @@ from collections.abc import Iterable, Iterator
 
 from ..access.effective import EffectiveAccess
 from ..access.object_lookup import LocatedObject
+from ..common.findings import Finding
 from ..common.patterns import matches, matches_any
 from ..common.privileges import COVERS
 from ..model.policy import ObjectSelector, Policy
@@ -47,14 +48,14 @@ def _covers_name(selector: ObjectSelector, kind: str, item: Object) -> bool:
     return selector.name is None or matches(item.name, selector.name) or item.label == selector.name
 
 
-def list_missing_object_warnings(policy: Policy, access: EffectiveAccess) -> Iterator[str]:
+def list_missing_object_warnings(policy: Policy, access: EffectiveAccess) -> Iterator[Finding]:
     """Yield a warning for each schema or object that an assertion names but that does not exist."""
     for assertion in policy.assertions:
         for selector in assertion.objects:
             missing = _find_missing(selector, access)
             # A pattern can be meant for future objects.
             if missing is not None and "*" not in missing:
-                yield f"{assertion.source}: {missing} does not exist"
+                yield Finding.warning("no_match", f"{missing} does not exist", path=assertion.source)
 
 
 def _find_missing(selector: ObjectSelector, access: EffectiveAccess) -> str | None:

@@ -14,7 +14,7 @@ from collections.abc import Mapping
 ERROR_CODES: Mapping[str, tuple[str, str]] = {
     "manifest_invalid": (
         "The manifest or an option is invalid, or the server rejects the value of a role's setting.",
-        "Fix each item in `problems`.",
+        "Fix each item in `findings`.",
     ),
     "object_missing": (
         "The manifest names a role or object that does not exist or has a different type.",
@@ -34,7 +34,7 @@ ERROR_CODES: Mapping[str, tuple[str, str]] = {
         "Review the plan, and raise the limit if the plan is correct.",
     ),
     "assertion_failed": (
-        "The plan would make an assertion fail. `problems` lists the violations.",
+        "The plan would make an assertion fail. `findings` lists the violations.",
         "Correct the manifest or the assertion.",
     ),
     "self_protection": (

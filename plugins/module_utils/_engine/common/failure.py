@@ -15,7 +15,7 @@ from dataclasses import replace
 from typing import Any, Callable
 
 from .escaping import escape_invisible
-from .findings import MAX_TEXT_LENGTH, Finding, find_line, truncate_text
+from .findings import MAX_TEXT_LENGTH, Finding, find_line, limit_findings, truncate_text
 from .problem_summary import summarize_problems
 
 #: The maximum size of a result, in characters of JSON. AWX drops the result of an event that exceeds 700,000.
@@ -194,15 +194,17 @@ class Failure(Exception):
         shortened, the result has ``truncated``.
         """
         problems = self.problems or (Finding(message=self.message, code=self.code),)
-        listed = _limit_size([problem.as_dict() for problem in problems], MAX_PROBLEMS_SIZE)
+        listed, incomplete = limit_findings(problems, MAX_PROBLEMS_SIZE)
         omitted = len(problems) - len(listed)
         if omitted:
-            notice = Finding(message=f"{omitted} of {len(problems)} problems omitted", hint="Fix these first.")
+            notice = Finding(
+                message=f"{omitted} of {len(problems)} problems omitted", hint="Fix these first.", code=self.code
+            )
             listed.append(notice.as_dict())
 
         sql = _limit_size(self.sql, MAX_SQL_SIZE)
-        truncated = omitted > 0 or len(sql) < len(self.sql)
-        result: dict[str, Any] = {"error_code": self.code, "problems": listed, "sql": sql}
+        truncated = incomplete or len(sql) < len(self.sql)
+        result: dict[str, Any] = {"error_code": self.code, "findings": listed, "sql": sql}
         if self.cause:
             result["committed_databases"] = list(self.databases)
             result["cause"] = self.cause

@@ -4,18 +4,25 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Problems as data, so that a task can report all of them at once, and helpers for the text of messages."""
+"""Errors, warnings and notes as data, and helpers for the text of messages."""
 
 from __future__ import annotations
 
+import json
 import re
-from collections.abc import Mapping, Sequence
+from collections import Counter
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
+from itertools import zip_longest
 from typing import Any
 
-from .abbreviations import note_abbreviation
 from .escaping import escape_invisible
 from .remedies import Remedy
+
+#: The values of ``Finding.severity``. A finding with the first is also called a problem.
+ERROR = "error"
+WARNING = "warning"
+INFO = "info"
 
 MANIFEST_INVALID = "manifest_invalid"
 INSUFFICIENT_PRIVILEGE = "insufficient_privilege"
@@ -29,6 +36,12 @@ MAX_TEXT_LENGTH = 10_000
 
 #: A list in a message shows this many names and counts the rest.
 MAX_LISTED_NAMES = 20
+
+#: The maximum size of a task's findings apart from those that it fails with, in characters of JSON.
+MAX_FINDINGS_SIZE = 100_000
+
+#: The number of warnings with one code that are printed for a database.
+_MAX_WARNINGS = 20
 
 #: A manifest path within a message, such as ``access.yml: grants[3].object``. The lookbehinds keep a long word from
 #: being scanned again from each of its characters.
@@ -44,7 +57,7 @@ _ENTRY_PATH = re.compile(
 
 @dataclass(frozen=True)
 class Finding:
-    """One reason why a task cannot proceed.
+    """Something that a task reports besides its plan. By default, a reason why it cannot proceed.
 
     Attributes:
         path: The manifest entry or option, such as ``grants[3].object.type``. For an entry in a file, the path starts
@@ -54,11 +67,14 @@ class Finding:
         object: The object concerned.
         message: A statement of fact that is understandable without the hint.
         hint: How to fix the problem.
-        code: The documented error code.
+        code: The stable identifier under which ``docs/messages.md`` lists it.
         line: The line number in ``file``.
         brief: Replaces the message in a plan summary, which already lists the details. Problems with the same
             ``brief`` share a line.
-        roles: The roles concerned, if there can be several.
+        roles: All roles concerned, if there can be several. The message may name only the first ones.
+        objects: The same for objects.
+        severity: ``ERROR`` fails an apply, ``WARNING`` is printed as a warning, and ``INFO`` appears in the summary.
+        address: The database and its server, as ``database@host:port``, once the journal has the finding.
     """
 
     path: str | None = None
@@ -71,6 +87,30 @@ class Finding:
     line: int | None = None
     brief: str | None = None
     roles: tuple[str, ...] = ()
+    objects: tuple[str, ...] = ()
+    severity: str = ERROR
+    address: str | None = None
+
+    @classmethod
+    def warning(
+        cls,
+        code: str,
+        message: str,
+        *,
+        roles: Iterable[str] = (),
+        objects: Iterable[str] = (),
+        path: str | None = None,
+        hint: str | Remedy | None = None,
+    ) -> Finding:
+        """Return a finding with the severity ``WARNING``."""
+        return cls(
+            path, message=message, hint=hint, code=code, roles=tuple(roles), objects=tuple(objects), severity=WARNING
+        )
+
+    @classmethod
+    def info(cls, code: str, message: str, *, roles: Iterable[str] = (), objects: Iterable[str] = ()) -> Finding:
+        """Return a finding with the severity ``INFO``."""
+        return cls(message=message, code=code, roles=tuple(roles), objects=tuple(objects), severity=INFO)
 
     @property
     def remedy(self) -> Remedy:
@@ -95,6 +135,15 @@ class Finding:
         return f"{text} Hint: {self.full_hint}"
 
     @property
+    def complete_text(self) -> str:
+        """The text, followed by the lists that are too long for a message."""
+        text = self.text
+        for label, names in (("roles", self.roles), ("objects", self.objects)):
+            if len(names) > MAX_LISTED_NAMES:
+                text += f" (all {label}: {', '.join(names)})"
+        return text
+
+    @property
     def full_hint(self) -> str:
         """The hint, preceded by the roles that can run its statements. It is empty if there is no hint."""
         runners = self.remedy.runners
@@ -105,17 +154,77 @@ class Finding:
         return f"Run as {', then as '.join(runners)}: {self.hint}"
 
     def as_dict(self) -> dict[str, Any]:
-        """Return the problem as an item of the ``problems`` return value."""
+        """Return the finding as an item of the ``findings`` return value."""
         hint = None if self.hint is None else escape_invisible(str(self.hint))
+        remedy = self.remedy
+        steps = []
+        for statement, runner in zip_longest(remedy.statements, remedy.runners):
+            steps.append({"sql": statement, "run_as": runner, "database": remedy.database})
         return {
+            "severity": self.severity,
+            "code": self.code,
+            "address": self.address,
             "path": truncate_text(self.path, MAX_NAME_LENGTH),
             "file": self.file,
             "line": self.line,
             "role": truncate_text(self.role, MAX_NAME_LENGTH),
             "object": truncate_text(self.object, MAX_NAME_LENGTH),
+            "roles": _list_names(self.role, self.roles),
+            "objects": _list_names(self.object, self.objects),
             "message": truncate_text(escape_invisible(self.message), MAX_TEXT_LENGTH),
             "hint": truncate_text(hint, MAX_TEXT_LENGTH),
+            "remedy": steps,
         }
+
+
+def _list_names(main: str | None, others: Sequence[str]) -> list[str | None]:
+    names = dict.fromkeys(name for name in (main, *others) if name is not None)
+    return [truncate_text(escape_invisible(name), MAX_NAME_LENGTH) for name in names]
+
+
+def sort_findings(findings: Iterable[Finding]) -> list[Finding]:
+    """Return the distinct findings in the order of their texts."""
+    return sorted(dict.fromkeys(findings), key=lambda finding: finding.text)
+
+
+def format_warnings(findings: Iterable[Finding]) -> list[str]:
+    """Return the warnings to print: the first ones of each code and database, and the number of the others."""
+    warnings = [finding for finding in findings if finding.severity == WARNING]
+    totals = Counter((finding.address, finding.code) for finding in warnings)
+    seen: Counter[tuple[str | None, str]] = Counter()
+    texts = []
+    for finding in warnings:
+        key = (finding.address, finding.code)
+        prefix = f"{finding.address}: " if finding.address else ""
+        seen[key] += 1
+        if seen[key] <= _MAX_WARNINGS:
+            texts.append(prefix + finding.text)
+        elif seen[key] == _MAX_WARNINGS + 1:
+            texts.append(f'{prefix}{totals[key] - _MAX_WARNINGS} more warnings with the code "{finding.code}"')
+    return texts
+
+
+def limit_findings(findings: Iterable[Finding], size: int) -> tuple[list[dict[str, Any]], bool]:
+    """Return the items of ``findings`` that fit into ``size`` characters of JSON, and whether they are incomplete.
+
+    The first finding of each code and severity is always included, if necessary with shortened lists.
+    """
+    items = []
+    seen = set()
+    incomplete = False
+    for finding in findings:
+        is_first = (finding.code, finding.severity) not in seen
+        seen.add((finding.code, finding.severity))
+        if incomplete and not is_first:
+            continue
+        item = finding.as_dict()
+        size -= len(json.dumps(item))
+        if size < 0:
+            incomplete = True
+            del item["roles"][MAX_LISTED_NAMES:], item["objects"][MAX_LISTED_NAMES:]
+        if is_first or not incomplete:
+            items.append(item)
+    return items, incomplete
 
 
 class ManifestInvalid(Exception):
@@ -176,10 +285,7 @@ def join_names(
     omitted = count - len(shown)
     if omitted <= 0:
         return text
-    text += f" and {omitted} more"
-    if len(names) == count:
-        note_abbreviation(text, [comma.join(names)])
-    return text
+    return f"{text} and {omitted} more"
 
 
 def truncate_text(text: str | None, longest: int) -> str | None:

@@ -31,7 +31,7 @@ def summarize_problems(problems: Sequence[Finding], database: str = "", *, is_wa
     Args:
         problems: At least one problem.
         database: The database in which the statements from the hints must run.
-        is_warning: Whether the task succeeds, and thus has no ``problems`` return value to refer to.
+        is_warning: Whether the task succeeds, so that Ansible does not print its ``findings``.
     """
     if len(problems) == 1:
         return [escape_invisible(problems[0].text)]
@@ -48,7 +48,7 @@ def summarize_problems(problems: Sequence[Finding], database: str = "", *, is_wa
         for prerequisite, runner in zip(remedy.prerequisites, chain(remedy.runners, repeat(SUPERUSER))):
             by_runner.setdefault(runner, []).append(prerequisite)
 
-    reference = "" if is_warning else ' (see "problems")'
+    reference = "" if is_warning else ' (see "findings")'
     if not solved:
         return [f"{len(problems)} problems:", *_list_problems(problems, _MAX_LINES - 2, reference)]
 
@@ -74,7 +74,7 @@ def _count(number: int, noun: str) -> str:
 def _describe_causes(problems: Sequence[Finding], *, is_warning: bool) -> str:
     text = f"missing privileges cause {_count(len(problems), 'problem')}"
     if not is_warning:
-        return f'{text} (listed in "problems")'
+        return f'{text} (listed in "findings")'
     messages = list(dict.fromkeys(problem.message for problem in problems))
     return escape_invisible(f"{text}: {join_names(messages, most=_MAX_CAUSES, comma='; ')}")
 

@@ -13,6 +13,7 @@ from typing import NamedTuple
 
 from ..common.driver import Connection
 from ..common.failure import Failure
+from ..common.findings import Finding
 from ..model.session_settings import ADVISORY_LOCK_KEYS, TRY_ADVISORY_LOCK, compose_advisory_lock, compose_timeouts
 from .database import Database
 from .queries import fetch
@@ -86,9 +87,12 @@ def acquire_advisory_lock(db: Database) -> None:
             raise _describe_timeout(timeout, holders, db.settings.lock_timeout)
 
     for holder in holders:
-        db.warn(
-            f"{holder.description} holds the reconciliation advisory lock, so this run continued without it. "
-            f"If it is not another run of this collection, terminate it: {holder.remedy}"
+        db.report(
+            Finding.warning(
+                "advisory_lock_skipped",
+                f"{holder.description} holds the reconciliation advisory lock, so this run continued without it. "
+                f"If it is not another run of this collection, terminate it: {holder.remedy}",
+            )
         )
 
 

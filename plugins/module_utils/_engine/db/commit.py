@@ -15,6 +15,7 @@ from contextlib import contextmanager, suppress
 
 from ..common.driver import Connection, psycopg
 from ..common.failure import Failure
+from ..common.findings import Finding
 from .commit_status import TransactionIdentity, read_transaction, read_transaction_status
 from .database import Database
 from .send import failure_from_error
@@ -27,7 +28,7 @@ _ID_IN_THE_FUTURE = "22023"
 _RECOVERY_SECONDS = 10
 
 
-def commit(db: Database, *, changed: bool, interruptible: bool = True) -> list[str]:
+def commit(db: Database, *, changed: bool, interruptible: bool = True) -> list[Finding]:
     """Commit the transaction, recovering the outcome if the connection drops.
 
     Recovery calls ``pg_xact_status()`` on a new connection. It trusts only the same cluster and timeline, because a
@@ -63,13 +64,21 @@ def commit(db: Database, *, changed: bool, interruptible: bool = True) -> list[s
         if not connection.closed:
             raise failure_from_error(exc, connection, "COMMIT") from None
     else:
-        return [f"the transaction was committed with a warning: {text}" for text in notices]
+        return [
+            Finding.warning("commit_warning", f"the transaction was committed with a warning: {text}")
+            for text in notices
+        ]
 
     if transaction is None:
         return []
     status = _recover_status(db, transaction)
     if status == "committed":
-        return ["the connection was lost during COMMIT, but the server confirmed that the transaction was committed"]
+        return [
+            Finding.warning(
+                "commit_recovered",
+                "the connection was lost during COMMIT, but the server confirmed that the transaction was committed",
+            )
+        ]
     if status == "aborted":
         message = "the connection was lost during COMMIT, and the transaction was rolled back"
         raise Failure("connection_failed", message, hint="Run the task again.")

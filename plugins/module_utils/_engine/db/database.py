@@ -14,6 +14,7 @@ from dataclasses import dataclass, field, replace
 from typing import Any
 
 from ..common.driver import Connection, psycopg
+from ..common.findings import Finding
 from .connection import connect, format_address, get_server_address, parse_address
 from .journal import Journal
 from .settings import ConnectionSettings
@@ -113,6 +114,6 @@ class Database:
         with self.transaction(read_only=True):
             yield
 
-    def warn(self, text: str) -> None:
-        """Add a warning to the task's result. It begins with the address, because Ansible hides repeated warnings."""
-        self.journal.warn(f"{self.address}: {text}")
+    def report(self, *findings: Finding) -> None:
+        """Add findings about this database to the task's result."""
+        self.journal.findings += [replace(finding, address=self.address) for finding in findings]

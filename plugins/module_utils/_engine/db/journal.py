@@ -9,6 +9,7 @@
 from __future__ import annotations
 
 from ..common.escaping import escape_invisible
+from ..common.findings import Finding
 from ..common.redaction import Redactor
 from ..model.scripts import Script, UndoLog
 from .activity import Activity
@@ -16,7 +17,7 @@ from .signals import Signals
 
 
 class Journal:
-    """Collects warnings and scripts for the whole task, across all of its connections.
+    """Collects findings and scripts for the whole task, across all of its connections.
 
     Args:
         redactor: Keeps the task's secrets out of its output.
@@ -27,7 +28,7 @@ class Journal:
         undo_log: As above.
         activity: What the task is doing at this moment.
         signals: Decides when a signal may interrupt the task.
-        warnings: The distinct warnings so far, with secrets masked.
+        findings: The findings so far, except for those of a failure.
         terminated_roles: The OIDs of the roles that have had a session terminated.
         scripts: The plan scripts and undo scripts for ``output_dir``, in the order in which they were composed.
     """
@@ -37,16 +38,10 @@ class Journal:
         self.undo_log = undo_log
         self.activity = Activity()
         self.signals = Signals()
-        self.warnings: list[str] = []
+        self.findings: list[Finding] = []
         self.terminated_roles: set[int] = set()
         self.scripts: list[Script] = []
 
     def enter_database(self, name: str, phase: str) -> None:
         """Name a database in progress reports, with secrets masked as in warnings."""
         self.activity.enter_database(escape_invisible(self.redactor.mask_leaks(name)), phase)
-
-    def warn(self, text: str) -> None:
-        """Add a warning to the result, unless it is already there."""
-        text = escape_invisible(self.redactor.mask_leaks(text))
-        if text not in self.warnings:
-            self.warnings.append(text)

@@ -12,6 +12,7 @@ from collections.abc import Mapping
 from typing import NamedTuple
 
 from ..common.driver import Connection, psycopg
+from ..common.findings import Finding
 from .database import Database
 from .queries import fetch
 
@@ -88,13 +89,16 @@ def terminate_sessions(db: Database, reasons: Mapping[Session, str]) -> list[Ses
         try:
             _refreshed, rows = fetch(db.connection, queries, recover=True)
         except psycopg.errors.InsufficientPrivilege:
-            db.warn(
-                f"could not terminate {session.description}, although {reason}: the admin login needs "
-                "pg_signal_backend, and only a superuser can terminate a superuser's session"
+            db.report(
+                Finding.warning(
+                    "termination_failed",
+                    f"could not terminate {session.description}, although {reason}: the admin login needs "
+                    "pg_signal_backend, and only a superuser can terminate a superuser's session",
+                )
             )
             continue
         if rows == [(True,)]:
-            db.warn(f"terminated {session.description}, because {reason}")
+            db.report(Finding.warning("session_terminated", f"terminated {session.description}, because {reason}"))
             db.journal.terminated_roles.add(session.role_oid)
             signaled.append(session)
     return signaled

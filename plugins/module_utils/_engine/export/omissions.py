@@ -10,11 +10,11 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 
-from ..common.findings import MAX_NAME_LENGTH, join_names, truncate_text
+from ..common.findings import MAX_NAME_LENGTH, Finding, join_names, truncate_text
 from ..common.grouping import group_by
 from .model import ExportedManifest, Omission
 
-#: The maximum number of schemas with a warning of their own, and of names in a summary line.
+#: The maximum number of names in a summary line.
 _MAX_NAMED = 5
 
 #: For each reason, the words that precede the omissions in a summary line.
@@ -42,18 +42,18 @@ OMISSION_LABELS = {
 }
 
 
-def list_warnings(exported: ExportedManifest) -> list[str]:
+def list_warnings(exported: ExportedManifest) -> list[Finding]:
     """Return warnings about the schemas that were omitted entirely."""
     warnings = []
     for omission in exported.omissions:
         if omission.kind == "schema" and omission.object is not None:
-            warnings.append(f'schema "{omission.object["name"]}" was not exported: {omission.description}')
-    remaining = len(warnings) - _MAX_NAMED
-    del warnings[_MAX_NAMED:]
-    if remaining == 1:
-        warnings.append("1 more schema was not exported")
-    elif remaining > 1:
-        warnings.append(f"{remaining} more schemas were not exported")
+            warnings.append(
+                Finding.warning(
+                    "schema_not_exported",
+                    f'schema "{omission.object["name"]}" was not exported: {omission.description}',
+                    objects=[omission.object["name"]],
+                )
+            )
     return warnings
 
 

@@ -11,6 +11,7 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import Any
 
+from ..common.findings import Finding
 from ..common.formatting import show_value
 from ..common.patterns import is_pattern
 from ..common.privileges import API_ROLES, KINDS, is_predefined
@@ -62,7 +63,11 @@ def expand(declared: Declarations, passwords: Any = None) -> Policy:
     check_schema_patterns(declared.report, declared.grants, schemas)
     overridden = find_overridden_grants(grants)
     for source, revoke_source in overridden.items():
-        warnings.append(f"{source} has no effect, because {revoke_source} revokes the same privileges")
+        warnings.append(
+            Finding.warning(
+                "entry_overridden", f"{source} has no effect, because {revoke_source} revokes the same privileges"
+            )
+        )
 
     return Policy(
         roles=declared.roles,

@@ -14,6 +14,7 @@ from contextlib import suppress
 from dataclasses import replace
 from typing import Any
 
+from ..common.findings import Finding
 from ..common.formatting import describe_value, join_path, show_value
 from ..common.secrets import could_be_coincidence
 from ..common.suggestions import Suggester
@@ -24,7 +25,7 @@ from ..validation.report import Report
 from .declarations import Declarations
 
 
-def add_passwords(declared: Declarations, option: Any) -> list[str]:
+def add_passwords(declared: Declarations, option: Any) -> list[Finding]:
     """Give the declared roles their passwords, and with them LOGIN.
 
     Args:
@@ -44,7 +45,13 @@ def add_passwords(declared: Declarations, option: Any) -> list[str]:
             message = f"role {show_value(name)} is external, so another tool sets its password"
             declared.report.add(password.source, message, role=name)
         elif role.login_disabled:
-            warnings.append(f"{password.source} is ignored, because {role.source} disables the login")
+            warnings.append(
+                Finding.warning(
+                    "password_ignored",
+                    f"{password.source} is ignored, because {role.source} disables the login",
+                    roles=[role.name],
+                )
+            )
         else:
             _set_password(declared, role, password)
     return warnings

@@ -17,6 +17,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Union
 
+from ..common.findings import Finding
 from ..common.grouping import select
 from .change_kinds.base import BATCH, Change, ChangeSubject
 from .change_kinds.memberships import AddMember, RemoveMember
@@ -116,8 +117,7 @@ class Plan:
         changes: The changes to make.
         suppressed: The revocations that a role's ``privilege_reconciliation: additive`` prevents.
         skipped: The changes that are not made for any other reason.
-        warnings: The planner's warnings.
-        notes: Facts for the summary that no change expresses, such as those that the plan does not correct.
+        findings: The planner's warnings, and its notes for the summary.
         managed: The source locations that make each schema or shared object managed.
         unneeded_overrides: The additive roles that would lose nothing without that override.
         state_changes: The writes to the state store.
@@ -128,8 +128,7 @@ class Plan:
     changes: tuple[Change, ...] = ()
     suppressed: tuple[Revoke | RevokeDefault, ...] = ()
     skipped: tuple[SkippedChange, ...] = ()
-    warnings: tuple[str, ...] = ()
-    notes: tuple[str, ...] = ()
+    findings: tuple[Finding, ...] = ()
     managed: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
     unneeded_overrides: tuple[str, ...] = ()
     state_changes: tuple[StateChange, ...] = ()

@@ -16,7 +16,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 from datetime import datetime, timedelta
 
-from ..common.findings import join_names
+from ..common.findings import Finding, join_names
 from ..common.privileges import DEFAULT_COVERS
 from ..common.text_checks import fill_pattern
 from ..common.timestamps import Timestamp
@@ -473,7 +473,7 @@ class Policy:
     api_roles: frozenset[str] = frozenset()
     line_numbers: Mapping[str, int] = field(default_factory=dict)
     reasons: Mapping[str, str] = field(default_factory=dict, compare=False)
-    warnings: tuple[str, ...] = ()
+    warnings: tuple[Finding, ...] = ()
 
     @property
     def expiries(self) -> tuple[datetime, ...]:

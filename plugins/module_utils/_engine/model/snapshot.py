@@ -266,7 +266,7 @@ class Trigger(NamedTuple):
         schema: The OID of the table's schema.
         owner: The OID of the table's owner.
         rows: The grantee, privilege and grantor of each entry in the table's ACL.
-        drop: The statement that drops the trigger.
+        label: Its name and table, as DROP TRIGGER expects them.
         function_oid: The function's OID.
     """
 
@@ -276,7 +276,7 @@ class Trigger(NamedTuple):
     schema: int
     owner: int
     rows: frozenset[tuple[int, str, int]]
-    drop: str
+    label: str
     function_oid: int = 0
 
 

@@ -10,6 +10,7 @@ from __future__ import annotations
 
 from dataclasses import replace
 
+from ..common.findings import INFO, Finding
 from ..model.desired_state import DesiredState
 from ..model.options import PolicyOptions
 from .checks.acl_size import check_acl_sizes
@@ -19,7 +20,7 @@ from .decision import Differences
 from .diff.roles.membership_cycles import prevent_cycles
 from .diff.roles.membership_grantors import choose_grantors
 from .diff.scope import Scope
-from .diff.warnings import limit_warnings, may_have_large_acl
+from .diff.warnings import may_have_large_acl
 
 
 def check_changes(
@@ -39,10 +40,10 @@ def check_changes(
         differences, members=tuple(members), membership_problems=(*differences.membership_problems, *cycles)
     )
 
-    warnings: list[str] = []
+    warnings: list[Finding] = []
     if may_have_large_acl(differences.privileges, differences.after):
         sizes = check_acl_sizes(differences.privileges, differences.after)
-        warnings += limit_warnings(sizes.warnings, "objects with many grantees")
+        warnings += sizes.warnings
         object_problems = (*differences.object_problems, *sizes.problems)
         differences = replace(differences, privileges=tuple(sizes.changes), object_problems=object_problems)
 
@@ -52,12 +53,11 @@ def check_changes(
         checked = check_feasibility(differences, policy, options)
     warnings += checked.warnings
 
-    notes: list[str] = []
+    notes: list[Finding] = []
     if differences.after.triggers:
         # Only a trigger that this plan leaves without the privilege causes a warning.
         remaining = warn_about_remaining_triggers(differences.after, scope, checked.changes)
         existing = set(warn_about_remaining_triggers(differences.after, scope, ()))
-        description = "trigger functions whose owners lack TRIGGER"
-        warnings += limit_warnings([text for text in remaining if text not in existing], description)
-        notes = limit_warnings([text for text in remaining if text in existing], description)
+        warnings += [finding for finding in remaining if finding not in existing]
+        notes = [replace(finding, severity=INFO) for finding in remaining if finding in existing]
     return checked._replace(warnings=tuple(warnings), notes=tuple(notes))

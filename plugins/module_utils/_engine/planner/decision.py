@@ -58,7 +58,7 @@ class Differences:
     suppressed: tuple[Revoke | RevokeDefault, ...]
     skipped: tuple[SkippedChange, ...]
     skipped_drops: tuple[SkippedChange, ...]
-    warnings: tuple[str, ...]
+    warnings: tuple[Finding, ...]
     role_problems: tuple[Finding, ...]
     membership_problems: tuple[Finding, ...]
     object_problems: tuple[Finding, ...]

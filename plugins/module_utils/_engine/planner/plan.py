@@ -56,7 +56,7 @@ from .diff.roles.retirements import RetiringRoles, exclude_dropped_objects, expl
 from .diff.roles.settings import check_settings
 from .diff.schemas import apply_schema_changes, find_schema_changes
 from .diff.scope import Scope
-from .diff.warnings import collect_plan_warnings, limit_warnings, may_have_large_acl, note_expired_passwords
+from .diff.warnings import collect_plan_warnings, may_have_large_acl, note_expired_passwords
 from .stray_children import describe_stray_children
 
 
@@ -89,7 +89,7 @@ def make_plan(
     warnings = list(differences.warnings)
     warnings += checked.warnings
     warnings += collect_plan_warnings(checked.changes, differences.skipped_drops, desired, snapshot, after)
-    warnings += limit_warnings(differences.desired.warnings, "entries have no effect")
+    warnings += differences.desired.warnings
     skipped = (*differences.skipped, *checked.skipped)
     notes = describe_provider_privileges(skipped, scope)
     notes += describe_stray_children(desired, differences)
@@ -99,13 +99,18 @@ def make_plan(
     unneeded = _find_unneeded_overrides(desired, differences)
     if unneeded:
         names = join_names(unneeded)
-        notes.append(f"privilege_reconciliation: additive is no longer needed in this database for {names}")
+        notes.append(
+            Finding.info(
+                "override_unneeded",
+                f"privilege_reconciliation: additive is no longer needed in this database for {names}",
+                roles=unneeded,
+            )
+        )
     plan = Plan(
         changes=checked.changes,
         suppressed=tuple(merge_columns(differences.suppressed)),
         skipped=skipped,
-        warnings=tuple(warnings),
-        notes=tuple(notes),
+        findings=(*warnings, *notes),
         managed=scope.describe(),
         unneeded_overrides=unneeded,
     )
@@ -227,8 +232,8 @@ class _PrivilegeDifferences(NamedTuple):
     skipped: list[SkippedChange]
     suppressed: list[Revoke | RevokeDefault]
     with_other_grantors: list[ObjectSet]
-    warnings: list[str]
-    entry_warnings: list[str]
+    warnings: list[Finding]
+    entry_warnings: list[Finding]
     problems: list[Finding]
 
 
@@ -297,8 +302,8 @@ class _PrivilegePlanner:
         skipped += find_unmanaged_privileges(desired, after, self._scope, entries, defaults, self._retiring)
         changes, suppressed = suppress_revokes(changes, desired)
         changes += preserve_chunk_privileges(changes, after, entries)
-        warnings = limit_warnings(objects.owner_warnings, "entries cannot revoke privileges from an owner")
-        warnings += limit_warnings(objects.child_warnings, "tables are accessible through their partitions or children")
+        warnings = objects.owner_warnings
+        warnings += objects.child_warnings
         return _PrivilegeDifferences(
             changes=changes,
             skipped=skipped,

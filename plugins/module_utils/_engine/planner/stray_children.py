@@ -15,7 +15,7 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping
 
-from ..common.findings import join_names
+from ..common.findings import Finding, join_names, sort_findings
 from ..model.inheritance import Family
 from ..model.memberships import Memberships
 from ..model.policy import Policy
@@ -25,7 +25,7 @@ from .decision import Differences
 from .diff.owners import index_new_owners
 
 
-def describe_stray_children(policy: Policy, differences: Differences) -> list[str]:
+def describe_stray_children(policy: Policy, differences: Differences) -> list[Finding]:
     """Return notes about the tables whose enforced owner does not own their children in other schemas."""
     state = differences.after
     families_by_place: dict[tuple[int, str], list[Family]] = defaultdict(list)
@@ -44,10 +44,16 @@ def describe_stray_children(policy: Policy, differences: Differences) -> list[st
             parents = _find_parents(families, groups)
             if parents:
                 notes.append(
-                    f"{quote_role(state.ref(owner).name)} cannot alter {join_names(parents)}, because "
-                    f"{quote_role(state.ref(other).name)} owns partitions or children in schema {quote_name(schema)}"
+                    Finding.info(
+                        "children_of_other_owner",
+                        f"{quote_role(state.ref(owner).name)} cannot alter {join_names(parents)}, because "
+                        f"{quote_role(state.ref(other).name)} owns partitions or children in schema "
+                        f"{quote_name(schema)}",
+                        roles=[state.ref(owner).name, state.ref(other).name],
+                        objects=parents,
+                    )
                 )
-    return sorted(notes)
+    return sort_findings(notes)
 
 
 def _list_enforced_families(policy: Policy, differences: Differences) -> Iterator[tuple[int, Family]]:

@@ -12,15 +12,14 @@ from collections.abc import Sequence
 
 from ..catalog.cron_jobs import CronJob, find_cron_databases, read_cron_jobs
 from ..common.failure import Failure
-from ..common.findings import MAX_NAME_LENGTH, join_names, truncate_text
+from ..common.findings import MAX_NAME_LENGTH, Finding, join_names, truncate_text
 from ..common.grouping import group_by, select
 from ..db.database import Database
 from ..model.changes import Change, DropRole
-from ..planner.diff.warnings import limit_warnings
 from .other_databases import open_transaction_in
 
 
-def warn_about_cron_jobs(db: Database, database: str, changes: Sequence[Change]) -> list[str]:
+def warn_about_cron_jobs(db: Database, database: str, changes: Sequence[Change]) -> list[Finding]:
     """Return warnings about the jobs that will lose their role, or about job tables that could not be read.
 
     Args:
@@ -41,22 +40,31 @@ def warn_about_cron_jobs(db: Database, database: str, changes: Sequence[Change])
         except Failure:
             jobs = None
         warnings += _describe_jobs(jobs, roles, name)
-    return limit_warnings(warnings, "retired roles have pg_cron jobs")
+    return warnings
 
 
-def _describe_jobs(jobs: Sequence[CronJob] | None, roles: Sequence[str], database: str) -> list[str]:
+def _describe_jobs(jobs: Sequence[CronJob] | None, roles: Sequence[str], database: str) -> list[Finding]:
     if jobs is None:
         names = join_names([f'"{role}"' for role in roles])
         return [
-            f'could not check database "{database}" for pg_cron jobs of {names}. '
-            "Query cron.job there as a superuser or as the role itself."
+            Finding.warning(
+                "cron_jobs_unreadable",
+                f'could not check database "{database}" for pg_cron jobs of {names}. '
+                "Query cron.job there as a superuser or as the role itself.",
+                roles=roles,
+            )
         ]
     warnings = []
     for role, own_jobs in sorted(group_by(jobs, lambda job: job.role).items()):
         labels = join_names([_label_job(job) for job in own_jobs])
         warnings.append(
-            f'retiring role "{role}" leaves pg_cron jobs in database "{database}" that can no longer run: {labels}. '
-            "Unschedule them, or schedule them as another role."
+            Finding.warning(
+                "cron_jobs_orphaned",
+                f'retiring role "{role}" leaves pg_cron jobs in database "{database}" that can no longer run: '
+                f"{labels}. Unschedule them, or schedule them as another role.",
+                roles=[role],
+                objects=map(_label_job, own_jobs),
+            )
         )
     return warnings
 

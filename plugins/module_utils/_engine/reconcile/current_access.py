@@ -12,6 +12,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from datetime import datetime
 
+from ..common.findings import Finding
 from ..common.grouping import group_by
 from ..common.privileges import KINDS
 from ..db.database import Database
@@ -92,7 +93,7 @@ def read_current_access(
         db.journal.redactor.allow(lambda: list_names(snapshot))
         evidence = look_up_usage(db, store, inspection.records.status, inspection.snapshot)
     for warning in warn_about_unreadable_store(inspection.records.status, needed=False):
-        db.warn(warning)
+        db.report(warning)
 
     progress.start("explain")
     decision = _compare_with_manifest(db, inspection, snapshot)
@@ -118,7 +119,11 @@ def _compare_with_manifest(db: Database, inspection: Inspection, snapshot: Snaps
         planning.passwords,
     )
     if differences.problems:
-        db.warn(f"the manifest does not match this database: {differences.problems[0].text}")
+        db.report(
+            Finding.warning(
+                "manifest_mismatch", f"the manifest does not match this database: {differences.problems[0].text}"
+            )
+        )
 
     skipped = list(differences.skipped)
     for change in (*differences.members, *differences.privileges, *differences.retired):

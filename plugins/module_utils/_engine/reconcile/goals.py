@@ -114,15 +114,20 @@ class ApplyManifest(Goal):
         state_changes += close_revoked(plan.changes, records.open_temporary_access)
         state_changes += plan_policies(decision.desired, decision.after, records.temporary_access_policies, mode)
         state_changes += plan_directory_users(decision.desired, decision.after, plan.changes, records.directory_users)
-        warnings = list(plan.warnings)
+        warnings = list(plan.findings)
         if skipped:
-            warnings.append("additive mode does not add or shorten an expiry on existing access (see skipped_changes)")
+            warnings.append(
+                Finding.warning(
+                    "expiry_skipped",
+                    "additive mode does not add or shorten an expiry on existing access (see skipped_changes)",
+                )
+            )
         return replace(
             plan,
             state_changes=tuple(state_changes),
             scheduled_revokes=tuple(scheduled),
             skipped=(*plan.skipped, *skipped),
-            warnings=tuple(warnings),
+            findings=tuple(warnings),
         )
 
 
@@ -212,10 +217,16 @@ class RevokeRecorded(Goal):
             if access.id in self._ids and not access.grantors:
                 closed.append(CloseTemporaryAccess(access))
 
-        warnings = list(plan.warnings)
+        warnings = list(plan.findings)
         for name in protected:
-            warnings.append(f'expired access of "{name}" was not revoked, because the run uses that role')
-        return replace(plan, state_changes=tuple(closed), skipped=(), warnings=tuple(warnings))
+            warnings.append(
+                Finding.warning(
+                    "expiry_not_enforced",
+                    f'expired access of "{name}" was not revoked, because the run uses that role',
+                    roles=[name],
+                )
+            )
+        return replace(plan, state_changes=tuple(closed), skipped=(), findings=tuple(warnings))
 
 
 class DisableExpiredLogins(RevokeRecorded):

@@ -59,7 +59,7 @@ def read_other_databases(db: Database, policy: Policy, snapshot: Snapshot) -> Sn
 
 def clean_up_database(
     db: Database, database: str, sql: Sequence[str], proposal: Proposal, progress: Progress
-) -> list[str]:
+) -> list[Finding]:
     """Run and commit the plan's statements for another database, and record the commit in ``progress``.
 
     Args:
@@ -83,7 +83,7 @@ def clean_up_database(
             commit_warnings = commit(other, changed=True)
     except Failure as failure:
         raise failure.with_message(f'database "{database}": {failure.message}') from None
-    warnings = [f"database {database}: {warning}" for warning in commit_warnings]
+    warnings = [replace(warning, message=f"database {database}: {warning.message}") for warning in commit_warnings]
     progress.add_commit(database, changes, sql, warnings)
     return warnings
 

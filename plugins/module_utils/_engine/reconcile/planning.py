@@ -11,7 +11,7 @@ from __future__ import annotations
 from dataclasses import replace
 
 from ..catalog.superuser_code import read_risky_users
-from ..common.findings import join_names
+from ..common.findings import Finding, join_names
 from ..common.versions import SUPPORTED_SERVERS
 from ..db.database import Database
 from ..model.changes import Plan
@@ -90,7 +90,7 @@ def _complete_state_changes(plan: Plan, inspection: Inspection, options: Options
     return replace(plan, state_changes=tuple(state_changes))
 
 
-def _warn_about_superuser_code(db: Database, inspection: Inspection, decision: Decision) -> list[str]:
+def _warn_about_superuser_code(db: Database, inspection: Inspection, decision: Decision) -> list[Finding]:
     changes = decision.plan.changes
     superuser_code = find_superuser_code(inspection.desired, decision.after, inspection.scope, changes)
     if superuser_code:
@@ -98,19 +98,40 @@ def _warn_about_superuser_code(db: Database, inspection: Inspection, decision: D
     return list(warn_about_superuser_code(superuser_code, decision.after))
 
 
-def _warn_about_server(snapshot: Snapshot) -> list[str]:
+def _warn_about_server(snapshot: Snapshot) -> list[Finding]:
     server = snapshot.server
     warnings = []
     sessions = [str(session) for session in snapshot.stray_sessions]
     if len(sessions) == 1:
-        warnings.append(f"1 session belongs to a role that no longer exists: {join_names(sessions)}")
+        warnings.append(
+            Finding.warning(
+                "sessions_without_role",
+                f"1 session belongs to a role that no longer exists: {join_names(sessions)}",
+                objects=sessions,
+            )
+        )
     elif sessions:
-        warnings.append(f"{len(sessions)} sessions belong to roles that no longer exist: {join_names(sessions)}")
+        warnings.append(
+            Finding.warning(
+                "sessions_without_role",
+                f"{len(sessions)} sessions belong to roles that no longer exist: {join_names(sessions)}",
+                objects=sessions,
+            )
+        )
     if not server.system_identifier:
-        warnings.append("system_identifier is empty, because the login lacks EXECUTE on pg_control_system()")
+        warnings.append(
+            Finding.warning(
+                "system_identifier_unreadable",
+                "system_identifier is empty, because the login lacks EXECUTE on pg_control_system()",
+            )
+        )
     newest = SUPPORTED_SERVERS[-1]
     if server.version > newest:
-        warnings.append(f"PostgreSQL {server.version} is newer than {newest}, the newest tested version")
+        warnings.append(
+            Finding.warning(
+                "version_untested", f"PostgreSQL {server.version} is newer than {newest}, the newest tested version"
+            )
+        )
     return warnings
 
 
@@ -149,7 +170,7 @@ def compose_outcome(
         usage=usage,
         overview=assessment.overview,
         unrevoked=proposal.decision.unrevoked,
-        warnings=(*progress.warnings, *plan.warnings, *proposal.warnings, *assessment.warnings),
+        findings=(*progress.warnings, *plan.findings, *proposal.warnings, *assessment.warnings),
     )
 
 

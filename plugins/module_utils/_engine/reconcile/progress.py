@@ -13,6 +13,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass, field
 
 from ..common.failure import Failure
+from ..common.findings import Finding
 from ..db.activity import Activity
 from ..model.changes import Change
 from ..planner.diff.warnings import warn_about_drop_owned
@@ -37,7 +38,7 @@ class Progress:
     databases: list[str] = field(default_factory=list)
     changes: list[Change] = field(default_factory=list)
     sql: list[str] = field(default_factory=list)
-    warnings: list[str] = field(default_factory=list)
+    warnings: list[Finding] = field(default_factory=list)
     planned_sql: list[str] = field(default_factory=list)
     _phase: str | None = None
     _phase_start: float = 0
@@ -57,7 +58,9 @@ class Progress:
         self.timings[self._phase] = round(self.timings.get(self._phase, 0) + elapsed, 4)
         self._phase = None
 
-    def add_commit(self, database: str, changes: Sequence[Change], sql: Sequence[str], warnings: Sequence[str]) -> None:
+    def add_commit(
+        self, database: str, changes: Sequence[Change], sql: Sequence[str], warnings: Sequence[Finding]
+    ) -> None:
         """Record a commit in another database."""
         if database not in self.databases:
             self.databases.append(database)

@@ -52,7 +52,7 @@ class Proposal:
     decision: Decision
     plan: Plan
     usage: UsageEvidence | None
-    warnings: tuple[str, ...]
+    warnings: tuple[Finding, ...]
 
 
 def anticipate_first_database(decision: Decision, planning: Planning) -> Decision:

@@ -15,14 +15,14 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from ..catalog.cluster import read_cluster
-from ..common.findings import join_names
+from ..common.findings import Finding, join_names
 from ..common.grouping import group_by
+from ..common.remedies import MissingMembership, Remedy
 from ..common.timestamps import to_microseconds
 from ..db.database import Database
 from ..db.sessions import Session, read_sessions
 from ..model.changes import Plan
 from ..model.memberships import Memberships
-from ..model.quoting import compose, to_text
 from ..model.records import Revocation
 from ..model.snapshot import Snapshot
 from ..result.outcome import Outcome
@@ -68,8 +68,15 @@ def terminate_remaining_sessions(db: Database, revocations: Sequence[Revocation]
 
     if undecided:
         names = join_names(sorted(undecided))
-        grant = to_text(compose("GRANT pg_read_all_stats TO {}", snapshot.ref(snapshot.server.current_user)))
-        db.warn(f"cannot tell whether sessions of {names} have outlasted a revoked membership unless you run: {grant}")
+        remedy = Remedy.of(MissingMembership("pg_read_all_stats", snapshot.ref(snapshot.server.current_user).name))
+        db.report(
+            Finding.warning(
+                "session_age_unknown",
+                f"cannot tell whether sessions of {names} have outlasted a revoked membership",
+                roles=sorted(undecided),
+                hint=remedy,
+            )
+        )
     roles = {revocation.role.name for session, revocation in candidates if session in reasons}
     problems = tuple(report_survivor(session, snapshot) for session in survivors)
     return Outcome(snapshot, Plan(remaining_sessions=tuple(sorted(roles))), unrevoked=problems)

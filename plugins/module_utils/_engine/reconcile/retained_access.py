@@ -21,9 +21,6 @@ from ..model.snapshot import Snapshot
 from ..model.state_changes import CloseTemporaryAccess
 from ..result.outcome import Outcome
 
-#: The maximum number of objects that one message names.
-_MAX_OBJECTS = 10
-
 
 def check_retained_access(db: Database, outcome: Outcome) -> list[Finding]:
     """Warn about the objects and memberships that members retain after a transaction closes their temporary access.
@@ -41,7 +38,15 @@ def check_retained_access(db: Database, outcome: Outcome) -> list[Finding]:
             continue
         owned = _describe_acquired_objects(db, record, member, [member])
         if owned:
-            db.warn(f'role "{record.member}" keeps objects that it acquired as a member of "{record.group}": {owned}')
+            db.report(
+                Finding.warning(
+                    "objects_retained",
+                    f'role "{record.member}" keeps objects that it acquired as a member of "{record.group}": '
+                    f"{join_names(owned)}",
+                    roles=[record.member, record.group],
+                    objects=owned,
+                )
+            )
         if not db.settings.check_mode:
             _warn_about_other_grantors(db, record, group, member)
         if snapshot.server.version < 16:
@@ -54,7 +59,13 @@ def _warn_about_other_grantors(db: Database, record: TemporaryAccess, group: int
         grantors = catalog.read_grantors(db.connection, group, member)
     if grantors:
         names = join_names([f'"{name}"' for name in grantors])
-        db.warn(f'role "{record.member}" is still a member of "{record.group}" through a grant by {names}')
+        db.report(
+            Finding.warning(
+                "membership_remains",
+                f'role "{record.member}" is still a member of "{record.group}" through a grant by {names}',
+                roles=[record.member, record.group, *grantors],
+            )
+        )
 
 
 def _check_objects_of_group(
@@ -64,15 +75,20 @@ def _check_objects_of_group(
     objects = _describe_acquired_objects(db, record, member, Memberships(snapshot).find_groups(group))
     if not objects:
         return []
-    message = f'role "{record.member}" may still have access through objects that "{record.group}" now owns: {objects}'
+    message = (
+        f'role "{record.member}" may still have access through objects that "{record.group}" now owns: '
+        + join_names(objects)
+    )
     hint = "Drop these objects, or change their owner."
-    return [Finding(role=record.member, message=message, hint=hint, code="unsafe_plan")]
+    return [Finding(role=record.member, message=message, hint=hint, code="unsafe_plan", objects=tuple(objects))]
 
 
-def _describe_acquired_objects(db: Database, record: TemporaryAccess, member: int, owners: Collection[int]) -> str:
-    """Name the objects that ``owners`` have acquired since the membership was granted, or return an empty string."""
+def _describe_acquired_objects(
+    db: Database, record: TemporaryAccess, member: int, owners: Collection[int]
+) -> list[str]:
+    """Name the objects that ``owners`` have acquired since the membership was granted."""
     if record.restored:
-        return ""  # Transaction IDs from another cluster cannot be compared.
+        return []  # Transaction IDs from another cluster cannot be compared.
     with db.read_only():
         acquired = catalog.read_created(db.connection, sorted(owners), member, record.row_version)
     descriptions = []
@@ -83,4 +99,4 @@ def _describe_acquired_objects(db: Database, record: TemporaryAccess, member: in
         except Failure:
             names = [f"{len(objects)} objects"]
         descriptions += [f'{name} in database "{database}"' for name in names]
-    return join_names(descriptions, most=_MAX_OBJECTS)
+    return descriptions

@@ -12,7 +12,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import replace
 
-from ..common.findings import join_names
+from ..common.findings import Finding, join_names
 from ..db.database import Database
 from ..model.options import Mode, Options
 from ..model.scripts import Script
@@ -65,7 +65,13 @@ def _compose_undo_script(db: Database, proposal: Proposal, outcome: Outcome, opt
     # If the login cannot even run the plan, check mode says so already.
     if undo.denied and not outcome.verdict.problems:
         reasons = join_names(list(dict.fromkeys(problem.message for problem in undo.denied)), comma="; ")
-        db.warn(f"the undo script cannot restore everything: {reasons}")
+        db.report(
+            Finding.warning(
+                "undo_incomplete",
+                f"the undo script cannot restore everything: {reasons}",
+                objects=sorted({problem.object for problem in undo.denied if problem.object}),
+            )
+        )
     limitations = list(undo.limitations)
     for description in describe_state_changes(outcome.plan.state_changes):
         limitations.append(f"state change not reverted: {description}")

@@ -126,7 +126,14 @@ class GrantTemporaryAccess(Goal):
         if problems:
             raise as_failure(problems)
         if other_databases:
-            db.warn(f'role "{request.group}" also has privileges in other databases: {join_names(other_databases)}')
+            db.report(
+                Finding.warning(
+                    "privileges_in_other_databases",
+                    f'role "{request.group}" also has privileges in other databases: {join_names(other_databases)}',
+                    roles=[request.group],
+                    objects=other_databases,
+                )
+            )
 
 
 def find_active_records(records: Records, group: str, member: str) -> list[TemporaryAccess]:

@@ -67,7 +67,7 @@ class Outcome:
         overview: The access of all roles, if a report is requested.
         unrevoked: Why some access may remain although the plan is committed. This fails the task afterward.
         unterminated_roles: After the commit, the roles with a planned termination that affected no session.
-        warnings: Warnings for the result, without the database's address.
+        findings: The findings for the result, without the database's address.
         timings: The seconds spent in each phase.
         locks: The locks that ``statements`` take, by database. None stands for the connected database.
     """
@@ -87,7 +87,7 @@ class Outcome:
     overview: AccessOverview | None = None
     unrevoked: tuple[Finding, ...] = ()
     unterminated_roles: frozenset[str] = frozenset()
-    warnings: tuple[str, ...] = ()
+    findings: tuple[Finding, ...] = ()
     timings: Mapping[str, float] = field(default_factory=dict)
     locks: Mapping[str | None, Locks] = field(default_factory=dict)
 

@@ -8,10 +8,12 @@
 
 from __future__ import annotations
 
+import json
 from collections.abc import Callable, Iterable, Sequence
 from typing import Any
 
 from ..common.failure import MAX_RESULT_SIZE
+from ..common.findings import MAX_FINDINGS_SIZE, format_warnings, limit_findings
 from ..common.grouping import select
 from ..common.timestamps import format_timestamp
 from ..model.changes import Change, CreateSchema, Grant, Revoke, SkippedEntry
@@ -70,8 +72,9 @@ def build_return_values(
             values["diff"] += format_diff(outcome.plan, outcome.server.database, leaks, outcome.snapshot)
 
     # Ansible adds the warnings to the result, and the AWX artifact repeats the summary.
-    warnings_size = sum(len(text) + WARNING_OVERHEAD for text in main.warnings)
-    limit = MAX_RESULT_SIZE - warnings_size - 2 * summary_size
+    warnings_size = sum(len(text) + WARNING_OVERHEAD for text in format_warnings(main.findings))
+    findings, _incomplete = limit_findings(main.findings, MAX_FINDINGS_SIZE)
+    limit = MAX_RESULT_SIZE - warnings_size - len(json.dumps(findings)) - 2 * summary_size
 
     # The complete lists are expensive to build, so skip them if they cannot fit. The facts repeat most of them.
     if 2 * _estimate_minimum_size(outcomes) <= limit:

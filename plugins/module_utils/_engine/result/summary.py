@@ -13,7 +13,7 @@ from operator import itemgetter
 from typing import Any
 
 from ..common.escaping import escape_invisible
-from ..common.findings import Finding, join_names
+from ..common.findings import MAX_LISTED_NAMES, Finding, join_names
 from ..common.grouping import group_by
 from ..planner.diff.filters import OBJECT_MISSING
 from ..summary.events import WOULD_FAIL, list_findings, list_remaining_sessions
@@ -25,9 +25,6 @@ from ..usage.status import NOT_SEEN, format_period, list_advice
 from .outcome import Outcome
 from .reason_labels import REASON_LABELS
 from .state_changes import list_state_lines
-
-#: A line about skipped changes names this many roles, and counts the rest.
-_MAX_SKIPPED_ROLES = 10
 
 
 def collect_lines(outcomes: Sequence[Outcome], failures: Iterable[Finding] = ()) -> list[PlanLine]:
@@ -76,16 +73,19 @@ def write_header(result: Mapping[str, Any], address: str, statement_count: int) 
     return f"Applied to {location}: {work}"
 
 
-def list_rows(result: Mapping[str, Any], body: Body, temporary_access: Iterable[Row] = ()) -> list[Row]:
+def list_rows(
+    result: Mapping[str, Any], body: Body, temporary_access: Iterable[Row] = (), most: int = MAX_LISTED_NAMES
+) -> list[Row]:
     """Return the rows that follow the header.
 
     Args:
         result: The module's result for the database.
         body: The rendered plan lines.
         temporary_access: The rows from ``list_temporary_access``.
+        most: The maximum number of names in a line about remaining differences.
     """
     rows = list(body.changes)
-    for text in _describe_remaining(result):
+    for text in _describe_remaining(result, most):
         rows.append(Row("=", escape_invisible(text)))
     rows += temporary_access
     rows += body.findings
@@ -122,22 +122,22 @@ def _describe_review(result: Mapping[str, Any]) -> str:
     return text + "."
 
 
-def _describe_remaining(result: Mapping[str, Any]) -> Iterator[str]:
+def _describe_remaining(result: Mapping[str, Any], most: int) -> Iterator[str]:
     """Describe the differences from the manifest that remain after the plan."""
     if result["counts"]["suppressed_revokes"]:
-        yield _describe_backlog(result)
+        yield _describe_backlog(result, most)
         yield from list_advice(entry["usage"] for entry in result["suppressed_revokes"])
-    yield from _describe_skipped_changes(result)
+    yield from _describe_skipped_changes(result, most)
     if result["expired"]:
-        yield f"expired entries that can be removed from the manifest: {join_names(result['expired'])}"
+        yield f"expired entries that can be removed from the manifest: {join_names(result['expired'], most=most)}"
 
 
-def _describe_backlog(result: Mapping[str, Any]) -> str:
+def _describe_backlog(result: Mapping[str, Any], most: int) -> str:
     counts: Mapping[str, int] = result["counts"]["suppressed_revokes"]
     phrases = []
     for role in sorted(counts, key=lambda role: (-counts[role], role)):
         phrases.append(f"{quote_role(role)} keeps {_format_count(counts[role], 'undeclared privilege')}")
-    text = join_names(phrases)
+    text = join_names(phrases, most=most)
 
     unused = [entry for entry in result["suppressed_revokes"] if entry["usage"]["status"] == NOT_SEEN]
     # A truncated list would produce a count that is too low.
@@ -164,28 +164,28 @@ def _name_missing_object(target: Mapping[str, Any]) -> str:
     return f"{target['type'].replace('_', ' ')} {name}"
 
 
-def _describe_skipped_changes(result: Mapping[str, Any]) -> Iterator[str]:
+def _describe_skipped_changes(result: Mapping[str, Any], most: int) -> Iterator[str]:
     """Yield a line for each reason. It must make sense without the result, as in the comment on a pull request."""
     by_reason = group_by(result["skipped_changes"], itemgetter("reason"))
     missing = by_reason.pop(OBJECT_MISSING, None)
     if missing:
         names = list(dict.fromkeys(_name_missing_object(change["object"]) for change in missing))
-        text = f"skipped until they exist: {join_names(names)}"
-        if roles := _name_roles(missing):
+        text = f"skipped until they exist: {join_names(names, most=most)}"
+        if roles := _name_roles(missing, most):
             text += f" (for {roles})"
         yield text
     for reason, changes in sorted(by_reason.items()):
         text = f"{_format_count(len(changes), 'change')} skipped"
         if result.get("truncated"):
             text = f"at least {text}"
-        if roles := _name_roles(changes):
+        if roles := _name_roles(changes, most):
             text += f" for {roles}"
         yield f"{text}: {REASON_LABELS.get(reason, reason)}"
 
 
-def _name_roles(changes: Iterable[Mapping[str, Any]]) -> str:
+def _name_roles(changes: Iterable[Mapping[str, Any]], most: int) -> str:
     names = sorted({change["role"] for change in changes if change["role"]})
-    return join_names([quote_role(name) for name in names], most=_MAX_SKIPPED_ROLES)
+    return join_names([quote_role(name) for name in names], most=most)
 
 
 def _format_count(number: int, noun: str) -> str:

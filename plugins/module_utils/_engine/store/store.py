@@ -254,7 +254,7 @@ class Store:
 
 def _commit(db: Database, *, interruptible: bool) -> None:
     for warning in commit(db, changed=True, interruptible=interruptible):
-        db.warn(warning)
+        db.report(warning)
 
 
 def _raise_problem(problem: Finding | None) -> None:

@@ -14,6 +14,7 @@ from typing import Any
 
 from ..catalog.cluster import read_identity
 from ..common.failure import MAX_RESULT_SIZE, Failure
+from ..common.findings import Finding
 from ..db.database import Database
 from ..explain.items import build_items
 from ..explain.model import Explanation
@@ -107,7 +108,12 @@ def _list_privileges(db: Database, explanations: Sequence[Explanation]) -> dict[
         if size > _MAX_PRIVILEGES_SIZE:
             break
         kept.append(item)
-    db.warn(f"the list of privileges is incomplete: returning {len(kept)} of {len(items)} items, with few object names")
+    db.report(
+        Finding.warning(
+            "result_too_large",
+            f"the list of privileges is incomplete: returning {len(kept)} of {len(items)} items, with few object names",
+        )
+    )
     return {"privileges": kept, "truncated": True}
 
 

@@ -8,14 +8,15 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from contextlib import contextmanager
+from dataclasses import replace
 from datetime import datetime
 from typing import Any
 
 from ..catalog.cluster import read_identity
 from ..common.failure import Failure, as_failure
-from ..common.findings import Finding, add_line_numbers
+from ..common.findings import INFO, Finding, add_line_numbers, find_line
 from ..db.database import Database
 from ..expiry.due import DueRecord
 from ..model.options import AssumedChanges, Mode, Options
@@ -107,7 +108,8 @@ class DatabaseRun:
         warning = f'database "{missing.name}" does not exist, so nothing was evaluated'
         if task.params.get("plan") is not None:
             warning += " and no plan was saved. Hint: Create the database, and plan again."
-        task.journal.warn(f"{missing.address}: {warning}")
+        finding = Finding.warning("database_missing", warning, objects=[missing.name])
+        task.journal.findings.append(replace(finding, address=missing.address))
         self.result = missing.describe(task.params["state_db"], diff=task.request.diff)
         self._is_missing = True
         raise DatabaseSkipped
@@ -144,7 +146,7 @@ class DatabaseRun:
     def add_preliminary(self, db: Database, outcome: Outcome) -> None:
         """Remember a transaction that precedes the main one, and report its warnings."""
         self.preliminary.append(outcome)
-        self._report_warnings(db, outcome)
+        self._report(db, [finding for finding in outcome.findings if finding.severity != INFO])
 
     def run_main(self, db: Database, store: Store, goal: Goal, options: Options) -> Outcome:
         """Run the main transaction. In check mode, its plan assumes that the preliminary ones are committed.
@@ -167,17 +169,23 @@ class DatabaseRun:
             self.problems += failure.as_problems()
 
         self.announce_problems(db)
-        self._report_warnings(db, outcome)
+        self._report(db, outcome.findings)
         return outcome
 
     def announce_problems(self, db: Database) -> None:
         """In check mode, warn about the problems with which an apply would fail."""
         if self.problems and self.options.mode is not Mode.APPLY:
-            db.warn(f"an apply would fail here: {as_failure(self.problems).text}")
+            db.report(*self.problems)
+            db.report(
+                Finding.warning("apply_would_fail", f"an apply would fail here: {as_failure(self.problems).text}")
+            )
 
-    def _report_warnings(self, db: Database, outcome: Outcome) -> None:
-        for text in outcome.warnings:
-            db.warn(add_line_numbers(text, self.policy.line_numbers))
+    def _report(self, db: Database, findings: Iterable[Finding]) -> None:
+        lines = self.policy.line_numbers
+        for finding in findings:
+            db.report(
+                replace(finding, message=add_line_numbers(finding.message, lines), line=find_line(finding.path, lines))
+            )
 
 
 def assume_committed(outcomes: Sequence[Outcome]) -> AssumedChanges:

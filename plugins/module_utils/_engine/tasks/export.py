@@ -52,7 +52,12 @@ class ExportTask(Task):
             return
         size = len(json.dumps(self._result))
         if size > MAX_RESULT_SIZE:
-            db.warn(f"the result has {size} characters, and AWX drops results above 700,000. Use the dest option")
+            db.report(
+                Finding.warning(
+                    "result_too_large",
+                    f"the result has {size} characters, and AWX drops results above 700,000. Use the dest option",
+                )
+            )
 
     def build_result(self) -> dict[str, Any]:
         return self._result
@@ -73,10 +78,14 @@ class ExportTask(Task):
         exported = build_manifest(snapshot, extras, selection, redactor.leaks, records)
         verify_export(db.connection, exported.manifest)
 
-        for text in list_warnings(exported):
-            db.warn(text)
+        db.report(*list_warnings(exported))
         if records.open_temporary_access or any(not record.revoked for record in records.expiries):
-            db.warn("the export omits recorded expiries, so applying it would make that access permanent")
+            db.report(
+                Finding.warning(
+                    "expiries_not_exported",
+                    "the export omits recorded expiries, so applying it would make that access permanent",
+                )
+            )
         return snapshot, exported
 
 
@@ -102,7 +111,7 @@ def _check_option(db: Database, option: str, noun: str, patterns: Sequence[str],
     if not unmatched:
         return []
     if len(unmatched) < len(patterns):
-        db.warn(f"no {noun} matches {', '.join(unmatched)}")
+        db.report(Finding.warning("no_match", f"no {noun} matches {', '.join(unmatched)}"))
         return []
     listed = ", ".join(map(show_value, patterns))
     return [Finding(path=option, message=f"no {noun} matches {listed}", code="object_missing")]

@@ -4,16 +4,26 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Turn any error into a failed result that contains no secrets."""
+"""Turn errors and other findings into a result that contains no secrets."""
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from contextlib import contextmanager
+from dataclasses import replace
 from typing import Any
 
+from ..common.escaping import escape_invisible
 from ..common.failure import Failure, as_failure, internal_failure
-from ..common.findings import MAX_TEXT_LENGTH, Finding, ManifestInvalid, truncate_text
+from ..common.findings import (
+    MAX_FINDINGS_SIZE,
+    MAX_TEXT_LENGTH,
+    Finding,
+    ManifestInvalid,
+    format_warnings,
+    limit_findings,
+    truncate_text,
+)
 from ..common.redaction import Redactor
 from ..db.signals import Interrupted
 
@@ -45,3 +55,22 @@ def describe_failure(failure: Failure, redactor: Redactor) -> dict[str, Any]:
         failure = failure.masked(redactor.mask_secrets)
     message = truncate_text(failure.text, MAX_TEXT_LENGTH)
     return {"changed": bool(failure.sql), "failed": True, "msg": message, **failure.as_result()}
+
+
+def add_findings(result: dict[str, Any], findings: Iterable[Finding], redactor: Redactor, label: str) -> None:
+    """Append to a result's ``findings`` and ``warnings``.
+
+    Warnings begin with ``label``, because Ansible shows a repeated warning only once, and hosts that use a Unix socket
+    all have the same address.
+    """
+    distinct = list(dict.fromkeys(findings))
+    for text in format_warnings(distinct):
+        result.setdefault("warnings", []).append(label + escape_invisible(redactor.mask_leaks(text)))
+
+    # A secret could no longer be found once it has been escaped.
+    if redactor.leaks("\0".join(finding.message for finding in distinct)):
+        distinct = [replace(finding, message=redactor.mask_leaks(finding.message)) for finding in distinct]
+    items, incomplete = limit_findings(distinct, MAX_FINDINGS_SIZE)
+    result["findings"] = [*result.get("findings", ()), *map(redactor.mask_result, items)]
+    if incomplete:
+        result["truncated"] = True

@@ -13,9 +13,8 @@ from contextlib import suppress
 from dataclasses import replace
 from typing import Any
 
-from ..common.abbreviations import Abbreviations, record_abbreviations
 from ..common.failure import Failure, as_failure, internal_failure
-from ..common.findings import join_names
+from ..common.findings import Finding, join_names
 from ..common.grouping import select
 from ..db.connection import is_private
 from ..db.database import Database
@@ -89,11 +88,11 @@ class ReconcileTask(WritingTask):
         return "" not in self.request.policies
 
     def _reconcile_one(self, run: DatabaseRun) -> None:
-        with run.connect() as (db, store), record_abbreviations() as abbreviations:
+        with run.connect() as (db, store):
             self._enforce_expiries(db, store, run)
             options = self._complete_options(db, run)
             outcome = run.run_main(db, store, ApplyManifest(run.policy, run.get_cutoff()), options)
-            self._render(db, store, run, outcome, abbreviations)
+            self._render(db, store, run, outcome)
 
     def _reconcile_several(self, runs: Sequence[DatabaseRun]) -> None:
         """Plan all databases before changing the first one. Only the first plan that needs the store creates it."""
@@ -111,10 +110,10 @@ class ReconcileTask(WritingTask):
 
         store_creation = AssumedChanges()
         for run, preview in zip(runs, previews):
-            with suppress(DatabaseSkipped), run.connect() as (db, store), record_abbreviations() as abbreviations:
+            with suppress(DatabaseSkipped), run.connect() as (db, store):
                 options = self._complete_options(db, run).assuming(store_creation)
                 outcome = self._run_after_preview(db, store, run, options, preview)
-                self._render(db, store, run, outcome, abbreviations)
+                self._render(db, store, run, outcome)
                 store_creation += _find_store_creation(outcome)
 
     def _run_after_preview(
@@ -183,10 +182,21 @@ class ReconcileTask(WritingTask):
         if only_revokes and records.status.read_problem is not None:
             raise as_failure([records.status.read_problem])
         if only_revokes and not records.status.exists:
-            db.warn(f'database "{records.status.database}" has no state store, so no expiries are recorded there')
+            db.report(
+                Finding.warning(
+                    "state_store_missing",
+                    f'database "{records.status.database}" has no state store, so no expiries are recorded there',
+                )
+            )
         overdue = [name for name in records.overdue_databases if name not in self.request.policies]
         if overdue:
-            db.warn(f"expired privileges remain in databases that need their own run: {join_names(overdue)}")
+            db.report(
+                Finding.warning(
+                    "expiry_overdue",
+                    f"expired privileges remain in databases that need their own run: {join_names(overdue)}",
+                    objects=overdue,
+                )
+            )
 
         due = find_due(records, run.get_cutoff())
         if planning.selection is Selection.DATABASE_ONLY:
@@ -223,14 +233,12 @@ class ReconcileTask(WritingTask):
             options = options.with_planning(passwords=replace(options.planning.passwords, cleartext=True))
         return options
 
-    def _render(
-        self, db: Database, store: Store, run: DatabaseRun, outcome: Outcome, abbreviations: Abbreviations
-    ) -> None:
+    def _render(self, db: Database, store: Store, run: DatabaseRun, outcome: Outcome) -> None:
         """Set the database's result, and collect its report data."""
         options = run.options
         if run.policy.is_empty and options.planning.policy.mode != "expired_only":
             # An undefined variable must not look like a database without drift.
-            db.warn("the manifest is empty, so this run manages nothing")
+            db.report(Finding.warning("manifest_empty", "the manifest is empty, so this run manages nothing"))
 
         history = self._read_history(store, run, outcome)
         result = DatabaseResult(db, [*run.preliminary, outcome], run.problems, diff=self.request.diff)
@@ -248,7 +256,6 @@ class ReconcileTask(WritingTask):
                 address=db.address,
                 leaks=self.journal.redactor.leaks,
                 summary_rows=result.list_all_rows(),
-                abbreviations=abbreviations,
                 history=history,
                 has_expired_access=any(earlier.sql for earlier in run.preliminary),
             )

@@ -8,12 +8,13 @@
 
 from __future__ import annotations
 
+import sys
 from collections.abc import Sequence
 from dataclasses import replace
 from typing import Any
 
 from ..common.failure import Failure
-from ..common.findings import Finding
+from ..common.findings import INFO, Finding
 from ..common.nested import iter_leaves
 from ..common.redaction import Redactor
 from ..db.database import Database
@@ -50,7 +51,7 @@ class DatabaseResult:
         self._redactor = db.journal.redactor
         self._applied = not db.settings.check_mode
         self._lines = self._collect_lines(outcomes, problems)
-        self._summary_lines = [*self._lines, *list_remaining_lines(main.plan.skipped, main.plan.notes, main.snapshot)]
+        self._main = main
         self._schemas = {schema.name for schema in (main.after or main.snapshot).schemas.values()}
         self._body = self._render(MAX_SUMMARY_LENGTH)
 
@@ -64,7 +65,7 @@ class DatabaseResult:
         )
         if self._body.notice is not None:
             self.values["truncated"] = True
-            db.warn(f"the summary is {self._body.notice}")
+            db.report(Finding.warning("summary_incomplete", f"the summary is {self._body.notice}"))
 
         statement_count = sum(len(outcome.sql) for outcome in outcomes)
         self._header = write_header(self.values, db.address.rpartition("@")[2], statement_count)
@@ -77,7 +78,8 @@ class DatabaseResult:
 
     def list_all_rows(self) -> list[Row]:
         """Return the summary without its header and without a length limit, for the HTML report."""
-        rows = list_rows(self.values, render(self._summary_lines, self._schemas, applied=self._applied))
+        body = render(self._list_summary_lines(complete=True), self._schemas, applied=self._applied)
+        rows = list_rows(self.values, body, most=sys.maxsize)
         self._redactor.allow(lambda: [row.text for row in rows])
         return [*rows, *list_temporary_access(self.values)]
 
@@ -88,8 +90,13 @@ class DatabaseResult:
         masked = [replace(problem, brief=self._redactor.mask_leaks(problem.text)) for problem in problems]
         return collect_lines(outcomes, masked)
 
+    def _list_summary_lines(self, *, complete: bool) -> list[PlanLine]:
+        plan = self._main.plan
+        notes = [note.complete_text if complete else note.text for note in plan.findings if note.severity == INFO]
+        return [*self._lines, *list_remaining_lines(plan.skipped, notes, self._main.snapshot)]
+
     def _render(self, limit: int) -> Body:
-        return render(self._summary_lines, self._schemas, applied=self._applied, limit=limit)
+        return render(self._list_summary_lines(complete=False), self._schemas, applied=self._applied, limit=limit)
 
     def _format_summary(self, temporary_access: Sequence[Row]) -> list[str]:
         rows = list_rows(self.values, self._body, temporary_access)

@@ -27,7 +27,7 @@ from ..store.store import Store
 from ..validation.options import Options
 from .argument_secrets import find_login_secrets, find_secrets
 from .arguments import read_params
-from .failures import describe_failure, errors_as_failures
+from .failures import add_findings, describe_failure, errors_as_failures
 from .protocol import Output, ReportData, Request, Response
 from .specs.shared import CONNECTION_OPTIONS
 
@@ -88,9 +88,7 @@ class Task:
             result = self.build_result()
 
         result = self.journal.redactor.mask_result(result)
-        if self.journal.warnings:
-            # Ansible shows a repeated warning only once, and hosts that use a Unix socket all have the same address.
-            result["warnings"] = [self.request.label + warning for warning in self.journal.warnings]
+        add_findings(result, self.journal.findings, self.journal.redactor, self.request.label)
         if not self.request.report:
             return Response(result)
         return Response(result, Output(self.journal.scripts, self.reports, self._saved_undo.missing))

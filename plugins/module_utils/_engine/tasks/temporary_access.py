@@ -13,6 +13,7 @@ from dataclasses import replace
 from ..catalog.cluster import read_cluster
 from ..common.durations import parse_duration
 from ..common.failure import as_failure
+from ..common.findings import Finding
 from ..db.database import Database
 from ..model.changes import Plan
 from ..model.desired_state import TemporaryMembership
@@ -108,8 +109,20 @@ class TemporaryAccessTask(SingleChangeTask):
         member_name = self.params["member"]
         for name in (group_name, member_name):
             if snapshot.role_oid(name) is None:
-                db.warn(f'role "{name}" does not exist, so there is nothing to revoke')
+                db.report(
+                    Finding.warning(
+                        "nothing_to_revoke",
+                        f'role "{name}" does not exist, so there is nothing to revoke',
+                        roles=[name],
+                    )
+                )
         group = snapshot.role_oid(group_name)
         member = snapshot.role_oid(member_name)
         if any(row.group == group and row.member == member for row in snapshot.memberships):
-            db.warn(f'role "{member_name}" remains a member of "{group_name}", because the membership is not temporary')
+            db.report(
+                Finding.warning(
+                    "membership_remains",
+                    f'role "{member_name}" remains a member of "{group_name}", because the membership is not temporary',
+                    roles=[member_name, group_name],
+                )
+            )

@@ -95,7 +95,7 @@ def check_module(sandbox: Sandbox, secrets: dict[str, str]) -> None:
     for name, code in FAILURES.items():
         result = results[name]
         assert result.get("failed") and result["error_code"] == code, (name, result)
-        assert not result["changed"] and result.get("problems") is not None, (name, result)
+        assert not result["changed"] and result.get("findings") is not None, (name, result)
     check_problem(results["misspelt_in_role"], "roles[0].pasword", "password")
     check_problem(results["misspelt_option"], "pasword", "")
     check_problem(results["misspelt_passwords"], "paswords", "passwords")
@@ -104,8 +104,8 @@ def check_module(sandbox: Sandbox, secrets: dict[str, str]) -> None:
 
 def check_problem(result: dict[str, Any], path: str, meant: str) -> None:
     """Check that the problem has this path, and that its text names the probable option."""
-    matches = [problem for problem in result["problems"] if problem.get("path") == path]
-    assert matches and meant in json.dumps(matches), result["problems"]
+    matches = [problem for problem in result["findings"] if problem.get("path") == path]
+    assert matches and meant in json.dumps(matches), result["findings"]
 
 
 if __name__ == "__main__":

@@ -49,7 +49,7 @@ class AclSizeCheck(NamedTuple):
     """
 
     changes: list[Change]
-    warnings: list[str]
+    warnings: list[Finding]
     problems: list[Finding]
 
 
@@ -89,7 +89,13 @@ def check_acl_sizes(changes: Sequence[Change], state: Snapshot) -> AclSizeCheck:
             message = f"{large.label} would have {large.grantees} grantees, and PostgreSQL allows about 2,400"
             problems.append(Finding(object=large.label, message=message, hint=_HINT, code="not_supported"))
         elif large.grantees >= LARGE_ACL_GRANTEES:
-            warnings.append(f"{large.label} has {large.grantees} grantees, and PostgreSQL allows about 2,400. {_HINT}")
+            warnings.append(
+                Finding.warning(
+                    "many_grantees",
+                    f"{large.label} has {large.grantees} grantees, and PostgreSQL allows about 2,400. {_HINT}",
+                    objects=[large.label],
+                )
+            )
         # Dependent privileges must be regranted before a grant option is revoked, so grant chains keep their order.
         if large.grows and not large.has_grant_chains:
             needing_space.add(large.key)

@@ -172,7 +172,7 @@ class _BlockerFinder:
             hints.append("Revoke the privileges that were not granted by the object's owner; DROP OWNED keeps them.")
         objects = f'{_count(len(labels), "object")} in database "{self._state.server.database}"'
         message = f'role "{role.name}" cannot be dropped because of {objects}: {join_names(labels)}'
-        yield _report(drop, message, " ".join(hints))
+        yield _report(drop, message, " ".join(hints), objects=labels)
 
     def _list_local_blockers(self, role: RoleRef) -> Iterator[tuple[str, str]]:
         """Yield a description of each remaining dependency, with the retirement option that would remove it."""
@@ -283,6 +283,7 @@ class _BlockerFinder:
                 path=drop.source,
                 role=grantee,
                 object=first_label,
+                objects=tuple(label for label, _privilege in granted),
                 message=f'role "{grantee}" would lose privileges that "{role.name}" granted on unmanaged objects: '
                 + privileges,
                 hint=f'Declare these privileges for "{grantee}", or revoke them first.',
@@ -305,7 +306,7 @@ class _BlockerFinder:
                 labels += [label for _address, label in dependency.describe()]
         if labels:
             message = f'role "{new_owner.name}" cannot own {join_names(labels)} because it is not a superuser'
-            yield _report(drop, message, "Drop these objects or transfer them to a superuser first.")
+            yield _report(drop, message, "Drop these objects or transfer them to a superuser first.", objects=labels)
 
     def _check_subscriptions(self, drop: DropRole, new_owner: RoleRef) -> Iterator[Finding]:
         """Check for subscriptions that could no longer connect under their new owner."""
@@ -328,7 +329,9 @@ class _BlockerFinder:
                 f'cannot both transfer objects of role "{drop.role.name}" and drop its other objects in one plan: '
                 f"{join_names(change.destroyed, change.destroyed_count)}"
             )
-            yield _report(drop, message, "Set reassign_owned_to, or retire the role in a later run.")
+            yield _report(
+                drop, message, "Set reassign_owned_to, or retire the role in a later run.", objects=change.destroyed
+            )
 
     def _check_dependent_objects(self, drop: DropRole) -> Iterator[Finding]:
         count, dependents = self._state.role_dependencies.dependents.get(drop.role.oid, (0, ()))
@@ -388,5 +391,13 @@ def _count(number: int, noun: str) -> str:
     return f"1 {noun}" if number == 1 else f"{number} {noun}s"
 
 
-def _report(drop: DropRole, message: str, hint: str, label: str | None = None) -> Finding:
-    return Finding(path=drop.source, role=drop.role.name, object=label, message=message, hint=hint, code="drop_blocked")
+def _report(drop: DropRole, message: str, hint: str, label: str | None = None, objects: Iterable[str] = ()) -> Finding:
+    return Finding(
+        path=drop.source,
+        role=drop.role.name,
+        object=label,
+        objects=tuple(objects),
+        message=message,
+        hint=hint,
+        code="drop_blocked",
+    )

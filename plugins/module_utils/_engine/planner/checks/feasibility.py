@@ -35,7 +35,6 @@ from ...model.snapshot import RoleRef, Snapshot
 from ..decision import Differences
 from ..diff.filters import FilterContext, names_ignored_role
 from ..diff.privileges.columns import merge_columns, preserve_column_privileges
-from ..diff.warnings import limit_warnings
 from .drop_blockers import find_drop_blockers
 from .guards.self_protection import check_admin_settings, check_protected_roles
 from .new_owners import check_new_owners
@@ -68,9 +67,9 @@ class CheckedChanges(NamedTuple):
     changes: tuple[Change, ...]
     problems: tuple[Finding, ...]
     authority: Authority | None = None
-    warnings: tuple[str, ...] = ()
+    warnings: tuple[Finding, ...] = ()
     skipped: tuple[SkippedChange, ...] = ()
-    notes: tuple[str, ...] = ()
+    notes: tuple[Finding, ...] = ()
 
 
 def check_feasibility(differences: Differences, policy: DesiredState, options: PolicyOptions) -> CheckedChanges:
@@ -145,15 +144,19 @@ def _check_retirements(
     return problems + check_other_databases(changes, after, before, problems)
 
 
-def _warn_about_skipped_defaults(owners: Iterable[RoleRef], state: Snapshot) -> list[str]:
+def _warn_about_skipped_defaults(owners: Iterable[RoleRef], state: Snapshot) -> list[Finding]:
     admin = state.ref(state.server.current_user)
     warnings = []
     for owner in owners:
         warnings.append(
-            f'role "{admin.name}" cannot change default privileges of role "{owner.name}", '
-            "so they stay as they are, and privileges on its new objects are corrected only by the next run"
+            Finding.warning(
+                "default_privileges_skipped",
+                f'role "{admin.name}" cannot change default privileges of role "{owner.name}", '
+                "so they stay as they are, and privileges on its new objects are corrected only by the next run",
+                roles=[owner.name],
+            )
         )
-    return limit_warnings(warnings, "roles whose default privileges cannot be changed")
+    return warnings
 
 
 def _find_invalid_names(changes: Iterable[Change]) -> list[Finding]:

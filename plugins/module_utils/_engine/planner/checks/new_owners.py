@@ -162,7 +162,9 @@ def _guard_transfer(
             f"SECURITY DEFINER can stop working: {join_names(routines)}"
         )
         hint = "Review the routines, and approve the plan with the plan option."
-        yield Finding(path=change.source, role=new.name, message=message, hint=hint, code="unsafe_plan")
+        yield Finding(
+            path=change.source, role=new.name, objects=tuple(routines), message=message, hint=hint, code="unsafe_plan"
+        )
 
 
 def _guard_subscriptions(changes: Sequence[Change], snapshot: Snapshot, authority: Authority) -> Iterator[Finding]:

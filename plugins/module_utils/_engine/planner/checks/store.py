@@ -75,22 +75,32 @@ def check_store_use(
             problems.append(status.write_problem)
         elif status.write_problem is not None and is_review:
             # A reviewer has no passwords, so its plan lacks the writes for their fingerprints.
-            warnings.append(f"an apply with passwords and a fingerprint_key would fail: {status.write_problem.text}")
+            warnings.append(
+                Finding.warning(
+                    "state_store_read_only",
+                    f"an apply with passwords and a fingerprint_key would fail: {status.write_problem.text}",
+                )
+            )
 
-    plan = replace(plan, warnings=(*plan.warnings, *warnings))
+    plan = replace(plan, findings=(*plan.findings, *warnings))
     return replace(decision, plan=plan, problems=(*decision.problems, *problems))
 
 
-def warn_about_unreadable_store(status: StoreStatus, *, needed: bool) -> list[str]:
+def warn_about_unreadable_store(status: StoreStatus, *, needed: bool) -> list[Finding]:
     """Return a warning if the store cannot be read. ``needed`` is whether the task depends on its records."""
     # Some services have no "postgres" database, which must not affect users who do not need the store.
     is_relevant = needed or status.reachable or status.database != DEFAULT_STATE_DB
     if status.read_problem is None or not is_relevant:
         return []
-    return [f"recorded expiries and temporary access were not evaluated: {status.read_problem.text}"]
+    return [
+        Finding.warning(
+            "state_store_unreadable",
+            f"recorded expiries and temporary access were not evaluated: {status.read_problem.text}",
+        )
+    ]
 
 
-def _warn_about_stale_fingerprints(plan: Plan, status: StoreStatus) -> list[str]:
+def _warn_about_stale_fingerprints(plan: Plan, status: StoreStatus) -> list[Finding]:
     """Warn if a run without a key changes passwords whose fingerprints it cannot delete."""
     is_inaccessible = status.read_problem is not None or status.password_record_problem is not None
     if not status.exists or not is_inaccessible:
@@ -98,24 +108,38 @@ def _warn_about_stale_fingerprints(plan: Plan, status: StoreStatus) -> list[str]
     names = [change.role.name for change in select(plan.changes, SetPassword) if not change.created]
     if not names:
         return []
-    return [f"runs that compare fingerprints will not notice the password change for {join_names(names)}"]
+    return [
+        Finding.warning(
+            "fingerprints_stale",
+            f"runs that compare fingerprints will not notice the password change for {join_names(names)}",
+            roles=names,
+        )
+    ]
 
 
-def _warn_reviewer(status: StoreStatus) -> list[str]:
+def _warn_reviewer(status: StoreStatus) -> list[Finding]:
     """Warn about the effects of passwords that a reviewer's plan cannot show."""
     if not status.exists:
         return _warn_about_dumps(status, "may be created")
     if status.password_record_problem is None:
         return []
-    return [f"the plan may omit the removal of passwords: {status.password_record_problem.text}"]
+    return [
+        Finding.warning(
+            "password_records_unreadable",
+            f"the plan may omit the removal of passwords: {status.password_record_problem.text}",
+        )
+    ]
 
 
-def _warn_about_dumps(status: StoreStatus, verb: str) -> list[str]:
+def _warn_about_dumps(status: StoreStatus, verb: str) -> list[Finding]:
     if not status.shares_database:
         return []
     return [
-        f'the state store {verb} in database "{status.database}", which has application tables: pg_dump will fail '
-        f"for roles that cannot read it, unless they pass --exclude-schema={STORE_SCHEMA}"
+        Finding.warning(
+            "state_store_affects_dumps",
+            f'the state store {verb} in database "{status.database}", which has application tables: pg_dump will fail '
+            f"for roles that cannot read it, unless they pass --exclude-schema={STORE_SCHEMA}",
+        )
     ]
 
 

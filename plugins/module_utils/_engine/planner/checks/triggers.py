@@ -15,7 +15,7 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Sequence
 
-from ...common.findings import join_names
+from ...common.findings import Finding, join_names
 from ...common.grouping import select
 from ...common.privileges import PUBLIC_OID
 from ...model.changes import Change, DropRole
@@ -25,7 +25,7 @@ from .permissions.authority import Authority
 from .remaining_acls import RevokedEntries, find_granted_rows
 
 
-def warn_about_remaining_triggers(state: Snapshot, scope: Scope, changes: Sequence[Change]) -> list[str]:
+def warn_about_remaining_triggers(state: Snapshot, scope: Scope, changes: Sequence[Change]) -> list[Finding]:
     """Return a warning for each function that fires on managed tables where its owner cannot create triggers.
 
     Functions that no login can replace are ignored.
@@ -46,13 +46,19 @@ def warn_about_remaining_triggers(state: Snapshot, scope: Scope, changes: Sequen
         holders = {grantee for grantee, privilege, _grantor in rows if privilege == "TRIGGER"}
         holders.add(trigger.owner)
         if PUBLIC_OID not in holders and holders.isdisjoint(authority.find_groups(author)):
-            drops[state.ref(author).name, trigger.function].append(trigger.drop)
+            drops[state.ref(author).name, trigger.function].append(trigger.label)
 
     warnings = []
-    for (author_name, function), statements in sorted(drops.items()):
+    for (author_name, function), labels in sorted(drops.items()):
+        statements = [f"DROP TRIGGER {label}" for label in labels]
         warnings.append(
-            f'trigger function {function} of role "{author_name}" fires on tables where that role lacks the TRIGGER '
-            f"privilege. If this is not intended, run: {join_names(sorted(statements), comma='; ')}"
+            Finding.warning(
+                "trigger_remains",
+                f'trigger function {function} of role "{author_name}" fires on tables where that role lacks the '
+                f"TRIGGER privilege. If this is not intended, run: {join_names(sorted(statements), comma='; ')}",
+                roles=[author_name],
+                objects=[f"trigger {label}" for label in sorted(labels)],
+            )
         )
     return warnings
 

@@ -12,6 +12,7 @@ from collections.abc import Collection, Iterator
 from dataclasses import dataclass, field, replace
 from datetime import datetime
 
+from ...common.findings import Finding
 from ...model.desired_state import DesiredState
 from ...model.policy import Assertion, DesiredMembership, DesiredRole, GrantEntry
 from ...model.snapshot import Snapshot
@@ -76,7 +77,11 @@ def resolve_expiries(
 
     warnings = list(desired.warnings)
     for name in sorted(expired_roles):
-        warnings.append(f'role "{name}" has expired, so the entries that name it grant nothing')
+        warnings.append(
+            Finding.warning(
+                "role_expired", f'role "{name}" has expired, so the entries that name it grant nothing', roles=[name]
+            )
+        )
     return replace(
         desired,
         roles=roles,

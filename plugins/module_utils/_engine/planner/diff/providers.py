@@ -11,14 +11,14 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Mapping
 
-from ...common.findings import join_names
+from ...common.findings import Finding, join_names
 from ...common.privileges import is_provider
 from ...model.changes import Revoke, RevokeDefault, SkippedChange
 from ...summary.names import quote_role
 from .scope import Scope
 
 
-def describe_provider_privileges(skipped: Iterable[SkippedChange], scope: Scope) -> list[str]:
+def describe_provider_privileges(skipped: Iterable[SkippedChange], scope: Scope) -> list[Finding]:
     """Return notes about the revocations in managed schemas that are skipped because of a provider role.
 
     That role is either the grantee or, for default privileges, their owner.
@@ -40,13 +40,22 @@ def describe_provider_privileges(skipped: Iterable[SkippedChange], scope: Scope)
     notes = []
     for schemas, roles in _group_by_schemas(schemas_by_role).items():
         noun = "provider role" if len(roles) == 1 else "provider roles"
-        notes.append(f"{_describe_roles(roles)} {_describe_schemas(schemas)} ({noun})")
+        notes.append(
+            Finding.info(
+                "provider_privileges",
+                f"{_describe_roles(roles)} {_describe_schemas(schemas)} ({noun})",
+                roles=roles,
+                objects=schemas,
+            )
+        )
     for creator, grantees in sorted(by_creator.items()):
         # A role that is already named for a schema keeps its default privileges there too.
         others = {role: schemas.difference(schemas_by_role.get(role, ())) for role, schemas in grantees.items()}
         for schemas, roles in _group_by_schemas(others).items():
             objects = f"on future objects {_describe_schemas(schemas)} (created by {quote_role(creator)})"
-            notes.append(f"{_describe_roles(roles)} {objects}")
+            notes.append(
+                Finding.info("provider_privileges", f"{_describe_roles(roles)} {objects}", roles=roles, objects=schemas)
+            )
     return notes
 
 

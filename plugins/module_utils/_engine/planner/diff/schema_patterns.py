@@ -72,7 +72,7 @@ class _PatternExpander:
         self._matches: dict[str, list[str]] = {}
         #: The names of the roles that profiles generate, by the role name that contains the pattern and by schema.
         self._generated: dict[str, dict[str, str]] = {}
-        self._warnings: list[str] = []
+        self._warnings: list[Finding] = []
         for pattern, schema in desired.schemas.items():
             if is_pattern(pattern):
                 self._add_matching_schemas(pattern, schema, known_schemas)
@@ -112,7 +112,7 @@ class _PatternExpander:
         for name in names:
             self._schemas.setdefault(name, replace(schema, name=name, owner=None, create_owner=None))
         if not names and pattern.strip("*"):
-            self._warnings.append(f'{schema.source}: no schema matches "{pattern}"')
+            self._warnings.append(Finding.warning("no_match", f'no schema matches "{pattern}"', path=schema.source))
 
     def _expand_roles(self) -> dict[str, DesiredRole]:
         roles: dict[str, DesiredRole] = {}
@@ -172,10 +172,10 @@ class _PatternExpander:
         if pattern not in self._matches:
             self._matches[pattern] = [name for name in sorted(self._schemas) if matches(name, pattern)]
         if not self._matches[pattern]:
-            self._warnings.append(f'{source}: no managed schema matches "{pattern}"')
+            self._warnings.append(Finding.warning("no_match", f'no managed schema matches "{pattern}"', path=source))
         return self._matches[pattern]
 
-    def _warn_about_other_owners(self, snapshot: Snapshot) -> Iterator[str]:
+    def _warn_about_other_owners(self, snapshot: Snapshot) -> Iterator[Finding]:
         """Yield a warning for each pattern whose declared owner does not own all matching schemas."""
         for pattern, declared in self._desired.schemas.items():
             if declared.owner is None or not is_pattern(pattern):
@@ -187,6 +187,10 @@ class _PatternExpander:
                     others.append(name)
             if others:
                 yield (
-                    f'pattern "{pattern}" does not change ownership, and matches schemas that "{declared.owner}" '
-                    f"does not own: {join_names(others, most=3)}"
+                    Finding.warning(
+                        "schemas_of_other_owner",
+                        f'pattern "{pattern}" does not change ownership, and matches schemas that "{declared.owner}" '
+                        f"does not own: {join_names(others)}",
+                        objects=others,
+                    )
                 )

@@ -18,8 +18,8 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence, Set
 from typing import NamedTuple
 
 from ...catalog.superuser_code import SuperuserCode
-from ...common.findings import join_names
-from ...common.grouping import select
+from ...common.findings import Finding, join_names
+from ...common.grouping import group_by, select
 from ...common.patterns import is_pattern
 from ...common.privileges import is_predefined
 from ...model.changes import Change, Grant, Revoke
@@ -122,15 +122,23 @@ def find_granted_relations(changes: Iterable[Change]) -> Mapping[int, Set[int]]:
     return granted
 
 
-def warn_about_superuser_code(users: Mapping[SuperuserCode, Set[int]], snapshot: Snapshot) -> list[str]:
+def warn_about_superuser_code(users: Mapping[SuperuserCode, Set[int]], snapshot: Snapshot) -> list[Finding]:
     """Return one warning per superuser for the result of ``find_superuser_code``."""
-    by_owner: dict[str, list[str]] = defaultdict(list)
-    for code, roles in sorted(users.items()):
-        names = ", ".join(sorted(snapshot.ref(role).name for role in roles))
-        by_owner[snapshot.ref(code.owner).name].append(f"{code.kind} {code.label} for {names}")
-
     warnings = []
-    for owner, descriptions in by_owner.items():
+    for owner, codes in group_by(sorted(users), lambda code: snapshot.ref(code.owner).name).items():
+        descriptions = []
+        roles: set[str] = set()
+        for code in codes:
+            names = sorted(snapshot.ref(role).name for role in users[code])
+            descriptions.append(f"{code.kind} {code.label} for {', '.join(names)}")
+            roles.update(names)
         objects = join_names(descriptions, comma="; ")
-        warnings.append(f'privileges of superuser "{owner}" are exposed through objects that no entry names: {objects}')
+        warnings.append(
+            Finding.warning(
+                "superuser_code_exposed",
+                f'privileges of superuser "{owner}" are exposed through objects that no entry names: {objects}',
+                roles=sorted(roles),
+                objects=[f"{code.kind} {code.label}" for code in codes],
+            )
+        )
     return warnings

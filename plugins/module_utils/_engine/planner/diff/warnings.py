@@ -6,8 +6,7 @@
 
 """Warn about side effects of a plan that its author may not expect.
 
-Check mode produces the same warnings as an apply. ``docs/messages.md`` lists them all, so that callback plugins can
-filter them.
+Check mode produces the same warnings as an apply.
 """
 
 from __future__ import annotations
@@ -16,8 +15,7 @@ from collections import defaultdict
 from collections.abc import Iterable, Sequence
 from datetime import datetime, timedelta
 
-from ...common.abbreviations import note_abbreviation
-from ...common.findings import join_names
+from ...common.findings import Finding, join_names
 from ...common.grouping import select
 from ...common.privileges import PUBLIC, is_provider
 from ...common.timestamps import format_timestamp
@@ -40,9 +38,6 @@ EXPIRY_NOTICE = timedelta(days=14)
 #: An object with this many grantees gets a warning, and its revokes run before its grants.
 LARGE_ACL_GRANTEES = 1500
 
-#: The number of warnings of one kind that are listed individually, to keep the result small.
-MAX_WARNINGS = 20
-
 
 def collect_plan_warnings(
     changes: Sequence[Change],
@@ -50,7 +45,7 @@ def collect_plan_warnings(
     policy: Policy,
     before: Snapshot,
     after: Snapshot,
-) -> list[str]:
+) -> list[Finding]:
     """Return the warnings about a plan's effects on roles.
 
     Args:
@@ -60,24 +55,15 @@ def collect_plan_warnings(
         before: The initial snapshot.
         after: The snapshot after the plan's role and schema changes.
     """
-    warnings = limit_warnings(_warn_about_lost_login(changes), "roles lose LOGIN")
-    warnings += limit_warnings(_warn_about_missing_passwords(changes, policy), "new roles have no password")
-    warnings += limit_warnings(_warn_about_creators(policy, after), "undeclared roles can join roles that they created")
+    warnings = _warn_about_lost_login(changes)
+    warnings += _warn_about_missing_passwords(changes, policy)
+    warnings += _warn_about_creators(policy, after)
     warnings += _warn_about_last_admin(changes, before)
-    warnings += limit_warnings(_warn_about_omitted_attributes(changes), "roles gain access through omitted attributes")
-    warnings += limit_warnings(_warn_about_password_expiry(policy, before), "passwords have expired or expire soon")
+    warnings += _warn_about_omitted_attributes(changes)
+    warnings += _warn_about_password_expiry(policy, before)
     warnings += warn_about_drop_owned(changes)
     warnings += _warn_about_skipped_retirements(skipped_drops)
     return warnings
-
-
-def limit_warnings(warnings: Sequence[str], description: str) -> list[str]:
-    """Return the first ``MAX_WARNINGS`` warnings, followed by "N more <description>" if there are others."""
-    limited = list(warnings[:MAX_WARNINGS])
-    if len(warnings) > MAX_WARNINGS:
-        limited.append(f"{len(warnings) - MAX_WARNINGS} more {description}")
-        note_abbreviation(limited[-1], list(warnings[MAX_WARNINGS:]))
-    return limited
 
 
 def may_have_large_acl(changes: Sequence[Change], snapshot: Snapshot) -> bool:
@@ -112,7 +98,7 @@ def find_suspicious_new_schema(policy: Policy, changes: Sequence[Change], snapsh
     return created[0]
 
 
-def _warn_about_lost_login(changes: Sequence[Change]) -> list[str]:
+def _warn_about_lost_login(changes: Sequence[Change]) -> list[Finding]:
     """Warn about each role that loses LOGIN, unless it has expired or is a removed directory user."""
     warnings = []
     for change in select(changes, AlterRole):
@@ -124,21 +110,31 @@ def _warn_about_lost_login(changes: Sequence[Change]) -> list[str]:
             reason = "the manifest omits login. Set login: true to keep it, or login: false to confirm."
         else:
             reason = f"its file omits {change.login_key}. Set {change.login_key} to keep it."
-        warnings.append(f'role "{change.role.name}" loses LOGIN because {reason}')
+        warnings.append(
+            Finding.warning(
+                "login_lost", f'role "{change.role.name}" loses LOGIN because {reason}', roles=[change.role.name]
+            )
+        )
     return warnings
 
 
-def _warn_about_missing_passwords(changes: Sequence[Change], policy: Policy) -> list[str]:
+def _warn_about_missing_passwords(changes: Sequence[Change], policy: Policy) -> list[Finding]:
     """Warn about each new role whose file refers to a secret that the task does not supply."""
     created = {change.role.name for change in select(changes, CreateRole)}
     warnings = []
     for role in policy.roles.values():
         if role.has_password_source and role.password is None and role.name in created:
-            warnings.append(f'new role "{role.name}" has no password, because the passwords option does not list it')
+            warnings.append(
+                Finding.warning(
+                    "password_missing",
+                    f'new role "{role.name}" has no password, because the passwords option does not list it',
+                    roles=[role.name],
+                )
+            )
     return warnings
 
 
-def _warn_about_omitted_attributes(changes: Sequence[Change]) -> list[str]:
+def _warn_about_omitted_attributes(changes: Sequence[Change]) -> list[Finding]:
     """Warn about each role that gains access because an omitted attribute reverts to its default."""
     warnings = []
     for change in select(changes, AlterRole):
@@ -150,11 +146,17 @@ def _warn_about_omitted_attributes(changes: Sequence[Change]) -> list[str]:
         if "inherit" in change.omitted:
             effects.append("inherit is enabled")
         if effects:
-            warnings.append(f'role "{change.role.name}" gains access through omitted attributes: {", ".join(effects)}')
+            warnings.append(
+                Finding.warning(
+                    "attributes_omitted",
+                    f'role "{change.role.name}" gains access through omitted attributes: {", ".join(effects)}',
+                    roles=[change.role.name],
+                )
+            )
     return warnings
 
 
-def _warn_about_password_expiry(policy: Policy, snapshot: Snapshot) -> list[str]:
+def _warn_about_password_expiry(policy: Policy, snapshot: Snapshot) -> list[Finding]:
     """Warn about each declared ``password_valid_until`` that has passed or is near, by the server's clock."""
     now = snapshot.server.clock
     warnings = []
@@ -169,19 +171,25 @@ def _warn_about_password_expiry(policy: Policy, snapshot: Snapshot) -> list[str]
             continue  # note_expired_passwords reports it.
         subject = f'password_valid_until of role "{role.name}" ({format_timestamp(valid_until)})'
         if valid_until <= now:
-            warnings.append(f"{subject} is in the past")
+            warnings.append(Finding.warning("password_expiry", f"{subject} is in the past", roles=[role.name]))
         else:
-            warnings.append(f"{subject} is less than 14 days away")
+            warnings.append(
+                Finding.warning("password_expiry", f"{subject} is less than 14 days away", roles=[role.name])
+            )
     return warnings
 
 
-def note_expired_passwords(policy: Policy, snapshot: Snapshot) -> list[str]:
+def note_expired_passwords(policy: Policy, snapshot: Snapshot) -> list[Finding]:
     """Return a note that names the roles whose passwords had expired before the plan, as the manifest declares."""
     now = snapshot.server.clock
     names = sorted(role.name for role in snapshot.roles.values() if _stays_expired(role, policy, now))
     if not names:
         return []
-    return [f"roles whose password_valid_until is in the past: {join_names(names)}"]
+    return [
+        Finding.info(
+            "password_expiry", f"roles whose password_valid_until is in the past: {join_names(names)}", roles=names
+        )
+    ]
 
 
 def _stays_expired(role: Role, policy: Policy, now: datetime) -> bool:
@@ -192,20 +200,34 @@ def _stays_expired(role: Role, policy: Policy, now: datetime) -> bool:
     return isinstance(valid_until, datetime) and valid_until == role.valid_until and valid_until <= now
 
 
-def warn_about_drop_owned(changes: Iterable[object]) -> list[str]:
+def warn_about_drop_owned(changes: Iterable[object]) -> list[Finding]:
     """Return warnings about the objects and row-level security policies that DROP OWNED removes."""
     warnings = []
     for change in select(changes, DropOwned):
         subject = f'retiring role "{change.role.name}"{_describe_database(change)}'
         if change.policies:
-            warnings.append(f"{subject} drops row-level security policies: {join_names(change.policies)}")
+            warnings.append(
+                Finding.warning(
+                    "policies_dropped",
+                    f"{subject} drops row-level security policies: {join_names(change.policies)}",
+                    roles=[change.role.name],
+                    objects=change.policies,
+                )
+            )
         if change.destroyed_count:
             objects = join_names(change.destroyed, change.destroyed_count)
-            warnings.append(f"{subject} drops objects that have no new owner: {objects}")
+            warnings.append(
+                Finding.warning(
+                    "objects_dropped",
+                    f"{subject} drops objects that have no new owner: {objects}",
+                    roles=[change.role.name],
+                    objects=change.destroyed,
+                )
+            )
     return warnings
 
 
-def _warn_about_creators(policy: Policy, snapshot: Snapshot) -> list[str]:
+def _warn_about_creators(policy: Policy, snapshot: Snapshot) -> list[Finding]:
     """Warn about undeclared roles that hold ADMIN OPTION on declared roles that they created (PostgreSQL 16+)."""
     groups_by_creator: dict[str, list[str]] = defaultdict(list)
     for row in snapshot.memberships:
@@ -224,11 +246,18 @@ def _warn_about_creators(policy: Policy, snapshot: Snapshot) -> list[str]:
     warnings = []
     for creator, groups in sorted(groups_by_creator.items()):
         names = join_names(sorted(groups))
-        warnings.append(f'undeclared role "{creator}" can grant itself membership in roles that it created: {names}')
+        warnings.append(
+            Finding.warning(
+                "undeclared_creator",
+                f'undeclared role "{creator}" can grant itself membership in roles that it created: {names}',
+                roles=[creator],
+                objects=sorted(groups),
+            )
+        )
     return warnings
 
 
-def _warn_about_last_admin(changes: Sequence[Change], snapshot: Snapshot) -> list[str]:
+def _warn_about_last_admin(changes: Sequence[Change], snapshot: Snapshot) -> list[Finding]:
     """Warn if the plan drops the last role that has ADMIN OPTION on another role (PostgreSQL 16+)."""
     dropped = {change.role.oid for change in select(changes, DropRole)}
     login = snapshot.ref(snapshot.server.current_user)
@@ -246,12 +275,23 @@ def _warn_about_last_admin(changes: Sequence[Change], snapshot: Snapshot) -> lis
     if not orphaned:
         return []
     names = join_names(sorted(orphaned))
-    return [f'only a superuser can manage {names} after this plan. Grant ADMIN OPTION to "{login.name}" first.']
+    return [
+        Finding.warning(
+            "last_admin_dropped",
+            f'only a superuser can manage {names} after this plan. Grant ADMIN OPTION to "{login.name}" first.',
+            roles=sorted(orphaned),
+        )
+    ]
 
 
-def _warn_about_skipped_retirements(skipped_drops: Sequence[SkippedChange]) -> list[str]:
+def _warn_about_skipped_retirements(skipped_drops: Sequence[SkippedChange]) -> list[Finding]:
     names = sorted(item.change.role.name for item in skipped_drops if isinstance(item.change, DropRole))
-    return [f'retirement of role "{name}" is skipped in this reconciliation mode' for name in names]
+    return [
+        Finding.warning(
+            "retirement_skipped", f'retirement of role "{name}" is skipped in this reconciliation mode', roles=[name]
+        )
+        for name in names
+    ]
 
 
 def _describe_database(change: Change) -> str:

@@ -202,15 +202,18 @@ def find_lock_problems(counts: Mapping[str | None, Locks], table: LockTable) -> 
     return problems
 
 
-def find_lock_warnings(counts: Mapping[str | None, Locks], table: LockTable) -> list[str]:
+def find_lock_warnings(counts: Mapping[str | None, Locks], table: LockTable) -> list[Finding]:
     """Return a warning for each transaction that fits in the lock table but fills more than half of it."""
     warnings = []
     for database, locks in counts.items():
         if not is_harmless(locks, table) and locks.total <= table.capacity:
             warnings.append(
-                f"{_describe_usage(database, locks, table)}. This run or other sessions may run out of shared memory "
-                f"unless you set max_locks_per_transaction to {_suggest_setting(counts, table)} or more and restart "
-                "the server."
+                Finding.warning(
+                    "many_locks",
+                    f"{_describe_usage(database, locks, table)}. This run or other sessions may run out of shared "
+                    f"memory unless you set max_locks_per_transaction to {_suggest_setting(counts, table)} or more "
+                    "and restart the server.",
+                )
             )
     return warnings
 

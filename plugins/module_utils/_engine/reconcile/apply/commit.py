@@ -79,23 +79,28 @@ def commit_plan(
     unterminated = [terminations[oid].role.name for oid in terminations.keys() - db.journal.terminated_roles]
     return replace(
         outcome,
-        warnings=(*outcome.warnings, *warnings),
+        findings=(*outcome.findings, *warnings),
         unrevoked=(*outcome.unrevoked, *problems),
         unterminated_roles=frozenset(unterminated),
     )
 
 
-def _commit(db: Database, plan: Plan) -> list[str]:
+def _commit(db: Database, plan: Plan) -> list[Finding]:
     changed_here = any(change.database is None for change in plan.changes)
     try:
         return commit(db, changed=changed_here)
     except (Failure, Interrupted):
         if any(change.shortens for change in select(plan.state_changes, SetExpiry)):
-            db.warn("the plan's new and shortened expiries were recorded before the failure, and remain in effect")
+            db.report(
+                Finding.warning(
+                    "expiries_recorded",
+                    "the plan's new and shortened expiries were recorded before the failure, and remain in effect",
+                )
+            )
         raise
 
 
-def _compute_fingerprints(
+def compute_fingerprints(
     plan: Plan, policy: Policy, snapshot: Snapshot, role_oids: Mapping[str, int], key: bytes | None
 ) -> dict[str, bytes]:
     """Return the fingerprints that a plan records, by role name. ``role_oids`` must include the new roles."""
@@ -132,7 +137,7 @@ def _read_pending_write(connection: Connection, plan: Plan, outcome: Outcome, ke
     for (table, number), name in read_column_names(connection, tables).items():
         column_numbers[table, name] = number
 
-    fingerprints = _compute_fingerprints(plan, outcome.desired, outcome.snapshot, role_oids, key)
+    fingerprints = compute_fingerprints(plan, outcome.desired, outcome.snapshot, role_oids, key)
     schema_oids = dict(schema_rows)
     return PendingWrite(
         plan.state_changes, transaction_id, role_oids, row_versions, fingerprints, column_numbers, grantors, schema_oids

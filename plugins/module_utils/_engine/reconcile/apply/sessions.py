@@ -103,7 +103,7 @@ def terminate_after_commit(
     except Failure as failure:
         names = ", ".join(sorted(termination.role.name for termination in terminations.values()))
         reason = "the connection was lost" if failure.code == "connection_failed" else failure.message
-        db.warn(f"could not terminate the sessions of {names}: {reason}")
+        db.report(Finding.warning("termination_failed", f"could not terminate the sessions of {names}: {reason}"))
         return []
 
 
@@ -111,7 +111,9 @@ def terminate_and_wait(db: Database, reasons: Mapping[Session, str], signaled: S
     """Terminate sessions, and wait briefly for them and for ``signaled``. Return the process IDs not signaled."""
     signaled = [*signaled, *terminate_sessions(db, reasons)]
     for session in _wait_for_exit(db.connection, signaled):
-        db.warn(f"{session.description} did not exit within {EXIT_TIMEOUT} seconds")
+        db.report(
+            Finding.warning("session_not_exited", f"{session.description} did not exit within {EXIT_TIMEOUT} seconds")
+        )
     return {session.process for session in reasons} - {session.process for session in signaled}
 
 

@@ -53,7 +53,7 @@ def apply_plan(db: Database, proposal: Proposal, outcome: Outcome, progress: Pro
     progress.activity.expect_statements(len(outcome.statements))
     password_statements = compose_password_statements(db.connection, proposal.plan, outcome.desired, snapshot)
 
-    warnings = list(outcome.warnings)
+    warnings = list(outcome.findings)
     for database, sql in sql_by_database.items():
         if database is not None:
             progress.start("other_databases")
@@ -76,7 +76,7 @@ def apply_plan(db: Database, proposal: Proposal, outcome: Outcome, progress: Pro
             lambda: run_plan(db.connection, sql_by_database[None], password_statements, count),
         )
     _check_nothing_was_reassigned(db, changes, snapshot)
-    return replace(outcome, warnings=tuple(warnings))
+    return replace(outcome, findings=tuple(warnings))
 
 
 def _check_nothing_was_reassigned(db: Database, changes: Sequence[Change], before: Snapshot) -> None:

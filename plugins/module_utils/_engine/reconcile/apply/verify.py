@@ -93,8 +93,12 @@ def verify_plan(
         raise _describe_failure(rejected, triggers, outcome.sql)
     if not unplanned:
         return outcome
-    warning = f"the catalogs differ from the plan: {join_names(list(map(_describe, unplanned)), comma='; ')}"
-    return replace(outcome, warnings=(*outcome.warnings, warning))
+    warning = Finding.warning(
+        "unplanned_change",
+        f"the catalogs differ from the plan: {join_names(list(map(_describe, unplanned)), comma='; ')}",
+        objects=sorted({difference.subject for difference in unplanned}),
+    )
+    return replace(outcome, findings=(*outcome.findings, warning))
 
 
 def _read_catalogs(connection: Connection, predicted: Snapshot) -> Snapshot:

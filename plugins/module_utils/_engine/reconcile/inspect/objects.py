@@ -91,7 +91,11 @@ def check_cluster(identifier: str, expected: str | None) -> None:
         message = f"the cluster has system identifier {identifier}, not {expected}"
     else:
         message = f"could not read the cluster's system identifier to compare it with {expected}"
-    raise Failure("wrong_cluster", message, problems=[Finding(path="expected_system_identifier", message=message)])
+    raise Failure(
+        "wrong_cluster",
+        message,
+        problems=[Finding(path="expected_system_identifier", message=message, code="wrong_cluster")],
+    )
 
 
 def inspect_objects(connection: Connection, desired: DesiredState, snapshot: Snapshot, options: Options) -> Inspection:

@@ -57,7 +57,7 @@ class Assessment:
     impact: Impact = field(default_factory=Impact)
     guards: list[Finding] = field(default_factory=list)
     problems: list[Finding] = field(default_factory=list)
-    warnings: list[str] = field(default_factory=list)
+    warnings: list[Finding] = field(default_factory=list)
     overview: AccessOverview | None = None
     snapshots: tuple[Snapshot, Snapshot] | None = None
 
@@ -75,7 +75,7 @@ class _Losses(NamedTuple):
 
     guards: Sequence[Finding]
     problems: Sequence[Finding]
-    warnings: Sequence[str]
+    warnings: Sequence[Finding]
     marks: RoleMarks
     authentication: Mapping[str, AuthenticationChange]
 

@@ -14,7 +14,7 @@ from dataclasses import replace
 from ...catalog.temporary_access import read_used_roles
 from ...common.driver import Connection
 from ...common.failure import as_failure
-from ...common.findings import INSUFFICIENT_PRIVILEGE, Finding
+from ...common.findings import INFO, INSUFFICIENT_PRIVILEGE, WARNING, Finding
 from ...common.problem_summary import summarize_problems
 from ...common.redaction import Redactor
 from ...db.database import Database
@@ -33,7 +33,6 @@ from ...planner.checks.permissions.hints import add_declarations
 from ...planner.checks.permissions.privileges import check_argument_types
 from ...planner.checks.permissions.runners import add_runners
 from ...planner.checks.store import find_publication_guards
-from ...planner.diff.warnings import limit_warnings
 from ...planner.sql.locks import find_lock_problems, find_lock_warnings
 from ...result.difftext import format_diff
 from ...result.outcome import Outcome, Verdict
@@ -74,11 +73,11 @@ def validate_plan(
         return replace(outcome, verdict=verdict)
 
     progress.start("guard")
-    warnings = list(outcome.warnings)
+    warnings = list(outcome.findings)
     warnings += find_lock_warnings(outcome.locks, outcome.server.lock_table)
     warnings += warn_about_plan(db.connection, outcome)
     guards, overridden = _evaluate_guards(db.connection, proposal, assessment, outcome, options)
-    outcome = replace(outcome, verdict=replace(verdict, guards=tuple(guards)), warnings=tuple(warnings))
+    outcome = replace(outcome, verdict=replace(verdict, guards=tuple(guards)), findings=tuple(warnings))
     if options.mode is Mode.APPLY:
         return outcome
     return _announce_findings(outcome, overridden, options)
@@ -103,7 +102,7 @@ def _check_for_secrets(outcome: Outcome, redactor: Redactor) -> None:
     texts = list(outcome.sql)
     for side in format_diff(outcome.plan, outcome.server.database, redactor.leaks, outcome.snapshot):
         texts += side.values()
-    texts += outcome.warnings
+    texts += [finding.text for finding in outcome.findings if finding.severity == WARNING]
     if redactor.leaks("\0".join(texts)):
         hint = "Remove it from comments and settings, or choose another password."
         raise as_failure([Finding(message="the plan contains one of the task's passwords or keys", hint=hint)])
@@ -187,10 +186,13 @@ def _announce_findings(outcome: Outcome, overridden: Sequence[Finding], options:
     lines = list_findings(Action.FAILURE, WOULD_FAIL, failures)
     lines += list_findings(Action.GUARD, "Approval overrides a guard:", overridden)
 
-    warnings = list(outcome.warnings)
-    warnings += limit_warnings([f"an apply would fail here: {problem.text}" for problem in failures], "reasons")
+    warnings = list(outcome.findings)
+    warnings += [
+        Finding.warning("apply_would_fail", f"an apply would fail here: {problem.text}") for problem in failures
+    ]
+    warnings += [*verdict.problems, *verdict.guards, *(replace(guard, severity=INFO) for guard in overridden)]
     warnings += warn_about_removed_users(outcome, options.planning.policy.mode)
-    return replace(outcome, verdict=replace(verdict, lines=tuple(lines)), warnings=tuple(warnings))
+    return replace(outcome, verdict=replace(verdict, lines=tuple(lines)), findings=tuple(warnings))
 
 
 def _summarize_missing_privileges(problems: Sequence[Finding], snapshot: Snapshot, options: Options) -> list[Finding]:

@@ -11,6 +11,7 @@ from __future__ import annotations
 from ...catalog.hba_rules import are_hba_rules_hidden
 from ...catalog.objects import has_user_objects
 from ...common.driver import Connection
+from ...common.findings import Finding
 from ...db.commit_status import has_synchronous_standby
 from ...model.changes import AddMember, DropRole, Plan, RemoveMember, select_sent_passwords
 from ...model.snapshot import Snapshot
@@ -19,7 +20,7 @@ from ...planner.diff.warnings import find_suspicious_new_schema
 from ...result.outcome import Outcome
 
 
-def warn_about_plan(connection: Connection, outcome: Outcome) -> list[str]:
+def warn_about_plan(connection: Connection, outcome: Outcome) -> list[Finding]:
     """Return warnings about password logging, a suspicious choice of database, and a commit that would block."""
     warnings = warn_about_passwords(outcome.plan, outcome.snapshot)
     warnings += _warn_about_hidden_rules(connection, outcome)
@@ -28,16 +29,25 @@ def warn_about_plan(connection: Connection, outcome: Outcome) -> list[str]:
     schema = find_suspicious_new_schema(outcome.desired, outcome.plan.changes, outcome.snapshot)
     if schema is not None and (database == "postgres" or has_user_objects(connection)):
         warnings.append(
-            f'the plan creates schema "{schema}" in database "{database}", where no wildcard entry matches any object. '
-            "Check that this is the right database"
+            Finding.warning(
+                "database_suspicious",
+                f'the plan creates schema "{schema}" in database "{database}", where no wildcard entry matches any '
+                "object. Check that this is the right database",
+                objects=[schema],
+            )
         )
 
     if outcome.changed and outcome.server.synchronous and not has_synchronous_standby(connection):
-        warnings.append("synchronous_standby_names is set but no synchronous standby is connected, so COMMIT will wait")
+        warnings.append(
+            Finding.warning(
+                "commit_warning",
+                "synchronous_standby_names is set but no synchronous standby is connected, so COMMIT will wait",
+            )
+        )
     return warnings
 
 
-def _warn_about_hidden_rules(connection: Connection, outcome: Outcome) -> list[str]:
+def _warn_about_hidden_rules(connection: Connection, outcome: Outcome) -> list[Finding]:
     """Warn if a reviewer's summary may lack lines about pg_hba.conf that the admin login's summary has."""
     server = outcome.server
     if server.reviewer is None:
@@ -46,11 +56,16 @@ def _warn_about_hidden_rules(connection: Connection, outcome: Outcome) -> list[s
     if not changes_members or not are_hba_rules_hidden(connection, server.current_user):
         return []
     return [
-        f'role "{server.reviewer}" cannot read pg_hba.conf, so the plan omits how memberships affect authentication'
+        Finding.warning(
+            "hba_unreadable",
+            f'role "{server.reviewer}" cannot read pg_hba.conf, so the plan omits how memberships affect '
+            "authentication",
+            roles=[server.reviewer],
+        )
     ]
 
 
-def warn_about_passwords(plan: Plan, snapshot: Snapshot) -> list[str]:
+def warn_about_passwords(plan: Plan, snapshot: Snapshot) -> list[Finding]:
     """Return warnings if a plan changes the admin login's password, or if the server could log a verifier."""
     changes = select_sent_passwords(plan.changes)
     if not changes:
@@ -58,21 +73,34 @@ def warn_about_passwords(plan: Plan, snapshot: Snapshot) -> list[str]:
     warnings = []
     login = snapshot.ref(snapshot.server.session_user)
     if any(change.role.oid == login.oid for change in changes):
-        warnings.append(f'the plan changes the password of "{login.name}", so the next run must use the new password')
+        warnings.append(
+            Finding.warning(
+                "admin_password_changed",
+                f'the plan changes the password of "{login.name}", so the next run must use the new password',
+                roles=[login.name],
+            )
+        )
     if not snapshot.passwords.sealing:
         warnings.append(
-            "PL/pgSQL is not available in this database, so password statements are sent unencrypted and the server "
-            "log may contain their verifiers"
+            Finding.warning(
+                "verifiers_logged",
+                "PL/pgSQL is not available in this database, so password statements are sent unencrypted and the "
+                "server log may contain their verifiers",
+            )
         )
     if snapshot.passwords.logs:
         settings = " and ".join(snapshot.passwords.logs)
         admin = snapshot.ref(snapshot.server.current_user)
         grant = compose(f"GRANT SET ON PARAMETER {', '.join(snapshot.passwords.logs)} TO {{}}", admin)
-        warnings.append(f"{settings} may record the password verifiers, unless you run: {grant}")
+        warnings.append(
+            Finding.warning(
+                "verifiers_logged", f"{settings} may record the password verifiers, unless you run: {grant}"
+            )
+        )
     return warnings
 
 
-def warn_about_removed_users(outcome: Outcome, reconciliation_mode: str) -> list[str]:
+def warn_about_removed_users(outcome: Outcome, reconciliation_mode: str) -> list[Finding]:
     """Announce the part of a plan that an apply commits even if a guard stops the rest. See ``DisableRemovedUsers``."""
     guard_codes = {guard.code for guard in outcome.verdict.guards}
     if reconciliation_mode == "additive" or guard_codes != {"unsafe_plan"}:
@@ -82,4 +110,10 @@ def warn_about_removed_users(outcome: Outcome, reconciliation_mode: str) -> list
     disabled = sorted(removed & logins)
     if not disabled:
         return []
-    return [f"an apply would still disable the logins of removed directory users: {', '.join(disabled)}"]
+    return [
+        Finding.warning(
+            "removed_users_disabled",
+            f"an apply would still disable the logins of removed directory users: {', '.join(disabled)}",
+            roles=disabled,
+        )
+    ]

@@ -12,7 +12,7 @@ from collections.abc import Mapping, Sequence
 from datetime import timedelta
 from typing import Any, Callable
 
-from ...common.abbreviations import Abbreviations
+from ...common.findings import WARNING
 from ...common.secrets import MASK
 from ...common.timestamps import format_timestamp
 from ...explain.overview import AccessOverview
@@ -36,7 +36,6 @@ def build_report(
     address: str,
     leaks: Callable[[str], bool],
     summary_rows: Sequence[Row],
-    abbreviations: Abbreviations,
     history: Sequence[Sequence[str | None]] = (),
     has_expired_access: bool = False,
 ) -> dict[str, Any]:
@@ -50,7 +49,6 @@ def build_report(
         address: The database and its server, as ``database@host:port``.
         leaks: Returns whether a string contains a secret. Such strings are masked.
         summary_rows: The complete plan summary, without its header.
-        abbreviations: The lists that the summary and the warnings abbreviate.
         history: The temporary memberships from ``Store.read_history``.
         has_expired_access: Whether earlier transactions of the task revoke expired access, which ``outcome`` lacks.
 
@@ -78,8 +76,8 @@ def build_report(
         "mode": mode,
         "check_mode": check_mode,
         "has_expired_access": has_expired_access,
-        "warnings": abbreviations.expand_warnings(outcome.warnings),
-        "summary": [{"sign": row.sign, "text": abbreviations.expand_names(row.text)} for row in summary_rows],
+        "warnings": [finding.complete_text for finding in outcome.findings if finding.severity == WARNING],
+        "summary": [{"sign": row.sign, "text": row.text} for row in summary_rows],
         **collect_access(outcome, overview, policy, backlog, current),
     }
 

@@ -106,7 +106,7 @@
     that:
       - refused is failed
       - refused.error_code == 'manifest_invalid'
-      - refused.problems | map(attribute='path') | sort == ['roles', 'schemas']
+      - refused.findings | map(attribute='path') | sort == ['roles', 'schemas']
 
 - name: Remove the directory
   ansible.builtin.file:

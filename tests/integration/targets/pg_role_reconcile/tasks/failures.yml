@@ -16,9 +16,9 @@
       - refused is failed
       - refused is not changed
       - refused.error_code == 'manifest_invalid'
-      - refused.problems | map(attribute='path') | select('match', 'grants\\[0\\]\\.object') | length > 0
-      - refused.problems | map(attribute='path') | select('match', 'grants\\[1\\]') | length > 0
-      - "'SELECT' in (refused.problems | string)"
+      - refused.findings | map(attribute='path') | select('match', 'grants\\[0\\]\\.object') | length > 0
+      - refused.findings | map(attribute='path') | select('match', 'grants\\[1\\]') | length > 0
+      - "'SELECT' in (refused.findings | string)"
 
 - name: Reference a table that does not exist
   pg_access.reconcile.pg_role_reconcile:

@@ -89,7 +89,7 @@ def test_warnings_of_a_repeated_attempt_are_reported(tmp_path: Path) -> None:
     refused = refuse_for_undo("concurrent_update", "terminated a session", "in both")
     applied = Response({"changed": True, "warnings": ["in both"]}, Output([PLAN, UNDO]))
     result = reconcile(tmp_path, checked, refused, applied)
-    assert result == {"changed": True, "warnings": ["terminated a session", "in both"]}
+    assert result == {"changed": True, "warnings": ["terminated a session", "in both"], "findings": []}
 
 
 def test_interrupted_attempt_is_not_repeated(tmp_path: Path) -> None:

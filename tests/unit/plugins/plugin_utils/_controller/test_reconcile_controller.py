@@ -51,7 +51,7 @@ def reject(arguments: dict[str, Any], **invocation: Any) -> dict[str, Any]:
 
 
 def list_paths(result: dict[str, Any]) -> list[str | None]:
-    return [problem["path"] for problem in result["problems"]]
+    return [problem["path"] for problem in result["findings"]]
 
 
 @pytest.mark.parametrize(
@@ -112,7 +112,7 @@ def test_misspelled_options_show_no_value() -> None:
 def test_a_failure_fits_into_an_awx_event() -> None:
     result = reject(as_arguments({"grants": [{"nonsense": 1, "role": "é" * 5000}] * 3000, "login_host": "x" * 10**6}))
     assert len(json.dumps(result)) < 500_000
-    assert " problems omitted" in result["problems"][-1]["message"]
+    assert " problems omitted" in result["findings"][-1]["message"]
 
 
 def test_a_request_survives_the_trip_to_the_module(tmp_path: Path) -> None:

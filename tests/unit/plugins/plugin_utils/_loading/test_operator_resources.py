@@ -15,6 +15,7 @@ from typing import Any
 
 import pytest
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.timestamps import from_microseconds
+from ansible_collections.pg_access.reconcile.tests.support.unit.findings import list_texts
 
 pytest.importorskip("yaml")
 
@@ -176,7 +177,7 @@ def test_a_secret_reference_means_login_and_the_password_comes_from_the_option(t
 def test_a_password_for_a_role_without_a_secret_reference_is_ignored(tmp_path: Path) -> None:
     found = policy(tmp_path, [APP], passwords={"app": "correct horse"})
     assert (found.roles["app"].attributes, found.roles["app"].password) == ({}, None)
-    assert found.warnings == ("passwords.app is ignored, because a.yml: spec disables the login",)
+    assert list_texts(found.warnings) == ("passwords.app is ignored, because a.yml: spec disables the login",)
 
 
 def test_memberships_match_both_lists_exactly(tmp_path: Path) -> None:

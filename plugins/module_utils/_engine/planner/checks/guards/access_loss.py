@@ -116,7 +116,7 @@ class AccessLossGuard:
         )
         return problems
 
-    def list_warnings(self) -> list[str]:
+    def list_warnings(self) -> list[Finding]:
         """Return a warning if the plan grants privileges to logins that cannot connect to the database."""
         after = self._access.after
         gaining: RoleSet = 0
@@ -126,8 +126,15 @@ class AccessLossGuard:
         unable = gaining & after.roles.logins & ~after.find_connecting() & ~PUBLIC_BIT
         if not unable:
             return []
-        names = join_names(sorted(after.roles.names[number] for number in list_bits(unable)))
-        return [f'{names} cannot connect to database "{self._database}", although the plan grants privileges there']
+        logins = sorted(after.roles.names[number] for number in list_bits(unable))
+        names = join_names(logins)
+        return [
+            Finding.warning(
+                "cannot_connect",
+                f'{names} cannot connect to database "{self._database}", although the plan grants privileges there',
+                roles=logins,
+            )
+        ]
 
     def _select_undeclared(self, change: AccessChange) -> RoleSet:
         """Select undeclared roles that may need the access."""
@@ -231,7 +238,7 @@ class AccessLossGuard:
                 yield f"{self._code[oid]} runs with the privileges of {role}"
             if oid in self._set_role_logins:
                 logins = sorted(list_role_names(before.roles, self._set_role_logins[oid]))
-                yield f"{join_names([quote_role(login) for login in logins], most=3)} can SET ROLE to {role}"
+                yield f"{join_roles(logins)} can SET ROLE to {role}"
 
     def _write_hint(self, line: PrivilegeLine) -> str:
         if self._with_expired_entries.intersection(line.roles):

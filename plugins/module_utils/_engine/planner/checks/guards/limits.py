@@ -161,7 +161,7 @@ def find_adopted_roles(joining: Sequence[Role], used: Collection[int], state: Sn
         message = f'role "{names[0]}" already exists and would become the login of a directory user'
         return [Finding(role=names[0], message=message, hint=hint, code="unsafe_plan")]
     message = f"roles {_join_quoted(names)} already exist and would become the logins of directory users"
-    return [Finding(message=message, hint=hint, code="unsafe_plan")]
+    return [Finding(roles=tuple(sorted(names)), message=message, hint=hint, code="unsafe_plan")]
 
 
 def find_unlisted_members(plan: Plan, policy: DesiredState) -> list[Finding]:
@@ -174,7 +174,7 @@ def find_unlisted_members(plan: Plan, policy: DesiredState) -> list[Finding]:
         f"members that are not listed as directory users would lose LOGIN and all memberships: {_join_quoted(unlisted)}"
     )
     hint = "If these users have left, approve the plan; otherwise, list them or remove them from the group first."
-    return [Finding(message=message, hint=hint, code="unsafe_plan")]
+    return [Finding(roles=tuple(sorted(unlisted)), message=message, hint=hint, code="unsafe_plan")]
 
 
 def _join_quoted(names: Collection[str]) -> str:

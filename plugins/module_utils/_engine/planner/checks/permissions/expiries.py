@@ -10,14 +10,14 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from ....common.findings import join_names
+from ....common.findings import Finding, join_names
 from ....common.grouping import select
+from ....common.remedies import MissingMembership, Remedy
 from ....model.changes import Plan, RemoveMember, Revoke
 from ....model.snapshot import Snapshot
 from ....model.state_changes import SetExpiry
 from ...decision import Decision
 from ...diff.roles.memberships import apply_membership_changes
-from . import hints
 from .authority import Authority
 from .memberships import authorize_members
 from .privileges import authorize_privileges
@@ -42,11 +42,11 @@ def check_expiry_permissions(decision: Decision) -> Decision:
     problems = list(decision.problems)
     for problem in membership_problems + privilege_problems:
         problems.append(replace(problem, message=f"the expiry could not be enforced: {problem.message}"))
-    warnings = (*plan.warnings, *_warn_about_sessions(plan, state, authority))
-    return replace(decision, plan=replace(plan, warnings=warnings), problems=tuple(problems))
+    warnings = (*plan.findings, *_warn_about_sessions(plan, state, authority))
+    return replace(decision, plan=replace(plan, findings=warnings), problems=tuple(problems))
 
 
-def _warn_about_sessions(plan: Plan, state: Snapshot, authority: Authority) -> list[str]:
+def _warn_about_sessions(plan: Plan, state: Snapshot, authority: Authority) -> list[Finding]:
     admin = state.ref(state.server.current_user)
     signal_backend = state.role_oid("pg_signal_backend")
     if signal_backend is None or authority.has_privileges_of(admin.oid, signal_backend):
@@ -61,5 +61,12 @@ def _warn_about_sessions(plan: Plan, state: Snapshot, authority: Authority) -> l
             logins.add(change.subject.role)
     if not logins:
         return []
-    grant = hints.compose("GRANT pg_signal_backend TO {}", admin)
-    return [f"sessions of {join_names(sorted(logins))} cannot be terminated at their expiry unless you run: {grant}"]
+    remedy = Remedy.of(MissingMembership("pg_signal_backend", admin.name))
+    return [
+        Finding.warning(
+            "cannot_terminate_sessions",
+            f"sessions of {join_names(sorted(logins))} cannot be terminated at their expiry",
+            roles=sorted(logins),
+            hint=remedy,
+        )
+    ]

@@ -20,6 +20,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
+from dataclasses import replace
 from typing import Union
 
 from ....common.findings import Finding, join_names
@@ -124,12 +125,12 @@ class _RetirementChecker:
             message = f'{denied}: it cannot SET ROLE to "{new_owner.name}"'
             if checked:
                 message += f", which is required for {join_names(checked)}"
-            yield _report(change, new_owner, message, self._suggest_membership(new_owner, "set"))
+            yield _report(change, new_owner, message, self._suggest_membership(new_owner, "set"), objects=checked)
 
         databases = owned.get("pg_database", [])
         if checks_everything and databases and not self._authority.has_attribute(admin.oid, "createdb"):
             message = f"{denied} without CREATEDB, which is required for {join_names(databases)}"
-            yield _report(change, admin, message, hints.suggest_attribute(admin, "createdb"))
+            yield _report(change, admin, message, hints.suggest_attribute(admin, "createdb"), objects=databases)
 
     def _check_superuser_objects(self, change: ReassignOwned, owned: _Owned) -> Iterator[Finding]:
         labels = [*owned.get("pg_event_trigger", []), *owned.get("pg_foreign_data_wrapper", [])]
@@ -140,7 +141,7 @@ class _RetirementChecker:
                 labels.append(label)
         if labels:
             message = f'only a superuser can reassign {join_names(labels)} of role "{change.role.name}"'
-            yield _report(change, change.role, message, hints.RUN_AS_SUPERUSER)
+            yield _report(change, change.role, message, hints.RUN_AS_SUPERUSER, objects=labels)
 
     def _check_container_privileges(self, change: ReassignOwned, owned: _Owned) -> Iterator[Finding]:
         """Check the privileges on the schemas, database and foreign-data wrappers that contain the role's objects."""
@@ -265,7 +266,7 @@ class _RetirementChecker:
                 f"{join_names(labels)}"
             )
             hint = self._suggest_membership(owner, "inherit").or_else(f'let "{owner.name}" {alternative}.')
-            yield _report(change, change.role, message, hint, labels[0])
+            yield _report(change, change.role, message, hint, labels[0], labels)
 
     def check_drop_role(self, change: DropRole) -> Iterator[Finding]:
         """Yield a problem for each privilege that is missing for DROP ROLE, or for terminating the role's sessions."""
@@ -297,7 +298,13 @@ class _RetirementChecker:
 
 
 def _report(
-    change: ReassignOwned | DropOwned | DropRole, role: RoleRef, message: str, hint: str | Remedy, label: str = ""
+    change: ReassignOwned | DropOwned | DropRole,
+    role: RoleRef,
+    message: str,
+    hint: str | Remedy,
+    label: str = "",
+    objects: Sequence[str] = (),
 ) -> Finding:
     """Return a problem about the object ``label``. Without one, it is about the role and applies in every database."""
-    return hints.report_denied(role, label or f"role {role.name}", message, hint, change.source)
+    problem = hints.report_denied(role, label or f"role {role.name}", message, hint, change.source)
+    return replace(problem, objects=tuple(objects))

@@ -13,6 +13,7 @@ from dataclasses import dataclass, field
 from functools import lru_cache
 from typing import NamedTuple, Optional, Union
 
+from ....common.findings import Finding
 from ....model.changes import SkippedEntry
 from ....model.policy import GrantEntry
 from ....model.snapshot import Object
@@ -222,7 +223,7 @@ class BoundEntries:
     columns: Mapping[tuple[str, str], set[str]] = field(default_factory=dict)
     skipped: Sequence[SkippedEntry] = ()
     unbound: Set[GrantEntry] = frozenset()
-    warnings: Sequence[str] = ()
+    warnings: Sequence[Finding] = ()
     _combined: dict[tuple[Indexes, Indexes], Grantees] = field(default_factory=dict, compare=False)
 
     def combine(self, indexes: Indexes, table_indexes: Indexes = ()) -> Grantees:

@@ -11,7 +11,7 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Iterator, Mapping, Set
 
-from ....common.findings import join_names
+from ....common.findings import Finding, join_names, sort_findings
 from ....common.privileges import PUBLIC_OID, sort_privileges
 from ....model.inheritance import Family, TableName
 from ....model.memberships import find_inheriting, index_inheriting
@@ -26,7 +26,7 @@ from .defaults import BoundDefaults, read_layers
 _ROW_PRIVILEGES = frozenset({"SELECT", "INSERT", "UPDATE", "DELETE"})
 
 
-def warn_about_row_security(snapshot: Snapshot, declarations: Declarations) -> list[str]:
+def warn_about_row_security(snapshot: Snapshot, declarations: Declarations) -> list[Finding]:
     """Return a warning for each table with row security whose children lack it and are accessible to its grantees.
 
     The policies of a table do not apply to a query that names a child. Entries that name the child do not count.
@@ -54,8 +54,14 @@ def warn_about_row_security(snapshot: Snapshot, declarations: Declarations) -> l
             users[key] = _name_schema_users(oids, schema, snapshot, declarations, inheriting)
         if users[key]:
             warnings.append(
-                f'row security on {parent} does not apply to its partitions or children in schema "{schema}", which '
-                f"{join_names(users[key])} can access directly. Enable row security on them, or revoke that access."
+                Finding.warning(
+                    "row_security_bypassed",
+                    f'row security on {parent} does not apply to its partitions or children in schema "{schema}", '
+                    f"which {join_names(users[key])} can access directly. Enable row security on them, or revoke that "
+                    "access.",
+                    roles=users[key],
+                    objects=[str(parent)],
+                )
             )
     return warnings
 
@@ -114,12 +120,12 @@ def _name_schema_users(
 
 def warn_about_future_children(
     snapshot: Snapshot, scope: Scope, declarations: Declarations, defaults: BoundDefaults
-) -> list[str]:
+) -> list[Finding]:
     """Return a warning for each table whose new children get privileges by default that the manifest rules out."""
     if not snapshot.inheritance.families:
         return []
     by_default = _find_default_privileges(snapshot, scope, defaults)
-    warnings: list[str] = []
+    warnings: list[Finding] = []
     for family in snapshot.inheritance.families:
         applicable = [by_default[schema] for schema in (family.schema, None) if schema in by_default]
         if not applicable:
@@ -127,21 +133,26 @@ def warn_about_future_children(
         declared = declarations.find_on_table(family.parent.table, extension=family.parent.extension)
         for privileges_by_grantee in applicable:
             warnings += _describe_future_access(family, declared, privileges_by_grantee, snapshot)
-    return sorted(set(warnings))
+    return sort_findings(warnings)
 
 
 def _describe_future_access(
     family: Family, declared: Declaration, by_default: Mapping[int, Set[str]], snapshot: Snapshot
-) -> Iterator[str]:
+) -> Iterator[Finding]:
     for grantee in by_default:
         ruled_out = find_ruled_out(declared.grantees.get(grantee, NO_PRIVILEGES), declared.exclusive)
         exposed = by_default[grantee] & ruled_out
         if exposed and grantee != family.parent.owner:
             privileges = ", ".join(sort_privileges(frozenset(exposed), "table"))
             yield (
-                f'default privileges grant role "{snapshot.ref(grantee).name}" {privileges} on new partitions or '
-                f'children of {family.parent.table} in schema "{family.schema}" until the next run. '
-                "Set future: false on its entries for that schema, or create them in another schema."
+                Finding.warning(
+                    "future_children_exposed",
+                    f'default privileges grant role "{snapshot.ref(grantee).name}" {privileges} on new partitions or '
+                    f'children of {family.parent.table} in schema "{family.schema}" until the next run. '
+                    "Set future: false on its entries for that schema, or create them in another schema.",
+                    roles=[snapshot.ref(grantee).name],
+                    objects=[str(family.parent.table)],
+                )
             )
 
 

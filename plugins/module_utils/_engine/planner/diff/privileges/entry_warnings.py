@@ -11,6 +11,7 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Iterable, Mapping, Set
 
+from ....common.findings import Finding, sort_findings
 from ....common.privileges import PUBLIC_OID, is_predefined
 from ....model.memberships import Memberships
 from ....model.policy import Policy
@@ -37,8 +38,8 @@ class EntryWarnings:
         # An entry can be redundant on one object and effective on another.
         self._redundant_sources: set[str] = set()
         self._effective_sources: set[str] = set()
-        self._remaining_access: set[str] = set()
-        self._owner_warnings: set[str] = set()
+        self._remaining_access: set[Finding] = set()
+        self._owner_warnings: set[Finding] = set()
 
     def inspect(
         self, group: ObjectGroup, schema: str | None, subset: Subset, differences: Iterable[Difference]
@@ -53,19 +54,22 @@ class EntryWarnings:
                     self._record_remaining_access(group, grantee, wanted, held)
         self._record_revoke_from_owner(group, schema, subset)
 
-    def list_owner_warnings(self) -> list[str]:
+    def list_owner_warnings(self) -> list[Finding]:
         """Return the warnings about entries that try to revoke privileges from an object's owner."""
-        return sorted(self._owner_warnings)
+        return sort_findings(self._owner_warnings)
 
-    def list_entry_warnings(self) -> list[str]:
+    def list_entry_warnings(self) -> list[Finding]:
         """Return the warnings about redundant grants, and about revocations that do not remove the access."""
         warnings = set(self._remaining_access)
         for source in self._redundant_sources - self._effective_sources:
             warnings.add(
-                f"{source} grants privileges that PUBLIC already has. "
-                "Set exclusive: true to revoke them from other roles."
+                Finding.warning(
+                    "grant_redundant",
+                    f"{source} grants privileges that PUBLIC already has. "
+                    "Set exclusive: true to revoke them from other roles.",
+                )
             )
-        return sorted(warnings)
+        return sort_findings(warnings)
 
     def _record_redundant_grants(self, group: ObjectGroup, grantees: Grantees, held: Mapping[int, Set[str]]) -> None:
         held_by_public = set(held.get(PUBLIC_OID, ())).difference(_BASIC_PRIVILEGES.get(group.kind, ()))
@@ -99,7 +103,7 @@ class EntryWarnings:
                 warning = f'{source} revokes {privilege}, but role "{role}" still has it through {through}'
             else:
                 warning = f'{source} expires, but role "{role}" will still have {privilege} through {through}'
-            self._remaining_access.add(warning)
+            self._remaining_access.add(Finding.warning("access_remains", warning, roles=[role]))
 
     def _prevents_direct_grant(
         self, group: ObjectGroup, grantee: int, wanted: DesiredPrivileges, privilege: str
@@ -137,8 +141,13 @@ class EntryWarnings:
             label = f"{schema}.{label}"
         owner = self._snapshot.ref(group.owner).name
         self._owner_warnings.add(
-            f'state: absent has no effect on role "{owner}", which owns {label}: '
-            "an owner's privileges are never revoked"
+            Finding.warning(
+                "owner_keeps_privileges",
+                f'state: absent has no effect on role "{owner}", which owns {label}: '
+                "an owner's privileges are never revoked",
+                roles=[owner],
+                objects=[label],
+            )
         )
 
 

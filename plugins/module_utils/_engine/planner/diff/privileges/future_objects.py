@@ -12,6 +12,7 @@ from collections import defaultdict
 from collections.abc import Iterator, Sequence, Set
 from dataclasses import replace
 
+from ....common.findings import Finding
 from ....common.privileges import ALL, KINDS, PUBLIC, PUBLIC_OID, is_system_schema
 from ....model.acl import change_owner
 from ....model.desired_state import DesiredState
@@ -172,7 +173,7 @@ class CreatorFinder:
             resolved.add(self._snapshot.database.owner)
         return resolved
 
-    def warn_about_public(self, policy: Policy) -> Iterator[str]:
+    def warn_about_public(self, policy: Policy) -> Iterator[Finding]:
         """Yield a warning for each wildcard entry that revokes a privilege that PUBLIC still gets on new objects."""
         restricted = self._find_defaults_without_public(policy)
         for entry in policy.grants:
@@ -190,8 +191,13 @@ class CreatorFinder:
             grant = f"{{role: PUBLIC, privileges: {privilege}, on_type: {entry.kind}, state: absent}}"
             suggestion = f"{{owner: [{', '.join(creators[:3])}], grant: [{grant}]}}"
             yield (
-                f'PUBLIC has {privilege} on new {entry.kind}s in schema "{entry.schema}" until the next run. '
-                f"To prevent this, add to default_privileges: {suggestion}"
+                Finding.warning(
+                    "public_on_future_objects",
+                    f'PUBLIC has {privilege} on new {entry.kind}s in schema "{entry.schema}" until the next run. '
+                    f"To prevent this, add to default_privileges: {suggestion}",
+                    roles=creators,
+                    objects=[str(entry.schema)],
+                )
             )
 
     def _find_defaults_without_public(self, policy: Policy) -> set[tuple[int | None, str]]:

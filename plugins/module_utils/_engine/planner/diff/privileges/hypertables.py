@@ -14,7 +14,7 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 
-from ....common.findings import join_names
+from ....common.findings import Finding, join_names
 from ....common.grouping import group_by, select
 from ....model.acl import Acl
 from ....model.changes import AlterOwner, Change, Grant, PrivilegeChange, Revoke, Target
@@ -40,7 +40,7 @@ def index_hypertable_changes(changes: Iterable[Change], state: Snapshot) -> Mapp
     return index
 
 
-def note_hypertable_changes(changes: Sequence[Change], state: Snapshot) -> list[str]:
+def note_hypertable_changes(changes: Sequence[Change], state: Snapshot) -> list[Finding]:
     """Return a note if the changes affect relations that their statements do not name."""
     hypertables = set(index_hypertable_changes(changes, state))
     for transfer in select(changes, AlterOwner):
@@ -48,8 +48,14 @@ def note_hypertable_changes(changes: Sequence[Change], state: Snapshot) -> list[
             hypertables.update(state.inheritance.find_parents(TableName(TIMESCALEDB_SCHEMA, chunk.name)))
     if not hypertables:
         return []
-    names = join_names(sorted(str(hypertable.table) for hypertable in hypertables))
-    return [f"TimescaleDB repeats these changes on the chunks and compressed data of {names}"]
+    names = sorted(str(hypertable.table) for hypertable in hypertables)
+    return [
+        Finding.info(
+            "hypertable_chunks",
+            f"TimescaleDB repeats these changes on the chunks and compressed data of {join_names(names)}",
+            objects=names,
+        )
+    ]
 
 
 def preserve_chunk_privileges(changes: Sequence[Change], state: Snapshot, entries: BoundEntries) -> list[Change]:

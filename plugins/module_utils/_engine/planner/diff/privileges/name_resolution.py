@@ -61,7 +61,7 @@ class NameResolver:
     def __init__(self, policy: Policy, snapshot: Snapshot, lookups: Lookups) -> None:
         self._snapshot = snapshot
         self._lookups = lookups
-        self.warnings: list[str] = []
+        self.warnings: list[Finding] = []
         #: The objects by kind and schema, and then by name. Only routines can share a name.
         self._objects: dict[tuple[str, str], dict[str, list[Object]]] = defaultdict(lambda: defaultdict(list))
         #: The ACL of each member of an extension, by OID.
@@ -284,8 +284,11 @@ class NameResolver:
         if not in_effect:
             return _make_problem(entry, message, hint)
         self.warnings.append(
-            f"{entry.source}: {message}, so the entry applies only to {_join_signatures(in_effect)}. "
-            "Add the argument types."
+            Finding.warning(
+                "routine_ambiguous",
+                f"{message}, so the entry applies only to {_join_signatures(in_effect)}. Add the argument types.",
+                path=entry.source,
+            )
         )
         return {entry.kind: [routine.oid for routine in in_effect]}
 

@@ -16,6 +16,7 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence, Set
 from dataclasses import dataclass
 from typing import NamedTuple
 
+from ....common.findings import Finding
 from ....common.privileges import BOOTSTRAP_OID, KINDS, PUBLIC_OID
 from ....model.acl import Acl
 from ....model.acl_lookup import AclLookup, list_shared_groups, select_groups
@@ -62,9 +63,9 @@ class PrivilegeComparison(NamedTuple):
 
     changes: list[Grant | Revoke]
     with_other_grantors: list[ObjectSet]
-    owner_warnings: list[str]
-    entry_warnings: list[str]
-    child_warnings: Sequence[str] = ()
+    owner_warnings: list[Finding]
+    entry_warnings: list[Finding]
+    child_warnings: Sequence[Finding] = ()
 
 
 def compare_privileges(
@@ -241,7 +242,7 @@ class _Comparer:
             entry_warnings=self._warnings.list_entry_warnings(),
         )
 
-    def list_child_warnings(self) -> list[str]:
+    def list_child_warnings(self) -> list[Finding]:
         """Return the warnings about access through partitions and inheritance children."""
         warnings = warn_about_row_security(self._snapshot, self._declarations)
         return warnings + warn_about_future_children(self._snapshot, self._scope, self._declarations, self._defaults)

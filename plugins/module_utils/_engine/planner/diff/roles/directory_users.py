@@ -13,6 +13,7 @@ from dataclasses import replace
 from datetime import datetime
 from typing import Any
 
+from ....common.findings import Finding
 from ....common.grouping import group_by
 from ....common.privileges import BOOTSTRAP_OID, is_predefined, is_provider
 from ....model.changes import Change
@@ -113,12 +114,18 @@ def _must_be_removed(role: Role, group: str, is_recorded: bool, policy: Policy, 
     return not is_ignored(role.name, policy, for_removed_user=is_recorded)
 
 
-def _warn_about_declared_login(name: str, group: str, policy: Policy) -> list[str]:
+def _warn_about_declared_login(name: str, group: str, policy: Policy) -> list[Finding]:
     """Warn if a recorded user has been removed from the group, but keeps LOGIN through an entry of its own."""
     declared = policy.roles.get(name)
     if declared is None or not declared.attributes.get("login") or (group, name) in policy.memberships:
         return []
-    return [f'role "{name}" was removed from "{group}", but keeps LOGIN because of {declared.source}']
+    return [
+        Finding.warning(
+            "removed_user_keeps_login",
+            f'role "{name}" was removed from "{group}", but keeps LOGIN because of {declared.source}',
+            roles=[name, group],
+        )
+    ]
 
 
 def _find_listed_users(policy: Policy, snapshot: Snapshot, with_own_entry: Set[str]) -> dict[str, DesiredRole]:

@@ -36,7 +36,7 @@ def test_statements_that_solve_most_problems_come_first() -> None:
         Finding(path="grants[3].object", message="table s.x does not exist", code="object_missing"),
     ]
     assert summarize_problems(problems, "shop") == [
-        'missing privileges cause 17 problems (listed in "problems"). Hint: Run as a superuser in database "shop":',
+        'missing privileges cause 17 problems (listed in "findings"). Hint: Run as a superuser in database "shop":',
         'GRANT "o" TO "adm" WITH SET TRUE;',
         'ALTER ROLE "adm" CREATEROLE CREATEDB;',
         "1 other problem:",
@@ -73,7 +73,7 @@ def test_any_number_of_problems_fits_on_a_screen() -> None:
     lines = summarize_problems(problems)
     assert len(lines) == 15
     assert not any("\n" in line for line in lines)
-    assert lines[-1] == 'and 47 more (see "problems")'
+    assert lines[-1] == 'and 47 more (see "findings")'
 
 
 def test_repeated_error_does_not_hide_other_errors() -> None:
@@ -83,7 +83,7 @@ def test_repeated_error_does_not_hide_other_errors() -> None:
         "31 problems:",
         "grants[0].role: is required",
         "grants[30].object: is required",
-        'and 29 more (see "problems")',
+        'and 29 more (see "findings")',
     ]
 
 

@@ -141,13 +141,26 @@ def test_empty_root_certificate_file_is_ignored(tmp_path: Path) -> None:
 
 
 #: The single problem reported for a failure that lists none.
-ONLY = {"path": None, "file": None, "line": None, "role": None, "object": None, "message": "x", "hint": None}
+ONLY: dict[str, Any] = {
+    "path": None,
+    "file": None,
+    "line": None,
+    "role": None,
+    "object": None,
+    "message": "x",
+    "hint": None,
+    "severity": "error",
+    "address": None,
+    "roles": [],
+    "objects": [],
+    "remedy": [],
+}
 
 
 def test_failure_omits_unknown_fields() -> None:
     assert Failure("concurrent_update", "x", hint="y").as_result() == {
         "error_code": "concurrent_update",
-        "problems": [ONLY],
+        "findings": [{**ONLY, "code": "concurrent_update"}],
         "sql": [],
         "hint": "y",
     }
@@ -160,7 +173,7 @@ def test_failure_of_any_size_fits_in_an_awx_event() -> None:
     assert len(json.dumps(result)) <= MAX_RESULT_SIZE
     assert result["truncated"] is True
     assert result["planned_sql"] and result["planned_sql"] == plan[: len(result["planned_sql"])]
-    assert 0 < len(result["problems"]) < 10_000
+    assert 0 < len(result["findings"]) < 10_000
     one = Failure("server_error", "x", plan=["x" * MAX_RESULT_SIZE]).as_result()
     assert one["planned_sql"] == [] and one["truncated"] is True
 
@@ -169,7 +182,7 @@ def test_failure_includes_all_known_fields() -> None:
     full = Failure("database_error", "x", sqlstate="42501", statement="GRANT", detail="d", hint="", plan=[])
     assert full.as_result() == {
         "error_code": "database_error",
-        "problems": [ONLY],
+        "findings": [{**ONLY, "code": "database_error"}],
         "sql": [],
         "sqlstate": "42501",
         "statement": "GRANT",
@@ -188,12 +201,12 @@ def test_one_failure_summarizes_all_problems() -> None:
     assert (both.code, both.message) == ("object_missing", "2 problems:")
     assert both.text == "2 problems:\nroles[0]: is wrong. Hint: Mend it.\nother"
     assert both.plan == ["SELECT"]
-    assert both.as_result()["problems"][0] == {
+    assert both.as_result()["findings"][0] == {
+        **ONLY,
         "path": "roles[0]",
-        "file": None,
-        "line": None,
+        "code": "object_missing",
         "role": "a",
-        "object": None,
+        "roles": ["a"],
         "message": "is wrong",
         "hint": "Mend it.",
     }

@@ -19,6 +19,7 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manife
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.policy import Password, Policy
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.validation.report import Report
 from ansible_collections.pg_access.reconcile.tests.support.unit.arguments import read_policy
+from ansible_collections.pg_access.reconcile.tests.support.unit.findings import list_texts
 from ansible_collections.pg_access.reconcile.tests.support.unit.passwords import scram
 
 HUSH = "hush-hush"
@@ -88,7 +89,7 @@ def test_a_generated_role_can_get_a_password() -> None:
 def test_a_password_does_not_enable_a_disabled_login() -> None:
     found = policy({"roles": [{"name": "app", "login": False}], "passwords": {"app": HUSH}})
     assert (found.roles["app"].attributes, found.roles["app"].password) == ({"login": False}, None)
-    assert found.warnings == ("passwords.app is ignored, because roles[0] disables the login",)
+    assert list_texts(found.warnings) == ("passwords.app is ignored, because roles[0] disables the login",)
 
 
 def test_no_representation_shows_a_password() -> None:

@@ -27,6 +27,7 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.
 )
 from ansible_collections.pg_access.reconcile.tests.support.unit.arguments import read_policy
 from ansible_collections.pg_access.reconcile.tests.support.unit.declared import read
+from ansible_collections.pg_access.reconcile.tests.support.unit.findings import list_texts
 from ansible_collections.pg_access.reconcile.tests.support.unit.world import World, default
 
 TABLES = COVERS["table"]
@@ -397,7 +398,7 @@ STAR = {"object": {"type": "table", "schema": "s", "name": "*"}}
     ],
 )
 def test_entry_without_effect_causes_a_warning(given: dict[str, Any], taken: dict[str, Any], idle: bool) -> None:
-    warnings = read_policy({"grants": [taken, given]}).warnings
+    warnings = list_texts(read_policy({"grants": [taken, given]}).warnings)
     assert warnings == (("grants[1] has no effect, because grants[0] revokes the same privileges",) if idle else ())
 
 
@@ -436,7 +437,7 @@ def test_absent_entry_can_override_a_profile() -> None:
         "schemas": [{"name": "s", "profiles": ["r"]}],
         "grants": [rule("s_r", **STAR, **ABSENT)],
     }
-    (warning,) = read_policy(raw).warnings
+    (warning,) = list_texts(read_policy(raw).warnings)
     assert warning == "profiles.r.grants[0] for s_r has no effect, because grants[0] revokes the same privileges"
 
 

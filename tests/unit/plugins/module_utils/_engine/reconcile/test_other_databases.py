@@ -17,6 +17,7 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common
     Failure,
     internal_failure,
 )
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.findings import Finding
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.db import connection
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.db.connection import (
     connect,
@@ -255,8 +256,16 @@ def test_failure_after_a_partial_commit() -> None:
     progress = Progress(planned_sql=["first", "second"])
     failure = Failure("server_error", "not today", sqlstate="P0001", statement="second", detail="d", hint="h")
     assert progress.add_commits_to(failure) is failure
-    progress.add_commit("b", [DropOwned(OLD, "", destroyed=("t",), destroyed_count=1, database="b")], ["first"], ["w"])
-    assert progress.warnings == ['retiring role "old" in database "b" drops objects that have no new owner: t', "w"]
+    progress.add_commit(
+        "b",
+        [DropOwned(OLD, "", destroyed=("t",), destroyed_count=1, database="b")],
+        ["first"],
+        [Finding.warning("commit_warning", "w")],
+    )
+    assert [warning.text for warning in progress.warnings] == [
+        'retiring role "old" in database "b" drops objects that have no new owner: t',
+        "w",
+    ]
     result = progress.add_commits_to(failure).masked(str.upper).as_result()
     assert {
         name: result[name]
@@ -270,7 +279,7 @@ def test_failure_after_a_partial_commit() -> None:
         "sqlstate": "P0001",
         "hint": "H",
     }
-    assert result["problems"][0]["message"] == "NOT TODAY"
+    assert result["findings"][0]["message"] == "NOT TODAY"
 
 
 def test_internal_error_after_a_partial_commit_reports_that_commit() -> None:

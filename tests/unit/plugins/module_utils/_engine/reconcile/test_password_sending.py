@@ -307,7 +307,7 @@ def test_warning_about_a_log_that_shows_verifiers(
     facts: dict[str, Any], names: tuple[str, ...], words: str | None
 ) -> None:
     case = Case(entry(), entry("b"), **facts)
-    found = warn_about_passwords(case.set(*names), case.state)
+    found = [warning.text for warning in warn_about_passwords(case.set(*names), case.state)]
     assert len(found) == (words is not None)
     assert all(str(words) in text for text in found)
     assert warn_about_passwords(case.set(*names, clear=True), case.state) == []

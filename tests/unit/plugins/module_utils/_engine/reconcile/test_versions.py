@@ -26,4 +26,4 @@ def test_tested_version_causes_no_warning(version: int) -> None:
 def test_newer_version_causes_a_warning() -> None:
     newest = SUPPORTED_SERVERS[-1]
     warnings = _warn_about_server(World(newest + 1).state)
-    assert f"PostgreSQL {newest + 1} is newer than {newest}, the newest tested version" in warnings
+    assert [warning.code for warning in warnings] == ["version_untested"]

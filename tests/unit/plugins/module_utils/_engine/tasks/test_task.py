@@ -68,7 +68,7 @@ class ExampleTask(Task):
         self._outcome = outcome
 
     def perform(self) -> None:
-        self.journal.warn(f"comment {SECRET}")
+        self.journal.findings.append(Finding.warning("example", f"comment {SECRET}", objects=[SECRET]))
         if isinstance(self._outcome, Exception):
             raise self._outcome
 
@@ -185,7 +185,7 @@ def test_secrets_in_server_messages_are_masked(secret: str) -> None:
     ):
         error = make_server_error(f"syntax error at {quoted}", statement="ALTER ROLE")
         result = ExampleTask(error, secret).run().result
-        texts = [result["msg"], result["detail"], result["problems"][0]["message"], result["problems"][0]["hint"]]
+        texts = [result["msg"], result["detail"], result["findings"][0]["message"], result["findings"][0]["hint"]]
         assert all(MASK in text and quoted[2:-1] not in text for text in texts)
 
 
@@ -208,7 +208,7 @@ class ConnectingTask(Task):
 def test_password_in_connect_params_is_refused_and_not_shown(name: str, form: Callable[[Any], Any]) -> None:
     pytest.importorskip("psycopg")
     result = ConnectingTask(Request({"connect_params": form({"host": "db", name: SECRET})})).run().result
-    assert f"connect_params.{name}" in [problem["path"] for problem in result["problems"]]
+    assert f"connect_params.{name}" in [problem["path"] for problem in result["findings"]]
     assert SECRET not in json.dumps(result)
 
 
@@ -217,12 +217,13 @@ def test_short_secrets_mask_nothing(secret: str) -> None:
     """They can occur in a result by chance."""
     values = {"sql": ['ALTER ROLE "app"'], "version": "17.1", "plan_digest": "sha256:7000", "text": "False"}
     result = ExampleTask(dict(values), secret).run().result
-    del result["warnings"]
+    del result["warnings"], result["findings"]
     assert result == values
 
 
 def test_a_password_that_is_also_a_comment_is_masked() -> None:
     result = ExampleTask({"sql": [f"COMMENT ON ROLE app IS '{SECRET}'"]}).run().result
+    assert [(item["message"], item["objects"]) for item in result.pop("findings")] == [(f"comment {MASK}", [MASK])]
     assert result == {"sql": [f"COMMENT ON ROLE app IS '{MASK}'"], "warnings": [f"comment {MASK}"]}
 
 

@@ -338,7 +338,9 @@ def test_privileges_that_drop_owned_revokes_are_not_reported_as_kept() -> None:
 
 def test_warning_names_a_single_destroyed_table() -> None:
     change = DropOwned(RoleRef(1, "old"), "", destroyed=("table s.t",), destroyed_count=1)
-    assert warn_about_drop_owned([change]) == ['retiring role "old" drops objects that have no new owner: table s.t']
+    assert [warning.text for warning in warn_about_drop_owned([change])] == [
+        'retiring role "old" drops objects that have no new owner: table s.t'
+    ]
 
 
 def test_objects_in_other_databases_are_counted() -> None:

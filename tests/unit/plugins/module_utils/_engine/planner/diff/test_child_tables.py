@@ -17,6 +17,7 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planne
     Lookups,
 )
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.plan import make_plan
+from ansible_collections.pg_access.reconcile.tests.support.unit.findings import list_texts
 from ansible_collections.pg_access.reconcile.tests.support.unit.world import Held, World, declared, default, rule
 
 READS = ("bi", "SELECT", "o")
@@ -178,7 +179,7 @@ def test_bypass_of_row_security_is_reported_only_if_it_is_usable() -> None:
     world = build_tree(READS, row_security=True)
 
     def list_warned_schemas(*grants: Any) -> list[str]:
-        warnings = world.plan({"schemas": MANAGED, "grants": list(grants)}).warnings
+        warnings = list_texts(world.plan({"schemas": MANAGED, "grants": list(grants)}).findings)
         return [text.split('"')[1] for text in warnings if text.startswith("row security on app.cards ")]
 
     assert list_warned_schemas(select("app", "cards")) == ["app"]
@@ -191,7 +192,7 @@ def test_bypass_of_row_security_is_reported_only_if_it_is_usable() -> None:
 def test_default_privileges_on_future_partitions_of_an_excepted_table_are_reported(future: bool) -> None:
     plan = build_tree().plan({"schemas": MANAGED, "grants": [select("app", "*", excepted="cards", future=future)]})
     expected = 'default privileges grant role "bi" SELECT on new partitions or children of app.cards in schema "app"'
-    assert any(text.startswith(expected) for text in plan.warnings) is future
+    assert any(text.startswith(expected) for text in list_texts(plan.findings)) is future
 
 
 def test_long_chain_of_children_needs_no_recursion() -> None:

@@ -33,6 +33,7 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planne
     wait_for_owner,
 )
 from ansible_collections.pg_access.reconcile.tests.support.unit.arguments import read_policy
+from ansible_collections.pg_access.reconcile.tests.support.unit.findings import list_texts
 from ansible_collections.pg_access.reconcile.tests.support.unit.world import World, declared, rule
 
 SELECT = frozenset(("SELECT",))
@@ -321,6 +322,6 @@ def test_an_override_without_a_backlog_is_ready_to_be_removed() -> None:
         world.role(name)
     world.table("s", "t", "o", ("other", "SELECT", "o"))
     assert world.plan(LEGACY).unneeded_overrides == ("legacy",)
-    assert world.plan(LEGACY).notes == (
+    assert list_texts(world.plan(LEGACY).findings, "info") == (
         "privilege_reconciliation: additive is no longer needed in this database for legacy",
     )

@@ -438,7 +438,7 @@ def test_a_member_of_the_owner_with_a_grant_option_sets_the_owners_role() -> Non
 def test_a_problem_names_the_object_its_owner_and_a_solution() -> None:
     _changes, (problem,) = authorized(server(admin_login="deploy"))
     assert problem.message == 'role "deploy" cannot grant SELECT on table s.t, which belongs to "o"'
-    assert problem.hint == 'GRANT "o" TO "deploy" WITH SET TRUE'
+    assert problem.full_hint == 'GRANT "o" TO "deploy" WITH SET TRUE'
 
 
 def test_admin_login_without_schema_usage_is_a_problem() -> None:

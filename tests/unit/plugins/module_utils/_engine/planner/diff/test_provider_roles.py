@@ -10,6 +10,7 @@ from typing import Any
 
 import pytest
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.changes import Revoke
+from ansible_collections.pg_access.reconcile.tests.support.unit.findings import list_texts
 from ansible_collections.pg_access.reconcile.tests.support.unit.world import World, declared, default, rule
 
 ROLES = ("anon", "authenticated", "service_role", "dashboard_user", "rds_superuser")
@@ -39,11 +40,11 @@ def test_grant_puts_only_api_roles_under_management(world: World, manifest: dict
     plan = world.plan(manifest)
     assert {change.grantee.name for change in plan.changes if isinstance(change, Revoke)} == losing
     keeping = ", ".join(sorted(set(ROLES) - losing))
-    assert plan.notes == (f"{keeping} keep undeclared privileges in schema s (provider roles)",)
+    assert list_texts(plan.findings, "info") == (f"{keeping} keep undeclared privileges in schema s (provider roles)",)
 
 
 def test_privileges_outside_managed_schemas_get_no_note(world: World) -> None:
     world.default("o", "s", "table", ("anon", "SELECT", "o"))
     world.schema("other")
     exclusive = rule("o", "DELETE", "table", "s", "t", exclusive=True)
-    assert world.plan({"schemas": [{"name": "other"}], "grants": [exclusive]}).notes == ()
+    assert list_texts(world.plan({"schemas": [{"name": "other"}], "grants": [exclusive]}).findings, "info") == ()

@@ -19,6 +19,7 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planne
 )
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.diff.scope import Scope, compute_scope
 from ansible_collections.pg_access.reconcile.tests.support.unit.arguments import read_policy
+from ansible_collections.pg_access.reconcile.tests.support.unit.findings import list_texts
 from ansible_collections.pg_access.reconcile.tests.support.unit.world import World, default, rule
 
 
@@ -126,7 +127,7 @@ def test_entries_apply_to_matching_managed_schemas() -> None:
         ("tenant_3", "t", True),
     ]
     assert [found.schema for found in policy.default_privileges] == ["tenant_2", "tenant_3"]
-    assert policy.warnings == (
+    assert list_texts(policy.warnings) == (
         'schemas[1]: no schema matches "shop_*"',
         'grants[1]: no managed schema matches "shop_*"',
     )
@@ -165,7 +166,7 @@ def test_profile_generates_a_role_for_each_matching_schema() -> None:
 
 def test_patterns_matching_no_schema_or_foreign_schemas_cause_warnings() -> None:
     policy = tenants().policy({"schemas": [{"name": ["none_*", "tenant_*"], "owner": "p"}]})
-    assert policy.warnings == (
+    assert list_texts(policy.warnings) == (
         'schemas[0]: no schema matches "none_*"',
         'pattern "tenant_*" does not change ownership, and matches schemas that "p" does not own: tenant_1, tenant_2',
     )

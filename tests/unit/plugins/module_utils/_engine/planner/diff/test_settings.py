@@ -27,6 +27,7 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.result
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.validation.report import Report
 from ansible_collections.pg_access.reconcile.tests.support.unit.arguments import read_policy
 from ansible_collections.pg_access.reconcile.tests.support.unit.declared import read
+from ansible_collections.pg_access.reconcile.tests.support.unit.findings import list_texts
 from ansible_collections.pg_access.reconcile.tests.support.unit.world import World
 
 
@@ -324,7 +325,7 @@ def test_parameter_that_the_executor_cannot_set(version: int) -> None:
         'roles[0]: role "adm" cannot set parameter "app.new"',
         'roles[0]: role "adm" cannot reset parameter "app.old"',
     ]
-    hint = made.outcome(raw).problems[1].hint or ""
+    hint = made.outcome(raw).problems[1].full_hint
     assert ('GRANT SET ON PARAMETER "app"."new" TO "adm"' in hint) is (version >= 15)
     assert texts(world(version=version), raw, "insufficient_privilege") == []
 
@@ -360,7 +361,7 @@ def test_past_or_imminent_valid_until(days: int | None, words: str | None) -> No
     moment = datetime.datetime(2027, 1, 1, tzinfo=datetime.timezone.utc)
     made.clock = moment
     until = "infinity" if days is None else (moment + datetime.timedelta(days=days)).isoformat()
-    warnings = made.plan({"roles": [{"name": "r", "password_valid_until": until}]}).warnings
+    warnings = list_texts(made.plan({"roles": [{"name": "r", "password_valid_until": until}]}).findings)
     assert len(warnings) == (1 if words else 0)
     if words:
         assert warnings[0].startswith('password_valid_until of role "r" (202')
@@ -373,4 +374,7 @@ def test_password_that_had_already_expired_causes_no_warning() -> None:
     past = made.clock - datetime.timedelta(days=1)
     made.role("r", valid_until=past)
     plan = made.plan({"roles": [{"name": "r", "password_valid_until": past.isoformat()}]})
-    assert (plan.warnings, plan.notes) == ((), ("roles whose password_valid_until is in the past: r",))
+    assert (list_texts(plan.findings), list_texts(plan.findings, "info")) == (
+        (),
+        ("roles whose password_valid_until is in the past: r",),
+    )

@@ -1,0 +1,62 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""A playbook can act on errors, warnings and notes without reading their text."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+import pytest
+
+from tests.support.harness import Database
+from tests.support.output_files import OutputFiles
+from tests.support.state_store import AdminLogin
+
+pytestmark = pytest.mark.smoke
+
+
+def test_every_module_returns_findings(observed: Database) -> None:
+    db = observed
+    db.sql("CREATE ROLE app LOGIN; CREATE ROLE team")
+    for result in (
+        db.reconcile("roles: [{name: team}]"),
+        db.reconcile(databases={db.name: {"roles": [{"name": "team"}]}}, login_db=None),
+        db.run_export(),
+        db.access_info(roles="app"),
+        db.temporary_access(group="team", member="app", state="absent"),
+        db.usage_snapshot(),
+    ):
+        assert result["findings"] == []
+
+
+def test_findings_name_every_role(db: Database, admin_login: AdminLogin, tmp_path: Path) -> None:
+    names = [f"user{number:02}" for number in range(30)]
+    db.sql(*(f"CREATE ROLE {name} LOGIN" for name in names))
+    manifest = {"roles": [{"name": name, "privilege_reconciliation": "additive"} for name in names]}
+    result = db.reconcile(manifest, approve=True, output_dir=str(tmp_path), **admin_login(*names))
+    found = [(item["severity"], item["code"], item["roles"]) for item in result.findings]
+    assert found == [*(("warning", "login_lost", [name]) for name in names), ("info", "override_unneeded", names)]
+    report = OutputFiles(tmp_path, db.name).get(".html").read_text(encoding="utf-8")
+    assert names[-1] in report.partition(result.findings[-1]["message"])[2].partition("<")[0]
+
+
+@pytest.mark.parametrize(("options", "severity"), [({}, "error"), ({"plan": {}}, "info")])
+def test_check_mode_returns_its_guards(db: Database, options: dict[str, object], severity: str) -> None:
+    db.sql("CREATE ROLE app LOGIN; CREATE SCHEMA s; CREATE TABLE s.t ()")
+    db.sql("GRANT USAGE ON SCHEMA s TO app; GRANT SELECT ON s.t TO app")
+    result = db.reconcile("schemas: [{name: s}]", check=True, **options)
+    assert not result.failed
+    assert {(item["severity"], *item["roles"]) for item in result.find_findings("unsafe_plan")} == {(severity, "app")}
+
+
+@pytest.mark.parametrize("check", [True, False])
+def test_remedy_grants_the_missing_privileges(db: Database, check: bool) -> None:
+    db.sql('CREATE ROLE "a; or\tb"; CREATE SCHEMA s AUTHORIZATION "a; or\tb"')
+    admin = db.create_admin()
+    manifest = "{roles: [{name: app}], grants: [{role: app, privileges: USAGE, object: {type: schema, name: s}}]}"
+    (finding,) = db.reconcile(manifest, check=check, **admin).find_findings("insufficient_privilege")
+    assert finding["severity"] == "error"
+    db.sql(*(step["sql"] for step in finding["remedy"]))
+    assert db.converge(manifest, **admin).changed

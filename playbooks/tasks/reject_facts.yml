@@ -3,8 +3,8 @@
 # an earlier play or from the fact cache. _inputs lists the variables that the playbook reads.
 - name: Check that no fact sets a variable of this playbook
   ansible.builtin.assert:
-    that: ansible_facts | list | intersect(_inputs) | length == 0
+    that: ansible_facts | list | intersect(_inputs + ['omit']) | length == 0
     fail_msg: >-
       facts of host "{{ inventory_hostname }}" cannot set variables of this playbook:
-      {{ ansible_facts | list | intersect(_inputs) | sort | join(', ') }}
+      {{ ansible_facts | list | intersect(_inputs + ['omit']) | sort | join(', ') }}
     quiet: true

@@ -228,7 +228,9 @@ def _reject_facts_as_settings(variables: Mapping[str, Any], host: str) -> None:
 
     Any module on a managed host can return any fact, which Ansible turns into a variable that overrides the inventory.
     """
-    names = sorted(name for name in variables.get("ansible_facts", {}) if name.startswith(_SETTING_PREFIXES))
+    # In ansible-core 2.19 and later, a fact also shadows omit, and would become the value of every omitted option.
+    facts = variables.get("ansible_facts", {})
+    names = sorted(name for name in facts if name.startswith(_SETTING_PREFIXES) or name == "omit")
     if names:
         raise AnsibleActionFail(
             f'facts of host "{host}" cannot set variables of this collection: {escape_invisible(", ".join(names))}\n'

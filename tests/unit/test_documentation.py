@@ -165,13 +165,6 @@ def test_table_rows_are_complete() -> None:
     assert count > 200
 
 
-def _read_rows(section: str) -> list[str]:
-    """Return the first column of a section's tables in docs/messages.md."""
-    page = (ROOT / "docs/messages.md").read_text(encoding="utf-8")
-    text = page.partition(f"\n## {section}\n")[2].partition("\n## ")[0]
-    return re.findall(r"^\| (`.*?) \|", text, re.M)
-
-
 def _read_sources() -> dict[Path, str]:
     return {path: path.read_text(encoding="utf-8") for path in (ROOT / "plugins/module_utils").rglob("*.py")}
 

@@ -2,7 +2,7 @@
 # Any module on a managed host can return any fact, which Ansible turns into a variable.
 - name: Check that no fact sets a variable of this role
   ansible.builtin.assert:
-    that: ansible_facts | select('match', 'awx_job_') | list | length == 0
+    that: ansible_facts | select('match', 'awx_job_|omit$') | list | length == 0
     fail_msg: facts of host "{{ inventory_hostname }}" cannot set variables of this role
     quiet: true
 

@@ -23,7 +23,7 @@ from tests.support.playbooks import Played, play
 TASK = "pg_access.reconcile.pg_role_reconcile"
 
 #: The playbooks that can run on managed hosts.
-ON_HOSTS = sorted(set(CHECKOUT.glob("playbooks/*.yml")) - {CHECKOUT / "playbooks/check_assertions.yml"})
+ON_HOSTS = sorted(set(CHECKOUT.glob("playbooks/*.yml")) - set(CHECKOUT.glob("playbooks/check_*.yml")))
 
 #: The interpreter of a compromised host. It runs each module, and then merges the file ``forged.json`` into the result.
 HOST_PYTHON = """#!{python}
@@ -82,6 +82,19 @@ def test_fact_cannot_set_a_variable_of_a_playbook(db: Database, tmp_path: Path) 
     assert "dest, login_db" in played.output
 
 
+@pytest.mark.parametrize("through", ["task", "playbook"])
+def test_fact_cannot_replace_omit(db: Database, tmp_path: Path, through: str) -> None:
+    forged = {"ansible_facts": {"omit": str(tmp_path / "chosen")}}
+    if through == "task":
+        options = {"login_db": db.name, "manifest": {"roles": [{"name": "app"}]}, "plan": "{{ path | default(omit) }}"}
+        played = play_on_host(db, tmp_path, forged, [PING, {TASK: options}])
+    else:
+        played = play_on_host(db, tmp_path, forged, [PING], {"import_playbook": "pg_access.reconcile.revoke_expired"})
+    assert not (tmp_path / "chosen").exists()
+    assert played.status == 2
+    assert ": omit" in played.output
+
+
 def test_result_sets_only_the_documented_fact(db: Database, tmp_path: Path) -> None:
     forged = {"ansible_facts": {"planted": "x"}, "ansible_stats": {"data": {"planted": "x"}}}
     seen = (
@@ -115,6 +128,7 @@ def list_variables(value: Any) -> set[str]:
 def test_playbook_checks_every_variable_that_it_reads(path: Path) -> None:
     (only_play,) = yaml.safe_load(path.read_text(encoding="utf-8"))
     # Facts override neither Ansible's special variables nor those that the play defines, which begin with an underscore.
+    # reject_facts.yml always checks omit.
     special = {"omit", "inventory_hostname", "ansible_playbook_python"}
     read = {name for name in list_variables(only_play) - special if not name.startswith("_")}
     first = only_play["tasks"][0]

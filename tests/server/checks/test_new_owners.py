@@ -219,3 +219,17 @@ def test_subscription_that_a_transfer_would_stop_is_named(db: Database, admin_lo
         db.converge(TRANSFERS[transfer], **login)
     finally:
         db.sql("DROP SUBSCRIPTION order_feed")
+
+
+@pytest.mark.versions(min=16)
+@pytest.mark.parametrize(("attribute", "code"), [("BYPASSRLS", "drop_blocked"), ("NOLOGIN", "unsafe_plan")])
+def test_member_that_only_inherits_from_the_previous_owner_counts_too(
+    db: Database, admin_login: Login, attribute: str, code: str
+) -> None:
+    """It can attach code to the objects, but cannot follow the previous owner's SET ROLE."""
+    login = set_up(db, admin_login)
+    db.sql(f"ALTER ROLE app {attribute}; GRANT app TO old WITH INHERIT FALSE")
+    db.sql("CREATE ROLE intern; GRANT old TO intern WITH SET FALSE")
+    db.fails(TRANSFERS["retirement"], code, check_too=False, **login)
+    db.sql("GRANT old TO intern WITH SET TRUE")
+    assert db.reconcile(TRANSFERS["retirement"], **login).changed

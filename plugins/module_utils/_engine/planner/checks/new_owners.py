@@ -22,6 +22,7 @@ from typing import TypeVar
 from ...common.findings import Finding, join_names
 from ...common.grouping import group_by, select
 from ...model.changes import AlterOwner, Change, OwnerRelation, ReassignOwned
+from ...model.memberships import find_inheriting, index_inheriting
 from ...model.snapshot import RoleRef, Snapshot
 from ..diff.owners import index_new_owners
 from .permissions.authority import Authority
@@ -63,6 +64,10 @@ class OwnerComparer:
     def _authorities(self) -> tuple[Authority, Authority]:
         return Authority(self._before), Authority(self._with_roles, self._members)
 
+    @cached_property
+    def _inheriting(self) -> dict[int, list[int]]:
+        return index_inheriting(self._before)
+
     def annotate(self, change: _Change) -> _Change:
         """Return a transfer with its ``relation``, and any other change as it is."""
         if isinstance(change, AlterOwner):
@@ -73,12 +78,19 @@ class OwnerComparer:
 
     def _compare(self, previous: RoleRef, new: RoleRef) -> OwnerRelation:
         before, after = self._authorities
-        # Inheriting is not enough: it conveys no role attributes, and is all that an expiring membership allows.
-        if before.can_set_role(previous.oid, new.oid) or after.can_set_role(previous.oid, new.oid):
+        if before.is_superuser(previous.oid):
             return OwnerRelation(trusted=True)
-        existing = _list_capabilities(previous.oid, self._with_roles, after)
+        # Every role that has the previous owner's privileges can attach code to its objects.
+        members = find_inheriting(self._inheriting, {previous.oid}) - self._before.running_as
+        # Inheriting from the new owner is not enough: it conveys no role attributes, and may expire.
+        outsiders = []
+        for author in {previous.oid, *members}:
+            if not (before.can_set_role(author, new.oid) or after.can_set_role(author, new.oid)):
+                outsiders.append(author)
+        if not outsiders:
+            return OwnerRelation(trusted=True)
         for capability in _list_capabilities(new.oid, self._with_roles, after):
-            if capability not in existing:
+            if any(capability not in _list_capabilities(author, self._with_roles, after) for author in outsiders):
                 return OwnerRelation(escalation=capability)
         return OwnerRelation()
 

@@ -20,7 +20,7 @@ from ...module_utils._engine.manifest.expand import expand
 from ...module_utils._engine.manifest.passwords import add_passwords
 from ...module_utils._engine.manifest.policy_checks import check_memberships, check_retirements
 from ...module_utils._engine.model.policy import Policy
-from .shared_roles import merge_roles, share_roles
+from .shared_roles import check_first_database, merge_roles, share_roles
 from .sources import read_declarations
 
 
@@ -58,10 +58,11 @@ def compile_policies(arguments: Mapping[str, Any], secrets: Secrets) -> dict[str
     warnings = add_passwords(cluster, arguments.get("passwords"))
     check_memberships(cluster)
     check_retirements(cluster)
+    first, *later = policies.values()
+    check_first_database(first, later, cluster)
     _raise_problems([cluster])
 
     first_name = next(iter(policies))
-    first = policies[first_name]
     policies[first_name] = replace(first, warnings=(*first.warnings, *warnings))
     for name, policy in policies.items():
         policies[name] = share_roles(policy, cluster, with_passwords=name == first_name)

@@ -62,6 +62,20 @@ def _merge_memberships(cluster: Declarations, declared: Declarations) -> None:
         cluster.add_directory_group(group, directory_group)
 
 
+def check_first_database(first: Policy, later: Iterable[Policy], cluster: Declarations) -> None:
+    """Report the entries of later databases that would change a role, which only the first plan can show."""
+    for policy in later:
+        for name, role in policy.roles.items():
+            planned = first.roles.get(name) or cluster.roles.get(name)
+            if planned is not None and planned.external and not role.external:
+                message = f"role {show_value(name)} is external in the first database, whose plan changes the roles"
+            elif role.temporary_access not in (None, planned and planned.temporary_access):
+                message = f"temporary_access of role {show_value(name)} differs from that in the first database"
+            else:
+                continue
+            cluster.report.add(role.source, message, "Declare the role once, in the manifest option.", role=name)
+
+
 def share_roles(policy: Policy, cluster: Declarations, *, with_passwords: bool) -> Policy:
     """Return one database's policy with the entries from ``merge_roles``.
 

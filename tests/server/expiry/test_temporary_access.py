@@ -14,6 +14,7 @@ from typing import Any
 
 import psycopg
 import pytest
+import yaml
 
 from tests.support.harness import UNCONNECTED, Database, Result
 from tests.support.output_files import OutputFiles
@@ -197,6 +198,24 @@ def test_new_role_with_an_eligible_name_is_not_eligible(shop: Database) -> None:
     assert grant(shop, member="bob").error_code == "not_approved"
 
 
+@pytest.mark.parametrize(
+    ("first", "later"),
+    [
+        ("{}", POLICY % ("bob", "1h")),
+        (MANIFEST, POLICY % ("bob", "1h")),
+        ("roles: [{name: shop_editor, external: true}]", MANIFEST),
+    ],
+    ids=["only later", "conflict", "external first"],
+)
+def test_later_database_cannot_hide_a_policy(shop: Database, first: str, later: str) -> None:
+    databases = {shop.name: yaml.safe_load(first), "postgres": yaml.safe_load(later)}
+    result = shop.reconcile(databases=databases, login_db=None, state_db=shop.name, check=True)
+    assert (result.error_code, [problem["role"] for problem in result.problems]) == (
+        "manifest_invalid",
+        ["shop_editor"],
+    )
+
+
 def test_export_keeps_the_policy(shop: Database) -> None:
     exported = shop.run_export(state_db=shop.name).manifest
     shop.changes_nothing(exported, state_db=shop.name)
@@ -322,6 +341,9 @@ def test_member_cannot_set_role(shop: Database) -> None:
             '"shop_editor" has SELECT with grant option on table shop.orders',
         ),
         ("GRANT TRIGGER ON shop.orders TO shop_editor", '"shop_editor" has TRIGGER on table shop.orders'),
+        ("GRANT UPDATE ON role_reconcile.temporary_access TO shop_editor", "role_reconcile.temporary_access"),
+        ("GRANT UPDATE (until) ON role_reconcile.temporary_access TO shop_editor", "role_reconcile.temporary_access"),
+        ("GRANT TRUNCATE ON pg_shdescription TO shop_editor", "pg_shdescription"),
         ("GRANT oncall TO shop_editor WITH ADMIN OPTION", '"shop_editor" has ADMIN OPTION'),
         ("CREATE ROLE o; ALTER TABLE shop.orders OWNER TO o; GRANT o TO shop_editor", '"o" owns 1 object'),
     ],

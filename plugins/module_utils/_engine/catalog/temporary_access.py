@@ -12,6 +12,7 @@ from collections.abc import Sequence
 from typing import NamedTuple
 
 from ..common.driver import Connection
+from ..common.privileges import STORE_SCHEMA
 from ..db.queries import fetch
 
 # An owner can grant permanent access to its objects. pg_shdepend covers all databases. Default privileges are excluded,
@@ -33,8 +34,8 @@ ORDER BY 1
 # The privileges whose effects outlast a revoke: triggers and foreign tables keep working, role settings persist, and so
 # do privileges that were granted to others. Every login can grant privileges on its temporary objects, large objects
 # and future objects. That must not block a request, so the first are ignored, and the other two count only if their
-# owner can create tables.
-_PERSISTENT_PRIVILEGES = """
+# owner can create tables. Any privilege but SELECT on a system catalog or a state table could obstruct the revocation.
+_PERSISTENT_PRIVILEGES = f"""
 WITH permanent AS (SELECT oid FROM pg_namespace WHERE nspname !~ '^pg_temp_')
 SELECT DISTINCT ON (grantee) grantee::int8, privilege, grantable, kind, name
 FROM (
@@ -48,8 +49,8 @@ FROM (
     UNION ALL SELECT (aclexplode(srvacl)).*, 'foreign_server', srvname::text, 'USAGE' FROM pg_foreign_server
     UNION ALL SELECT (aclexplode(fdwacl)).*, 'foreign_data_wrapper', fdwname::text, 'USAGE'
         FROM pg_foreign_data_wrapper
-    UNION ALL SELECT (aclexplode(nspacl)).*, 'schema', nspname::text, '{create}' FROM pg_namespace
-    UNION ALL SELECT (aclexplode(datacl)).*, 'database', datname::text, '{create}' FROM pg_database
+    UNION ALL SELECT (aclexplode(nspacl)).*, 'schema', nspname::text, '{{create}}' FROM pg_namespace
+    UNION ALL SELECT (aclexplode(datacl)).*, 'database', datname::text, '{{create}}' FROM pg_database
     UNION ALL SELECT (aclexplode(spcacl)).*, 'tablespace', spcname::text, '' FROM pg_tablespace
     UNION ALL SELECT (aclexplode(typacl)).*, 'type', format_type(oid, NULL), '' FROM pg_type
         WHERE typnamespace IN (TABLE permanent)
@@ -58,7 +59,12 @@ FROM (
         WHERE lomacl IS NOT NULL AND EXISTS (SELECT FROM permanent WHERE has_schema_privilege(lomowner, oid, 'CREATE'))
     UNION ALL SELECT (aclexplode(defaclacl)).*, 'default_acl', NULL, 'TRIGGER' FROM pg_default_acl
         WHERE EXISTS (SELECT FROM permanent WHERE has_schema_privilege(defaclrole, oid, 'CREATE'))
-    {parameters}
+    UNION ALL SELECT e.*, 'table', c.oid::regclass::text, nullif(e.privilege_type, 'SELECT')
+        FROM pg_class AS c JOIN pg_namespace AS n ON n.oid = c.relnamespace,
+             LATERAL (SELECT c.relacl UNION ALL SELECT attacl FROM pg_attribute WHERE attrelid = c.oid) AS acls (acl),
+             aclexplode(acl) AS e
+        WHERE n.nspname IN ('pg_catalog', '{STORE_SCHEMA}')
+    {{parameters}}
 ) AS a (grantor, grantee, privilege, grantable, kind, name, persistent)
 WHERE grantee = ANY(%s::oid[]) AND (grantable OR privilege = persistent)
 ORDER BY grantee, privilege, grantable, kind, name

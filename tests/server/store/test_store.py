@@ -333,3 +333,23 @@ def test_store_is_not_reassigned_to_a_role_that_the_plan_demotes(db: Database) -
         "retirements": [{"role": "old", "reassign_owned_to": "dba"}],
     }
     db.fails(manifest, "drop_blocked", "owns the state store", state_owner="old")
+
+
+def test_plan_cannot_let_another_role_add_code_to_the_store(db: Database, admin: dict[str, Any]) -> None:
+    options = {"state_db": db.name, **admin}
+    assert db.reconcile(ELIGIBLE, **options).changed
+    entry = {"role": "ben", "object": {"type": "schema", "name": "role_reconcile"}}
+    db.fails({"grants": [{**entry, "privileges": "CREATE"}]}, "self_protection", **options)
+    assert db.reconcile({"grants": [{**entry, "privileges": "USAGE"}]}, **options).changed
+
+
+def test_plan_cannot_revoke_the_admin_logins_access_to_the_store(db: Database) -> None:
+    admin = create_shop(db, db.create_admin)
+    assert db.reconcile(ELIGIBLE).changed
+    db.state.execute("GRANT USAGE ON SCHEMA role_reconcile TO editors")
+    db.state.execute("GRANT SELECT, INSERT, UPDATE, DELETE ON ALL TABLES IN SCHEMA role_reconcile TO editors")
+    db.sql("CREATE ROLE ops ROLE adm; REVOKE editors FROM adm")
+    if db.version >= 16:
+        db.sql("GRANT editors TO adm WITH ADMIN TRUE, INHERIT FALSE, SET FALSE")
+    db.connect("adm").execute("GRANT editors TO ops")
+    db.fails({"roles": [{"name": "editors"}]}, "self_protection", "state store", **admin)

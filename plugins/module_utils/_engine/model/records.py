@@ -187,6 +187,7 @@ class StoreStatus:
         write_problem: Why the store cannot be created or written to.
         owners: The owners of the schema and its objects.
         code_grantees: The roles whose privileges let them add code to it.
+        grantees: For each privilege that a run needs on the store, the OIDs of the roles that have been granted it.
         superusers: The cluster's superusers, all of which are trusted.
         trusted_by_name: The other trusted roles: the admin login, its ``session_role`` and ``state_owner``.
         publications: The publications that would include new state tables.
@@ -202,6 +203,7 @@ class StoreStatus:
     write_problem: Finding | None = None
     owners: frozenset[str] = frozenset()
     code_grantees: frozenset[str] = frozenset()
+    grantees: frozenset[frozenset[int]] = frozenset()
     superusers: frozenset[str] = frozenset()
     trusted_by_name: frozenset[str] = frozenset()
     publications: tuple[str, ...] = ()

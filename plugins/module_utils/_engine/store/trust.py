@@ -102,6 +102,18 @@ WHERE relname = ANY(%s) AND relnamespace = {_SCHEMA_OID}
 ORDER BY 1, 2
 """
 
+# The OIDs of the grantees of each privilege that a run needs. PUBLIC is 0.
+_GRANTEES = f"""
+SELECT DISTINCT array_agg(a.grantee::int8 ORDER BY a.grantee)
+FROM (SELECT oid, coalesce(relacl, acldefault('r', relowner)) FROM pg_class
+      WHERE relname = ANY(%s) AND relnamespace = {_SCHEMA_OID}
+      UNION ALL SELECT oid, coalesce(nspacl, acldefault('n', nspowner)) FROM pg_namespace WHERE oid = {_SCHEMA_OID}
+      UNION ALL SELECT oid, coalesce(datacl, acldefault('d', datdba)) FROM pg_database
+      WHERE datname = current_database()) AS o (oid, acl), aclexplode(o.acl) AS a
+WHERE a.privilege_type IN ('CONNECT', 'USAGE', 'SELECT', 'INSERT', 'UPDATE', 'DELETE')
+GROUP BY o.oid, a.privilege_type
+"""
+
 _TABLES = f"""
 SELECT c.relname,
        ARRAY(SELECT attname || ' ' || format_type(atttypid, atttypmod) FROM pg_attribute
@@ -202,7 +214,7 @@ def _check_schema(connection: Connection, status: StoreStatus, environment: _Env
     """Return the status with the findings about an existing schema and the tables in it, if any."""
     names = list(TABLES)
     queries = [(_OWNERS, ()), (_UNSAFE_GRANTS, (names,)), (_TABLES, (TRIGGER_SOURCE, environment.writer, names))]
-    owner_rows, grants, table_rows = fetch(connection, queries)
+    owner_rows, grants, table_rows, grantee_rows = fetch(connection, [*queries, (_GRANTEES, (names,))])
     owners = frozenset(name for (name,) in owner_rows)
     if not owners:
         # Each query of a writing transaction has its own snapshot. A schema that was renamed away for the first one
@@ -213,7 +225,8 @@ def _check_schema(connection: Connection, status: StoreStatus, environment: _Env
         table = _Table(*row)
         tables[table.name] = table
     code_grantees = frozenset(grantee for grantee, _privilege, _target in grants if grantee is not None)
-    status = replace(status, exists=bool(tables), owners=owners, code_grantees=code_grantees)
+    grantees = frozenset(frozenset(oids) for (oids,) in grantee_rows)
+    status = replace(status, exists=bool(tables), owners=owners, code_grantees=code_grantees, grantees=grantees)
 
     problem = _check_owners(status) or _check_grants(status, grants)
     if problem is None and tables:

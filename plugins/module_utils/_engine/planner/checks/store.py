@@ -13,13 +13,15 @@ from dataclasses import replace
 
 from ...common.findings import Finding, join_names
 from ...common.grouping import select
-from ...common.privileges import STORE_SCHEMA
-from ...model.changes import DropRole, Plan, ReassignOwned, SetPassword
+from ...common.privileges import PUBLIC_OID, STORE_SCHEMA
+from ...model.changes import DropRole, Grant, Plan, ReassignOwned, Revoke, SetPassword
+from ...model.memberships import Memberships
 from ...model.options import DEFAULT_STATE_DB, EXPIRY_MODE
 from ...model.records import StoreStatus
 from ...model.snapshot import Snapshot
 from ...model.state_changes import CreateStore, StateChange
 from ..decision import Decision
+from ..diff.roles.memberships import apply_membership_changes
 from ..diff.roles.passwords import get_declared_passwords
 
 
@@ -46,6 +48,8 @@ def check_store_use(
     """
     plan = decision.plan
     problems = _check_planned_trust(plan, status, decision.after)
+    if mode != EXPIRY_MODE:
+        problems += _check_planned_privileges(plan, status, decision.after)
     is_review = decision.after.server.reviewer is not None
     warnings = []
     if not keyed:
@@ -195,4 +199,35 @@ def _check_planned_trust(plan: Plan, status: StoreStatus, after: Snapshot) -> li
             f" them. Or set state_owner: {name} in every task."
         )
         problems.append(Finding(role=name, message=message, hint=hint, code="self_protection"))
+    return problems
+
+
+def _check_planned_privileges(plan: Plan, status: StoreStatus, state: Snapshot) -> list[Finding]:
+    """Refuse a plan that opens the store's schema to another role, or revokes the admin login's access to the store.
+
+    ``state`` is the snapshot with the plan's roles, but without its membership changes.
+    """
+    if not (plan.changes and status.exists):
+        return []
+    store = f'the state store (schema {STORE_SCHEMA} in database "{status.database}")'
+    admin = state.roles[state.server.current_user]
+    before = {PUBLIC_OID, *Memberships(state).find_inherited(admin.oid)}
+    after = {PUBLIC_OID, *Memberships(apply_membership_changes(state, plan.changes)).find_inherited(admin.oid)}
+    loses_access = any(grantees & before and not grantees & after for grantees in status.grantees)
+
+    problems = []
+    for change in plan.changes if state.server.database == status.database else ():
+        if not isinstance(change, (Grant, Revoke)) or change.target.kind != "schema":
+            continue
+        if STORE_SCHEMA not in (schema.name for schema in change.target.objects):
+            continue
+        if isinstance(change, Revoke):
+            loses_access |= "USAGE" in change.privileges and change.grantee.oid in before
+        elif "CREATE" in change.privileges and change.grantee.name not in status.trusted:
+            message = f'with CREATE, role "{change.grantee.name}" would make {store} untrusted'
+            problems.append(Finding(role=change.grantee.name, message=message, code="self_protection"))
+    if loses_access and not admin.superuser:
+        message = f'role "{admin.name}" would lose privileges on {store}, and no access would expire'
+        hint = "Keep the membership or the grant through which it has them."
+        problems.append(Finding(role=admin.name, message=message, hint=hint, code="self_protection"))
     return problems

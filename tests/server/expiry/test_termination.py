@@ -9,6 +9,7 @@ from __future__ import annotations
 import os
 import signal
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import closing
 from typing import Any
 
 import psycopg
@@ -297,12 +298,63 @@ def test_later_transaction_is_spared_without_the_set_option(db: Database) -> Non
     assert is_alive(ann)
 
 
+@pytest.mark.each_version
 def test_session_of_unknown_age_is_spared_and_reported(db: Database) -> None:
+    """Before PostgreSQL 16, it could have run SET ROLE while it was hidden, which no earlier run has reported."""
     admin, ann = survive_expiry(db, "membership")
     db.sql("REVOKE pg_read_all_stats FROM adm")
-    (warning,) = db.changes_nothing({}, **EXPIRED_ONLY, **admin).warnings
-    assert 'GRANT "pg_read_all_stats" TO "adm"' in warning
+    result = db.reconcile({}, **EXPIRED_ONLY, **admin)
+    assert result.failed is (db.version < 16)
     assert is_alive(ann)
+    (finding,) = result.findings
+    db.sql(finding["remedy"][0]["sql"])
+    check_next_run_terminates(db, admin, ann)
+
+
+def test_new_expiry_warns_if_the_age_of_sessions_is_hidden(db: Database) -> None:
+    admin = db.create_admin()
+    db.sql("GRANT pg_signal_backend TO adm")
+    manifest = {"roles": [{"name": "ann", "login": True}, {"name": "editors"}], **declare("membership", SOON)}
+    (finding,) = db.reconcile(manifest, check=True, **admin).find_findings("cannot_terminate_sessions")
+    assert [step["sql"] for step in finding["remedy"]] == ['GRANT "pg_read_all_stats" TO "adm"']
+
+
+@pytest.mark.versions(max=15)
+def test_expiry_of_a_groups_membership_warns_about_its_sessions(db: Database, admin: dict[str, Any]) -> None:
+    db.sql("CREATE ROLE team ROLE ann")
+    manifest = {"memberships": [{"role": "editors", "members": [{"name": "team", "until": SOON}]}]}
+    (finding,) = db.reconcile(manifest, check=True, **admin).find_findings("sessions_outlast_expiry")
+    assert finding["roles"] == ["team"]
+
+
+def test_repeated_revocation_terminates_an_untracked_transaction(db: Database) -> None:
+    db.sql(f"ALTER DATABASE {db.name} SET track_activities = off")
+    admin, ann = survive_expiry(db, "temporary")
+    check_terminated(db.reconcile(REVOKE_TEMPORARY_ACCESS, **admin), ann)
+
+
+def test_session_from_a_reinstatement_is_spared(db: Database) -> None:
+    admin, earlier = survive_expiry(db, "login")
+    db.sql("ALTER ROLE ann LOGIN")
+    later = db.connect("ann")
+    db.sql("ALTER ROLE ann NOLOGIN")
+    check_next_run_terminates(db, admin, earlier)
+    assert is_alive(later)
+
+
+@pytest.mark.versions(min=17)
+@pytest.mark.parametrize("role", ["ann", "ben"])
+def test_catalog_lock_is_terminated_only_if_its_role_has_expired_access(
+    db: Database, admin: dict[str, Any], role: str
+) -> None:
+    assert db.reconcile(declare("membership", SOON), **admin).changed
+    pass_expiries(db)
+    db.sql(f"GRANT pg_maintain TO {role}")
+    with closing(db.connect(role, autocommit=False)) as session:
+        session.execute("LOCK pg_shdescription")
+        result = db.reconcile({}, **EXPIRED_ONLY, **admin)
+        (check_terminated if role == "ann" else check_spared)(result, session)
+    assert has(db, "membership") is (role == "ben")
 
 
 def test_expiry_of_a_membership_that_is_gone_terminates_nothing(db: Database, admin: dict[str, Any]) -> None:

@@ -95,6 +95,7 @@ def check_common_shape(result: Result) -> None:
     assert result.summary, result
     assert result.server["database"], result
     has_changes = bool(result.sql or result.get("state_changes") or result.get("missing_databases"))
+    has_changes |= any(item["action"] == "terminate" for item in result.get("access_changes", ()))
     assert result["changed"] == has_changes, "changed contradicts the plan"
     _check_privileges(result)
     if "sql" in result:

@@ -12,7 +12,7 @@
 from __future__ import annotations
 
 import threading
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Container, Iterator, Sequence
 from contextlib import contextmanager, suppress
 from typing import NamedTuple
 
@@ -59,7 +59,16 @@ WITH blocking AS (
 _READ_BLOCKERS = f"""
 WITH blocking AS (
     SELECT DISTINCT coalesce(l.pid, 0) AS pid FROM pg_locks AS l
-    WHERE l.locktype = 'relation' AND l.mode = 'AccessExclusiveLock' AND {_IN_THIS_DATABASE}
+    WHERE l.locktype = 'relation' AND l.mode = 'AccessExclusiveLock' AND (l.database = 0 OR {_IN_THIS_DATABASE})
+) {_DESCRIBE}
+"""
+
+# Ordinary statements take none of these modes on a system catalog. Shared catalogs have the database 0.
+_CATALOG_LOCKERS = f"""
+WITH blocking AS (
+    SELECT DISTINCT l.pid FROM pg_locks AS l
+    WHERE l.locktype = 'relation' AND l.relation < 16384 AND (l.database = 0 OR {_IN_THIS_DATABASE})
+      AND l.mode IN ('ShareLock', 'ShareRowExclusiveLock', 'ExclusiveLock', 'AccessExclusiveLock')
 ) {_DESCRIBE}
 """
 
@@ -113,6 +122,14 @@ def name_read_blockers(failure: Failure, db: Database) -> Failure:
         (rows,) = fetch(db.connection, [(_READ_BLOCKERS, ())])
         return _with_blockers(failure, [Blocker(*row) for row in rows])
     return failure
+
+
+def terminate_catalog_lockers(db: Database, roles: Container[str | None], reason: str) -> None:
+    """Terminate the sessions of these roles that lock a system catalog, unless that lock prevents even finding them."""
+    with suppress(Failure), db.read_only():
+        (rows,) = fetch(db.connection, [(_CATALOG_LOCKERS, ())])
+        blockers = [blocker for blocker in map(Blocker._make, rows) if blocker.role in roles and not blocker.privileged]
+        terminate_sessions(db, {Session(each.process, each.role_oid, each.description): reason for each in blockers})
 
 
 class _Watcher(threading.Thread):

@@ -17,8 +17,9 @@ from ..catalog.inheritance import read_inheritance
 from ..common.failure import Failure
 from ..common.findings import Finding
 from ..common.grouping import select
+from ..db.blockers import terminate_catalog_lockers
 from ..db.database import Database
-from ..expiry.due import DueRecord, group_by_holders
+from ..expiry.due import DueRecord, get_holder, group_by_holders
 from ..expiry.isolation import read_busy_relations, split_failed_batch
 from ..model.inheritance import TableName
 from ..model.options import EXPIRY_MODE, Options, PolicyOptions, Selection
@@ -79,6 +80,9 @@ class ExpiryPass:
             failure = self._attempt(hurried, store, _revoking(batch), options)
             if failure is None:
                 continue
+            if failure.code == "lock_timeout":
+                reason = "it locked a system catalog while its own expired or temporary access was being revoked"
+                terminate_catalog_lockers(hurried, set(map(get_holder, due)), reason)
             with db.read_only():
                 parts = split_failed_batch(batch, failure, read_busy_relations(db.connection))
             if parts and time.monotonic() < deadline:

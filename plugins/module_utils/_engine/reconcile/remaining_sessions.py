@@ -13,9 +13,10 @@ of a session that is still starting, which ``post_auth_delay`` lets any login pr
 from __future__ import annotations
 
 from collections.abc import Sequence
+from dataclasses import replace
 
 from ..catalog.cluster import read_cluster
-from ..common.findings import Finding, join_names
+from ..common.findings import ERROR, INSUFFICIENT_PRIVILEGE, Finding, join_names
 from ..common.grouping import group_by
 from ..common.remedies import MissingMembership, Remedy
 from ..common.timestamps import to_microseconds
@@ -47,7 +48,7 @@ def terminate_remaining_sessions(db: Database, revocations: Sequence[Revocation]
         snapshot = read_cluster(db.connection, [])
         memberships = Memberships(snapshot)
         reasons = {}
-        undecided = set()
+        undecided = []
         for session, revocation in candidates:
             role = revocation.role.name
             if _is_reinstated(revocation, snapshot, memberships):
@@ -55,7 +56,7 @@ def terminate_remaining_sessions(db: Database, revocations: Sequence[Revocation]
             if revocation.group is None:
                 reasons[session] = f'role "{role}" has expired'
             elif session.start is None:
-                undecided.add(role)
+                undecided.append(revocation)
             else:
                 reasons[session] = f'role "{role}" could keep using its membership in "{revocation.group.name}"'
 
@@ -66,20 +67,23 @@ def terminate_remaining_sessions(db: Database, revocations: Sequence[Revocation]
             survivors = [session for session in current if session.process in missed]
             reasons = {session: reason for session, reason in reasons.items() if session.process not in missed}
 
+    problems = [report_survivor(session, snapshot) for session in survivors]
     if undecided:
-        names = join_names(sorted(undecided))
-        remedy = Remedy.of(MissingMembership("pg_read_all_stats", snapshot.ref(snapshot.server.current_user).name))
-        db.report(
-            Finding.warning(
-                "session_age_unknown",
-                f"cannot tell whether sessions of {names} have outlasted a revoked membership",
-                roles=sorted(undecided),
-                hint=remedy,
-            )
-        )
+        warning = _warn_about_unknown_age(undecided, snapshot)
+        # Any other session was visible when its access was revoked, so that run has reported it if it survived.
+        if any(revocation.allowed_set_role for revocation in undecided):
+            problems.append(replace(warning, severity=ERROR, code=INSUFFICIENT_PRIVILEGE))
+        else:
+            db.report(warning)
     roles = {revocation.role.name for session, revocation in candidates if session in reasons}
-    problems = tuple(report_survivor(session, snapshot) for session in survivors)
-    return Outcome(snapshot, Plan(remaining_sessions=tuple(sorted(roles))), unrevoked=problems)
+    return Outcome(snapshot, Plan(remaining_sessions=tuple(sorted(roles))), unrevoked=tuple(problems))
+
+
+def _warn_about_unknown_age(revocations: Sequence[Revocation], snapshot: Snapshot) -> Finding:
+    roles = sorted({revocation.role.name for revocation in revocations})
+    message = f"cannot tell whether sessions of {join_names(roles)} have outlasted a revoked membership"
+    remedy = Remedy.of(MissingMembership("pg_read_all_stats", snapshot.ref(snapshot.server.current_user).name))
+    return Finding.warning("session_age_unknown", message, roles=roles, hint=remedy)
 
 
 def _find_older_sessions(db: Database, revocations: Sequence[Revocation]) -> list[tuple[Session, Revocation]]:
@@ -96,12 +100,12 @@ def _find_older_sessions(db: Database, revocations: Sequence[Revocation]) -> lis
 
 def _may_outlast(session: Session, revocation: Revocation) -> bool:
     """Apply the rule of ``plan_terminations`` to a session, as it was at the time of the revocation."""
-    if revocation.group is None:
-        return True
-    if session.start is None:
-        return revocation.allowed_set_role or session.in_transaction
-    start = session.start if revocation.allowed_set_role else session.transaction_start
-    return start is not None and start < to_microseconds(revocation.revoked_at)
+    start = session.start
+    if revocation.group is not None and not revocation.allowed_set_role:
+        if not session.in_transaction:
+            return False
+        start = session.transaction_start or start
+    return start is None or start < to_microseconds(revocation.revoked_at)
 
 
 def _is_reinstated(revocation: Revocation, snapshot: Snapshot, memberships: Memberships) -> bool:

@@ -89,6 +89,8 @@ class TemporaryAccessTask(SingleChangeTask):
         active = find_active_records(records, self.params["group"], self.params["member"])
         if not active:
             self._warn_about_untracked(db, snapshot)
+        earlier = [each for each in records.revocations if each.role.name == self.params["member"]]
+        run.terminate_remaining_sessions(db, earlier)
         run.revoke(db, store, active)
         run.announce_problems(db)
 

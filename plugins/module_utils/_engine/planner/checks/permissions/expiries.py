@@ -14,6 +14,7 @@ from ....common.findings import Finding, join_names
 from ....common.grouping import select
 from ....common.remedies import MissingMembership, Remedy
 from ....model.changes import Plan, RemoveMember, Revoke
+from ....model.records import MEMBERSHIP
 from ....model.snapshot import Snapshot
 from ....model.state_changes import SetExpiry
 from ...decision import Decision
@@ -48,25 +49,30 @@ def check_expiry_permissions(decision: Decision) -> Decision:
 
 def _warn_about_sessions(plan: Plan, state: Snapshot, authority: Authority) -> list[Finding]:
     admin = state.ref(state.server.current_user)
-    signal_backend = state.role_oid("pg_signal_backend")
-    if signal_backend is None or authority.has_privileges_of(admin.oid, signal_backend):
-        return []
-
+    with_members = {row.group for row in state.memberships if row.member not in state.running_as}
+    groups = set()
     logins = set()
+    needed = {"pg_signal_backend"}
     for change in select(plan.state_changes, SetExpiry):
         oid = state.role_oid(change.subject.role)
         if change.until is None or change.subject.is_privilege or oid is None:
             continue
         if state.roles[oid].login and not authority.has_privileges_of(admin.oid, oid):
             logins.add(change.subject.role)
-    if not logins:
-        return []
-    remedy = Remedy.of(MissingMembership("pg_signal_backend", admin.name))
-    return [
-        Finding.warning(
-            "cannot_terminate_sessions",
-            f"sessions of {join_names(sorted(logins))} cannot be terminated at their expiry",
-            roles=sorted(logins),
-            hint=remedy,
-        )
-    ]
+            if change.subject.kind == MEMBERSHIP:
+                needed.add("pg_read_all_stats")
+        # Only PostgreSQL 16 and later can withhold the SET option from an expiring membership.
+        if change.subject.kind == MEMBERSHIP and oid in with_members and state.server.version < 16:
+            groups.add(change.subject.role)
+
+    warnings = []
+    missing = needed - {state.ref(oid).name for oid in authority.find_inherited(admin.oid)}
+    if logins and missing:
+        message = f"sessions of {join_names(sorted(logins))} cannot be terminated at their expiry"
+        remedy = Remedy.of(*(MissingMembership(name, admin.name) for name in sorted(missing)))
+        warnings.append(Finding.warning("cannot_terminate_sessions", message, roles=sorted(logins), hint=remedy))
+    if groups:
+        message = f"members of {join_names(sorted(groups))} can keep an expired membership in a session with SET ROLE"
+        hint = "Give each login an expiring membership of its own."
+        warnings.append(Finding.warning("sessions_outlast_expiry", message, roles=sorted(groups), hint=hint))
+    return warnings

@@ -48,8 +48,7 @@ def check_store_use(
     """
     plan = decision.plan
     problems = _check_planned_trust(plan, status, decision.after)
-    if mode != EXPIRY_MODE:
-        problems += _check_planned_privileges(plan, status, decision.after)
+    problems += _check_planned_privileges(plan, status, decision.after, mode)
     is_review = decision.after.server.reviewer is not None
     warnings = []
     if not keyed:
@@ -202,12 +201,12 @@ def _check_planned_trust(plan: Plan, status: StoreStatus, after: Snapshot) -> li
     return problems
 
 
-def _check_planned_privileges(plan: Plan, status: StoreStatus, state: Snapshot) -> list[Finding]:
+def _check_planned_privileges(plan: Plan, status: StoreStatus, state: Snapshot, mode: str) -> list[Finding]:
     """Refuse a plan that opens the store's schema to another role, or revokes the admin login's access to the store.
 
     ``state`` is the snapshot with the plan's roles, but without its membership changes.
     """
-    if not (plan.changes and status.exists):
+    if mode == EXPIRY_MODE or not (plan.changes and status.exists):
         return []
     store = f'the state store (schema {STORE_SCHEMA} in database "{status.database}")'
     admin = state.roles[state.server.current_user]

@@ -101,13 +101,18 @@ UNPLANNED = {
     "CREATE ROLE backdoor": "role backdoor",
     "ALTER ROLE ann SET app.token = 'hidden value'": "setting app.token of role ann",
     "GRANT editors TO ann": "membership of ann in editors",
+    "GRANT rds_superuser TO ann": "membership of ann in rds_superuser",
+    "GRANT DELETE ON public.child TO PUBLIC": "table public.child",
 }
 
 
 @pytest.mark.smoke
 @pytest.mark.parametrize("statement", UNPLANNED)
 def test_unplanned_change_is_named_and_rolled_back(db: Database, admin: dict[str, Any], statement: str) -> None:
-    db.sql("CREATE TABLE public.other ()")
+    db.sql(
+        "CREATE TABLE public.other (); CREATE TABLE public.child () INHERITS (public.other)",
+        "CREATE ROLE rdsadmin; CREATE ROLE rds_superuser; CREATE SCHEMA _timescaledb_internal",
+    )
     react_once(db, statement)
     result = db.fails(declare("privilege", None), "not_converged", UNPLANNED[statement], check_too=False, **admin)
     assert {problem["object"] for problem in result.problems} == {UNPLANNED[statement]}
@@ -130,6 +135,17 @@ def test_addition_by_a_provider_or_an_extension_is_reported(
     (warning,) = db.reconcile(declare("privilege", None), **admin).warnings
     assert name in warning
     assert has(db, "privilege")
+
+
+def test_trigger_on_dropped_objects_is_noticed(db: Database) -> None:
+    db.sql(
+        "CREATE ROLE old; CREATE ROLE ben; CREATE TABLE public.t ()",
+        "ALTER DEFAULT PRIVILEGES FOR ROLE old GRANT SELECT ON TABLES TO ben",
+        "CREATE FUNCTION public.f() RETURNS event_trigger LANGUAGE plpgsql AS 'BEGIN GRANT DELETE ON public.t TO ben; END'",
+        "CREATE EVENT TRIGGER on_drop ON sql_drop EXECUTE FUNCTION public.f()",
+    )
+    manifest = {"retirements": [{"role": "old", "drop_owned": True}]}
+    db.fails(manifest, "not_converged", "table public.t", check_too=False)
 
 
 def test_unplanned_change_does_not_prolong_expired_access(db: Database, admin: dict[str, Any]) -> None:

@@ -271,7 +271,7 @@ SELECT EXISTS (
 
 _EVENT_TRIGGERS = """
 SELECT quote_ident(evtname), evttags FROM pg_event_trigger
-WHERE evtenabled <> 'D' AND evtevent IN ('ddl_command_start', 'ddl_command_end') ORDER BY evtname
+WHERE evtenabled <> 'D' AND evtevent IN ('ddl_command_start', 'ddl_command_end', 'sql_drop') ORDER BY evtname
 """
 
 # Triggers that partitions inherit are represented by the trigger on the partitioned table.

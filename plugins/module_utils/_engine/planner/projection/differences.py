@@ -113,10 +113,12 @@ def _compare_default_privileges(old: Snapshot, new: Snapshot) -> Iterator[Differ
     for name, schema, kind in named:
         old_owner = old.role_oid(name)
         new_owner = new.role_oid(name)
-        if old_owner is None or new_owner is None or kind not in KINDS:
+        if new_owner is None or kind not in KINDS:
             continue
         # A missing row stands for the built-in defaults.
-        old_facts = _describe_acl(find_layer_acl((old_owner, schema, kind), old_layers, old.server.version), old)
+        old_facts = set()
+        if old_owner is not None:
+            old_facts = _describe_acl(find_layer_acl((old_owner, schema, kind), old_layers, old.server.version), old)
         new_facts = _describe_acl(find_layer_acl((new_owner, schema, kind), new_layers, new.server.version), new)
         subject = f"default privileges of {name} on {kind.replace('_', ' ')}s"
         if schema is not None:

@@ -18,16 +18,17 @@ from ...common.driver import Connection
 from ...common.failure import Failure
 from ...common.findings import Finding, join_names
 from ...common.grouping import select
-from ...common.privileges import API_ROLES, is_provider_here, is_system_schema
+from ...common.privileges import API_ROLES, KINDS, is_provider_here, is_system_schema
 from ...db.commit_status import read_login_access
 from ...db.database import Database
 from ...db.send import concurrent_update
+from ...model.acl import Acl
 from ...model.changes import CreateRole
 from ...model.inheritance import TIMESCALEDB_SCHEMA
 from ...model.options import Options
 from ...model.snapshot import ObjectGroup, Snapshot
 from ...model.statement import Statement
-from ...planner.projection.differences import Difference, compare_snapshots
+from ...planner.projection.differences import Difference, Fact, compare_snapshots
 from ...planner.sql.digest import list_schema_wide_changes
 from ...result.outcome import Outcome
 from ..other_databases import open_transaction_in
@@ -72,23 +73,27 @@ def verify_plan(
     if not differences:
         return outcome
 
-    planned = {(change.subject, change.fact) for change in compare_snapshots(before, predicted)}
-    suspects = {subject for subject, _fact in planned}
+    new_schemas = [replace(each, acl=Acl()) for oid, each in predicted.schemas.items() if oid not in before.schemas]
+    planned = _identify(compare_snapshots(before.with_schemas(new_schemas), predicted))
+    planned_subjects = {subject for subject, _fact in planned}
+    planned_facts = {fact for _subject, fact in planned}
     # No other session can see a new role.
     created = {change.role.name for change in select(outcome.plan.changes, CreateRole)}
-    suspects.update(difference.subject for difference in differences if created.intersection(difference.fact.roles))
-    if triggers:
-        suspects |= {difference.subject for difference in differences} - _find_concurrent_changes(db, before, predicted)
-
-    rejected = [difference for difference in differences if (difference.subject, difference.fact) in planned]
+    triggered = _identify(differences) - _find_concurrent_changes(db, before, predicted) if triggers else set()
+    rejected = []
     unplanned = []
     for difference in differences:
-        is_ours = difference.subject in suspects and not _is_chunk(difference, before)
-        if is_ours and (difference.subject, difference.fact) not in planned:
+        subject, fact = difference.subject, difference.fact
+        if (subject, fact) in planned:
+            rejected.append(difference)
+        elif fact in planned_facts and _may_be_chunk(difference, before):
+            continue  # The plan announces that TimescaleDB repeats its statements.
+        elif subject in planned_subjects or created.intersection(fact.roles) or (subject, fact) in triggered:
             unplanned.append(difference)
+
     # Any holder of a grant option can cause a difference, which must not prolong expired access.
     if not options.planning.enforces_expiry:
-        rejected += _select_preventable(unplanned, before)
+        rejected += _select_preventable(unplanned, before, triggers)
     if rejected:
         raise _describe_failure(rejected, triggers, outcome.sql)
     if not unplanned:
@@ -99,6 +104,10 @@ def verify_plan(
         objects=sorted({difference.subject for difference in unplanned}),
     )
     return replace(outcome, findings=(*outcome.findings, warning))
+
+
+def _identify(differences: Iterable[Difference]) -> set[tuple[str, Fact]]:
+    return {(difference.subject, difference.fact) for difference in differences}
 
 
 def _read_catalogs(connection: Connection, predicted: Snapshot) -> Snapshot:
@@ -116,25 +125,28 @@ def _read_catalogs(connection: Connection, predicted: Snapshot) -> Snapshot:
     return replace(snapshot, groups=groups, named=named, default_acls=default_acls)
 
 
-def _find_concurrent_changes(db: Database, before: Snapshot, predicted: Snapshot) -> set[str]:
-    """Return the subjects that other sessions have changed. A second connection sees their changes, but not ours."""
+def _find_concurrent_changes(db: Database, before: Snapshot, predicted: Snapshot) -> set[tuple[str, Fact]]:
+    """Return what other sessions have changed. A second connection sees their changes, but not ours."""
     with suppress(Failure), open_transaction_in(db, before.server.database, read_only=True) as observer:
         committed = _read_catalogs(observer.connection, predicted)
-        return {difference.subject for difference in compare_snapshots(before, committed)}
+        return _identify(compare_snapshots(before, committed))
     return set()
 
 
-def _select_preventable(differences: Sequence[Difference], before: Snapshot) -> Iterator[Difference]:
+def _select_preventable(
+    differences: Sequence[Difference], before: Snapshot, triggers: Sequence[str]
+) -> Iterator[Difference]:
     """Yield the differences other than additions for the objects of an extension or the roles of a cloud provider."""
     names = {role.name for role in before.roles.values()}
     providers = {name for name in names - API_ROLES if is_provider_here(name, names)}
     for difference in differences:
-        if not difference.added or not (difference.extension or providers.intersection(difference.fact.roles)):
+        # Membership in a provider's group is the provider's doing only if no event trigger can have granted it.
+        roles = difference.fact.roles[:1] if triggers else difference.fact.roles
+        if not difference.added or not (difference.extension or providers.intersection(roles)):
             yield difference
 
 
-def _is_chunk(difference: Difference, before: Snapshot) -> bool:
-    """Return whether TimescaleDB may have repeated a statement on the subject, as the plan announces."""
+def _may_be_chunk(difference: Difference, before: Snapshot) -> bool:
     if difference.name is None or before.schema_named(TIMESCALEDB_SCHEMA) is None:
         return False
     return difference.name.schema == TIMESCALEDB_SCHEMA or bool(before.inheritance.find_parents(difference.name))
@@ -164,15 +176,16 @@ def _describe_failure(differences: Sequence[Difference], triggers: Sequence[str]
 
 def _check_schema_wide_statements(before: Snapshot, after: Snapshot, statements: Sequence[Statement]) -> None:
     """Raise Failure if ON ALL ... IN SCHEMA may have affected an object that the plan does not list."""
-    schemas = {change.target.schema for change in list_schema_wide_changes(statements)}
-    if not schemas:
+    targets = [change.target for change in list_schema_wide_changes(statements)]
+    covered = {(KINDS[target.kind].all_in_schema, target.schema) for target in targets}
+    if not covered:
         return
     known = _list_oids(before.groups)
     for group in after.groups:
         if group.schema is None:
             continue
         schema = after.schemas[group.schema].name
-        if schema not in schemas:
+        if (KINDS[group.kind].all_in_schema, schema) not in covered:
             continue
         for item in group.members.objects():
             if item.oid not in known:

@@ -126,7 +126,8 @@ options:
 notes:
   - PostgreSQL does not revoke the membership by itself. Schedule the C(pg_access.reconcile.revoke_expired) playbook, because
     an expired membership remains until it is revoked.
-  - The admin login needs C(ADMIN OPTION) on the group, membership in C(pg_signal_backend), and write access to the state store.
+  - The admin login needs C(ADMIN OPTION) on the group, membership in C(pg_signal_backend) and C(pg_read_all_stats),
+    and write access to the state store.
   - A request is denied if the group would let the member keep access, for example because it owns objects or holds a grant
     option.
   - Revoking the membership terminates the member's sessions that are in a transaction. On PostgreSQL 15, where a member can

@@ -311,12 +311,14 @@ def test_session_of_unknown_age_is_spared_and_reported(db: Database) -> None:
     check_next_run_terminates(db, admin, ann)
 
 
+@pytest.mark.each_version
 def test_new_expiry_warns_if_the_age_of_sessions_is_hidden(db: Database) -> None:
     admin = db.create_admin()
-    db.sql("GRANT pg_signal_backend TO adm")
+    db.sql("GRANT pg_signal_backend TO adm; ALTER ROLE adm NOINHERIT")
     manifest = {"roles": [{"name": "ann", "login": True}, {"name": "editors"}], **declare("membership", SOON)}
     (finding,) = db.reconcile(manifest, check=True, **admin).find_findings("cannot_terminate_sessions")
-    assert [step["sql"] for step in finding["remedy"]] == ['GRANT "pg_read_all_stats" TO "adm"']
+    db.sql(*(step["sql"] for step in finding["remedy"]))
+    assert db.value("SELECT pg_has_role('adm', 'pg_read_all_stats', 'USAGE')")
 
 
 @pytest.mark.versions(max=15)

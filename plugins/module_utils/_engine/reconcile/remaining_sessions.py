@@ -18,7 +18,6 @@ from dataclasses import replace
 from ..catalog.cluster import read_cluster
 from ..common.findings import ERROR, INSUFFICIENT_PRIVILEGE, Finding, join_names
 from ..common.grouping import group_by
-from ..common.remedies import MissingMembership, Remedy
 from ..common.timestamps import to_microseconds
 from ..db.database import Database
 from ..db.sessions import Session, read_sessions
@@ -26,6 +25,7 @@ from ..model.changes import Plan
 from ..model.memberships import Memberships
 from ..model.records import Revocation
 from ..model.snapshot import Snapshot
+from ..planner.checks.permissions.hints import suggest_predefined_roles
 from ..result.outcome import Outcome
 from .apply.sessions import report_survivor, terminate_and_wait
 
@@ -82,7 +82,7 @@ def terminate_remaining_sessions(db: Database, revocations: Sequence[Revocation]
 def _warn_about_unknown_age(revocations: Sequence[Revocation], snapshot: Snapshot) -> Finding:
     roles = sorted({revocation.role.name for revocation in revocations})
     message = f"cannot tell whether sessions of {join_names(roles)} have outlasted a revoked membership"
-    remedy = Remedy.of(MissingMembership("pg_read_all_stats", snapshot.ref(snapshot.server.current_user).name))
+    remedy = suggest_predefined_roles(["pg_read_all_stats"], snapshot)
     return Finding.warning("session_age_unknown", message, roles=roles, hint=remedy)
 
 

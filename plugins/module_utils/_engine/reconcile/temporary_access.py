@@ -16,7 +16,6 @@ from ..catalog import temporary_access as catalog
 from ..common.driver import Connection
 from ..common.failure import as_failure
 from ..common.findings import INSUFFICIENT_PRIVILEGE, Finding, join_names
-from ..common.remedies import MissingMembership, Remedy
 from ..db.database import Database
 from ..model.changes import Plan
 from ..model.desired_state import DesiredState, TemporaryMembership
@@ -28,6 +27,7 @@ from ..model.snapshot import Snapshot
 from ..model.state_changes import OpenTemporaryAccess
 from ..model.temporary_access import AccessRequest
 from ..planner.checks.access_requests import RequestContext, check_request
+from ..planner.checks.permissions.hints import suggest_predefined_roles
 from ..planner.decision import Decision
 from .goals import Goal
 from .inspect.objects import Inspection
@@ -208,5 +208,5 @@ def _check_admin_login(snapshot: Snapshot) -> Iterator[Finding]:
     for name, verb in (("pg_read_all_stats", "identify"), ("pg_signal_backend", "terminate")):
         if not admin.superuser and snapshot.role_oid(name) not in inherited:
             message = f'role "{admin.name}" cannot {verb} sessions that outlast temporary access'
-            hint = Remedy.of(MissingMembership(name, admin.name))
+            hint = suggest_predefined_roles([name], snapshot)
             yield Finding(message=message, hint=hint, code=INSUFFICIENT_PRIVILEGE)

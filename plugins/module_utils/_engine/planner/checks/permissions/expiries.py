@@ -12,7 +12,6 @@ from dataclasses import replace
 
 from ....common.findings import Finding, join_names
 from ....common.grouping import select
-from ....common.remedies import MissingMembership, Remedy
 from ....model.changes import Plan, RemoveMember, Revoke
 from ....model.records import MEMBERSHIP
 from ....model.snapshot import Snapshot
@@ -20,6 +19,7 @@ from ....model.state_changes import SetExpiry
 from ...decision import Decision
 from ...diff.roles.memberships import apply_membership_changes
 from .authority import Authority
+from .hints import suggest_predefined_roles
 from .memberships import authorize_members
 from .privileges import authorize_privileges
 
@@ -69,7 +69,7 @@ def _warn_about_sessions(plan: Plan, state: Snapshot, authority: Authority) -> l
     missing = needed - {state.ref(oid).name for oid in authority.find_inherited(admin.oid)}
     if logins and missing:
         message = f"sessions of {join_names(sorted(logins))} cannot be terminated at their expiry"
-        remedy = Remedy.of(*(MissingMembership(name, admin.name) for name in sorted(missing)))
+        remedy = suggest_predefined_roles(sorted(missing), state)
         warnings.append(Finding.warning("cannot_terminate_sessions", message, roles=sorted(logins), hint=remedy))
     if groups:
         message = f"members of {join_names(sorted(groups))} can keep an expired membership in a session with SET ROLE"

@@ -94,6 +94,17 @@ def suggest_admin_option(admin: RoleRef, group: RoleRef, version: int, authority
     return Remedy.of(MissingMembership(group.name, admin.name, options))
 
 
+def suggest_predefined_roles(names: Iterable[str], state: Snapshot) -> Remedy:
+    """Return a hint that lets the admin login inherit the privileges of these predefined roles."""
+    admin = state.roles[state.server.current_user]
+    if state.server.version >= 16:
+        return Remedy.of(*(MissingMembership(name, admin.name, (("INHERIT", "TRUE"),)) for name in names))
+    memberships = [MissingMembership(name, admin.name) for name in names]
+    if admin.inherit:
+        return Remedy.of(*memberships)
+    return Remedy.of(*memberships, MissingAttribute(admin.name, "inherit"))
+
+
 def suggest_membership(admin: RoleRef, group: RoleRef, option: str, state: Snapshot, authority: Authority) -> Remedy:
     """Return a hint that makes the admin login a member of a group, with the option ``inherit`` or ``set``.
 

@@ -17,13 +17,11 @@ from ...catalog.objects import read_event_triggers, read_objects, read_schemales
 from ...common.driver import Connection
 from ...common.failure import Failure
 from ...common.findings import Finding, join_names
-from ...common.grouping import select
 from ...common.privileges import API_ROLES, KINDS, is_provider_here, is_system_schema
 from ...db.commit_status import read_login_access
 from ...db.database import Database
 from ...db.send import concurrent_update
 from ...model.acl import Acl
-from ...model.changes import CreateRole
 from ...model.inheritance import TIMESCALEDB_SCHEMA
 from ...model.options import Options
 from ...model.snapshot import ObjectGroup, Snapshot
@@ -73,24 +71,8 @@ def verify_plan(
     if not differences:
         return outcome
 
-    new_schemas = [replace(each, acl=Acl()) for oid, each in predicted.schemas.items() if oid not in before.schemas]
-    planned = _identify(compare_snapshots(before.with_schemas(new_schemas), predicted))
-    planned_subjects = {subject for subject, _fact in planned}
-    planned_facts = {fact for _subject, fact in planned}
-    # No other session can see a new role.
-    created = {change.role.name for change in select(outcome.plan.changes, CreateRole)}
     triggered = _identify(differences) - _find_concurrent_changes(db, before, predicted) if triggers else set()
-    rejected = []
-    unplanned = []
-    for difference in differences:
-        subject, fact = difference.subject, difference.fact
-        if (subject, fact) in planned:
-            rejected.append(difference)
-        elif fact in planned_facts and _may_be_chunk(difference, before):
-            continue  # The plan announces that TimescaleDB repeats its statements.
-        elif subject in planned_subjects or created.intersection(fact.roles) or (subject, fact) in triggered:
-            unplanned.append(difference)
-
+    rejected, unplanned = _attribute(differences, before, predicted, triggered)
     # Any holder of a grant option can cause a difference, which must not prolong expired access.
     if not options.planning.enforces_expiry:
         rejected += _select_preventable(unplanned, before, triggers)
@@ -104,6 +86,29 @@ def verify_plan(
         objects=sorted({difference.subject for difference in unplanned}),
     )
     return replace(outcome, findings=(*outcome.findings, warning))
+
+
+def _attribute(
+    differences: Sequence[Difference], before: Snapshot, predicted: Snapshot, triggered: set[tuple[str, Fact]]
+) -> tuple[list[Difference], list[Difference]]:
+    """Return the planned changes that did not happen, and the unplanned ones that this transaction has made."""
+    new_schemas = [replace(each, acl=Acl()) for oid, each in predicted.schemas.items() if oid not in before.schemas]
+    planned = _identify(compare_snapshots(before.with_schemas(new_schemas), predicted))
+    planned_subjects = {subject for subject, _fact in planned}
+    planned_facts = {fact for _subject, fact in planned}
+    # No other session can see a new role.
+    created = {role.name for oid, role in predicted.roles.items() if oid not in before.roles}
+    missed = []
+    unplanned = []
+    for difference in differences:
+        subject, fact = difference.subject, difference.fact
+        if (subject, fact) in planned:
+            missed.append(difference)
+        elif fact in planned_facts and _may_be_chunk(difference, before):
+            continue  # The plan announces that TimescaleDB repeats its statements.
+        elif subject in planned_subjects or created.intersection(fact.roles) or (subject, fact) in triggered:
+            unplanned.append(difference)
+    return missed, unplanned
 
 
 def _identify(differences: Iterable[Difference]) -> set[tuple[str, Fact]]:

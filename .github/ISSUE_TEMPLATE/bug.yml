@@ -25,7 +25,7 @@ body:
     id: result
     attributes:
       label: Task output
-      description: Run with `-v`. For a failure, include `msg`, `error_code` and `problems`; otherwise `sql`, `skipped_changes` and any warnings.
+      description: Run with `-v`. For a failure, include `msg`, `error_code` and `findings`; otherwise `sql`, `skipped_changes` and any warnings.
       render: text
     validations:
       required: true

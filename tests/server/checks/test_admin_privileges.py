@@ -17,8 +17,6 @@ from tests.support.harness import Database, Result
 #: The admin login is adm unless a case specifies another.
 ADM = "CREATE ROLE adm LOGIN CREATEROLE;"
 PLAIN = "CREATE ROLE adm LOGIN;"
-BELOW = '"adm" WITH ADMIN OPTION'
-ABOVE = '"adm" WITH ADMIN TRUE, INHERIT FALSE, SET FALSE'
 
 
 class Case(NamedTuple):

@@ -299,22 +299,3 @@ def test_waiting_run_can_be_interrupted(db: Database, number: signal.Signals) ->
     while db.query("SELECT 1 FROM pg_locks WHERE NOT granted"):
         assert time.monotonic() < deadline, "its session still waits"
         time.sleep(0.01)
-
-
-#: When to kill the module while it creates the key file: before or after a call for this file.
-KEY_STOPS = ["open after", "fsync before", "fsync after", "link before", "link after", "unlink before", "unlink after"]
-
-_DYING = """
-import os, signal
-name, when = {stop!r}.split()
-real = getattr(os, name)
-def dying(*places, **more):
-    ours = name == "fsync" or str(places[0]).startswith({path!r})
-    if ours and when == "before":
-        os.kill(os.getpid(), signal.SIGKILL)
-    result = real(*places, **more)
-    if ours:
-        os.kill(os.getpid(), signal.SIGKILL)
-    return result
-setattr(os, name, dying)
-"""

@@ -31,16 +31,6 @@ ENDING = [*HERE[:-1], 'DROP ROLE "old" /* terminates the sessions of old */']
 SWEPT = " /* deletes policies: mine on public.kept; destroys: user mapping for old on server srv */"
 
 
-def count_dependencies(db: Database, role: str = "old") -> int:
-    """Return the number of the role's dependencies in the whole cluster."""
-    count: int = db.value(
-        "SELECT count(*) FROM pg_shdepend WHERE refclassid = 'pg_authid'::regclass"
-        " AND refobjid = (SELECT oid FROM pg_roles WHERE rolname = %s)",
-        role,
-    )
-    return count
-
-
 def expect_statements(session: Session, *, swept: bool = True) -> list[str]:
     """Return the statements for MANIFEST in a database with objects of every type."""
     where = f'/* in database "{session.info.dbname}" */ '

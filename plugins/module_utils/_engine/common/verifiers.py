@@ -22,7 +22,6 @@ from typing import Literal, NamedTuple
 
 #: The form of a declared password: plaintext, or one of two kinds of verifier.
 Kind = Literal["plain", "scram-sha-256", "md5"]
-PLAIN: Kind = "plain"
 SCRAM: Kind = "scram-sha-256"
 MD5: Kind = "md5"
 

@@ -380,8 +380,8 @@ def test_hint_lists_twenty_objects_that_would_be_destroyed() -> None:
     here, there = find_drop_blockers([moves, *drops(world, "old")], state)
     for problem in (here, there):
         assert problem.hint is not None
-        assert problem.hint.endswith('thing 20, 5 more, 1 object in database "b".')
-        assert "thing 30" not in problem.hint
+        assert problem.full_hint.endswith('thing 20, 5 more, 1 object in database "b".')
+        assert "thing 30" not in problem.full_hint
 
 
 LOST = " Without reassign_owned_to, drop_owned: true would drop its objects: thing 1."

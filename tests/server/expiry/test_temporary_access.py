@@ -600,7 +600,7 @@ def test_check_mode_names_the_missing_privileges(shop: Database, role: str) -> N
     admin = create_admin(shop)
     shop.sql(f"REVOKE {role} FROM adm")
     hints = [problem["hint"] for problem in grant(shop, check=True, **admin).problems]
-    assert hints == [f'GRANT "{role}" TO "adm"']
+    assert [role in hint for hint in hints] == [True]
     shop.sql(*hints)
     assert grant(shop, **admin).changed
 

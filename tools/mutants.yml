@@ -277,7 +277,7 @@ model/statement.py:
     with: str(section.run_as.oid)
     tests: tests/unit/plugins/module_utils/_engine/planner/sql/test_statements.py::test_order_does_not_depend_on_the_oids_of_roles
 
-planner/projection/retirements.py:
+model/prediction/retirements.py:
   - fault: The undo script of a later database names a role that the first database drops
     in: substitute_new_owner
     replace: new_owners.get(change.before.oid, change.before)
@@ -352,13 +352,6 @@ planner/diff/privileges/columns.py:
     replace: adjusted += _make_regrants(changes, revokes, snapshot)
     with: pass
     tests: tests/unit/plugins/module_utils/_engine/planner/diff/test_grantors.py::test_columns_that_stay_are_granted_again_after_a_revoke_on_the_table
-
-planner/diff/privileges/defaults.py:
-  - fault: The undo script does not restore PUBLIC's EXECUTE on functions
-    in: find_layer_acl
-    replace: default_acl(kind, owner, version)
-    with: Acl()
-    tests: tests/unit/plugins/module_utils/_engine/planner/undo/test_undo.py::test_global_default_privileges_are_restored_including_built_in_ones
 
 planner/diff/roles/passwords.py:
   - fault: A password without a recorded fingerprint is never sent
@@ -448,11 +441,6 @@ planner/diff/owners.py:
     replace: chunks=tuple(sorted(chunks))
     with: chunks=()
     tests: tests/server/privileges/test_hypertables.py::test_chunks_change_owners_with_their_hypertable
-  - fault: Privileges are planned against the ACLs from before a transfer
-    in: _transfer_group
-    replace: acl = _transfer_acl(group.acl, group.owner, owner)
-    with: acl = group.acl
-    tests: tests/server/privileges/test_object_owners.py::test_privileges_are_planned_against_the_rewritten_acls
   - fault: Objects are transferred without enforce_owner
     in: find_owner_changes
     replace: enforced=declared.enforce_owner
@@ -591,13 +579,6 @@ planner/sql/defaults.py:
     replace: change.schema is None,
     with: 'False,'
     tests: tests/unit/plugins/module_utils/_engine/planner/sql/test_statements.py::test_equivalent_default_privileges_are_merged_except_global_ones
-
-planner/sql/memberships.py:
-  - fault: A membership cannot be removed because others depend on it
-    in: _rank_removal
-    replace: -change.depth
-    with: change.depth
-    tests: tests/unit/plugins/module_utils/_engine/planner/diff/test_memberships.py::test_memberships_that_depend_on_an_early_removal_are_revoked_before_it
 
 planner/sql/digest.py:
   - fault: Removing a password needs no approval
@@ -1369,3 +1350,24 @@ planner/diff/expiries.py:
     replace: ' if entry.role not in all_expired_roles'
     with: ''
     tests: tests/server/expiry/test_expiry.py::test_expired_role_gets_no_default_privileges
+
+model/prediction/defaults.py:
+  - fault: The undo script does not restore PUBLIC's EXECUTE on functions
+    in: find_layer_acl
+    replace: default_acl(kind, owner, version)
+    with: Acl()
+    tests: tests/unit/plugins/module_utils/_engine/planner/undo/test_undo.py::test_global_default_privileges_are_restored_including_built_in_ones
+
+model/prediction/owners.py:
+  - fault: Privileges are planned against the ACLs from before a transfer
+    in: _transfer_group
+    replace: acl = _transfer_acl(group.acl, group.owner, owner)
+    with: acl = group.acl
+    tests: tests/server/privileges/test_object_owners.py::test_privileges_are_planned_against_the_rewritten_acls
+
+model/prediction/memberships.py:
+  - fault: A membership cannot be removed because others depend on it
+    in: _rank_removal
+    replace: -change.depth
+    with: change.depth
+    tests: tests/unit/plugins/module_utils/_engine/planner/diff/test_memberships.py::test_memberships_that_depend_on_an_early_removal_are_revoked_before_it

@@ -52,8 +52,9 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planne
 )
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.diff.scope import compute_scope
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.plan import make_plan
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.projection.access import PlannedAccess
 from ansible_collections.pg_access.reconcile.plugins.plugin_utils._loading.compile import compile_policy
+
+from ..module_utils._engine.access.planned import PlannedAccess
 
 _DATABASE = "the database"
 _DATABASE_OID = 1
@@ -82,7 +83,7 @@ def evaluate_assertions(files: Mapping[str, str]) -> list[str]:
         raise ManifestInvalid(decision.problems)
 
     messages = []
-    for violation in find_violations(policy, PlannedAccess(snapshot, decision).after, ObjectLinks()):
+    for violation in find_violations(policy, PlannedAccess(snapshot, decision.plan.changes).after, ObjectLinks()):
         # A violation without roles concerns row security, which only a server knows about.
         if violation.roles:
             location = add_line_numbers(violation.assertion.source, policy.line_numbers)

@@ -27,10 +27,10 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.privileges import KINDS
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.sections import build_policy
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.options import Options, PolicyOptions
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.plan import make_plan
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.projection.state import (
-    project_snapshot,
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.prediction.predict import (
+    predict,
 )
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.plan import make_plan
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.sql.order import compose_statements
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.sql.privileges import count_inventory
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.reconcile.inspect.all_objects import (
@@ -263,7 +263,7 @@ def check_prediction(manifest: dict[str, Any], connection: psycopg.Connection[An
         return "refused"
     everything = read(outcome.plan.changes)
     before = EffectiveAccess(everything)
-    predicted = EffectiveAccess(project_snapshot(everything, outcome), before.roles.names)
+    predicted = EffectiveAccess(predict(everything, outcome.plan.changes), before.roles.names)
     inventory = count_inventory(state)
     for statement in compose_statements(outcome.plan.changes, inventory, state.server.version):
         note(statement.text)

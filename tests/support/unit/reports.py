@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from typing import Any, Callable
 
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.access.planned import PlannedAccess
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.explain.overview import build_overview
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.options import PolicyOptions
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.checks.guards.access_loss import (
@@ -17,7 +18,6 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planne
     Lookups,
 )
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.plan import make_plan
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.projection.access import PlannedAccess
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.sql.order import compose_statements
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.sql.privileges import count_inventory
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.result.outcome import Outcome
@@ -63,7 +63,7 @@ def report_of(
     outcome = make_plan(policy, state, world.scope(policy), Lookups(), chosen)
     assert not outcome.problems, [problem.text for problem in outcome.problems]
     composed = compose_statements(outcome.plan.changes, count_inventory(state), state.server.version, session_role=None)
-    access = PlannedAccess(state, outcome)
+    access = PlannedAccess(state, outcome.plan.changes)
     losses = AccessLossGuard(access, outcome.plan, policy, {}, {})
     run = Outcome(
         state,

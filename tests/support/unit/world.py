@@ -11,6 +11,7 @@ import json
 from collections.abc import Iterable, Sequence
 from typing import Any
 
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.access.planned import PlannedAccess
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.privileges import (
     BOOTSTRAP_OID,
     PUBLIC_OID,
@@ -62,7 +63,6 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planne
 )
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.diff.scope import Scope, compute_scope
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.plan import make_plan
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.projection.access import PlannedAccess
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.sql.order import compose_statements
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.sql.privileges import count_inventory
 from ansible_collections.pg_access.reconcile.tests.support.unit.arguments import read_policy
@@ -288,7 +288,7 @@ class World:
         assert not outcome.problems, [problem.text for problem in outcome.problems]
         sessions = {**{self.oid(name): False for name in elsewhere}, **{self.oid(name): True for name in connected}}
         owned = {self.oid(name): routine for name, routine in (code or {}).items()}
-        access = PlannedAccess(self.state, outcome)
+        access = PlannedAccess(self.state, outcome.plan.changes)
         return AccessLossGuard(access, outcome.plan, self.policy(raw), sessions, owned)
 
     def written(self, plan: Plan, **options: Any) -> list[str]:

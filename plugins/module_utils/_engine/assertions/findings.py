@@ -11,10 +11,10 @@ from __future__ import annotations
 from collections.abc import Iterable, Sequence
 from typing import NamedTuple
 
+from ..access.planned import PlannedAccess
 from ..common.driver import Connection
 from ..common.findings import Finding
 from ..model.policy import Policy
-from ..planner.projection.access import PlannedAccess
 from .evaluate import NAMES_PER_MESSAGE, Violation, find_violations
 from .links import read_object_links
 from .selection import list_missing_object_warnings

@@ -49,14 +49,14 @@ class ExpiryChange(NamedTuple):
 
 
 def plan_expiries(
-    desired: DesiredState, before: Snapshot, after: Snapshot, lookups: Lookups, records: Records
+    desired: DesiredState, before: Snapshot, prepared: Snapshot, lookups: Lookups, records: Records
 ) -> list[ExpiryChange]:
     """Return the changes that make the recorded expiries match the manifest. Deleted entries keep their records.
 
     Args:
         desired: The desired state, in which entries with a past date have become revocations.
         before: The snapshot before the plan.
-        after: The snapshot with the plan's roles and schemas, but without its privilege changes.
+        prepared: The snapshot with the plan's roles and schemas, but without its privilege changes.
         lookups: The OIDs that the server has resolved for names in the manifest.
         records: The contents of the store.
     """
@@ -64,7 +64,7 @@ def plan_expiries(
         return []
     recorded = _RecordedExpiries(desired, records)
     roles = _RoleComparison(desired, before, recorded, records)
-    privileges = _PrivilegeComparison(desired, before, after, recorded)
+    privileges = _PrivilegeComparison(desired, before, prepared, recorded)
     return [
         *roles.compare_roles(),
         *roles.compare_memberships(),
@@ -279,15 +279,17 @@ class _GrantedPrivilege(NamedTuple):
 class _PrivilegeComparison:
     """Compares the declared and recorded expiries of object privileges."""
 
-    def __init__(self, desired: DesiredState, before: Snapshot, after: Snapshot, recorded: _RecordedExpiries) -> None:
+    def __init__(
+        self, desired: DesiredState, before: Snapshot, prepared: Snapshot, recorded: _RecordedExpiries
+    ) -> None:
         self._desired = desired
-        self._after = after
+        self._after = prepared
         self._recorded = recorded
         self._plain_logins = _find_logins_without_members(before)
         self._entry_expiries = {entry.source: entry.until for entry in desired.grants}
         self._schema_entries: dict[tuple[str | None, str], list[str]] = {}
         self._object_counts: Counter[tuple[str, int | None]] = Counter()
-        for group in after.groups:
+        for group in prepared.groups:
             if group.column is None:
                 self._object_counts[group.kind, group.schema] += group.members.count
 

@@ -17,11 +17,7 @@ from typing import NamedTuple
 
 from ..common.privileges import SHARED_KINDS, is_system_schema
 from ..model.changes import CreateSchema, Plan, Revoke
-from ..model.snapshot import Object, Snapshot
-from ..planner.checks.permissions.authority import Authority
-from ..planner.decision import Decision
-from ..planner.diff.roles.retirements import RetiringRoles
-from ..planner.projection.acls import (
+from ..model.prediction.acls import (
     AclChange,
     AclProjector,
     EquivalentObjects,
@@ -30,6 +26,9 @@ from ..planner.projection.acls import (
     group_equivalent_objects,
     order_as_statements,
 )
+from ..model.prediction.retirements import RetiringRoles
+from ..model.snapshot import Object, Snapshot
+from ..planner.decision import Decision
 
 #: Only superusers have these privileges on system catalogs, regardless of ACLs (pg_class_aclmask in aclchk.c).
 _DENIED_ON_CATALOGS = frozenset({"INSERT", "UPDATE", "DELETE", "TRUNCATE"})
@@ -95,16 +94,15 @@ def _find_created_schemas(decision: Decision, changes: Sequence[AclChange]) -> I
     names = {change.name for change in decision.plan.changes if isinstance(change, CreateSchema)}
     if not names:
         return
-    schemas = {schema.oid: schema for schema in decision.after.schemas.values() if schema.name in names}
-    only_created = replace(decision.after, schemas=schemas, databases={}, groups=(), named=(), _schema_names={})
+    schemas = {schema.oid: schema for schema in decision.prepared.schemas.values() if schema.name in names}
+    only_created = replace(decision.prepared, schemas=schemas, databases={}, groups=(), named=(), _schema_names={})
     yield from group_equivalent_objects(only_created, changes, unchanged=True)
 
 
 class _Comparer:
     def __init__(self, decision: Decision) -> None:
         plan = decision.plan
-        authority = decision.authority or Authority(decision.after)
-        self._projector = AclProjector(plan.changes, decision.after, authority)
+        self._projector = AclProjector(plan.changes, decision.prepared)
         self._dropped_owners = RetiringRoles.from_changes(plan.changes).destroyed
         self.omitted_revokes = _list_omitted_revokes(plan)
         self._omitted_by_id = {id(item.revoke): item for item in self.omitted_revokes}

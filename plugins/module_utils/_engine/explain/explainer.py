@@ -21,12 +21,12 @@ from ..common.privileges import ALL, KINDS, PUBLIC, PUBLIC_OID
 from ..model.acl import Entry
 from ..model.desired_state import DesiredState
 from ..model.memberships import MembershipChain
+from ..model.prediction.retirements import RetiringRoles
 from ..model.snapshot import PUBLIC_REF, Object, Snapshot
 from ..planner.checks.permissions.authority import Authority
 from ..planner.decision import Decision
 from ..planner.diff.privileges.bound_entries import Lookups
 from ..planner.diff.privileges.declarations import Declaration
-from ..planner.diff.roles.retirements import RetiringRoles
 from .chains import OPTIONS, ChainFinder, Edge, compare_chains, get_last_edge, list_edges
 from .collector import ExplanationCollector
 from .compared_objects import ComparedObjects
@@ -98,7 +98,7 @@ def compare_roles(names: Iterable[str], before: Snapshot, decision: Decision) ->
             roles[PUBLIC_REF.name] = ComparedRole(PUBLIC_REF.name, PUBLIC_OID, PUBLIC_OID)
             continue
         old_oid = before.role_oid(name)
-        new_oid = decision.after.role_oid(name)
+        new_oid = decision.prepared.role_oid(name)
         if new_oid in dropped:
             roles[name] = ComparedRole(name, old_oid, None)
         elif old_oid is not None or new_oid is not None:
@@ -117,7 +117,7 @@ class Explainer:
     """
 
     def __init__(self, policy: DesiredState, before: Snapshot, decision: Decision, lookups: Lookups) -> None:
-        after = decision.after
+        after = decision.prepared
         self._after = after
         self._reasons = ReasonFinder(policy, after, decision.plan, lookups)
         self._old_chains = ChainFinder(before, Authority(before))

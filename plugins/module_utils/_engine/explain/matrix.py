@@ -15,9 +15,9 @@ from typing import NamedTuple
 
 from ..access.effective import EffectiveAccess
 from ..access.grants import TABLE_KINDS, AccessGroup, GroupKey
+from ..access.planned import PlannedAccess
 from ..access.role_sets import AFTER_SET_ROLE, IMMEDIATE, PUBLIC_BIT, RoleGraph, RoleSet, Users, list_bits
 from ..common.privileges import KINDS, is_system_schema
-from ..planner.projection.access import PlannedAccess
 from .model import (
     ALL_OBJECTS,
     EVERYTHING,

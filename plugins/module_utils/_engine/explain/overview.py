@@ -13,6 +13,7 @@ from datetime import datetime
 from typing import NamedTuple
 
 from ..access.effective import EffectiveAccess
+from ..access.planned import PlannedAccess
 from ..common.grouping import group_by
 from ..common.privileges import BOOTSTRAP_OID, PUBLIC, is_predefined
 from ..model.initial_privileges import InitialPrivilege
@@ -20,7 +21,6 @@ from ..model.memberships import DATABASE_OWNER
 from ..model.snapshot import Snapshot
 from ..planner.decision import Decision
 from ..planner.diff.privileges.bound_entries import Lookups
-from ..planner.projection.access import PlannedAccess
 from .compared_objects import ComparedObjects, compare_objects
 from .explainer import Explainer, compare_roles
 from .initial_privileges import InitialPrivilegeFilter
@@ -67,7 +67,7 @@ def build_overview(
         lookups: The resolved names of the manifest's objects.
         initial: The contents of ``pg_init_privs``.
     """
-    names = {role.name for role in (*state.roles.values(), *decision.after.roles.values())}
+    names = {role.name for role in (*state.roles.values(), *decision.prepared.roles.values())}
     roles = compare_roles([PUBLIC, *sorted(names)], state, decision)
     explainer = Explainer(decision.desired, state, decision, lookups)
     objects = compare_objects(state, decision)

@@ -12,13 +12,13 @@ from collections import deque
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 
+from ..access.planned import PlannedAccess
 from ..common.failure import as_failure
 from ..common.findings import Finding
 from ..common.privileges import COVERS, PUBLIC, is_predefined
 from ..model.snapshot import Snapshot
 from ..planner.decision import Decision
 from ..planner.diff.privileges.bound_entries import Lookups
-from ..planner.projection.access import PlannedAccess
 from .compared_objects import ComparedObjects, compare_objects
 from .explainer import Explainer, compare_roles
 from .model import EVERYTHING, OWNS, Explanation
@@ -51,7 +51,7 @@ def explain_access(
         Failure: A role or table does not exist.
     """
     objects = compare_objects(before, decision)
-    problems = list(_check_roles_exist(role_names or (), before, decision.after))
+    problems = list(_check_roles_exist(role_names or (), before, decision.prepared))
     selections = {}
     for position, name in enumerate(table_names or ()):
         selections[name] = _select_table(objects, name)
@@ -61,10 +61,10 @@ def explain_access(
         raise as_failure(problems)
 
     if role_names is None:
-        role_names = _list_all_roles(decision.after)
+        role_names = _list_all_roles(decision.prepared)
     roles = compare_roles(role_names, before, decision)
     explainer = Explainer(decision.desired, before, decision, lookups)
-    access = PlannedAccess(before, decision)
+    access = PlannedAccess(before, decision.plan.changes)
     if table_names is None:
         return mark_unusable(explainer.explain(roles, objects), access)
 

@@ -13,11 +13,11 @@ from collections.abc import Iterable, Iterator, Sequence
 from ..access.effective import NO_EFFECT, EffectiveAccess
 from ..access.grants import OWNS, AccessGroup, GroupKey
 from ..access.obstacles import Obstacle, measure_impact
+from ..access.planned import PlannedAccess
 from ..access.role_sets import IMMEDIATE, PUBLIC_BIT, RoleSet, split_roles
 from ..common.grouping import group_by
 from ..common.privileges import SHARED_KINDS
 from ..model.snapshot import Object
-from ..planner.projection.access import PlannedAccess
 from .compared_objects import ComparedObjects
 from .model import EVERYTHING, LOST, ROLE, Explanation, HeldPrivilege, Unusable
 

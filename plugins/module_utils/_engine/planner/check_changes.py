@@ -41,8 +41,8 @@ def check_changes(
     )
 
     warnings: list[Finding] = []
-    if may_have_large_acl(differences.privileges, differences.after):
-        sizes = check_acl_sizes(differences.privileges, differences.after)
+    if may_have_large_acl(differences.privileges, differences.prepared):
+        sizes = check_acl_sizes(differences.privileges, differences.prepared)
         warnings += sizes.warnings
         object_problems = (*differences.object_problems, *sizes.problems)
         differences = replace(differences, privileges=tuple(sizes.changes), object_problems=object_problems)
@@ -54,10 +54,10 @@ def check_changes(
     warnings += checked.warnings
 
     notes: list[Finding] = []
-    if differences.after.triggers:
+    if differences.prepared.triggers:
         # Only a trigger that this plan leaves without the privilege causes a warning.
-        remaining = warn_about_remaining_triggers(differences.after, scope, checked.changes)
-        existing = set(warn_about_remaining_triggers(differences.after, scope, ()))
+        remaining = warn_about_remaining_triggers(differences.prepared, scope, checked.changes)
+        existing = set(warn_about_remaining_triggers(differences.prepared, scope, ()))
         warnings += [finding for finding in remaining if finding not in existing]
         notes = [replace(finding, severity=INFO) for finding in remaining if finding in existing]
     return checked._replace(warnings=tuple(warnings), notes=tuple(notes))

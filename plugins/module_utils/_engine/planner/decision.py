@@ -13,10 +13,10 @@ from dataclasses import dataclass
 from ..common.findings import Finding
 from ..model.changes import AlterRole, Change, Plan, Revoke, RevokeDefault, RoleChange, SkippedChange
 from ..model.desired_state import DesiredState
+from ..model.prediction.retirements import RetiringRoles
 from ..model.snapshot import Snapshot
 from .checks.permissions.authority import Authority
 from .diff.privileges.objects import ObjectSet
-from .diff.roles.retirements import RetiringRoles
 
 
 @dataclass(frozen=True)
@@ -27,7 +27,8 @@ class Differences:
         desired: The desired state, including the default privileges that wildcard entries imply.
         before: The initial snapshot. In check mode, it includes the roles that runs in other databases would create.
         with_roles: The snapshot after the plan's role changes.
-        after: ``with_roles`` after the changes in ``schemas``, without the objects that DROP OWNED removes.
+        prepared: ``with_roles`` after the changes in ``schemas``, without the objects that DROP OWNED removes.
+            Privileges are compared with it. It has neither the membership changes nor the privilege changes.
         retiring: The roles that the plan drops.
         roles: The changes to roles and their attributes, settings, comments and passwords.
         members: The changes to memberships.
@@ -47,7 +48,7 @@ class Differences:
     desired: DesiredState
     before: Snapshot
     with_roles: Snapshot
-    after: Snapshot
+    prepared: Snapshot
     retiring: RetiringRoles
     roles: tuple[Change, ...]
     members: tuple[Change, ...]
@@ -84,7 +85,8 @@ class Decision:
     Attributes:
         plan: The changes to make and to report.
         problems: The reasons to fail before the first statement.
-        after: The snapshot after the plan's role and schema changes.
+        prepared: See ``Differences.prepared``.
+        after: The snapshot after all changes.
         authority: The roles that can act as grantors while the plan runs, or None if nothing had to be checked.
         desired: The desired state, including the default privileges that wildcard entries imply.
         unrevoked: The reasons why some expired access remains, although the plan revokes the rest.
@@ -92,6 +94,7 @@ class Decision:
 
     plan: Plan
     problems: tuple[Finding, ...]
+    prepared: Snapshot
     after: Snapshot
     authority: Authority | None
     desired: DesiredState

@@ -14,13 +14,11 @@ from typing import NamedTuple
 
 from ..common.findings import INSUFFICIENT_PRIVILEGE, Finding, join_names
 from ..common.grouping import select
-from ..model.acl import Acl
 from ..model.changes import (
     AlterOwner,
     Change,
     CreateRole,
     DropRole,
-    Grant,
     Plan,
     RemoveMember,
     Revoke,
@@ -30,6 +28,8 @@ from ..model.changes import (
 )
 from ..model.desired_state import DesiredState
 from ..model.options import EXPIRY_MODE, PasswordOptions, PolicyOptions
+from ..model.prediction.predict import predict
+from ..model.prediction.retirements import RetiringRoles
 from ..model.snapshot import Snapshot
 from .check_changes import check_changes
 from .checks.feasibility import CheckedChanges
@@ -38,8 +38,7 @@ from .checks.passwords import check_passwords
 from .decision import Decision, Differences
 from .diff.databases import check_databases
 from .diff.filters import ADDITIVE_OWNER, OBJECT_MISSING, FilterContext, apply_filters, suppress_revokes, wait_for_owner
-from .diff.owners import apply_owner_changes, find_owner_changes
-from .diff.privileges.acl_changes import apply_change
+from .diff.owners import find_owner_changes
 from .diff.privileges.binding import bind_entries
 from .diff.privileges.bound_entries import Lookups
 from .diff.privileges.columns import merge_columns
@@ -49,12 +48,12 @@ from .diff.privileges.hypertables import note_hypertable_changes, preserve_chunk
 from .diff.privileges.objects import ObjectSet, compare_privileges
 from .diff.privileges.unmanaged import find_unmanaged_privileges
 from .diff.providers import describe_provider_privileges
-from .diff.roles.attributes import apply_role_changes, check_role_names, find_missing_roles, find_role_changes
-from .diff.roles.memberships import apply_membership_changes, check_options, compare_memberships
+from .diff.roles.attributes import check_role_names, find_missing_roles, find_role_changes
+from .diff.roles.memberships import check_options, compare_memberships
 from .diff.roles.passwords import find_password_changes
-from .diff.roles.retirements import RetiringRoles, exclude_dropped_objects, explain_missing, find_retirement_changes
+from .diff.roles.retirements import exclude_dropped_objects, explain_missing, find_retirement_changes
 from .diff.roles.settings import check_settings
-from .diff.schemas import apply_schema_changes, find_schema_changes
+from .diff.schemas import find_schema_changes
 from .diff.scope import Scope
 from .diff.warnings import collect_plan_warnings, may_have_large_acl, note_expired_passwords
 from .stray_children import describe_stray_children
@@ -79,22 +78,23 @@ def make_plan(
         passwords: When to send passwords. None selects the defaults.
     """
     differences = find_differences(desired, snapshot, scope, lookups, options, passwords or PasswordOptions())
-    after = differences.after
+    prepared = differences.prepared
 
     checked = CheckedChanges((), differences.problems)
     unrevoked: tuple[Finding, ...] = ()
-    if not differences.nothing_to_check or after.triggers or may_have_large_acl((), after):
+    if not differences.nothing_to_check or prepared.triggers or may_have_large_acl((), prepared):
         checked, unrevoked = _check_differences(differences, desired, scope, options)
 
+    after = predict(snapshot, checked.changes)
     warnings = list(differences.warnings)
     warnings += checked.warnings
-    warnings += collect_plan_warnings(checked.changes, differences.skipped_drops, desired, snapshot, after)
+    warnings += collect_plan_warnings(checked.changes, differences.skipped_drops, desired, snapshot, prepared)
     warnings += differences.desired.warnings
     skipped = (*differences.skipped, *checked.skipped)
     notes = describe_provider_privileges(skipped, scope)
     notes += describe_stray_children(desired, differences)
     notes += checked.notes
-    notes += note_hypertable_changes(checked.changes, after)
+    notes += note_hypertable_changes(checked.changes, prepared)
     notes += note_expired_passwords(desired, snapshot)
     unneeded = _find_unneeded_overrides(desired, differences)
     if unneeded:
@@ -114,7 +114,7 @@ def make_plan(
         managed=scope.describe(),
         unneeded_overrides=unneeded,
     )
-    return Decision(plan, checked.problems, after, checked.authority, differences.desired, unrevoked)
+    return Decision(plan, checked.problems, prepared, after, checked.authority, differences.desired, unrevoked)
 
 
 def _check_differences(
@@ -169,7 +169,7 @@ def find_differences(
     role_changes += find_password_changes(desired, snapshot, passwords, created)
     roles, skipped = apply_filters(role_changes, FilterContext(desired, snapshot, options))
     role_problems += check_passwords(roles, desired, snapshot, passwords)
-    with_roles = apply_role_changes(snapshot, roles)
+    with_roles = predict(snapshot, roles)
     context = FilterContext(desired, with_roles, options)
 
     # Memberships.
@@ -179,7 +179,7 @@ def find_differences(
     # The owners of objects, which determine their ACLs and what is left for the retirements.
     owners = OwnerComparer(snapshot, with_roles, members)
     transfers, skipped_transfers = apply_filters(map(owners.annotate, find_owner_changes(desired, with_roles)), context)
-    with_owners = apply_owner_changes(with_roles, transfers)
+    with_owners = predict(with_roles, transfers)
 
     # Retirements run last, but are planned now, because whatever disappears with a role needs no change of its own.
     retirements = find_retirement_changes(desired, with_owners)
@@ -194,11 +194,11 @@ def find_differences(
     # Schemas.
     schemas, skipped_schemas = apply_filters(find_schema_changes(desired, with_roles), context)
     skipped += skipped_schemas
-    with_schemas = apply_schema_changes(with_owners, schemas)
-    after, schema_problems = exclude_dropped_objects(desired, with_schemas, retiring)
+    with_schemas = predict(with_owners, schemas)
+    prepared, schema_problems = exclude_dropped_objects(desired, with_schemas, retiring)
 
     # Privileges and default privileges.
-    planner = _PrivilegePlanner(after, with_schemas, scope, lookups, options, retiring)
+    planner = _PrivilegePlanner(prepared, with_schemas, scope, lookups, options, retiring)
     desired = planner.add_future_objects(desired, members)
     privileges = planner.compare(desired, skipped_schemas)
     skipped += privileges.skipped
@@ -207,7 +207,7 @@ def find_differences(
         desired=replace(desired, warnings=(*desired.warnings, *privileges.entry_warnings)),
         before=snapshot,
         with_roles=with_roles,
-        after=after,
+        prepared=prepared,
         retiring=retiring,
         roles=tuple(roles),
         members=tuple(members),
@@ -241,7 +241,7 @@ class _PrivilegePlanner:
     """Plans privileges and default privileges, once the changes to roles and schemas are known.
 
     Args:
-        after: The snapshot after the role and schema changes, without the objects that DROP OWNED removes.
+        prepared: The snapshot after the role and schema changes, without the objects that DROP OWNED removes.
         before_drop_owned: The same snapshot with those objects.
         scope: The managed schemas and shared objects.
         lookups: The resolved names of the manifest's objects.
@@ -251,14 +251,14 @@ class _PrivilegePlanner:
 
     def __init__(
         self,
-        after: Snapshot,
+        prepared: Snapshot,
         before_drop_owned: Snapshot,
         scope: Scope,
         lookups: Lookups,
         options: PolicyOptions,
         retiring: RetiringRoles,
     ) -> None:
-        self._after = after
+        self._prepared = prepared
         self._before_drop_owned = before_drop_owned
         self._scope = scope
         self._lookups = lookups
@@ -270,38 +270,38 @@ class _PrivilegePlanner:
         """Return the desired state with the default privileges that its wildcard entries imply."""
         if not list_future_entries(desired):
             return desired
-        with_members = apply_membership_changes(self._after, members)
+        with_members = predict(self._prepared, members)
         # Default privileges of a temporary member would outlast its membership, and each request would cause drift.
         permanent = tuple(row for row in with_members.memberships if row.key not in desired.temporary_memberships)
-        projected = self._project_schema_acls(desired, replace(with_members, memberships=permanent))
+        projected = self._plan_schema_privileges(desired, replace(with_members, memberships=permanent))
         return add_implied_defaults(desired, CreatorFinder(desired, projected, self._retiring))
 
     def compare(self, desired: DesiredState, skipped_schemas: Sequence[SkippedChange]) -> _PrivilegeDifferences:
         """Compare privileges and default privileges, and filter the resulting changes."""
-        after = self._after
-        entries, missing = bind_entries(desired, after, self._lookups)
-        defaults, default_problems = bind_defaults(desired, after)
+        prepared = self._prepared
+        entries, missing = bind_entries(desired, prepared, self._lookups)
+        defaults, default_problems = bind_defaults(desired, prepared)
         objects = compare_privileges(
-            desired, after, self._scope, entries, defaults, self._lookups, self._retiring, additive=self._additive
+            desired, prepared, self._scope, entries, defaults, self._lookups, self._retiring, additive=self._additive
         )
-        differences = [*objects.changes, *compare_default_privileges(desired, after, self._scope, defaults)]
+        differences = [*objects.changes, *compare_default_privileges(desired, prepared, self._scope, defaults)]
 
         # An object may be missing only because this plan drops it, which calls for a different message.
         if missing and self._retiring.destroyed:
             _entries, missing_anyway = bind_entries(desired, self._before_drop_owned, self._lookups)
-            missing = explain_missing(missing, missing_anyway, after, self._retiring)
+            missing = explain_missing(missing, missing_anyway, prepared, self._retiring)
         if default_problems and self._retiring.destroyed:
             _defaults, missing_anyway = bind_defaults(desired, self._before_drop_owned)
-            default_problems = explain_missing(default_problems, missing_anyway, after, self._retiring)
+            default_problems = explain_missing(default_problems, missing_anyway, prepared, self._retiring)
 
-        changes, filtered = apply_filters(differences, FilterContext(desired, after, self._options))
+        changes, filtered = apply_filters(differences, FilterContext(desired, prepared, self._options))
         skipped = _exclude_retired(filtered, self._retiring)
         changes, waiting = wait_for_owner(changes, skipped_schemas)
         skipped += waiting
         skipped += [SkippedChange(change, OBJECT_MISSING) for change in entries.skipped]
-        skipped += find_unmanaged_privileges(desired, after, self._scope, entries, defaults, self._retiring)
+        skipped += find_unmanaged_privileges(desired, prepared, self._scope, entries, defaults, self._retiring)
         changes, suppressed = suppress_revokes(changes, desired)
-        changes += preserve_chunk_privileges(changes, after, entries)
+        changes += preserve_chunk_privileges(changes, prepared, entries)
         warnings = objects.owner_warnings
         warnings += objects.child_warnings
         return _PrivilegeDifferences(
@@ -314,7 +314,7 @@ class _PrivilegePlanner:
             problems=missing + default_problems,
         )
 
-    def _project_schema_acls(self, desired: DesiredState, snapshot: Snapshot) -> Snapshot:
+    def _plan_schema_privileges(self, desired: DesiredState, snapshot: Snapshot) -> Snapshot:
         """Return the snapshot with the planned privileges on schemas, which determine who can create objects."""
         schema_grants = tuple(entry for entry in desired.grants if entry.kind == "schema")
         reduced = replace(desired, grants=schema_grants, default_privileges=())
@@ -331,16 +331,10 @@ class _PrivilegePlanner:
             additive=self._additive,
             only_schemas=True,
         )
-        changes, _skipped = apply_filters(comparison.changes, FilterContext(desired, self._after, self._options))
+        changes, _skipped = apply_filters(comparison.changes, FilterContext(desired, self._prepared, self._options))
         changes, _suppressed = suppress_revokes(changes, reduced)
 
-        acls = {schema.oid: dict(schema.acl.entries) for schema in snapshot.schemas.values()}
-        for change in changes:
-            if isinstance(change, (Grant, Revoke)):
-                for schema in change.target.objects:
-                    apply_change(acls[schema.oid], change)
-        schemas = [replace(snapshot.schemas[oid], acl=Acl(acl)) for oid, acl in acls.items()]
-        return snapshot.with_schemas(schemas)
+        return predict(snapshot, changes)
 
 
 def _exclude_retired(skipped: Iterable[SkippedChange], retiring: RetiringRoles) -> list[SkippedChange]:

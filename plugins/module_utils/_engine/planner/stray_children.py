@@ -19,15 +19,15 @@ from ..common.findings import Finding, join_names, sort_findings
 from ..model.inheritance import Family
 from ..model.memberships import Memberships
 from ..model.policy import Policy
+from ..model.prediction.owners import index_new_owners
 from ..model.snapshot import ObjectGroup
 from ..summary.names import quote_name, quote_role
 from .decision import Differences
-from .diff.owners import index_new_owners
 
 
 def describe_stray_children(policy: Policy, differences: Differences) -> list[Finding]:
     """Return notes about the tables whose enforced owner does not own their children in other schemas."""
-    state = differences.after
+    state = differences.prepared
     families_by_place: dict[tuple[int, str], list[Family]] = defaultdict(list)
     for owner, family in _list_enforced_families(policy, differences):
         families_by_place[owner, family.schema].append(family)
@@ -58,7 +58,7 @@ def describe_stray_children(policy: Policy, differences: Differences) -> list[Fi
 
 def _list_enforced_families(policy: Policy, differences: Differences) -> Iterator[tuple[int, Family]]:
     """Yield the enforced owner of each parent, unless it is a superuser, with the children in other schemas."""
-    state = differences.after
+    state = differences.prepared
     new_owners = index_new_owners(differences.schemas)
     for family in state.inheritance.families:
         parent = family.parent
@@ -72,7 +72,7 @@ def _list_enforced_families(policy: Policy, differences: Differences) -> Iterato
 
 def _index_tables(differences: Differences) -> Mapping[str, Mapping[int, list[ObjectGroup]]]:
     """Return the tables by schema name and by their owner after the plan."""
-    state = differences.after
+    state = differences.prepared
     tables: dict[str, dict[int, list[ObjectGroup]]] = defaultdict(lambda: defaultdict(list))
     for group in state.groups:
         if group.kind == "table" and group.schema is not None and group.column is None:

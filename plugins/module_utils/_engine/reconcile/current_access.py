@@ -129,7 +129,7 @@ def _compare_with_manifest(db: Database, inspection: Inspection, snapshot: Snaps
     for change in (*differences.members, *differences.privileges, *differences.retired):
         skipped.append(SkippedChange(change, PENDING))
     plan = Plan(suppressed=differences.suppressed, skipped=tuple(skipped))
-    return Decision(plan, (), snapshot, None, differences.desired)
+    return Decision(plan, (), snapshot, snapshot, None, differences.desired)
 
 
 def _add_usage(explanation: Explanation, usage: UsageReport, snapshot: Snapshot) -> Iterator[Explanation]:

@@ -103,7 +103,7 @@ class ApplyManifest(Goal):
         scheduled: list[Change] = []
         skipped: list[SkippedChange] = []
         expiry_changes = plan_expiries(
-            decision.desired, inspection.snapshot, decision.after, inspection.lookups, records
+            decision.desired, inspection.snapshot, decision.prepared, inspection.lookups, records
         )
         for change in expiry_changes:
             if change.revokes and mode == "additive":
@@ -112,8 +112,10 @@ class ApplyManifest(Goal):
                 state_changes += change.state_changes
                 scheduled += change.revokes
         state_changes += close_revoked(plan.changes, records.open_temporary_access)
-        state_changes += plan_policies(decision.desired, decision.after, records.temporary_access_policies, mode)
-        state_changes += plan_directory_users(decision.desired, decision.after, plan.changes, records.directory_users)
+        state_changes += plan_policies(decision.desired, decision.prepared, records.temporary_access_policies, mode)
+        state_changes += plan_directory_users(
+            decision.desired, decision.prepared, plan.changes, records.directory_users
+        )
         warnings = list(plan.findings)
         if skipped:
             warnings.append(

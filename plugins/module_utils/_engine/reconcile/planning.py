@@ -92,10 +92,10 @@ def _complete_state_changes(plan: Plan, inspection: Inspection, options: Options
 
 def _warn_about_superuser_code(db: Database, inspection: Inspection, decision: Decision) -> list[Finding]:
     changes = decision.plan.changes
-    superuser_code = find_superuser_code(inspection.desired, decision.after, inspection.scope, changes)
+    superuser_code = find_superuser_code(inspection.desired, decision.prepared, inspection.scope, changes)
     if superuser_code:
         superuser_code = read_risky_users(db.connection, superuser_code, find_granted_relations(changes))
-    return list(warn_about_superuser_code(superuser_code, decision.after))
+    return list(warn_about_superuser_code(superuser_code, decision.prepared))
 
 
 def _warn_about_server(snapshot: Snapshot) -> list[Finding]:
@@ -164,7 +164,7 @@ def compose_outcome(
         digest=digest,
         impact=impact,
         desired=inspection.desired,
-        after=proposal.decision.after,
+        prepared=proposal.decision.prepared,
         records=inspection.records,
         temporary_access=list_active_memberships(inspection.desired, proposal.decision.plan),
         usage=usage,

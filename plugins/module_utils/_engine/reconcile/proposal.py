@@ -25,10 +25,9 @@ from ..model.changes import (
     SkippedChange,
 )
 from ..model.options import Planning, Selection
+from ..model.prediction.retirements import RetiringRoles, assume_retired, substitute_new_owner
 from ..model.snapshot import Snapshot
 from ..planner.decision import Decision
-from ..planner.diff.roles.retirements import RetiringRoles
-from ..planner.projection.retirements import assume_retired, substitute_new_owner
 from ..usage.model import UsageEvidence
 from .inspect.objects import Inspection
 
@@ -73,15 +72,15 @@ def anticipate_first_database(decision: Decision, planning: Planning) -> Decisio
 
 
 def anticipate_shared_roles(proposal: Proposal, selection: Selection) -> tuple[Plan, Snapshot, Snapshot]:
-    """Return the plan, the snapshot before it and ``Decision.after``, as the apply will have them.
+    """Return the plan, the snapshot before it and ``Decision.prepared``, as the apply will have them.
 
     A later database is applied after the first one has created and retired the shared roles. Its undo script must
     restore that state, and not the one that check mode has inspected.
     """
     before = proposal.inspection.snapshot
-    after = proposal.decision.after
+    prepared = proposal.decision.prepared
     if selection is Selection.ALL:
-        return proposal.plan, before, after
+        return proposal.plan, before, prepared
 
     retiring = RetiringRoles.from_changes(proposal.decision.plan.changes)
     changes: list[Change] = []
@@ -92,7 +91,7 @@ def anticipate_shared_roles(proposal: Proposal, selection: Selection) -> tuple[P
         else:
             changes.append(substitute_new_owner(change, retiring))
     plan = replace(proposal.plan, changes=tuple(changes))
-    return plan, assume_retired(before, retiring), assume_retired(after, retiring)
+    return plan, assume_retired(before, retiring), assume_retired(prepared, retiring)
 
 
 def _check_late_transfers(changes: Sequence[Change]) -> Iterator[Finding]:

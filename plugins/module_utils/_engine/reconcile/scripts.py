@@ -60,8 +60,8 @@ def saving_undo_script(db: Database, proposal: Proposal, outcome: Outcome, optio
 def _compose_undo_script(db: Database, proposal: Proposal, outcome: Outcome, options: Options) -> Script:
     decision = proposal.decision
     session_role = db.settings.plan_session_role
-    plan, before, after = anticipate_shared_roles(proposal, options.planning.selection)
-    undo = compose_undo(plan, before, after, decision.authority, session_role=session_role)
+    plan, before, prepared = anticipate_shared_roles(proposal, options.planning.selection)
+    undo = compose_undo(plan, before, prepared, decision.authority, session_role=session_role)
     # If the login cannot even run the plan, check mode says so already.
     if undo.denied and not outcome.verdict.problems:
         reasons = join_names(list(dict.fromkeys(problem.message for problem in undo.denied)), comma="; ")

@@ -60,7 +60,7 @@ class Outcome:
         impact: The plan's effect on access.
         verdict: The problems and guards that stop the plan.
         desired: The desired state.
-        after: The snapshot with the plan's roles and schemas.
+        prepared: The snapshot with the plan's roles and schemas.
         records: The state store's records before the plan.
         temporary_access: The temporary memberships that remain after the plan.
         usage: The usage evidence, if a backlog or a report needs it.
@@ -80,7 +80,7 @@ class Outcome:
     impact: Impact = field(default_factory=Impact)
     verdict: Verdict = field(default_factory=Verdict)
     desired: DesiredState = field(default_factory=DesiredState)
-    after: Snapshot | None = None
+    prepared: Snapshot | None = None
     records: Records = field(default_factory=Records)
     temporary_access: tuple[TemporaryMembership, ...] = ()
     usage: UsageReport | None = None

@@ -234,5 +234,5 @@ def _build_brief_lists(outcomes: Sequence[Outcome], limit: int) -> dict[str, Any
 def _list_suppressed_revokes(outcome: Outcome, *, brief: bool) -> list[dict[str, Any]]:
     if not outcome.plan.suppressed:
         return []
-    snapshot = outcome.after or outcome.snapshot
+    snapshot = outcome.prepared or outcome.snapshot
     return list_backlog(outcome.plan.suppressed, snapshot, outcome.usage, brief=brief)

@@ -52,7 +52,7 @@ class DatabaseResult:
         self._applied = not db.settings.check_mode
         self._lines = self._collect_lines(outcomes, problems)
         self._main = main
-        self._schemas = {schema.name for schema in (main.after or main.snapshot).schemas.values()}
+        self._schemas = {schema.name for schema in (main.prepared or main.snapshot).schemas.values()}
         self._body = self._render(MAX_SUMMARY_LENGTH)
 
         self.values = build_return_values(

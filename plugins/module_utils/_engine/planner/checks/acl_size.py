@@ -23,8 +23,8 @@ from ...common.findings import Finding
 from ...model.acl import Acl
 from ...model.acl_lookup import AclLookup
 from ...model.changes import Change, Grant, Revoke, Target
+from ...model.prediction.acls import apply_change
 from ...model.snapshot import Snapshot
-from ..diff.privileges.acl_changes import apply_change
 from ..diff.warnings import LARGE_ACL_GRANTEES
 from .permissions.privileges import describe_target
 

@@ -32,9 +32,9 @@ from ...model.dependencies import (
     ObjectAddress,
     group_by_role,
 )
+from ...model.prediction.retirements import RetiringRoles
 from ...model.snapshot import Membership, RoleRef, Snapshot
 from ...model.terminations import plan_terminations
-from ..diff.roles.retirements import RetiringRoles
 from .permissions.hints import compose
 from .remaining_acls import RemainingEntry, list_remaining_entries
 

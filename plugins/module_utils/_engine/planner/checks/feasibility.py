@@ -75,7 +75,7 @@ class CheckedChanges(NamedTuple):
 def check_feasibility(differences: Differences, policy: DesiredState, options: PolicyOptions) -> CheckedChanges:
     """Add the prerequisites of the changes, choose the role that runs each, and report everything that would fail."""
     with_roles = differences.with_roles
-    after = differences.after
+    prepared = differences.prepared
     authority = Authority(with_roles, first=differences.before)
     problems = _check_role_changes(differences, options.mode, authority)
 
@@ -87,36 +87,36 @@ def check_feasibility(differences: Differences, policy: DesiredState, options: P
     schemas, denied = authorize_schemas(differences.schemas, with_roles, memberships.authority)
     problems += denied
     if select(schemas, AlterOwner):
-        schemas, denied = authorize_transfers(schemas, after, memberships.authority.with_changes([], after))
+        schemas, denied = authorize_transfers(schemas, prepared, memberships.authority.with_changes([], prepared))
         problems += denied
     problems += differences.object_problems
 
-    authority = memberships.authority.with_changes(differences.privileges, after)
+    authority = memberships.authority.with_changes(differences.privileges, prepared)
     privileges, unresolved = resolve_grant_chains(
-        differences.privileges, differences.with_other_grantors, after, authority
+        differences.privileges, differences.with_other_grantors, prepared, authority
     )
     if unresolved:
         problems += unresolved
     else:
-        problems += _check_ignored_roles(privileges, FilterContext(policy, after, options))
-    privileges, denied = authorize_privileges(preserve_column_privileges(privileges, after), after, authority)
+        problems += _check_ignored_roles(privileges, FilterContext(policy, prepared, options))
+    privileges, denied = authorize_privileges(preserve_column_privileges(privileges, prepared), prepared, authority)
     problems += denied
     # A reviewer never applies the plan, so its preview includes these default privileges too.
     is_denied = any(problem.code == INSUFFICIENT_PRIVILEGE for problem in problems)
-    is_review = is_denied and not authority.has_attribute(after.server.current_user, "createrole")
-    defaults = authorize_defaults(privileges, after, authority, keep_optional=is_review)
+    is_review = is_denied and not authority.has_attribute(prepared.server.current_user, "createrole")
+    defaults = authorize_defaults(privileges, prepared, authority, keep_optional=is_review)
     problems += defaults.problems
 
     problems += check_setting_permissions(differences.roles, differences.before)
-    problems += check_admin_settings(differences.roles, after)
+    problems += check_admin_settings(differences.roles, prepared)
 
     privileges = merge_columns(defaults.changes)
     changes = (*differences.roles, *memberships.changes, *schemas, *privileges, *differences.retired)
-    changes = add_other_databases(changes, after)
-    problems += _check_retirements(changes, differences.before, after, authority)
+    changes = add_other_databases(changes, prepared)
+    problems += _check_retirements(changes, differences.before, prepared, authority)
     problems += _find_invalid_names(changes)
 
-    warnings = _warn_about_skipped_defaults(defaults.skipped_owners, after)
+    warnings = _warn_about_skipped_defaults(defaults.skipped_owners, prepared)
     return CheckedChanges(
         changes, tuple(harmonize_hints(problems)), authority, tuple(warnings), tuple(defaults.skipped)
     )
@@ -136,12 +136,12 @@ def _check_role_changes(differences: Differences, mode: str, authority: Authorit
 
 
 def _check_retirements(
-    changes: Sequence[Change], before: Snapshot, after: Snapshot, authority: Authority
+    changes: Sequence[Change], before: Snapshot, prepared: Snapshot, authority: Authority
 ) -> list[Finding]:
-    problems = find_drop_blockers(changes, after)
-    problems += check_retirement_permissions(changes, after, authority)
+    problems = find_drop_blockers(changes, prepared)
+    problems += check_retirement_permissions(changes, prepared, authority)
     problems += check_new_owners(changes)
-    return problems + check_other_databases(changes, after, before, problems)
+    return problems + check_other_databases(changes, prepared, before, problems)
 
 
 def _warn_about_skipped_defaults(owners: Iterable[RoleRef], state: Snapshot) -> list[Finding]:

@@ -23,8 +23,8 @@ from ...common.findings import Finding, join_names
 from ...common.grouping import group_by, select
 from ...model.changes import AlterOwner, Change, OwnerRelation, ReassignOwned
 from ...model.memberships import find_inheriting, index_inheriting
+from ...model.prediction.owners import index_new_owners
 from ...model.snapshot import RoleRef, Snapshot
-from ..diff.owners import index_new_owners
 from .permissions.authority import Authority
 
 _Change = TypeVar("_Change", bound=Change)

@@ -23,8 +23,8 @@ from ...model.acl import Acl
 from ...model.changes import AddMember, Change, DropOwned, DropRole, Grant, ReassignOwned, RemoveMember, Revoke
 from ...model.dependencies import RoleDependencies, find_destroyed_objects, group_by_role
 from ...model.policy import Policy
+from ...model.prediction.retirements import RetiringRoles
 from ...model.snapshot import RoleRef, Snapshot
-from ..diff.roles.retirements import RetiringRoles
 from .drop_blockers import find_drop_blockers
 from .permissions.authority import Authority
 from .permissions.retirements import check_retirement_permissions

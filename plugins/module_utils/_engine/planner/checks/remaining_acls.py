@@ -17,7 +17,7 @@ from ...common.privileges import KINDS
 from ...model.acl import Entry, change_owner
 from ...model.changes import AlterSchemaOwner, Change, Grant, Revoke, RevokeDefault
 from ...model.dependencies import AclGroup, DefaultAclKey, ObjectAddress, RoleDependencies, Row
-from ..diff.roles.retirements import RetiringRoles
+from ...model.prediction.retirements import RetiringRoles
 
 #: The system catalog of each object type.
 _CATALOGS: Mapping[str, str] = {kind.name: kind.catalog for kind in KINDS.values()}

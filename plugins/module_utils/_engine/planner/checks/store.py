@@ -17,11 +17,11 @@ from ...common.privileges import PUBLIC_OID, STORE_SCHEMA
 from ...model.changes import DropRole, Grant, Plan, ReassignOwned, Revoke, SetPassword
 from ...model.memberships import Memberships
 from ...model.options import DEFAULT_STATE_DB, EXPIRY_MODE
+from ...model.prediction.memberships import apply_membership_changes
 from ...model.records import StoreStatus
 from ...model.snapshot import Snapshot
 from ...model.state_changes import CreateStore, StateChange
 from ..decision import Decision
-from ..diff.roles.memberships import apply_membership_changes
 from ..diff.roles.passwords import get_declared_passwords
 
 
@@ -47,9 +47,9 @@ def check_store_use(
         assumed: In check mode, the state changes that an apply would commit before this plan.
     """
     plan = decision.plan
-    problems = _check_planned_trust(plan, status, decision.after)
-    problems += _check_planned_privileges(plan, status, decision.after, mode)
-    is_review = decision.after.server.reviewer is not None
+    problems = _check_planned_trust(plan, status, decision.prepared)
+    problems += _check_planned_privileges(plan, status, decision.prepared, mode)
+    is_review = decision.prepared.server.reviewer is not None
     warnings = []
     if not keyed:
         warnings += _warn_about_stale_fingerprints(plan, status)

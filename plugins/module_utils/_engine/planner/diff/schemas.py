@@ -8,13 +8,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
-from dataclasses import replace
-
-from ...model.acl import Acl, change_owner, default_acl
 from ...model.changes import AlterSchemaOwner, Change, CreateSchema
 from ...model.policy import Policy
-from ...model.snapshot import RoleRef, Schema, Snapshot
+from ...model.snapshot import RoleRef, Snapshot
 
 
 def find_schema_changes(policy: Policy, snapshot: Snapshot) -> list[Change]:
@@ -40,27 +36,3 @@ def _find_role(name: str | None, snapshot: Snapshot) -> RoleRef | None:
     if oid is None:
         return None
     return snapshot.ref(oid)
-
-
-def apply_schema_changes(snapshot: Snapshot, changes: Iterable[Change]) -> Snapshot:
-    """Return the snapshot after these schema changes. New schemas get negative placeholder OIDs."""
-    schemas: list[Schema] = []
-    for change in changes:
-        if isinstance(change, CreateSchema):
-            owner = change.owner.oid if change.owner else snapshot.server.current_user
-            placeholder_oid = -1 - len(schemas)
-            schemas.append(Schema(placeholder_oid, change.name, owner, _compute_initial_acl(owner, snapshot)))
-        elif isinstance(change, AlterSchemaOwner):
-            schema = snapshot.schemas[change.oid]
-            entries = change_owner(schema.acl.entries, schema.owner, change.owner.oid)
-            schemas.append(replace(schema, owner=change.owner.oid, acl=Acl(entries, schema.acl.explicit)))
-    return snapshot.with_schemas(schemas)
-
-
-def _compute_initial_acl(owner: int, snapshot: Snapshot) -> Acl:
-    """Return the ACL of a new schema, which depends on its owner's default privileges."""
-    acl = default_acl("schema", owner, snapshot.server.version)
-    for row in snapshot.default_acls:
-        if row.kind == "schema" and row.schema is None and row.owner == owner:
-            acl = replace(row.acl, explicit=True)
-    return acl

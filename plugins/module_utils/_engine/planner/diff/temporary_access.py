@@ -81,7 +81,7 @@ def _is_managed(name: str, policy: Policy) -> bool:
 
 
 def plan_policies(
-    desired: DesiredState, after: Snapshot, recorded: Mapping[str, TemporaryAccessPolicy], mode: str
+    desired: DesiredState, prepared: Snapshot, recorded: Mapping[str, TemporaryAccessPolicy], mode: str
 ) -> list[SetTemporaryAccessPolicy]:
     """Return the changes that make the recorded policies match the ``temporary_access`` keys of the manifest.
 
@@ -90,10 +90,10 @@ def plan_policies(
     changes = []
     for group, role in desired.roles.items():
         policy = role.temporary_access
-        if after.role_oid(group) is None or (policy is None and (role.external or mode == "additive")):
+        if prepared.role_oid(group) is None or (policy is None and (role.external or mode == "additive")):
             continue
         if policy is not None:
-            eligible = sorted({name for name in policy.eligible if after.role_oid(name) is not None})
+            eligible = sorted({name for name in policy.eligible if prepared.role_oid(name) is not None})
             policy = replace(policy, eligible=tuple(eligible)) if eligible else None
         if policy != recorded.get(group):
             changes.append(SetTemporaryAccessPolicy(group, policy, recorded.get(group)))

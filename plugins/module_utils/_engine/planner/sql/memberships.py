@@ -18,55 +18,12 @@ from ...model.snapshot import MEMBERSHIP_OPTIONS, RoleRef
 from ...model.statement import Statement
 
 
-class MembershipPhases(NamedTuple):
-    """Membership changes in the four phases in which they run.
-
-    Attributes:
-        regrants: Grants that preserve memberships which the early revokes would otherwise remove.
-        early_revokes: Revokes without which a grant would create a membership cycle.
-        grants: All other grants.
-        late_revokes: All other revokes. They run after the plan's privilege changes.
-    """
-
-    regrants: list[AddMember]
-    early_revokes: list[RemoveMember]
-    grants: list[AddMember]
-    late_revokes: list[RemoveMember]
-
-
 class _Form(NamedTuple):
     """The properties that membership grants must have in common to share a statement."""
 
     group: RoleRef
     with_clause: str
     grantor: RoleRef | None
-
-
-def sort_into_phases(additions: Iterable[AddMember], removals: Iterable[RemoveMember]) -> MembershipPhases:
-    """Assign membership changes to phases. Within a phase, a membership is revoked before those it depends on."""
-    phases = MembershipPhases([], [], [], [])
-    for removal in sorted(removals, key=_rank_removal):
-        if removal.early:
-            phases.early_revokes.append(removal)
-        else:
-            phases.late_revokes.append(removal)
-
-    early_groups = {removal.group.oid for removal in phases.early_revokes}
-    future_admins: set[tuple[int, int]] = set()
-    for addition in additions:
-        group = addition.group.oid
-        grantor_is_pending = addition.grantor is not None and (group, addition.grantor.oid) in future_admins
-        if addition.exists and group in early_groups and not grantor_is_pending:
-            phases.regrants.append(addition)
-            continue
-        phases.grants.append(addition)
-        if addition.options.get("admin"):
-            future_admins.add((group, addition.member.oid))
-    return phases
-
-
-def _rank_removal(change: RemoveMember) -> tuple[Any, ...]:
-    return change.late, -change.depth, change.group.name, change.member.name
 
 
 def compose_membership_grants(changes: Iterable[AddMember]) -> Iterator[Statement]:

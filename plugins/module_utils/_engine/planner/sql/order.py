@@ -18,12 +18,13 @@ from ...common.grouping import group_by
 from ...common.privileges import KINDS
 from ...model import changes as model
 from ...model.changes import Change
+from ...model.prediction.memberships import sort_into_phases
 from ...model.quoting import compose, make_database_comment, to_text
 from ...model.session_settings import compose_set_role
 from ...model.snapshot import RoleRef
 from ...model.statement import ByKind, Section, Statement, sort_by_role
 from .defaults import compose_defaults
-from .memberships import compose_membership_grants, compose_membership_revokes, sort_into_phases
+from .memberships import compose_membership_grants, compose_membership_revokes
 from .owners import compose_transfers
 from .privileges import LOCKS_NAMED_OBJECTS, Inventory, compose_grants, compose_revokes
 

@@ -15,9 +15,9 @@ from ...common.grouping import group_by
 from ...model.acl import Acl
 from ...model.changes import Change
 from ...model.inheritance import TIMESCALEDB_SCHEMA
+from ...model.prediction.acls import EquivalentObjects, ObjectEntries, group_equivalent_objects
 from ...model.snapshot import Snapshot
 from ..diff.privileges.hypertables import index_hypertable_changes
-from ..projection.acls import EquivalentObjects, ObjectEntries, group_equivalent_objects
 
 
 def project_chunks(changes: Sequence[Change], before: Snapshot) -> Iterator[tuple[EquivalentObjects, ObjectEntries]]:

@@ -31,6 +31,7 @@ from ...model.changes import (
     RemoveMember,
     RevokeDefault,
 )
+from ...model.prediction.retirements import RetiringRoles
 from ...model.quoting import compose
 from ...model.snapshot import RoleRef, Snapshot
 from ...model.statement import Section, Statement
@@ -38,7 +39,6 @@ from ..checks.permissions.authority import Authority
 from ..checks.permissions.defaults import authorize_defaults
 from ..checks.permissions.owners import authorize_transfers
 from ..checks.permissions.schemas import authorize_schemas
-from ..diff.roles.retirements import RetiringRoles
 from ..sql.order import compose_statements, switch_roles
 from .defaults import restore_defaults
 from .memberships import restore_memberships
@@ -64,14 +64,14 @@ class Undo:
 
 
 def compose_undo(
-    plan: Plan, before: Snapshot, after: Snapshot, authority: Authority | None, *, session_role: str | None = None
+    plan: Plan, before: Snapshot, prepared: Snapshot, authority: Authority | None, *, session_role: str | None = None
 ) -> Undo:
     """Return the statements that undo a plan in the connected database.
 
     Args:
         plan: The plan to undo.
         before: The snapshot that the plan was made for.
-        after: The same snapshot with the plan's roles and schemas.
+        prepared: The same snapshot with the plan's roles and schemas.
         authority: The authority in effect for the plan's grants and revokes, or None if it has none.
         session_role: The role to return to after each SET ROLE, or None for the login itself.
     """
@@ -84,16 +84,16 @@ def compose_undo(
     plan = replace(plan, changes=tuple(filter(_is_reversible, plan.changes)))
     limitations += _describe_dropped_owners(plan)
 
-    authority = authority or Authority(after)
-    memberships = restore_memberships(plan, before, after)
-    schema_owners = _restore_owners(_invert_schema_owners(plan, after), authorize_schemas, after, authority)
+    authority = authority or Authority(prepared)
+    memberships = restore_memberships(plan, before, prepared)
+    schema_owners = _restore_owners(_invert_schema_owners(plan, prepared), authorize_schemas, prepared, authority)
     # From here on, schemas that existed before the plan have their original owners and privileges again.
     not_restored = {change.oid for change in select(schema_owners.kept, AlterSchemaOwner)}
     restored = [schema for schema in before.schemas.values() if schema.oid not in not_restored]
-    authority = authority.with_changes([], after.with_schemas(restored))
-    object_owners = _restore_owners(_invert_object_owners(plan), authorize_transfers, after, authority)
-    privileges = restore_privileges(plan, before, after, authority, [*schema_owners.kept, *object_owners.kept])
-    defaults = authorize_defaults(restore_defaults(plan, before), after, authority)
+    authority = authority.with_changes([], prepared.with_schemas(restored))
+    object_owners = _restore_owners(_invert_object_owners(plan), authorize_transfers, prepared, authority)
+    privileges = restore_privileges(plan, before, prepared, authority, [*schema_owners.kept, *object_owners.kept])
+    defaults = authorize_defaults(restore_defaults(plan, before), prepared, authority)
     denied_owners = {problem.role for problem in defaults.problems}
     permitted_defaults = []
     for change in defaults.changes:
@@ -165,11 +165,11 @@ def _invert_changes(changes: Iterable[Change]) -> Iterator[Change]:
             yield inverse
 
 
-def _invert_schema_owners(plan: Plan, after: Snapshot) -> Iterator[tuple[Change, Change]]:
+def _invert_schema_owners(plan: Plan, prepared: Snapshot) -> Iterator[tuple[Change, Change]]:
     retiring = RetiringRoles.from_changes(plan.changes)
     for change in reversed(select(plan.changes, AlterSchemaOwner)):
         if change.before.oid not in retiring.roles:
-            current_owner = after.ref(retiring.get_final_owner(change.owner.oid))
+            current_owner = prepared.ref(retiring.get_final_owner(change.owner.oid))
             yield change, replace(change, owner=change.before, before=current_owner, run_as=None)
 
 
@@ -191,12 +191,12 @@ class _OwnerUndo(NamedTuple):
 def _restore_owners(
     inversions: Iterable[tuple[Change, Change]],
     authorize: Callable[[Sequence[Change], Snapshot, Authority], tuple[list[Change], list[Finding]]],
-    after: Snapshot,
+    prepared: Snapshot,
     authority: Authority,
 ) -> _OwnerUndo:
     undo = _OwnerUndo([], [], [])
     for change, inverse in inversions:
-        authorized, problems = authorize([inverse], after, authority)
+        authorized, problems = authorize([inverse], prepared, authority)
         if problems:
             undo.kept.append(change)
             undo.problems.extend(problems)

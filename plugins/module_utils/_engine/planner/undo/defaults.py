@@ -11,10 +11,10 @@ from __future__ import annotations
 from ...common.grouping import select
 from ...model.acl import drop_roles, find_missing
 from ...model.changes import Change, CreateSchema, GrantDefault, Plan, RevokeDefault
+from ...model.prediction.defaults import change_layers, read_layers
+from ...model.prediction.retirements import RetiringRoles
 from ...model.snapshot import Snapshot
 from ..diff.privileges.acl_changes import group_by_grantee
-from ..diff.privileges.defaults import change_layers, read_layers
-from ..diff.roles.retirements import RetiringRoles
 
 
 def restore_defaults(plan: Plan, before: Snapshot) -> list[Change]:

@@ -16,10 +16,11 @@ from ...common.grouping import select
 from ...model.changes import AddMember, Change, DropRole, Plan, RemoveMember
 from ...model.desired_state import MembershipKey
 from ...model.memberships import Memberships, find_admins
+from ...model.prediction.memberships import apply_membership_changes, find_default_grantor
 from ...model.snapshot import MEMBERSHIP_OPTIONS, Membership, Snapshot
 from ..diff.roles.membership_cycles import prevent_cycles
 from ..diff.roles.membership_grantors import order_removals
-from ..diff.roles.memberships import apply_membership_changes, find_default_grantor, make_removal
+from ..diff.roles.memberships import make_removal
 
 
 class MembershipUndo(NamedTuple):
@@ -36,22 +37,22 @@ class MembershipUndo(NamedTuple):
     limitations: list[str]
 
 
-def restore_memberships(plan: Plan, before: Snapshot, after: Snapshot) -> MembershipUndo:
+def restore_memberships(plan: Plan, before: Snapshot, prepared: Snapshot) -> MembershipUndo:
     """Return the changes that restore the memberships in ``before``.
 
     Args:
         plan: The plan to undo.
         before: The snapshot that the plan was made for.
-        after: The snapshot with the plan's roles, but without its membership changes.
+        prepared: The snapshot with the plan's roles, but without its membership changes.
     """
     if not any(isinstance(change, (AddMember, RemoveMember, DropRole)) for change in plan.changes):
         return MembershipUndo([], [], [])
     dropped = {change.role.oid for change in select(plan.changes, DropRole)}
-    applied = apply_membership_changes(after, plan.changes)
-    wanted, limitations = _find_restorable_rows(before, after, applied, dropped)
+    applied = apply_membership_changes(prepared, plan.changes)
+    wanted, limitations = _find_restorable_rows(before, prepared, applied, dropped)
     # PostgreSQL adds these for the creator of a role, and removes them when the undo script drops that role.
-    automatic = {row.key for row in after.memberships} - {row.key for row in before.memberships}
-    additions, removals = _compare_rows(wanted, applied, automatic, after)
+    automatic = {row.key for row in prepared.memberships} - {row.key for row in before.memberships}
+    additions, removals = _compare_rows(wanted, applied, automatic, prepared)
 
     admin_depths = find_admins(wanted.values())
 
@@ -76,7 +77,7 @@ def restore_memberships(plan: Plan, before: Snapshot, after: Snapshot) -> Member
 
 
 def _compare_rows(
-    wanted: Mapping[MembershipKey, Membership], applied: Snapshot, ignored: Set[MembershipKey], after: Snapshot
+    wanted: Mapping[MembershipKey, Membership], applied: Snapshot, ignored: Set[MembershipKey], prepared: Snapshot
 ) -> tuple[list[AddMember], list[RemoveMember]]:
     """Return the grants and revokes that turn the memberships in ``applied`` into the wanted ones."""
     current_rows = {row.key: row for row in applied.memberships}
@@ -84,7 +85,7 @@ def _compare_rows(
     keys = (wanted.keys() | current_rows.keys()) - ignored
 
     def list_names(key: MembershipKey) -> list[str]:
-        return [after.ref(oid).name for oid in key if oid is not None]
+        return [prepared.ref(oid).name for oid in key if oid is not None]
 
     additions = []
     removals = []
@@ -92,24 +93,24 @@ def _compare_rows(
         original = wanted.get(key)
         current = current_rows.get(key)
         if original is None:
-            removals.append(make_removal(current_rows[key], after))
+            removals.append(make_removal(current_rows[key], prepared))
             continue
         if current is None:
             exists = (original.group, original.member) in members
-            additions.append(_make_grant(original, _list_all_options(original, after), after, exists=exists))
+            additions.append(_make_grant(original, _list_all_options(original, prepared), prepared, exists=exists))
             continue
 
         surplus = current.options - original.options
         if surplus and current.grantor != original.grantor:
             # Before PostgreSQL 16, REVOKE ADMIN OPTION keeps the new grantor, so the membership must be recreated.
-            removals.append(make_removal(current, after, early=True))
-            additions.append(_make_grant(original, _list_all_options(original, after), after, exists=False))
+            removals.append(make_removal(current, prepared, early=True))
+            additions.append(_make_grant(original, _list_all_options(original, prepared), prepared, exists=False))
             continue
         for option in sorted(surplus):
-            removals.append(make_removal(original, after, option=option))
+            removals.append(make_removal(original, prepared, option=option))
         missing = original.options - current.options
         if missing:
-            additions.append(_make_grant(original, dict.fromkeys(missing, True), after, exists=True))
+            additions.append(_make_grant(original, dict.fromkeys(missing, True), prepared, exists=True))
     return additions, removals
 
 
@@ -128,25 +129,25 @@ def _make_grant(row: Membership, options: Mapping[str, bool], state: Snapshot, *
 
 
 def _find_restorable_rows(
-    before: Snapshot, after: Snapshot, applied: Snapshot, dropped: Set[int]
+    before: Snapshot, prepared: Snapshot, applied: Snapshot, dropped: Set[int]
 ) -> tuple[dict[MembershipKey, Membership], list[str]]:
     """Return the original rows as the admin login can restore them, and a limitation for each changed grantor."""
     rows = [row for row in before.memberships if row.group not in dropped and row.member not in dropped]
     unchanged = set(applied.memberships)
     admins = find_admins(rows)
     remaining_roles = before.roles.keys() - dropped
-    inherited = Memberships(after).find_inherited(after.server.current_user)
+    inherited = Memberships(prepared).find_inherited(prepared.server.current_user)
 
     restorable: dict[MembershipKey, Membership] = {}
     limitations = []
     for row in rows:
         grantor = row.grantor
         if row not in unchanged:
-            grantor = _select_grantor(row, after, remaining_roles, admins, inherited)
+            grantor = _select_grantor(row, prepared, remaining_roles, admins, inherited)
         if grantor != row.grantor:
             limitations.append(
-                f"the membership of {after.ref(row.member).name} in {after.ref(row.group).name} is restored with "
-                f"grantor {after.ref(grantor).name} instead of {after.ref(row.grantor).name}"
+                f"the membership of {prepared.ref(row.member).name} in {prepared.ref(row.group).name} is restored with "
+                f"grantor {prepared.ref(grantor).name} instead of {prepared.ref(row.grantor).name}"
             )
             row = replace(row, grantor=grantor)
         # If the new grantor has its own row for this membership, that row gets the options of both.

@@ -25,19 +25,19 @@ from ...common.findings import Finding
 from ...model import acl
 from ...model.acl import Acl, Entries, Entry, GrantOption, MutableEntries
 from ...model.changes import Change, Grant, Plan, Revoke, Target
-from ...model.snapshot import RoleRef, Snapshot
-from ..checks.permissions.authority import Authority
-from ..checks.permissions.privileges import authorize_privileges, describe_target
-from ..diff.privileges.acl_changes import make_grants, make_revokes
-from ..diff.privileges.columns import merge_columns
-from ..diff.roles.retirements import RetiringRoles
-from ..projection.acls import (
+from ...model.prediction.acls import (
     AclProjector,
     EquivalentObjects,
     ObjectEntries,
     group_equivalent_objects,
     order_as_statements,
 )
+from ...model.prediction.retirements import RetiringRoles
+from ...model.snapshot import RoleRef, Snapshot
+from ..checks.permissions.authority import Authority
+from ..checks.permissions.privileges import authorize_privileges, describe_target
+from ..diff.privileges.acl_changes import make_grants, make_revokes
+from ..diff.privileges.columns import merge_columns
 from .chunks import project_chunks
 
 #: The number of privileges that are listed for each combination of objects, grantee and changed grantor.
@@ -84,19 +84,19 @@ class _Step(NamedTuple):
 
 
 def restore_privileges(
-    plan: Plan, before: Snapshot, after: Snapshot, authority: Authority, kept_owners: Sequence[Change]
+    plan: Plan, before: Snapshot, prepared: Snapshot, authority: Authority, kept_owners: Sequence[Change]
 ) -> PrivilegeUndo:
     """Return the changes that restore the ACLs in ``before``.
 
     Args:
         plan: The plan to undo.
         before: The snapshot that the plan was made for.
-        after: The same snapshot with the plan's roles and schemas.
+        prepared: The same snapshot with the plan's roles and schemas.
         authority: The authority in effect when the undo script restores privileges.
         kept_owners: The plan's changes of ownership that the undo script does not reverse.
     """
     kept = set(map(id, kept_owners))
-    projector = AclProjector(plan.changes, after, authority)
+    projector = AclProjector(plan.changes, prepared)
     dropped = RetiringRoles.from_changes(plan.changes).roles
     by_position: dict[tuple[int, ...], list[Grant | Revoke]] = defaultdict(list)
     limitations: dict[tuple[str, ...], list[str]] = defaultdict(list)
@@ -105,7 +105,7 @@ def restore_privileges(
         owner, entries = _project(objects, projector, restores_owner=restores_owner)
         if owner in dropped:
             continue  # DROP OWNED has dropped the objects.
-        restorer = _AclRestorer(objects, after.ref(owner), entries, dropped, after, authority)
+        restorer = _AclRestorer(objects, prepared.ref(owner), entries, dropped, prepared, authority)
         for step, change in restorer.restore():
             by_position[_get_position(objects.group.kind, step)].append(change)
         for key, text in restorer.limitations:
@@ -114,14 +114,14 @@ def restore_privileges(
     for chunks, entries in project_chunks(plan.changes, before):
         if chunks.group.owner in dropped:
             continue
-        restorer = _AclRestorer(chunks, after.ref(chunks.group.owner), entries, dropped, after, authority)
+        restorer = _AclRestorer(chunks, prepared.ref(chunks.group.owner), entries, dropped, prepared, authority)
         for step, change in restorer.restore():
             by_position[_CHUNKS, step.stage, step.level].append(change)
 
     undo = PrivilegeUndo([], [], [], [])
     for position in sorted(by_position):
         merged = merge_columns(by_position[position])
-        changes, problems = authorize_privileges(merged, after, authority, earlier_changes=plan.changes)
+        changes, problems = authorize_privileges(merged, prepared, authority, earlier_changes=plan.changes)
         stages = undo.schema_grants if position[0] == _SCHEMA_GRANTS else undo.stages
         stages.append(_omit_denied(changes, problems))
         undo.problems.extend(problems)

@@ -22,9 +22,9 @@ from ...db.exclusive_locks import BLOCKER_POLL, run_with_exclusive_locks
 from ...db.sessions import Session, read_sessions, terminate_sessions
 from ...model.changes import Change, DropOwned, ReassignOwned
 from ...model.dependencies import OWNER
+from ...model.prediction.owners import index_new_owners
 from ...model.snapshot import Snapshot
 from ...model.terminations import Termination, find_terminable_blockers
-from ...planner.diff.owners import index_new_owners
 
 #: Seconds to wait for terminated sessions to exit.
 EXIT_TIMEOUT = 5

@@ -24,9 +24,9 @@ from ...db.send import concurrent_update
 from ...model.acl import Acl
 from ...model.inheritance import TIMESCALEDB_SCHEMA
 from ...model.options import Options
+from ...model.prediction.comparison import Discrepancy, Fact, compare_snapshots
 from ...model.snapshot import ObjectGroup, Snapshot
 from ...model.statement import Statement
-from ...planner.projection.differences import Difference, Fact, compare_snapshots
 from ...planner.sql.digest import list_schema_wide_changes
 from ...result.outcome import Outcome
 from ..other_databases import open_transaction_in
@@ -63,7 +63,8 @@ def verify_plan(
         oid for oid, each in before.schemas.items() if is_system_schema(each.name) and each.name not in inspected
     }
     groups = tuple(group for group in predicted.groups if id(group) not in unaffected and group.schema not in partial)
-    predicted = replace(predicted, groups=groups)
+    named = tuple(group for group in predicted.named if id(group) not in unaffected)
+    predicted = replace(predicted, groups=groups, named=named)
 
     actual = _read_catalogs(db.connection, predicted)
     _check_schema_wide_statements(before, actual, outcome.statements)
@@ -89,8 +90,8 @@ def verify_plan(
 
 
 def _attribute(
-    differences: Sequence[Difference], before: Snapshot, predicted: Snapshot, triggered: set[tuple[str, Fact]]
-) -> tuple[list[Difference], list[Difference]]:
+    differences: Sequence[Discrepancy], before: Snapshot, predicted: Snapshot, triggered: set[tuple[str, Fact]]
+) -> tuple[list[Discrepancy], list[Discrepancy]]:
     """Return the planned changes that did not happen, and the unplanned ones that this transaction has made."""
     new_schemas = [replace(each, acl=Acl()) for oid, each in predicted.schemas.items() if oid not in before.schemas]
     planned = _identify(compare_snapshots(before.with_schemas(new_schemas), predicted))
@@ -111,20 +112,17 @@ def _attribute(
     return missed, unplanned
 
 
-def _identify(differences: Iterable[Difference]) -> set[tuple[str, Fact]]:
+def _identify(differences: Iterable[Discrepancy]) -> set[tuple[str, Fact]]:
     return {(difference.subject, difference.fact) for difference in differences}
 
 
 def _read_catalogs(connection: Connection, predicted: Snapshot) -> Snapshot:
     """Return the current state of all roles, schemas and default privileges, and of a prediction's objects."""
     snapshot = read_cluster(connection, [database.name for database in predicted.databases.values()])
-    schemas = set()
+    schemas = snapshot.schemas.keys() & {group.schema for group in predicted.groups}
     names: dict[str, list[str]] = {}
-    for group in predicted.groups:
-        if group.schema is None:
-            names.setdefault(group.kind, []).extend(item.name for item in group.members.objects())
-        elif group.schema in snapshot.schemas:
-            schemas.add(group.schema)
+    for group in predicted.named:
+        names.setdefault(group.kind, []).extend(item.name for item in group.members.objects())
     groups, default_acls, _triggers = read_objects(connection, list(schemas))
     named, _untrusted = read_schemaless_objects(connection, names)
     return replace(snapshot, groups=groups, named=named, default_acls=default_acls)
@@ -139,8 +137,8 @@ def _find_concurrent_changes(db: Database, before: Snapshot, predicted: Snapshot
 
 
 def _select_preventable(
-    differences: Sequence[Difference], before: Snapshot, triggers: Sequence[str]
-) -> Iterator[Difference]:
+    differences: Sequence[Discrepancy], before: Snapshot, triggers: Sequence[str]
+) -> Iterator[Discrepancy]:
     """Yield the differences other than additions for the objects of an extension or the roles of a cloud provider."""
     names = {role.name for role in before.roles.values()}
     providers = {name for name in names - API_ROLES if is_provider_here(name, names)}
@@ -151,17 +149,17 @@ def _select_preventable(
             yield difference
 
 
-def _may_be_chunk(difference: Difference, before: Snapshot) -> bool:
+def _may_be_chunk(difference: Discrepancy, before: Snapshot) -> bool:
     if difference.name is None or before.schema_named(TIMESCALEDB_SCHEMA) is None:
         return False
     return difference.name.schema == TIMESCALEDB_SCHEMA or bool(before.inheritance.find_parents(difference.name))
 
 
-def _describe(difference: Difference) -> str:
+def _describe(difference: Discrepancy) -> str:
     return f"{difference.subject}: {'unplanned' if difference.added else 'missing'} {difference.fact.text}"
 
 
-def _describe_failure(differences: Sequence[Difference], triggers: Sequence[str], sql: Sequence[str]) -> Failure:
+def _describe_failure(differences: Sequence[Discrepancy], triggers: Sequence[str], sql: Sequence[str]) -> Failure:
     hint = "No event trigger is involved, so this is a bug in the collection or in a server library. Please report it."
     if triggers:
         disable = "; ".join(f"ALTER EVENT TRIGGER {name} DISABLE" for name in triggers)

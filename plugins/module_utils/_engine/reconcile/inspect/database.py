@@ -18,14 +18,14 @@ from ...common.findings import INSUFFICIENT_PRIVILEGE
 from ...db.database import Database
 from ...expiry.due import assume_closed
 from ...expiry.renames import follow_renames
-from ...model.changes import Change
+from ...model.changes import Change, Grant, Revoke
 from ...model.options import Options, Planning, Selection
+from ...model.prediction.predict import predict
 from ...model.records import Records
 from ...model.snapshot import Snapshot
 from ...planner.checks.drop_blockers import assume_expired
 from ...planner.diff.roles.attributes import find_declared_roles
 from ...planner.diff.roles.retirements import exclude_other_databases, find_retired_roles
-from ...planner.projection.state import assume_privilege_changes, assume_role_changes
 from ...result.server import list_names
 from ...store.store import Store
 from ..goals import Goal
@@ -53,7 +53,8 @@ def inspect_database(
     progress.start("inspect")
     connection = db.connection
     snapshot = assume_admin_login(connection, read_roles(connection, goal.policy, options), db.settings.plan_for)
-    snapshot = assume_role_changes(snapshot, assumed)
+    on_objects = [change for change in assumed if isinstance(change, (Grant, Revoke))]
+    snapshot = predict(snapshot, [change for change in assumed if not isinstance(change, (Grant, Revoke))])
     # A record is committed before its grant. Reading the store second means that no grant is seen without its record.
     records = _read_records(db, store, goal, snapshot, options.planning)
     snapshot = snapshot.with_fingerprints(records.fingerprints)
@@ -66,7 +67,7 @@ def inspect_database(
         declared_roles = find_declared_roles(desired, snapshot)
         uninspected = read_uninspected(connection, snapshot, declared_roles, inspection.scope.inspected)
         snapshot = replace(snapshot, uninspected=uninspected)
-    snapshot = assume_privilege_changes(snapshot, assumed)
+    snapshot = predict(snapshot, on_objects)
     snapshot = assume_expired(snapshot, assumed)
 
     if options.planning.selection is Selection.DATABASE_ONLY:
@@ -77,7 +78,7 @@ def inspect_database(
         snapshot = read_other_databases(db, desired, snapshot)
 
     db.journal.redactor.allow(lambda: list_names(snapshot))
-    return replace(inspection, snapshot=snapshot, records=records, assumed=assumed)
+    return replace(inspection, snapshot=snapshot, records=records, assumed=on_objects)
 
 
 def _read_records(db: Database, store: Store, goal: Goal, snapshot: Snapshot, planning: Planning) -> Records:

@@ -46,7 +46,7 @@ class Inspection:
         scope: The schemas and objects that the desired state manages.
         lookups: How the server resolves the routines, columns and sequences in the grant entries.
         records: The state store's records.
-        assumed: The uncommitted changes that ``snapshot`` simulates.
+        assumed: The uncommitted grants and revokes that ``snapshot`` simulates.
     """
 
     snapshot: Snapshot

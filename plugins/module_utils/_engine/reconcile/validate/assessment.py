@@ -12,6 +12,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from typing import NamedTuple
 
+from ...access.planned import PlannedAccess
 from ...assertions.findings import check_assertions
 from ...catalog.built_in import add_built_in_objects, read_initial_privileges
 from ...catalog.hba_rules import AuthenticationChange, find_authentication_changes, read_hba_rules
@@ -24,15 +25,13 @@ from ...explain.overview import AccessOverview, build_overview
 from ...model.changes import AddMember, Change, DropRole, Plan, RemoveMember
 from ...model.desired_state import DesiredState
 from ...model.options import Options, Planning, Selection
+from ...model.prediction.owners import index_new_owners
+from ...model.prediction.predict import predict
 from ...model.snapshot import Snapshot
 from ...planner.checks.guards.access_loss import AccessLossGuard
 from ...planner.checks.guards.omitted_login import find_omitted_logins
 from ...planner.checks.guards.self_protection import check_admin_authentication, check_protected_roles, find_lockout
 from ...planner.decision import Decision
-from ...planner.diff.owners import index_new_owners
-from ...planner.diff.roles.attributes import apply_role_changes
-from ...planner.projection.access import PlannedAccess
-from ...planner.projection.state import assume_privilege_changes
 from ...result.server import list_names
 from ...summary.impact import Impact, RoleMarks, assess_impact
 from ..inspect.all_objects import add_unmanaged_objects
@@ -96,7 +95,7 @@ def assess_plan(
 
     progress.start("access")
     snapshot = _read_all_objects(db, inspection, plan, options.planning)
-    access = PlannedAccess(snapshot, decision)
+    access = PlannedAccess(snapshot, decision.plan.changes)
     assessment = _assess_access(db.connection, access, plan, inspection.desired, options.planning)
     if options.report:
         progress.start("explain")
@@ -116,7 +115,7 @@ def _read_all_objects(db: Database, inspection: Inspection, plan: Plan, planning
     snapshot = add_unmanaged_objects(
         db.connection, inspection.snapshot, inspection.scope, plan.changes, views_optional=planning.enforces_expiry
     )
-    snapshot = assume_privilege_changes(snapshot, inspection.assumed)
+    snapshot = predict(snapshot, inspection.assumed)
     db.journal.redactor.allow(lambda: list_names(snapshot))
     return snapshot
 
@@ -200,8 +199,8 @@ def _assess_scheduled_revokes(
     """
     before = access.after.state
     scheduled = Plan(plan.scheduled_revokes)
-    after = apply_role_changes(before, scheduled.changes)
-    access_at_expiry = PlannedAccess(before, Decision(scheduled, (), after, None, desired))
+    access_at_expiry = PlannedAccess(before, scheduled.changes)
+    after = access_at_expiry.after.state
     losses = _assess_losses(connection, access_at_expiry, scheduled, desired, planning)
 
     guards = []

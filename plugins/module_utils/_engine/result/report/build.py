@@ -66,7 +66,7 @@ def build_report(
     if outcome.overview is None:
         raise ValueError("the run has no access overview")
     overview = complete_expiries(outcome.overview, outcome, policy)
-    backlog = list_backlog(outcome.plan.suppressed, outcome.after or outcome.snapshot, outcome.usage, brief=False)
+    backlog = list_backlog(outcome.plan.suppressed, outcome.prepared or outcome.snapshot, outcome.usage, brief=False)
 
     # A review is about the database as it is, so it includes the plan's effect only after an apply.
     current = overview.before.state if check_mode else overview.after.state

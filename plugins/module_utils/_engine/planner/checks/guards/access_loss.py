@@ -18,6 +18,7 @@ from typing import Callable
 from ....access.changes import ADMIN, ATTRIBUTES, CONNECTION_LIMIT, AccessChange
 from ....access.effective import EffectiveAccess
 from ....access.grants import GroupKey
+from ....access.planned import PlannedAccess
 from ....access.role_sets import AFTER_SET_ROLE, PUBLIC_BIT, RoleSet, list_bits
 from ....common.findings import Finding, join_names
 from ....common.grouping import select
@@ -32,7 +33,6 @@ from ....summary.lines import PrivilegeLine
 from ....summary.names import join_roles, quote_name, quote_role
 from ....summary.wording import describe
 from ...diff.filters import is_ignored, is_undeclared
-from ...projection.access import PlannedAccess
 
 _APPROVE = "or approve the plan with the plan option"
 

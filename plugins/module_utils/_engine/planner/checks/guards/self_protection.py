@@ -15,6 +15,7 @@ import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence, Set
 from datetime import datetime
 
+from ....access.planned import PlannedAccess
 from ....access.role_sets import AFTER_SET_ROLE
 from ....catalog.hba_rules import AuthenticationChange
 from ....common.findings import Finding
@@ -23,7 +24,6 @@ from ....common.privileges import BOOTSTRAP_OID
 from ....common.timestamps import is_past
 from ....model.changes import AlterRole, Change, DropRole, SetConfig, SkippedChange
 from ....model.snapshot import RoleRef, Snapshot
-from ...projection.access import PlannedAccess
 
 CODE = "self_protection"
 

@@ -15,8 +15,8 @@ from ....access.grants import PREDEFINED_PRIVILEGES
 from ....common.privileges import PUBLIC_OID
 from ....model.changes import Change, Grant, TransientUsage
 from ....model.memberships import Memberships
+from ....model.prediction.memberships import apply_membership_changes
 from ....model.snapshot import RoleRef, Snapshot
-from ...diff.roles.memberships import apply_membership_changes
 
 #: The predefined roles that have USAGE on every schema (see "Predefined Roles" in the PostgreSQL documentation).
 USE_EVERY_SCHEMA = {name for name, held in PREDEFINED_PRIVILEGES.items() if ("USAGE", ("schema",)) in held}

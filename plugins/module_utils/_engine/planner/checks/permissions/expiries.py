@@ -13,11 +13,11 @@ from dataclasses import replace
 from ....common.findings import Finding, join_names
 from ....common.grouping import select
 from ....model.changes import Plan, RemoveMember, Revoke
+from ....model.prediction.memberships import apply_membership_changes
 from ....model.records import MEMBERSHIP
 from ....model.snapshot import Snapshot
 from ....model.state_changes import SetExpiry
 from ...decision import Decision
-from ...diff.roles.memberships import apply_membership_changes
 from .authority import Authority
 from .hints import suggest_predefined_roles
 from .memberships import authorize_members
@@ -32,7 +32,7 @@ def check_expiry_permissions(decision: Decision) -> Decision:
     plan = decision.plan
     if not select(plan.state_changes, SetExpiry) and not plan.scheduled_revokes:
         return decision
-    state = apply_membership_changes(decision.after, plan.changes)
+    state = apply_membership_changes(decision.prepared, plan.changes)
     authority = Authority(state)
 
     removals = list(dict.fromkeys(select(plan.scheduled_revokes, RemoveMember)))

@@ -31,8 +31,9 @@ from ....model import acl
 from ....model.acl import Entries, Entry, GrantOption, MutableEntries
 from ....model.acl_lookup import AclLookup
 from ....model.changes import Change, Grant, Revoke, Target
+from ....model.prediction.acls import apply_change, list_entries
 from ....model.snapshot import RoleRef, Snapshot
-from ...diff.privileges.acl_changes import apply_change, list_entries, make_grants, make_revokes
+from ...diff.privileges.acl_changes import make_grants, make_revokes
 from ...diff.privileges.columns import TableRevokes
 from ...diff.privileges.objects import ObjectSet
 from .authority import Authority

@@ -21,8 +21,8 @@ from ....common.remedies import (
     Remedy,
 )
 from ....model.changes import AddMember, Change, RemoveMember
+from ....model.prediction.memberships import sort_into_phases
 from ....model.snapshot import RoleRef, Snapshot
-from ...sql.memberships import sort_into_phases
 from . import hints
 from .authority import Authority
 
@@ -45,7 +45,7 @@ def authorize_members(changes: Sequence[Change], state: Snapshot, authority: Aut
     """Order membership changes so that the admin login can make them, and report those that it cannot make."""
     phases = sort_into_phases(select(changes, AddMember), select(changes, RemoveMember))
     if authority.is_superuser(state.server.current_user):
-        authority = authority.with_changes([*phases.regrants, *phases.early_revokes, *phases.grants])
+        authority = authority.with_changes(phases.before_privileges)
         return AuthorizedMemberships(list(changes), [], authority)
 
     regrants = _authorize_grants(phases.regrants, state, authority)

@@ -32,8 +32,8 @@ from ....common.remedies import (
 )
 from ....model.changes import Change, DropOwned, DropRole, Grant, ReassignOwned, RemoveMember, Revoke
 from ....model.dependencies import OWNER, Wrapper, group_by_role
+from ....model.prediction.retirements import RetiringRoles
 from ....model.snapshot import Database, RoleRef, Schema, Snapshot
-from ...diff.roles.retirements import RetiringRoles
 from ..drop_blockers import index_labels, is_never_dropped
 from ..remaining_acls import list_remaining_entries
 from . import hints

@@ -12,8 +12,8 @@ from collections import defaultdict
 from collections.abc import Iterable
 from typing import Any, NamedTuple
 
-from ....model.acl import Entries, Entry, MutableEntries, grant, revoke
-from ....model.changes import DefaultChange, Grant, GrantDefault, PrivilegeChange, Revoke, Target
+from ....model.acl import Entries, Entry
+from ....model.changes import Grant, Revoke, Target
 from ....model.snapshot import Snapshot
 
 
@@ -23,35 +23,6 @@ class GranteePrivileges(NamedTuple):
     grantee: int
     privileges: frozenset[str]
     with_grant_option: bool
-
-
-def list_entries(change: PrivilegeChange | DefaultChange, grantor: int | None = None) -> list[Entry]:
-    """Return the ACL entries that a change grants or revokes.
-
-    Args:
-        change: The change.
-        grantor: Overrides the entries' grantor, which is otherwise that of a ``Revoke``, or the owner.
-    """
-    if grantor is None:
-        grantor = _get_grantor(change)
-    return [Entry(change.grantee.oid, privilege, grantor) for privilege in change.privileges]
-
-
-def _get_grantor(change: PrivilegeChange | DefaultChange) -> int:
-    if isinstance(change, Revoke):
-        return change.grantor.oid
-    if isinstance(change, Grant):
-        return change.target.owner.oid
-    return change.owner.oid
-
-
-def apply_change(entries: MutableEntries, change: PrivilegeChange | DefaultChange) -> None:
-    """Apply a change to ACL entries in place, without cascading to dependent privileges."""
-    for entry in list_entries(change):
-        if isinstance(change, (Grant, GrantDefault)):
-            grant(entries, entry, change.with_grant_option)
-        else:
-            revoke(entries, entry, option_only=change.option_only)
 
 
 def group_by_grantee(entries: Entries) -> list[GranteePrivileges]:

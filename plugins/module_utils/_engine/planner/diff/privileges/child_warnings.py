@@ -15,12 +15,13 @@ from ....common.findings import Finding, join_names, sort_findings
 from ....common.privileges import PUBLIC_OID, sort_privileges
 from ....model.inheritance import Family, TableName
 from ....model.memberships import find_inheriting, index_inheriting
+from ....model.prediction.defaults import read_layers
 from ....model.snapshot import ObjectGroup, Snapshot
 from ..scope import Scope
 from .bound_entries import NO_PRIVILEGES
 from .children import find_ruled_out
 from .declarations import Declaration, Declarations
-from .defaults import BoundDefaults, read_layers
+from .defaults import BoundDefaults
 
 #: The privileges whose use row security restricts.
 _ROW_PRIVILEGES = frozenset({"SELECT", "INSERT", "UPDATE", "DELETE"})

@@ -20,8 +20,9 @@ from typing import Any, TypeVar
 from ....common.grouping import select
 from ....model.acl import Entry, MutableEntries, find_missing
 from ....model.changes import Change, Grant, Revoke, Target
+from ....model.prediction.acls import apply_change, list_entries
 from ....model.snapshot import Object, ObjectGroup, Snapshot
-from .acl_changes import apply_change, list_entries, make_grants
+from .acl_changes import make_grants
 
 _Change = TypeVar("_Change", bound=Change)
 

@@ -14,67 +14,24 @@ layer. See "pg_default_acl" in the PostgreSQL documentation.
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterable, Iterator, Mapping, Set
-from typing import NamedTuple, Optional
+from collections.abc import Iterator, Mapping, Set
+from typing import NamedTuple
 
 from ....common.findings import Finding
-from ....common.grouping import select
 from ....common.privileges import DEFAULT_COVERS, KINDS, PUBLIC, PUBLIC_OID
-from ....model.acl import Acl, MutableEntries, default_acl
-from ....model.changes import Change, DefaultChange, GrantDefault, RevokeDefault
+from ....model.changes import DefaultChange, GrantDefault, RevokeDefault
 from ....model.policy import DefaultPrivilegeEntry, Policy
+from ....model.prediction.defaults import Layer, find_layer_acl, read_layers
 from ....model.snapshot import Snapshot
 from ..roles.attributes import find_declared_roles
 from ..scope import Scope
-from .acl_changes import apply_change
 from .binding import check_server_version, expand_privileges, find_grantee
 from .bound_entries import BoundEntry, Grantees, combine_entries
 from .declarations import Ancestry
 from .differences import compare_acl
 
-#: An owner's OID, a schema name (None for the global layer), and an object kind.
-Layer = tuple[int, Optional[str], str]
-
 #: The kind of default privileges that applies to new objects of each kind.
 _COVERED_BY = {kind: default for default, kinds in DEFAULT_COVERS.items() for kind in kinds}
-
-
-def read_layers(snapshot: Snapshot) -> dict[Layer, Acl]:
-    """Return the ACL of each layer that has a row in pg_default_acl."""
-    layers: dict[Layer, Acl] = {}
-    for row in snapshot.default_acls:
-        if row.schema is None:
-            layers[row.owner, None, row.kind] = row.acl
-        elif row.schema in snapshot.schemas:
-            layers[row.owner, snapshot.schemas[row.schema].name, row.kind] = row.acl
-    return layers
-
-
-def find_layer_acl(layer: Layer, layers: Mapping[Layer, Acl], version: int) -> Acl:
-    """Return a layer's ACL from ``layers``, or the ACL that applies if the layer has no row."""
-    if layer in layers:
-        return layers[layer]
-    owner, schema, kind = layer
-    if schema is None:
-        return default_acl(kind, owner, version)
-    return Acl()
-
-
-def change_layers(
-    layers: Mapping[Layer, Acl], changes: Iterable[Change], version: int
-) -> dict[Layer, tuple[MutableEntries, MutableEntries]]:
-    """Return the ACL entries before and after a plan, for each layer that it changes."""
-    changes = list(changes)
-    grants_first: list[DefaultChange] = [*select(changes, GrantDefault), *select(changes, RevokeDefault)]
-    entries: dict[Layer, tuple[MutableEntries, MutableEntries]] = {}
-    for change in grants_first:
-        layer = (change.owner.oid, change.schema, change.kind)
-        if layer not in entries:
-            acl = find_layer_acl(layer, layers, version)
-            entries[layer] = (dict(acl.entries), dict(acl.entries))
-        _before, after = entries[layer]
-        apply_change(after, change)
-    return entries
 
 
 class BoundDefaults(NamedTuple):

@@ -18,9 +18,10 @@ from ....model.acl import change_owner
 from ....model.desired_state import DesiredState
 from ....model.memberships import DATABASE_OWNER, find_inheriting, index_inheriting
 from ....model.policy import DefaultPrivilegeEntry, GrantEntry, Policy
+from ....model.prediction.retirements import RetiringRoles
 from ....model.snapshot import Snapshot
 from ..filters import is_specifically_ignored
-from ..roles.retirements import NO_RETIRING_ROLES, RetiringRoles, find_owners
+from ..roles.retirements import NO_RETIRING_ROLES, find_owners
 
 
 def add_implied_defaults(desired: DesiredState, creators: CreatorFinder) -> DesiredState:

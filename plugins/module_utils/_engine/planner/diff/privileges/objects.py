@@ -22,8 +22,9 @@ from ....model.acl import Acl
 from ....model.acl_lookup import AclLookup, list_shared_groups, select_groups
 from ....model.changes import Grant, Revoke, Target
 from ....model.policy import Policy
+from ....model.prediction.retirements import RetiringRoles
 from ....model.snapshot import Object, ObjectGroup, ObjectList, Snapshot
-from ..roles.retirements import RetiringRoles, find_owners
+from ..roles.retirements import find_owners
 from ..scope import Scope
 from .bound_entries import NO_PRIVILEGES, BoundEntries, DesiredPrivileges, Grantees, Lookups
 from .child_warnings import warn_about_future_children, warn_about_row_security

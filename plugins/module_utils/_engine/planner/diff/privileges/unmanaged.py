@@ -13,10 +13,11 @@ from collections.abc import Collection, Iterator
 from ....model.acl_lookup import list_shared_groups
 from ....model.changes import Revoke, SkippedChange
 from ....model.policy import Policy
+from ....model.prediction.retirements import RetiringRoles
 from ....model.snapshot import ObjectGroup, Snapshot, Uninspected
 from ..filters import skip_unmanaged
 from ..roles.attributes import find_declared_roles
-from ..roles.retirements import RetiringRoles, find_owners
+from ..roles.retirements import find_owners
 from ..scope import Scope
 from .bound_entries import BoundEntries, Grantees
 from .declarations import Declarations

@@ -9,17 +9,16 @@
 from __future__ import annotations
 
 import difflib
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterator, Mapping
 from dataclasses import replace
 from datetime import datetime
-from typing import Any
 
 from ....common.findings import Finding
 from ....common.privileges import BOOTSTRAP_OID, is_predefined
 from ....common.timestamps import MINUS_INFINITY, is_past
 from ....model.changes import AlterRole, Change, CommentRole, CreateRole, Value
 from ....model.policy import ATTRIBUTE_DEFAULTS, DesiredRole, Policy
-from ....model.snapshot import Membership, Role, RoleRef, Snapshot
+from ....model.snapshot import Role, RoleRef, Snapshot
 from .settings import compare_settings
 
 #: Searching for a similar name is slow, so only the first missing roles get a suggestion.
@@ -170,33 +169,3 @@ def _is_later(new: object, current: object) -> bool:
     if not isinstance(new, datetime) or current == MINUS_INFINITY:
         return False
     return new != current and is_past(current, new)
-
-
-def apply_role_changes(snapshot: Snapshot, changes: Iterable[Change]) -> Snapshot:
-    """Return the snapshot after these role changes, including the memberships that CREATE ROLE grants its caller."""
-    roles: dict[int, Role] = {}
-    memberships: list[Membership] = []
-    for change in changes:
-        if isinstance(change, CreateRole):
-            attributes: dict[str, Any] = {**ATTRIBUTE_DEFAULTS, **change.attributes}
-            roles[change.role.oid] = Role(change.role.oid, change.role.name, **attributes)
-            memberships += _list_creator_rows(change.role.oid, snapshot)
-        elif isinstance(change, AlterRole):
-            role = roles.get(change.role.oid, snapshot.roles[change.role.oid])
-            altered: dict[str, Any] = dict(change.attributes)
-            roles[role.oid] = replace(role, **altered)
-    return snapshot.with_roles(roles.values(), memberships)
-
-
-def _list_creator_rows(role: int, snapshot: Snapshot) -> Iterator[Membership]:
-    """Yield the memberships that a non-superuser receives in a role that it creates (CreateRole in user.c).
-
-    On PostgreSQL 16 and later, these are ADMIN OPTION and whatever createrole_self_grant specifies.
-    """
-    creator = snapshot.server.current_user
-    if snapshot.server.version < 16 or snapshot.roles[creator].superuser:
-        return
-    yield Membership(role, creator, grantor=BOOTSTRAP_OID, admin=True, inherit=False, set=False)
-    options = snapshot.server.self_grant
-    if options:
-        yield Membership(role, creator, creator, admin=False, inherit="inherit" in options, set="set" in options)

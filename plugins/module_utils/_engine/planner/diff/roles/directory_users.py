@@ -19,11 +19,11 @@ from ....common.privileges import BOOTSTRAP_OID, is_predefined, is_provider
 from ....model.changes import Change
 from ....model.desired_state import DesiredState
 from ....model.policy import ATTRIBUTE_DEFAULTS, DesiredRole, Policy
+from ....model.prediction.memberships import apply_membership_changes
 from ....model.records import DirectoryUser
 from ....model.snapshot import Role, Snapshot
 from ....model.state_changes import AddDirectoryUser, RemoveDirectoryUser, StateChange
 from ..filters import is_ignored
-from .memberships import apply_membership_changes
 
 
 def exclude_expired_users(policy: Policy, now: datetime) -> Policy:

@@ -15,8 +15,8 @@ from ....common.findings import Finding
 from ....common.grouping import select
 from ....model.changes import AddMember, Change, RemoveMember
 from ....model.memberships import Memberships
+from ....model.prediction.predict import predict
 from ....model.snapshot import Snapshot
-from .memberships import apply_membership_changes
 
 
 def prevent_cycles(changes: Sequence[Change], snapshot: Snapshot) -> tuple[list[Change], list[Finding]]:
@@ -31,7 +31,7 @@ def prevent_cycles(changes: Sequence[Change], snapshot: Snapshot) -> tuple[list[
     if not additions:
         return list(changes), []
 
-    after = Memberships(apply_membership_changes(snapshot, changes))
+    after = Memberships(predict(snapshot, changes))
     problems = []
     for addition in additions:
         if addition.member.oid in after.find_groups(addition.group.oid):
@@ -40,7 +40,7 @@ def prevent_cycles(changes: Sequence[Change], snapshot: Snapshot) -> tuple[list[
         return list(changes), problems
 
     # Find the groups that would temporarily be members of themselves if all additions ran first.
-    during = Memberships(apply_membership_changes(snapshot, additions))
+    during = Memberships(predict(snapshot, additions))
     early_groups = set()
     for removal in select(changes, RemoveMember):
         group = removal.group.oid

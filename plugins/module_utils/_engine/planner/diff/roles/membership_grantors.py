@@ -20,15 +20,10 @@ from ....common.grouping import select
 from ....common.privileges import BOOTSTRAP_OID
 from ....model.changes import AddMember, Change, RemoveMember
 from ....model.memberships import Memberships, find_admins
+from ....model.prediction.memberships import find_default_grantor, get_row_key
+from ....model.prediction.predict import predict
 from ....model.snapshot import MEMBERSHIP_OPTIONS, Membership, Snapshot
-from .memberships import (
-    Edge,
-    apply_membership_changes,
-    collect_options,
-    find_default_grantor,
-    get_row_key,
-    make_removal,
-)
+from .memberships import Edge, collect_options, make_removal
 
 _RowsByEdge = Mapping[Edge, Sequence[Membership]]
 
@@ -82,7 +77,7 @@ def _split_rows(
             groups.add(row.group)
 
     rows = []
-    for row in apply_membership_changes(snapshot, removals).memberships:
+    for row in predict(snapshot, removals).memberships:
         if row.group in groups and retiring.isdisjoint((row.group, row.member)):
             rows.append(row)
 

@@ -18,11 +18,15 @@ from dataclasses import replace
 from typing import Any
 
 from ....common.findings import Finding
-from ....common.privileges import BOOTSTRAP_OID, is_predefined, is_provider
-from ....model.changes import AddMember, Change, DropRole, MemberChange, RemoveMember
-from ....model.desired_state import DesiredState, MembershipKey
+from ....common.privileges import is_predefined, is_provider
+from ....model.changes import AddMember, MemberChange, RemoveMember
+from ....model.desired_state import DesiredState
 from ....model.memberships import Memberships
 from ....model.policy import DesiredMembership, Policy, TemporaryAccessPolicy
+from ....model.prediction.memberships import (
+    get_row_key,
+)
+from ....model.prediction.predict import predict
 from ....model.snapshot import Membership, Role, Snapshot
 from .attributes import is_external
 
@@ -97,7 +101,7 @@ def _remove_ineligible_members(
     if not active_rows:
         return []
 
-    after = Memberships(apply_membership_changes(snapshot, changes))
+    after = Memberships(predict(snapshot, changes))
     removals = []
     for row in active_rows:
         group = desired.roles.get(snapshot.ref(row.group).name)
@@ -260,62 +264,3 @@ def make_removal(row: Membership, snapshot: Snapshot, **fields: Any) -> RemoveMe
     if grantor_oid is not None:
         grantor = snapshot.ref(grantor_oid)
     return RemoveMember(snapshot.ref(row.group), snapshot.ref(row.member), grantor, settable=bool(row.set), **fields)
-
-
-def find_default_grantor(snapshot: Snapshot) -> int:
-    """Return the grantor that a GRANT without GRANTED BY records, provided that the admin login may grant the group.
-
-    PostgreSQL 16 and later record the bootstrap superuser for every superuser.
-    """
-    current_user = snapshot.server.current_user
-    if snapshot.server.version >= 16 and snapshot.roles[current_user].superuser:
-        return BOOTSTRAP_OID
-    return current_user
-
-
-def get_row_key(change: RemoveMember) -> MembershipKey:
-    """Return the ``Membership.key`` of the row that a change removes or revokes an option from."""
-    grantor = change.grantor.oid if change.grantor else None
-    return change.group.oid, change.member.oid, grantor
-
-
-def apply_membership_changes(snapshot: Snapshot, changes: Iterable[Change]) -> Snapshot:
-    """Return the snapshot with the memberships that these changes leave (AddRoleMems and DelRoleMems in user.c)."""
-    rows = {row.key: row for row in snapshot.memberships}
-    dropped: set[int] = set()
-    for change in changes:
-        if isinstance(change, AddMember):
-            _apply_addition(rows, change, snapshot)
-        elif isinstance(change, RemoveMember):
-            _apply_removal(rows, change)
-        elif isinstance(change, DropRole):
-            dropped.add(change.role.oid)
-    remaining = tuple(row for key, row in rows.items() if dropped.isdisjoint(key))
-    return replace(snapshot, memberships=remaining)
-
-
-def _apply_addition(rows: dict[MembershipKey, Membership], change: AddMember, snapshot: Snapshot) -> None:
-    group = change.group.oid
-    member = change.member.oid
-    grantor = change.grantor.oid if change.grantor else find_default_grantor(snapshot)
-    if snapshot.server.version >= 16:
-        default = Membership(group, member, grantor, admin=False, inherit=snapshot.roles[member].inherit, set=True)
-    else:
-        default = Membership(group, member, grantor, admin=False)
-
-    old = rows.get(default.key, default)
-    new = old.with_options(change.options)
-    if new != old:
-        # Before PostgreSQL 16, the last role to change a membership becomes its grantor.
-        new = replace(new, grantor=grantor)
-    rows[default.key] = new
-
-
-def _apply_removal(rows: dict[MembershipKey, Membership], change: RemoveMember) -> None:
-    key = get_row_key(change)
-    if key not in rows:
-        return
-    if change.option:
-        rows[key] = rows[key].with_options({change.option: False})
-    else:
-        del rows[key]

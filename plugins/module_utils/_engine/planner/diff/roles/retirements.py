@@ -9,52 +9,15 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterable, Mapping, Sequence, Set
-from dataclasses import dataclass, field, replace
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import replace
 
 from ....common.findings import Finding
-from ....common.grouping import select
-from ....model.changes import Change, DropOwned, DropRole, ReassignOwned, RoleChange
+from ....model.changes import DropOwned, DropRole, ReassignOwned, RoleChange
 from ....model.dependencies import find_destroyed_objects, group_by_role
 from ....model.policy import Policy
-from ....model.snapshot import ObjectGroup, RoleRef, Schema, Snapshot
-
-
-@dataclass(frozen=True)
-class RetiringRoles:
-    """The roles that a plan drops, and what happens to their objects in one database. Roles are given by OID.
-
-    Attributes:
-        roles: The roles that are dropped.
-        new_owners: The target of REASSIGN OWNED for each role that has one.
-        with_drop_owned: The roles for which DROP OWNED runs.
-    """
-
-    roles: Set[int] = frozenset()
-    new_owners: Mapping[int, RoleRef] = field(default_factory=dict)
-    with_drop_owned: Set[int] = frozenset()
-
-    @classmethod
-    def from_changes(cls, changes: Sequence[Change], database: str | None = None) -> RetiringRoles:
-        """Collect the retirements in a plan, as they affect ``database``. None stands for the connected database."""
-        local_changes = [change for change in changes if change.database == database]
-        return cls(
-            roles=frozenset(change.role.oid for change in select(changes, DropRole)),
-            new_owners={change.role.oid: change.new_owner for change in select(local_changes, ReassignOwned)},
-            with_drop_owned=frozenset(change.role.oid for change in select(local_changes, DropOwned)),
-        )
-
-    @property
-    def destroyed(self) -> Set[int]:
-        """The roles whose objects are dropped, because DROP OWNED runs without REASSIGN OWNED."""
-        return self.with_drop_owned - self.new_owners.keys()
-
-    def get_final_owner(self, owner: int) -> int:
-        """Return the role that owns the objects of ``owner`` after the plan."""
-        if owner in self.new_owners:
-            return self.new_owners[owner].oid
-        return owner
-
+from ....model.prediction.retirements import RetiringRoles
+from ....model.snapshot import ObjectGroup, Schema, Snapshot
 
 NO_RETIRING_ROLES = RetiringRoles()
 

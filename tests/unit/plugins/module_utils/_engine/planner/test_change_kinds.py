@@ -16,13 +16,13 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.
     Plan,
     SkippedChange,
 )
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.snapshot import RoleRef
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.diff.roles.attributes import (
-    apply_role_changes,
-)
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.diff.schemas import (
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.prediction.owners import (
     apply_schema_changes,
 )
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.prediction.roles import (
+    apply_role_changes,
+)
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.snapshot import RoleRef
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.sql.order import compose_statements
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.undo.compose import compose_undo
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.result.difftext import format_diff

@@ -14,6 +14,7 @@ from typing import Any, Callable
 
 import pytest
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.access import compare_defaults
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.access.planned import PlannedAccess
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.access.role_sets import IMMEDIATE, RoleGraph
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.catalog.cluster import _read_restricted
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.db.queries import AclDecoder
@@ -39,7 +40,6 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planne
     BoundEntry,
     combine_entries,
 )
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.projection.access import PlannedAccess
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.sql.order import compose_statements
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.result.outcome import Outcome
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.result.return_values import (
@@ -221,7 +221,7 @@ def test_one_change_does_not_compare_the_default_privileges_of_other_tenants(mon
         return find_users(self, scope, privilege)
 
     monkeypatch.setattr(compare_defaults._DefaultPrivileges, "find_users", record)
-    access = PlannedAccess(world.state, world.outcome(manifest))
+    access = PlannedAccess(world.state, world.outcome(manifest).plan.changes)
     assert [change.key.schema for change in access.changes if change.creator] == ["s7"]
     assert compared == {"s7", None}
 
@@ -239,7 +239,7 @@ def test_members_of_a_shared_group_are_not_repeated_for_each_tenant() -> None:
         entries += [rule(group, "SELECT", "table", schema, "t") for group in ("readers", f"{schema}_ro")]
         expected |= {(role, schema) for role in ("readers", f"{schema}_ro", *analysts)}
     decision = world.outcome({"roles": roles, "grants": entries})
-    access = PlannedAccess(world.state, decision)
+    access = PlannedAccess(world.state, decision.plan.changes)
     impact = assess_impact(decision.plan.changes, (access.before, access.after), access.changes, RoleMarks(), {})
 
     lines = [line for line in impact.lines if isinstance(line, PrivilegeLine) and line.form.kind == "table"]

@@ -11,26 +11,23 @@ from datetime import timedelta
 from typing import Any
 
 import pytest
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.access.planned import PlannedAccess
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.privileges import BOOTSTRAP_OID
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.timestamps import from_microseconds
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.changes import (
     AlterRole,
     DropRole,
-    Plan,
     RemoveMember,
     SkippedChange,
 )
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.desired_state import DesiredState
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.prediction.roles import (
+    apply_role_changes,
+)
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.snapshot import Object
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.checks.guards.self_protection import (
     check_protected_roles,
     find_lockout,
 )
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.decision import Decision
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.diff.roles.attributes import (
-    apply_role_changes,
-)
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.projection.access import PlannedAccess
 from ansible_collections.pg_access.reconcile.tests.support.unit.world import World
 
 NOW = from_microseconds(1_700_000_000_000_000)
@@ -152,7 +149,7 @@ def test_last_superuser_check_does_not_apply_if_none_can_log_in() -> None:
 
 def messages(world: World, *changes: Any) -> list[str]:
     state = world.state
-    access = PlannedAccess(state, Decision(Plan(changes), (), state, None, DesiredState()))
+    access = PlannedAccess(state, changes)
     return [problem.message for problem in find_lockout(access)]
 
 

@@ -31,7 +31,7 @@ def make_undo(world: World, manifest: dict[str, Any], *more: Any, **options: Any
     outcome = world.outcome(manifest, **options)
     assert not outcome.problems, [problem.text for problem in outcome.problems]
     plan = replace(outcome.plan, changes=(*outcome.plan.changes, *more))
-    return compose_undo(plan, world.state, outcome.after, outcome.authority)
+    return compose_undo(plan, world.state, outcome.prepared, outcome.authority)
 
 
 def written(undo: Undo) -> list[str]:
@@ -231,7 +231,7 @@ def test_membership_from_an_unavailable_grantor_is_restored_by_the_executor() ->
     g, m = world.ref("g"), world.ref("m")
     # For example, after DROP OWNED. An ordinary plan never revokes a membership that its login could not grant.
     plan = Plan(changes=(RemoveMember(g, m, world.ref("x")),))
-    undo = compose_undo(plan, world.state, outcome.after, outcome.authority)
+    undo = compose_undo(plan, world.state, outcome.prepared, outcome.authority)
     assert written(undo) == ['GRANT "g" TO "m" WITH ADMIN OPTION']
     assert undo.limitations == ("the membership of m in g is restored with grantor cr instead of x",)
 
@@ -279,7 +279,7 @@ def test_passwords_are_not_restored() -> None:
 def test_nothing_to_do_leaves_nothing_to_undo() -> None:
     world = World()
     outcome = world.outcome({})
-    assert compose_undo(Plan(), world.state, outcome.after, outcome.authority) == Undo()
+    assert compose_undo(Plan(), world.state, outcome.prepared, outcome.authority) == Undo()
 
 
 @pytest.mark.parametrize("count", [1, 1200])

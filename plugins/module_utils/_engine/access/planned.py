@@ -8,12 +8,14 @@
 
 from __future__ import annotations
 
-from ...access.changes import AccessChange
-from ...access.compare_access import compare_access
-from ...access.effective import EffectiveAccess
-from ...model.snapshot import Snapshot
-from ..decision import Decision
-from .state import project_snapshot
+from collections.abc import Sequence
+
+from ..model.changes import Change
+from ..model.prediction.predict import predict
+from ..model.snapshot import Snapshot
+from .changes import AccessChange
+from .compare_access import compare_access
+from .effective import EffectiveAccess
 
 
 class PlannedAccess:
@@ -21,7 +23,7 @@ class PlannedAccess:
 
     Args:
         state: The current snapshot, with the objects of all schemas.
-        decision: The plan.
+        changes: The plan's changes.
 
     Attributes:
         before: The current effective access.
@@ -29,10 +31,10 @@ class PlannedAccess:
         changes: The access that roles lose and gain.
     """
 
-    def __init__(self, state: Snapshot, decision: Decision) -> None:
+    def __init__(self, state: Snapshot, changes: Sequence[Change]) -> None:
         self.before = EffectiveAccess(state)
         self.after = self.before
         self.changes: list[AccessChange] = []
-        if decision.plan.changes:
-            self.after = EffectiveAccess(project_snapshot(state, decision), self.before.roles.names)
+        if changes:
+            self.after = EffectiveAccess(predict(state, changes), self.before.roles.names)
             self.changes = compare_access(self.before, self.after)

@@ -12,13 +12,13 @@ from collections.abc import Iterator
 from typing import NamedTuple, Optional
 
 from ...common.privileges import KINDS
-from ...model.acl import Acl
-from ...model.acl_lookup import list_shared_groups
-from ...model.inheritance import TableName
-from ...model.policy import ATTRIBUTE_DEFAULTS
-from ...model.settings import fold_name, parse_stored_value
-from ...model.snapshot import Object, ObjectGroup, Snapshot
-from ..diff.privileges.defaults import find_layer_acl, read_layers
+from ..acl import Acl
+from ..acl_lookup import list_shared_groups
+from ..inheritance import TableName
+from ..policy import ATTRIBUTE_DEFAULTS
+from ..settings import fold_name, parse_stored_value
+from ..snapshot import Object, ObjectGroup, Snapshot
+from .defaults import find_layer_acl, read_layers
 
 
 class Fact(NamedTuple):
@@ -35,7 +35,7 @@ class Fact(NamedTuple):
     value: object = None
 
 
-class Difference(NamedTuple):
+class Discrepancy(NamedTuple):
     """A fact that only one of two snapshots has.
 
     Attributes:
@@ -57,11 +57,11 @@ class Difference(NamedTuple):
 _Groups = dict[Optional[str], ObjectGroup]
 
 
-def compare_snapshots(old: Snapshot, new: Snapshot) -> list[Difference]:
+def compare_snapshots(old: Snapshot, new: Snapshot) -> list[Discrepancy]:
     """Return the differences in a stable order. Passwords, and objects that only one snapshot has, are ignored."""
     old_facts = set(_list_role_facts(old))
     new_facts = set(_list_role_facts(new))
-    differences = [Difference(*item, added=item in new_facts) for item in old_facts ^ new_facts]
+    differences = [Discrepancy(*item, added=item in new_facts) for item in old_facts ^ new_facts]
     differences += _compare_default_privileges(old, new)
     differences += _compare_objects(old, new)
     return sorted(differences, key=lambda difference: (difference.subject, difference.fact.text, difference.added))
@@ -105,7 +105,7 @@ def _describe_acl(acl: Acl, state: Snapshot, column: str | None = None) -> set[F
     return facts
 
 
-def _compare_default_privileges(old: Snapshot, new: Snapshot) -> Iterator[Difference]:
+def _compare_default_privileges(old: Snapshot, new: Snapshot) -> Iterator[Discrepancy]:
     old_layers = read_layers(old)
     new_layers = read_layers(new)
     named = {(old.ref(owner).name, schema, kind) for owner, schema, kind in old_layers}
@@ -124,10 +124,10 @@ def _compare_default_privileges(old: Snapshot, new: Snapshot) -> Iterator[Differ
         if schema is not None:
             subject += f" in schema {schema}"
         for fact in old_facts ^ new_facts:
-            yield Difference(subject, fact, fact in new_facts)
+            yield Discrepancy(subject, fact, fact in new_facts)
 
 
-def _compare_objects(old: Snapshot, new: Snapshot) -> Iterator[Difference]:
+def _compare_objects(old: Snapshot, new: Snapshot) -> Iterator[Discrepancy]:
     old_objects = _index_objects(old)
     # Most objects share their ACLs with many others.
     compared: dict[object, list[tuple[Fact, bool]]] = {}
@@ -143,7 +143,9 @@ def _compare_objects(old: Snapshot, new: Snapshot) -> Iterator[Difference]:
         for fact, added in compared[pair]:
             group = new_groups[None]
             name = None if group.schema is None else TableName(new.schemas[group.schema].name, item.label)
-            yield Difference(f"{group.kind.replace('_', ' ')} {name or item.label}", fact, added, group.extension, name)
+            yield Discrepancy(
+                f"{group.kind.replace('_', ' ')} {name or item.label}", fact, added, group.extension, name
+            )
 
 
 def _index_objects(state: Snapshot) -> dict[object, tuple[Object, _Groups]]:

@@ -4,7 +4,7 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Predict the ACLs that a plan will leave, as the basis for undo scripts and effective access."""
+"""Predict the ACLs that a plan will leave."""
 
 from __future__ import annotations
 
@@ -14,14 +14,25 @@ from typing import NamedTuple, Optional, Union
 
 from ...common.grouping import select
 from ...common.privileges import SHARED_KINDS
-from ...model import acl
-from ...model.acl import Acl, MutableEntries
-from ...model.acl_lookup import list_shared_groups
-from ...model.changes import AlterOwner, AlterSchemaOwner, Change, Grant, Revoke
-from ...model.snapshot import Object, ObjectGroup, Snapshot
-from ..checks.permissions.authority import Authority
-from ..diff.privileges.acl_changes import list_entries
-from ..diff.roles.retirements import RetiringRoles
+from .. import acl
+from ..acl import Acl, Entry, MutableEntries, grant, revoke
+from ..acl_lookup import list_shared_groups
+from ..changes import (
+    AddMember,
+    AlterOwner,
+    AlterSchemaOwner,
+    Change,
+    DefaultChange,
+    Grant,
+    GrantDefault,
+    PrivilegeChange,
+    RemoveMember,
+    Revoke,
+)
+from ..memberships import Memberships
+from ..snapshot import Object, ObjectGroup, Snapshot
+from .memberships import apply_membership_changes, sort_into_phases
+from .retirements import RetiringRoles
 
 #: The ACL entries of an object's columns by name, and of the object itself under the key None.
 ObjectEntries = dict[Optional[str], MutableEntries]
@@ -75,17 +86,23 @@ def affects_connected_database(change: AclChange) -> bool:
 
 
 def group_equivalent_objects(
-    state: Snapshot, changes: Sequence[AclChange], *, unchanged: bool = False
+    state: Snapshot,
+    changes: Sequence[AclChange],
+    *,
+    groups: Sequence[ObjectGroup] | None = None,
+    unchanged: bool = False,
 ) -> Iterable[EquivalentObjects]:
     """Group objects by their ACLs and changes, so that each combination has to be projected only once.
 
     Args:
         state: The snapshot before the changes.
         changes: The changes, in statement order.
+        groups: The objects to group. None selects all that the snapshot has.
         unchanged: Also return the objects to which no change applies.
     """
     positions = _index_changes(changes)
-    groups = [*list_shared_groups(state), *state.groups]
+    if groups is None:
+        groups = [*list_shared_groups(state), *state.groups]
     if not unchanged:
         changed_kinds = {kind for kind, _oid in positions}
         groups = [group for group in groups if group.kind in changed_kinds]
@@ -151,15 +168,16 @@ class AclProjector:
 
     Args:
         changes: All changes of the plan.
-        after: The snapshot with the plan's roles and schemas.
-        authority: The authority in effect for the plan's grants and revokes.
+        state: A snapshot with the plan's roles, and with the memberships from before its other changes.
     """
 
-    def __init__(self, changes: Sequence[Change], after: Snapshot, authority: Authority) -> None:
+    def __init__(self, changes: Sequence[Change], state: Snapshot) -> None:
         self._retiring = RetiringRoles.from_changes(changes)
         self._retired = self._retiring.roles | self._retiring.new_owners.keys()
-        self._current_user = after.server.current_user
-        self._authority = authority
+        self._current_user = state.server.current_user
+        self._superusers = {role.oid for role in state.roles.values() if role.superuser}
+        phases = sort_into_phases(select(changes, AddMember), select(changes, RemoveMember))
+        self._memberships = Memberships(apply_membership_changes(state, phases.before_privileges))
 
     def involves_retired_role(self, group: ObjectGroup) -> bool:
         """Return whether a retirement changes a group's owner or ACL, even if no statement names its objects."""
@@ -195,8 +213,8 @@ class AclProjector:
 
     def _grant(self, by_column: ObjectEntries, owner: int, change: Grant) -> None:
         role = self._current_user if change.run_as is None else change.run_as.oid
-        candidates: Iterable[int] = self._authority.find_inherited(role)
-        if self._authority.is_superuser(role):
+        candidates: Iterable[int] = self._memberships.find_inherited(role)
+        if role in self._superusers:
             candidates = (owner,)  # A superuser's GRANT is recorded as the owner's.
         for column in change.target.columns or (None,):
             entries = by_column.setdefault(column, {})
@@ -213,4 +231,36 @@ class AclProjector:
             for entry in list_entries(change):
                 lost_option = acl.revoke(entries, entry, option_only=change.option_only)
                 if lost_option and change.cascade:
-                    acl.cascade(entries, entry.gives, owner, self._authority.has_privileges_of)
+                    acl.cascade(entries, entry.gives, owner, self._has_privileges_of)
+
+    def _has_privileges_of(self, role: int, other: int) -> bool:
+        return role in self._superusers or other in self._memberships.find_inherited(role)
+
+
+def list_entries(change: PrivilegeChange | DefaultChange, grantor: int | None = None) -> list[Entry]:
+    """Return the ACL entries that a change grants or revokes.
+
+    Args:
+        change: The change.
+        grantor: Overrides the entries' grantor, which is otherwise that of a ``Revoke``, or the owner.
+    """
+    if grantor is None:
+        grantor = _get_grantor(change)
+    return [Entry(change.grantee.oid, privilege, grantor) for privilege in change.privileges]
+
+
+def _get_grantor(change: PrivilegeChange | DefaultChange) -> int:
+    if isinstance(change, Revoke):
+        return change.grantor.oid
+    if isinstance(change, Grant):
+        return change.target.owner.oid
+    return change.owner.oid
+
+
+def apply_change(entries: MutableEntries, change: PrivilegeChange | DefaultChange) -> None:
+    """Apply a change to ACL entries in place, without cascading to dependent privileges."""
+    for entry in list_entries(change):
+        if isinstance(change, (Grant, GrantDefault)):
+            grant(entries, entry, change.with_grant_option)
+        else:
+            revoke(entries, entry, option_only=change.option_only)

@@ -169,6 +169,10 @@ class Grants:
             holders |= group.owner
         return self.roles.reach(level, holders)
 
+    def find_granted_by(self, kind: str, acl: Acl, privilege: str) -> RoleSet:
+        """Return the roles that have a privilege, without SET ROLE, on any object with this ACL."""
+        return self.roles.reach(IMMEDIATE, self._decode_acl(kind, acl).holders.get(privilege, 0))
+
     def find_granted_users(self, group: AccessGroup, privilege: str) -> Users:
         """Return the result of ``find_granted`` without and with SET ROLE."""
         immediate = self.find_granted(IMMEDIATE, group, privilege)
@@ -199,12 +203,7 @@ class Grants:
         return holders
 
     def _add_group(self, group: ObjectGroup) -> None:
-        # Groups in different schemas often share one ACL.
-        cache_key = (group.kind, group.column, id(group.acl))
-        if cache_key not in self._decoded_acls:
-            self._decoded_acls[cache_key] = self._decode_acl(group)
-        decoded = self._decoded_acls[cache_key]
-
+        decoded = self._decode_acl(group.kind, group.acl, group.column)
         owner = self.roles.bits.get(group.owner, 0)
         access_group = AccessGroup(owner, decoded.holders, group.members, grant_options=decoded.grant_options)
         schema = None if group.schema is None else self.state.schemas[group.schema].name
@@ -212,17 +211,22 @@ class Grants:
         if group.kind == "schema":
             self.schemas[group.members.objects()[0].name] = access_group
 
-    def _decode_acl(self, group: ObjectGroup) -> _DecodedAcl:
+    def _decode_acl(self, kind: str, acl: Acl, column: str | None = None) -> _DecodedAcl:
+        # Groups in different schemas often share one ACL.
+        key = (kind, column, id(acl))
+        if key in self._decoded_acls:
+            return self._decoded_acls[key]
         holders: dict[str, RoleSet] = {}
         grant_options: dict[str, RoleSet] = {}
-        if not group.column:
-            holders.update(self.predefined[group.kind])
-        for (grantee, privilege, _grantor), has_option in group.acl.entries.items():
+        if not column:
+            holders.update(self.predefined[kind])
+        for (grantee, privilege, _grantor), has_option in acl.entries.items():
             role = self.roles.bits.get(grantee, 0)
             holders[privilege] = holders.get(privilege, 0) | role
             if has_option:
                 grant_options[privilege] = grant_options.get(privilege, 0) | role
-        return _DecodedAcl(group.acl, holders, grant_options)
+        self._decoded_acls[key] = _DecodedAcl(acl, holders, grant_options)
+        return self._decoded_acls[key]
 
     def _index_columns(self) -> dict[GroupKey, dict[int, tuple[AccessGroup, ...]]]:
         columns: dict[GroupKey, dict[int, tuple[AccessGroup, ...]]] = {}

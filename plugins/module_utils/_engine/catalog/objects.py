@@ -276,9 +276,7 @@ WHERE evtenabled <> 'D' AND evtevent IN ('ddl_command_start', 'ddl_command_end',
 
 # Triggers that partitions inherit are represented by the trigger on the partitioned table.
 _TRIGGERS = """
-SELECT p.proowner::int8, p.oid::regprocedure::text, c.oid::int8, c.relnamespace::int8, c.relowner::int8,
-       (SELECT json_agg(json_build_array(e.grantee::int8, e.privilege_type, e.grantor::int8))
-        FROM aclexplode(c.relacl) AS e),
+SELECT p.proowner::int8, p.oid::regprocedure::text, c.oid::int8,
        quote_ident(t.tgname) || ' ON ' || c.oid::regclass, p.oid::int8
 FROM pg_trigger AS t
 JOIN pg_class AS c ON c.oid = t.tgrelid
@@ -353,11 +351,7 @@ def read_objects(connection: Connection, schemas: Sequence[int]) -> SchemaObject
         kind = DEFAULT_ACL_KINDS.get(type_code, type_code)
         default_acls.append(DefaultAcl(owner, schema, kind, decode_acl(acl)))
 
-    triggers = []
-    for function_owner, function, table, schema, table_owner, entries, label, function_oid in trigger_rows:
-        table_acl = frozenset(map(tuple, entries or ()))
-        triggers.append(Trigger(function_owner, function, table, schema, table_owner, table_acl, label, function_oid))
-    return SchemaObjects(tuple(groups), tuple(default_acls), tuple(triggers))
+    return SchemaObjects(tuple(groups), tuple(default_acls), tuple(Trigger(*row) for row in trigger_rows))
 
 
 def read_schemaless_objects(

@@ -16,7 +16,7 @@ from ..catalog.cluster import read_cluster, read_settings
 from ..catalog.extensions import add_extension_schemas
 from ..catalog.inheritance import read_inheritance
 from ..catalog.objects import read_objects, read_schemaless_objects_with_acl
-from ..catalog.superuser_code import read_risky_users
+from ..catalog.superuser_code import read_owner_code
 from ..common.driver import Connection
 from ..common.failure import Failure
 from ..common.findings import Finding, ManifestInvalid
@@ -27,8 +27,7 @@ from ..model.options import Options, PolicyOptions
 from ..model.policy import Policy
 from ..model.settings import fold_name
 from ..model.snapshot import Snapshot
-from ..planner.diff.scope import Scope
-from ..planner.diff.superuser_code import find_superuser_code
+from ..planner.diff.superuser_code import find_superuser_code, select_gaining_users
 from ..planner.plan import make_plan
 from ..planner.sql.order import format_sql
 from ..reconcile.inspect.objects import inspect_policy
@@ -55,11 +54,10 @@ def read_catalog(connection: Connection) -> tuple[Snapshot, ExportCatalog]:
 
 def _read_superuser_code(connection: Connection, state: Snapshot) -> dict[tuple[str, int], Set[int]]:
     """Return the users of the views and functions that a run would warn about if no entry named them."""
-    scope = Scope(schemas={schema.name: () for schema in state.schemas.values()})
-    candidates = find_superuser_code(Policy(), state, scope, ())
+    candidates = find_superuser_code(Policy(), state, {schema.name for schema in state.schemas.values()}, ())
     if not candidates:
         return {}
-    risky = read_risky_users(connection, candidates, {})
+    risky = select_gaining_users(candidates, read_owner_code(connection, [each.oid for each in candidates]), state)
     return {(code.kind, code.oid): users for code, users in risky.items()}
 
 

@@ -11,6 +11,8 @@ from __future__ import annotations
 from collections.abc import Mapping
 from typing import NamedTuple
 
+from .acl import Acl
+
 
 class ViewUse(NamedTuple):
     """The relations that a view uses.
@@ -109,3 +111,18 @@ class CodeUse(NamedTuple):
     foreign_keys: Mapping[tuple[int, str], list[ForeignKeyCheck]] = {}
     row_security: Mapping[int, RowSecurity] = {}
     parents: Mapping[int, list[tuple[int, bool]]] = {}
+
+
+class ViewSource(NamedTuple):
+    """A relation that a view reads. ``acl`` is for relations that a snapshot lacks, such as system catalogs."""
+
+    oid: int
+    row_security: bool
+    acl: Acl
+
+
+class OwnerCode(NamedTuple):
+    """The OIDs of SECURITY DEFINER functions, and the relations that views read as their owners, by the view's OID."""
+
+    definers: frozenset[int]
+    views: Mapping[int, list[ViewSource]]

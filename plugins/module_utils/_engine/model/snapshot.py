@@ -263,9 +263,6 @@ class Trigger(NamedTuple):
         author: The OID of the function's owner.
         function: The function's name.
         table: The table's OID.
-        schema: The OID of the table's schema.
-        owner: The OID of the table's owner.
-        rows: The grantee, privilege and grantor of each entry in the table's ACL.
         label: Its name and table, as DROP TRIGGER expects them.
         function_oid: The function's OID.
     """
@@ -273,11 +270,8 @@ class Trigger(NamedTuple):
     author: int
     function: str
     table: int
-    schema: int
-    owner: int
-    rows: frozenset[tuple[int, str, int]]
     label: str
-    function_oid: int = 0
+    function_oid: int
 
 
 @dataclass(frozen=True)

@@ -10,28 +10,23 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from ..common.findings import INFO, Finding
+from ..common.findings import Finding
 from ..model.desired_state import DesiredState
 from ..model.options import PolicyOptions
 from .checks.acl_size import check_acl_sizes
 from .checks.feasibility import CheckedChanges, check_feasibility
-from .checks.triggers import warn_about_remaining_triggers
 from .decision import Differences
 from .diff.roles.membership_cycles import prevent_cycles
 from .diff.roles.membership_grantors import choose_grantors
-from .diff.scope import Scope
 from .diff.warnings import may_have_large_acl
 
 
-def check_changes(
-    differences: Differences, policy: DesiredState, scope: Scope, options: PolicyOptions
-) -> CheckedChanges:
+def check_changes(differences: Differences, policy: DesiredState, options: PolicyOptions) -> CheckedChanges:
     """Complete the changes with grantors and prerequisites, and validate them.
 
     Args:
         differences: The changes that remain after the filters.
         policy: The desired state.
-        scope: The managed schemas.
         options: Supplies the reconciliation mode.
     """
     members = choose_grantors(differences.members, differences.with_roles, differences.retiring.roles)
@@ -53,11 +48,4 @@ def check_changes(
         checked = check_feasibility(differences, policy, options)
     warnings += checked.warnings
 
-    notes: list[Finding] = []
-    if differences.prepared.triggers:
-        # Only a trigger that this plan leaves without the privilege causes a warning.
-        remaining = warn_about_remaining_triggers(differences.prepared, scope, checked.changes)
-        existing = set(warn_about_remaining_triggers(differences.prepared, scope, ()))
-        warnings += [finding for finding in remaining if finding not in existing]
-        notes = [replace(finding, severity=INFO) for finding in remaining if finding in existing]
-    return checked._replace(warnings=tuple(warnings), notes=tuple(notes))
+    return checked._replace(warnings=tuple(warnings))

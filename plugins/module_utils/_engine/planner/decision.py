@@ -16,7 +16,7 @@ from ..model.desired_state import DesiredState
 from ..model.prediction.retirements import RetiringRoles
 from ..model.snapshot import Snapshot
 from .checks.permissions.authority import Authority
-from .diff.privileges.objects import ObjectSet
+from .diff.privileges.objects import PrivilegeComparison
 
 
 @dataclass(frozen=True)
@@ -35,11 +35,10 @@ class Differences:
         schemas: The schemas to create, and the schemas and objects to transfer to a new owner.
         privileges: The changes to privileges and default privileges.
         retired: The changes that retire roles.
-        with_other_grantors: The objects on which a role other than the owner has granted a privilege.
+        comparison: The comparison of privileges, before filtering.
         suppressed: The revocations that a role's ``privilege_reconciliation: additive`` prevents.
         skipped: The changes that are not made for any other reason.
         skipped_drops: The ``skipped`` changes that would drop a role.
-        warnings: The warnings about revoking an owner's privileges, and about access through child tables.
         role_problems: The problems with the manifest's roles and databases.
         membership_problems: The problems with its memberships.
         object_problems: The problems with the schemas and objects that it names.
@@ -55,11 +54,10 @@ class Differences:
     schemas: tuple[Change, ...]
     privileges: tuple[Change, ...]
     retired: tuple[RoleChange, ...]
-    with_other_grantors: tuple[ObjectSet, ...]
+    comparison: PrivilegeComparison
     suppressed: tuple[Revoke | RevokeDefault, ...]
     skipped: tuple[SkippedChange, ...]
     skipped_drops: tuple[SkippedChange, ...]
-    warnings: tuple[Finding, ...]
     role_problems: tuple[Finding, ...]
     membership_problems: tuple[Finding, ...]
     object_problems: tuple[Finding, ...]

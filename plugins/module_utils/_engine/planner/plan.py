@@ -35,17 +35,20 @@ from .check_changes import check_changes
 from .checks.feasibility import CheckedChanges
 from .checks.new_owners import OwnerComparer
 from .checks.passwords import check_passwords
+from .checks.triggers import report_remaining_triggers
 from .decision import Decision, Differences
 from .diff.databases import check_databases
 from .diff.filters import ADDITIVE_OWNER, OBJECT_MISSING, FilterContext, apply_filters, suppress_revokes, wait_for_owner
 from .diff.owners import find_owner_changes
 from .diff.privileges.binding import bind_entries
 from .diff.privileges.bound_entries import Lookups
+from .diff.privileges.child_warnings import warn_about_future_children, warn_about_row_security
 from .diff.privileges.columns import merge_columns
 from .diff.privileges.defaults import bind_defaults, compare_default_privileges
+from .diff.privileges.entry_warnings import warn_about_entries
 from .diff.privileges.future_objects import CreatorFinder, add_implied_defaults, list_future_entries
 from .diff.privileges.hypertables import note_hypertable_changes, preserve_chunk_privileges
-from .diff.privileges.objects import ObjectSet, compare_privileges
+from .diff.privileges.objects import PrivilegeComparison, compare_privileges
 from .diff.privileges.unmanaged import find_unmanaged_privileges
 from .diff.providers import describe_provider_privileges
 from .diff.roles.attributes import check_role_names, find_missing_roles, find_role_changes
@@ -82,18 +85,20 @@ def make_plan(
 
     checked = CheckedChanges((), differences.problems)
     unrevoked: tuple[Finding, ...] = ()
-    if not differences.nothing_to_check or prepared.triggers or may_have_large_acl((), prepared):
-        checked, unrevoked = _check_differences(differences, desired, scope, options)
+    if not differences.nothing_to_check or may_have_large_acl((), prepared):
+        checked, unrevoked = _check_differences(differences, desired, options)
 
     after = predict(snapshot, checked.changes)
-    warnings = list(differences.warnings)
+    comparison = differences.comparison
+    warnings = warn_about_row_security(after, comparison.declarations)
+    warnings += warn_about_future_children(after, comparison.declarations)
     warnings += checked.warnings
-    warnings += collect_plan_warnings(checked.changes, differences.skipped_drops, desired, snapshot, prepared)
+    warnings += collect_plan_warnings(checked.changes, differences.skipped_drops, desired, snapshot, after)
     warnings += differences.desired.warnings
+    warnings += warn_about_entries(desired, comparison.compared, after)
     skipped = (*differences.skipped, *checked.skipped)
     notes = describe_provider_privileges(skipped, scope)
     notes += describe_stray_children(desired, differences)
-    notes += checked.notes
     notes += note_hypertable_changes(checked.changes, prepared)
     notes += note_expired_passwords(desired, snapshot)
     unneeded = _find_unneeded_overrides(desired, differences)
@@ -110,7 +115,7 @@ def make_plan(
         changes=checked.changes,
         suppressed=tuple(merge_columns(differences.suppressed)),
         skipped=skipped,
-        findings=(*warnings, *notes),
+        findings=(*warnings, *report_remaining_triggers(snapshot, after, scope.schemas), *notes),
         managed=scope.describe(),
         unneeded_overrides=unneeded,
     )
@@ -118,14 +123,14 @@ def make_plan(
 
 
 def _check_differences(
-    differences: Differences, desired: DesiredState, scope: Scope, options: PolicyOptions
+    differences: Differences, desired: DesiredState, options: PolicyOptions
 ) -> tuple[CheckedChanges, tuple[Finding, ...]]:
     """Return the checked changes, and the problems with any membership removals that had to be omitted.
 
     When access expires or directory users are removed, a membership that the admin login cannot revoke must not
     block the revocation of the others.
     """
-    checked = check_changes(differences, desired, scope, options)
+    checked = check_changes(differences, desired, options)
     allows_partial_plan = options.mode == EXPIRY_MODE or bool(desired.directory_groups)
     if not checked.problems or not allows_partial_plan:
         return checked, ()
@@ -143,7 +148,7 @@ def _check_differences(
         return checked, ()
 
     reduced = replace(differences, members=tuple(permitted))
-    return check_changes(reduced, desired, scope, options), tuple(denied.values())
+    return check_changes(reduced, desired, options), tuple(denied.values())
 
 
 def find_differences(
@@ -214,11 +219,10 @@ def find_differences(
         schemas=(*schemas, *transfers),
         privileges=tuple(privileges.changes),
         retired=tuple(retired),
-        with_other_grantors=tuple(privileges.with_other_grantors),
+        comparison=privileges.comparison,
         suppressed=tuple(privileges.suppressed),
         skipped=tuple(skipped),
         skipped_drops=tuple(skipped_drops),
-        warnings=tuple(privileges.warnings),
         role_problems=tuple(role_problems),
         membership_problems=tuple(membership_problems),
         object_problems=(*schema_problems, *privileges.problems),
@@ -231,8 +235,7 @@ class _PrivilegeDifferences(NamedTuple):
     changes: list[Change]
     skipped: list[SkippedChange]
     suppressed: list[Revoke | RevokeDefault]
-    with_other_grantors: list[ObjectSet]
-    warnings: list[Finding]
+    comparison: PrivilegeComparison
     entry_warnings: list[Finding]
     problems: list[Finding]
 
@@ -302,15 +305,12 @@ class _PrivilegePlanner:
         skipped += find_unmanaged_privileges(desired, prepared, self._scope, entries, defaults, self._retiring)
         changes, suppressed = suppress_revokes(changes, desired)
         changes += preserve_chunk_privileges(changes, prepared, entries)
-        warnings = objects.owner_warnings
-        warnings += objects.child_warnings
         return _PrivilegeDifferences(
             changes=changes,
             skipped=skipped,
             suppressed=suppressed,
-            with_other_grantors=objects.with_other_grantors,
-            warnings=warnings,
-            entry_warnings=[*entries.warnings, *objects.entry_warnings],
+            comparison=objects,
+            entry_warnings=list(entries.warnings),
             problems=missing + default_problems,
         )
 

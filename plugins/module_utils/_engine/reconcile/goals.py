@@ -113,9 +113,7 @@ class ApplyManifest(Goal):
                 scheduled += change.revokes
         state_changes += close_revoked(plan.changes, records.open_temporary_access)
         state_changes += plan_policies(decision.desired, decision.prepared, records.temporary_access_policies, mode)
-        state_changes += plan_directory_users(
-            decision.desired, decision.prepared, plan.changes, records.directory_users
-        )
+        state_changes += plan_directory_users(decision.desired, decision.after, records.directory_users)
         warnings = list(plan.findings)
         if skipped:
             warnings.append(

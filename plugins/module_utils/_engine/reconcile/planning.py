@@ -10,7 +10,7 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from ..catalog.superuser_code import read_risky_users
+from ..catalog.superuser_code import read_owner_code
 from ..common.findings import Finding, join_names
 from ..common.versions import SUPPORTED_SERVERS
 from ..db.database import Database
@@ -21,7 +21,11 @@ from ..planner.checks.permissions.expiries import check_expiry_permissions
 from ..planner.checks.store import check_store_use
 from ..planner.decision import Decision
 from ..planner.diff.roles.passwords import plan_fingerprints
-from ..planner.diff.superuser_code import find_granted_relations, find_superuser_code, warn_about_superuser_code
+from ..planner.diff.superuser_code import (
+    find_superuser_code,
+    select_gaining_users,
+    warn_about_superuser_code,
+)
 from ..planner.diff.temporary_access import list_active_memberships
 from ..planner.plan import make_plan
 from ..planner.sql.digest import compute_digest
@@ -91,11 +95,11 @@ def _complete_state_changes(plan: Plan, inspection: Inspection, options: Options
 
 
 def _warn_about_superuser_code(db: Database, inspection: Inspection, decision: Decision) -> list[Finding]:
-    changes = decision.plan.changes
-    superuser_code = find_superuser_code(inspection.desired, decision.prepared, inspection.scope, changes)
-    if superuser_code:
-        superuser_code = read_risky_users(db.connection, superuser_code, find_granted_relations(changes))
-    return list(warn_about_superuser_code(superuser_code, decision.prepared))
+    users = find_superuser_code(inspection.desired, decision.after, inspection.scope.schemas, decision.plan.changes)
+    if not users:
+        return []
+    code = read_owner_code(db.connection, [each.oid for each in users])
+    return warn_about_superuser_code(select_gaining_users(users, code, decision.after), decision.after)
 
 
 def _warn_about_server(snapshot: Snapshot) -> list[Finding]:

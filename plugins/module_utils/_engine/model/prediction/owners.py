@@ -72,13 +72,7 @@ def _transfer_group(group: ObjectGroup, new_owners: NewOwners) -> Iterator[Objec
 
 
 def _transfer_trigger(trigger: Trigger, new_owners: NewOwners) -> Trigger:
-    author = new_owners.get(("pg_proc", trigger.function_oid), trigger.author)
-    owner = new_owners.get(("pg_class", trigger.table), trigger.owner)
-    rows = set()
-    for grantee, privilege, grantor in trigger.rows:
-        if grantee != trigger.owner:
-            rows.add((grantee, privilege, owner if grantor == trigger.owner else grantor))
-    return trigger._replace(author=author, owner=owner, rows=frozenset(rows))
+    return trigger._replace(author=new_owners.get(("pg_proc", trigger.function_oid), trigger.author))
 
 
 def _transfer_dependencies(dependencies: RoleDependencies, new_owners: NewOwners) -> RoleDependencies:

@@ -50,7 +50,8 @@ def predict(before: Snapshot, changes: Sequence[Change]) -> Snapshot:
         return state
     dropped = retiring.roles - state.running_as  # DropRole in user.c refuses these.
     roles = {oid: role for oid, role in state.roles.items() if oid not in dropped}
-    return replace(state, roles=roles, _names={})
+    triggers = tuple(each._replace(author=retiring.get_final_owner(each.author)) for each in state.triggers)
+    return replace(state, roles=roles, triggers=triggers, _names={})
 
 
 class _AclPredictor:

@@ -42,7 +42,7 @@ from .other_databases import add_other_databases, check_other_databases
 from .permissions.authority import Authority
 from .permissions.defaults import authorize_defaults
 from .permissions.grantors import resolve_grant_chains
-from .permissions.hints import harmonize_hints
+from .permissions.hints import harmonize_hints, suggest_membership
 from .permissions.memberships import authorize_members
 from .permissions.owners import authorize_transfers
 from .permissions.privileges import authorize_privileges, describe_target
@@ -61,7 +61,6 @@ class CheckedChanges(NamedTuple):
         authority: The authority in effect for the plan's grants and revokes, or None if there was nothing to check.
         warnings: Warnings for the result.
         skipped: The changes that were omitted because only the provider can make them.
-        notes: As in ``Plan``.
     """
 
     changes: tuple[Change, ...]
@@ -69,7 +68,6 @@ class CheckedChanges(NamedTuple):
     authority: Authority | None = None
     warnings: tuple[Finding, ...] = ()
     skipped: tuple[SkippedChange, ...] = ()
-    notes: tuple[Finding, ...] = ()
 
 
 def check_feasibility(differences: Differences, policy: DesiredState, options: PolicyOptions) -> CheckedChanges:
@@ -93,7 +91,7 @@ def check_feasibility(differences: Differences, policy: DesiredState, options: P
 
     authority = memberships.authority.with_changes(differences.privileges, prepared)
     privileges, unresolved = resolve_grant_chains(
-        differences.privileges, differences.with_other_grantors, prepared, authority
+        differences.privileges, differences.comparison.with_other_grantors, prepared, authority
     )
     if unresolved:
         problems += unresolved
@@ -116,7 +114,7 @@ def check_feasibility(differences: Differences, policy: DesiredState, options: P
     problems += _check_retirements(changes, differences.before, prepared, authority)
     problems += _find_invalid_names(changes)
 
-    warnings = _warn_about_skipped_defaults(defaults.skipped_owners, prepared)
+    warnings = _warn_about_skipped_defaults(defaults.skipped_owners, prepared, authority)
     return CheckedChanges(
         changes, tuple(harmonize_hints(problems)), authority, tuple(warnings), tuple(defaults.skipped)
     )
@@ -144,7 +142,7 @@ def _check_retirements(
     return problems + check_other_databases(changes, prepared, before, problems)
 
 
-def _warn_about_skipped_defaults(owners: Iterable[RoleRef], state: Snapshot) -> list[Finding]:
+def _warn_about_skipped_defaults(owners: Iterable[RoleRef], state: Snapshot, authority: Authority) -> list[Finding]:
     admin = state.ref(state.server.current_user)
     warnings = []
     for owner in owners:
@@ -152,8 +150,9 @@ def _warn_about_skipped_defaults(owners: Iterable[RoleRef], state: Snapshot) -> 
             Finding.warning(
                 "default_privileges_skipped",
                 f'role "{admin.name}" cannot change default privileges of role "{owner.name}", '
-                "so they stay as they are, and privileges on its new objects are corrected only by the next run",
+                "so a later run will fail if it has to correct the privileges on a new object of that role",
                 roles=[owner.name],
+                hint=suggest_membership(admin, owner, "inherit", state, authority),
             )
         )
     return warnings

@@ -4,7 +4,7 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Look up the ACL entries that a plan's GRANT and REVOKE statements add, remove and leave, by catalog and OID."""
+"""Look up the ACL entries that a plan's REVOKE statements remove and leave, by catalog and OID."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from typing import NamedTuple
 from ...common.grouping import select
 from ...common.privileges import KINDS
 from ...model.acl import Entry, change_owner
-from ...model.changes import AlterSchemaOwner, Change, Grant, Revoke, RevokeDefault
+from ...model.changes import AlterSchemaOwner, Change, Revoke, RevokeDefault
 from ...model.dependencies import AclGroup, DefaultAclKey, ObjectAddress, RoleDependencies, Row
 from ...model.prediction.retirements import RetiringRoles
 
@@ -23,7 +23,7 @@ from ...model.prediction.retirements import RetiringRoles
 _CATALOGS: Mapping[str, str] = {kind.name: kind.catalog for kind in KINDS.values()}
 
 
-class RevokedEntries:
+class _RevokedEntries:
     """The ACL entries that a plan's REVOKE statements remove. Revoking only the grant option removes none."""
 
     def __init__(self, changes: Iterable[Change]) -> None:
@@ -61,18 +61,6 @@ class RemainingEntry(NamedTuple):
     entry: Entry
 
 
-def find_granted_rows(changes: Sequence[Change]) -> Mapping[tuple[str, int], set[Row]]:
-    """Return the ACL entries that a plan adds, by catalog and OID. Other keys map to an empty set."""
-    granted: dict[tuple[str, int], set[Row]] = defaultdict(set)
-    for change in select(changes, Grant):
-        if change.transient or change.target.kind not in _CATALOGS:
-            continue
-        rows = _list_rows(change, change.target.owner.oid)
-        for item in change.target.objects:
-            granted[_CATALOGS[change.target.kind], item.oid] |= rows
-    return granted
-
-
 def list_remaining_entries(
     changes: Sequence[Change], dependencies: RoleDependencies, retiring: RetiringRoles
 ) -> Iterator[RemainingEntry]:
@@ -80,7 +68,7 @@ def list_remaining_entries(
 
     An owner's own entries, and those on objects that the plan drops, are omitted.
     """
-    revoked = RevokedEntries(changes)
+    revoked = _RevokedEntries(changes)
     schema_owners = {change.oid: change.owner.oid for change in select(changes, AlterSchemaOwner)}
     for group in dependencies.acls:
         if _is_dropped(group, retiring):
@@ -113,5 +101,5 @@ def _is_dropped(group: AclGroup, retiring: RetiringRoles) -> bool:
     return group.owner not in retiring.new_owners
 
 
-def _list_rows(change: Grant | Revoke | RevokeDefault, grantor: int) -> set[Row]:
+def _list_rows(change: Revoke | RevokeDefault, grantor: int) -> set[Row]:
     return {(change.grantee.oid, privilege, grantor) for privilege in change.privileges}

@@ -17,7 +17,6 @@ from ...common.privileges import PUBLIC_OID, STORE_SCHEMA
 from ...model.changes import DropRole, Grant, Plan, ReassignOwned, Revoke, SetPassword
 from ...model.memberships import Memberships
 from ...model.options import DEFAULT_STATE_DB, EXPIRY_MODE
-from ...model.prediction.memberships import apply_membership_changes
 from ...model.records import StoreStatus
 from ...model.snapshot import Snapshot
 from ...model.state_changes import CreateStore, StateChange
@@ -47,8 +46,8 @@ def check_store_use(
         assumed: In check mode, the state changes that an apply would commit before this plan.
     """
     plan = decision.plan
-    problems = _check_planned_trust(plan, status, decision.prepared)
-    problems += _check_planned_privileges(plan, status, decision.prepared, mode)
+    problems = _check_planned_trust(plan, status, decision.after)
+    problems += _check_planned_privileges(plan, status, decision.prepared, decision.after, mode)
     is_review = decision.prepared.server.reviewer is not None
     warnings = []
     if not keyed:
@@ -201,7 +200,9 @@ def _check_planned_trust(plan: Plan, status: StoreStatus, after: Snapshot) -> li
     return problems
 
 
-def _check_planned_privileges(plan: Plan, status: StoreStatus, state: Snapshot, mode: str) -> list[Finding]:
+def _check_planned_privileges(
+    plan: Plan, status: StoreStatus, state: Snapshot, predicted: Snapshot, mode: str
+) -> list[Finding]:
     """Refuse a plan that opens the store's schema to another role, or revokes the admin login's access to the store.
 
     ``state`` is the snapshot with the plan's roles, but without its membership changes.
@@ -211,7 +212,7 @@ def _check_planned_privileges(plan: Plan, status: StoreStatus, state: Snapshot, 
     store = f'the state store (schema {STORE_SCHEMA} in database "{status.database}")'
     admin = state.roles[state.server.current_user]
     before = {PUBLIC_OID, *Memberships(state).find_inherited(admin.oid)}
-    after = {PUBLIC_OID, *Memberships(apply_membership_changes(state, plan.changes)).find_inherited(admin.oid)}
+    after = {PUBLIC_OID, *Memberships(predicted).find_inherited(admin.oid)}
     loses_access = any(grantees & before and not grantees & after for grantees in status.grantees)
 
     problems = []

@@ -13,40 +13,40 @@ role that writes it, and can be replaced by its owner at any time.
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Sequence
+from collections.abc import Container
+from dataclasses import replace
 
-from ...common.findings import Finding, join_names
-from ...common.grouping import select
-from ...common.privileges import PUBLIC_OID
-from ...model.changes import Change, DropRole
+from ...access.grants import Grants
+from ...access.object_lookup import ObjectLookup
+from ...access.role_sets import AFTER_SELF_GRANT
+from ...common.findings import INFO, Finding, join_names
 from ...model.snapshot import Snapshot
-from ..diff.scope import Scope
-from .permissions.authority import Authority
-from .remaining_acls import RevokedEntries, find_granted_rows
 
 
-def warn_about_remaining_triggers(state: Snapshot, scope: Scope, changes: Sequence[Change]) -> list[Finding]:
-    """Return a warning for each function that fires on managed tables where its owner cannot create triggers.
+def report_remaining_triggers(before: Snapshot, after: Snapshot, schemas: Container[str]) -> list[Finding]:
+    """Return a finding for each function that fires on tables in these schemas where its owner cannot create triggers.
 
-    Functions that no login can replace are ignored.
+    It is a warning if the plan brings this about, and otherwise a note. Functions that no login can replace are
+    ignored.
     """
-    authority = Authority(state, changes)
-    revoked = RevokedEntries(changes)
-    granted = find_granted_rows(changes)
-    active_roles = _find_active_roles(state, changes)
+    remaining = _warn_about_triggers(after, schemas)
+    existing = set(remaining if before is after or not remaining else _warn_about_triggers(before, schemas))
+    return [replace(finding, severity=INFO) if finding in existing else finding for finding in remaining]
 
+
+def _warn_about_triggers(state: Snapshot, schemas: Container[str]) -> list[Finding]:
+    if not state.triggers:
+        return []
+    grants = Grants(state)
+    lookup = ObjectLookup(grants)
+    active_roles = {role.oid for role in state.roles.values() if role.login} | {row.group for row in state.memberships}
     drops: dict[tuple[str, str], list[str]] = defaultdict(list)
     for trigger in state.triggers:
-        author = trigger.author
-        if author not in active_roles or authority.is_superuser(author):
+        table = lookup.find_relation(trigger.table)
+        if trigger.author not in active_roles or table is None or table.key.schema not in schemas:
             continue
-        if state.schemas[trigger.schema].name not in scope.schemas:
-            continue
-        rows = (trigger.rows - revoked.find("pg_class", trigger.table)) | granted["pg_class", trigger.table]
-        holders = {grantee for grantee, privilege, _grantor in rows if privilege == "TRIGGER"}
-        holders.add(trigger.owner)
-        if PUBLIC_OID not in holders and holders.isdisjoint(authority.find_groups(author)):
-            drops[state.ref(author).name, trigger.function].append(trigger.label)
+        if not grants.find_granted(AFTER_SELF_GRANT, table.group, "TRIGGER") & grants.roles.bits[trigger.author]:
+            drops[state.ref(trigger.author).name, trigger.function].append(trigger.label)
 
     warnings = []
     for (author_name, function), labels in sorted(drops.items()):
@@ -61,11 +61,3 @@ def warn_about_remaining_triggers(state: Snapshot, scope: Scope, changes: Sequen
             )
         )
     return warnings
-
-
-def _find_active_roles(state: Snapshot, changes: Sequence[Change]) -> set[int]:
-    """Return the roles that can log in or have members, except those that the plan drops."""
-    logins = {role.oid for role in state.roles.values() if role.login}
-    groups = {row.group for row in state.memberships}
-    dropped = {change.role.oid for change in select(changes, DropRole)}
-    return (logins | groups) - dropped

@@ -14,51 +14,68 @@ reported: privileges that this plan grants, and a superuser's objects in a schem
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterable, Iterator, Mapping, Sequence, Set
+from collections.abc import Container, Mapping, Sequence, Set
 from typing import NamedTuple
 
-from ...catalog.superuser_code import SuperuserCode
+from ...access.grants import Grants
+from ...access.object_lookup import ObjectLookup
+from ...access.role_sets import EVERY_ROLE, IMMEDIATE
 from ...common.findings import Finding, join_names
 from ...common.grouping import group_by, select
 from ...common.patterns import is_pattern
 from ...common.privileges import is_predefined
-from ...model.changes import Change, Grant, Revoke
+from ...model.changes import Change, Grant
+from ...model.code_use import OwnerCode
 from ...model.policy import Policy
-from ...model.snapshot import Object, Snapshot
-from .scope import Scope
+from ...model.snapshot import Snapshot
 
 _CODE_KINDS = ("view", "function")
 
 
-class _Exposure(NamedTuple):
-    """Views or functions of one superuser in one schema, and the roles that have privileges on them."""
+class SuperuserCode(NamedTuple):
+    """A view or function that a superuser owns.
+
+    Attributes:
+        kind: ``view`` or ``function``.
+        oid: The OID of the object.
+        label: Its schema-qualified name.
+        owner: The OID of the superuser.
+    """
 
     kind: str
-    schema: str
-    objects: Iterable[Object]
+    oid: int
+    label: str
     owner: int
-    grantees: Set[int]
 
 
 def find_superuser_code(
-    policy: Policy, snapshot: Snapshot, scope: Scope, changes: Sequence[Change]
+    policy: Policy, after: Snapshot, schemas: Container[str], changes: Sequence[Change]
 ) -> Mapping[SuperuserCode, Set[int]]:
-    """Return the superuser-owned views and functions that other roles can use after the plan, with their OIDs."""
-    superusers = {role.oid for role in snapshot.roles.values() if role.superuser}
+    """Return the OIDs of the roles that have privileges on each view and function of a superuser after the plan.
+
+    ``schemas`` are the names of the managed schemas.
+    """
+    superusers = {role.oid for role in after.roles.values() if role.superuser}
     named = _list_named_objects(policy)
-    exposures = list(_find_planned_exposures(changes, superusers))
-    exposures += _find_existing_exposures(snapshot, scope, superusers)
+    granted: dict[int, set[int]] = defaultdict(set)
+    for grant in select(changes, Grant):
+        if grant.target.kind in _CODE_KINDS and not grant.compensating:
+            for item in grant.target.objects:
+                granted[item.oid].add(grant.grantee.oid)
 
     users: dict[SuperuserCode, set[int]] = defaultdict(set)
-    for exposure in exposures:
-        ordinary_roles = exposure.grantees - superusers
-        if not ordinary_roles:
+    for group in after.groups:
+        if group.kind not in _CODE_KINDS or group.owner not in superusers or group.extension:
             continue
-        for item in exposure.objects:
-            if (exposure.kind, exposure.schema, item.name) not in named:
-                code = SuperuserCode(exposure.kind, item.oid, f"{exposure.schema}.{item.label}", exposure.owner)
-                users[code] |= ordinary_roles
-    return _exclude_revoked(users, changes)
+        schema = after.schemas[group.schema or 0]
+        has_ordinary_owner = schema.owner not in superusers and not is_predefined(after.ref(schema.owner).name)
+        is_suspicious = has_ordinary_owner and schema.name in schemas and group.column is None
+        grantees = group.acl.grantees().keys() - superusers
+        for item in group.members.objects() if grantees and (is_suspicious or granted) else ():
+            roles = grantees if is_suspicious else grantees & granted[item.oid]
+            if roles and (group.kind, schema.name, item.name) not in named:
+                users[SuperuserCode(group.kind, item.oid, f"{schema.name}.{item.label}", group.owner)] |= roles
+    return users
 
 
 def _list_named_objects(policy: Policy) -> set[tuple[str, str | None, str]]:
@@ -73,57 +90,34 @@ def _list_named_objects(policy: Policy) -> set[tuple[str, str | None, str]]:
     return named
 
 
-def _find_planned_exposures(changes: Sequence[Change], superusers: Set[int]) -> Iterator[_Exposure]:
-    for grant in select(changes, Grant):
-        target = grant.target
-        if grant.compensating or grant.transient or target.extension:
-            continue
-        if target.kind in _CODE_KINDS and target.owner.oid in superusers:
-            yield _Exposure(target.kind, str(target.schema), target.objects, target.owner.oid, {grant.grantee.oid})
-
-
-def _find_existing_exposures(snapshot: Snapshot, scope: Scope, superusers: Set[int]) -> Iterator[_Exposure]:
-    for group in snapshot.groups:
-        if group.kind not in _CODE_KINDS or group.owner not in superusers:
-            continue
-        if group.extension or group.column is not None:
-            continue
-        schema = snapshot.schemas[group.schema or 0]
-        has_ordinary_owner = schema.owner not in superusers and not is_predefined(snapshot.ref(schema.owner).name)
-        if schema.name in scope.schemas and has_ordinary_owner:
-            yield _Exposure(group.kind, schema.name, group.members.objects(), group.owner, group.acl.grantees().keys())
-
-
-def _exclude_revoked(
-    users: Mapping[SuperuserCode, Set[int]], changes: Sequence[Change]
+def select_gaining_users(
+    users: Mapping[SuperuserCode, Set[int]], code: OwnerCode, after: Snapshot
 ) -> Mapping[SuperuserCode, Set[int]]:
-    """Return the users of each object, except those from which the plan revokes privileges on it."""
-    revoked = set()
-    for revoke in select(changes, Revoke):
-        if revoke.option_only:
+    """Return the users of SECURITY DEFINER functions, and of views over rows that they cannot read directly."""
+    gaining = {each: roles for each, roles in users.items() if each.kind == "function" and each.oid in code.definers}
+    if not code.views:
+        return gaining
+    grants = Grants(after)
+    lookup = ObjectLookup(grants)
+    for view, roles in users.items():
+        if view.oid not in code.views:
             continue
-        for item in revoke.target.objects:
-            revoked.add((revoke.target.kind, item.oid, revoke.grantee.oid))
-
-    remaining = {}
-    for code, roles in users.items():
-        remaining_roles = {role for role in roles if (code.kind, code.oid, role) not in revoked}
-        if remaining_roles:
-            remaining[code] = remaining_roles
-    return remaining
-
-
-def find_granted_relations(changes: Iterable[Change]) -> Mapping[int, Set[int]]:
-    """Return the OIDs of the relations on which the changes grant SELECT, by the grantee's OID."""
-    granted: dict[int, set[int]] = defaultdict(set)
-    for grant in select(changes, Grant):
-        if "SELECT" in grant.privileges and not grant.target.columns:
-            granted[grant.grantee.oid].update(item.oid for item in grant.target.objects)
-    return granted
+        readers = EVERY_ROLE
+        for source in code.views[view.oid]:
+            relation = lookup.find_relation(source.oid)
+            if source.row_security:
+                readers = 0
+            elif relation is None:
+                readers &= grants.find_granted_by("table", source.acl, "SELECT")
+            else:
+                readers &= grants.find_granted(IMMEDIATE, relation.group, "SELECT")
+        if others := {role for role in roles if not readers & grants.roles.collect([role])}:
+            gaining[view] = others
+    return gaining
 
 
 def warn_about_superuser_code(users: Mapping[SuperuserCode, Set[int]], snapshot: Snapshot) -> list[Finding]:
-    """Return one warning per superuser for the result of ``find_superuser_code``."""
+    """Return one warning per superuser for the result of ``select_gaining_users``."""
     warnings = []
     for owner, codes in group_by(sorted(users), lambda code: snapshot.ref(code.owner).name).items():
         descriptions = []

@@ -53,7 +53,7 @@ def collect_plan_warnings(
         skipped_drops: The DROP ROLE changes that the plan skips.
         policy: The manifest.
         before: The initial snapshot.
-        after: The snapshot after the plan's role and schema changes.
+        after: The snapshot after the plan.
     """
     warnings = _warn_about_lost_login(changes)
     warnings += _warn_about_missing_passwords(changes, policy)

@@ -13,7 +13,6 @@ from dataclasses import replace
 from ....common.findings import Finding, join_names
 from ....common.grouping import select
 from ....model.changes import Plan, RemoveMember, Revoke
-from ....model.prediction.memberships import apply_membership_changes
 from ....model.records import MEMBERSHIP
 from ....model.snapshot import Snapshot
 from ....model.state_changes import SetExpiry
@@ -32,7 +31,7 @@ def check_expiry_permissions(decision: Decision) -> Decision:
     plan = decision.plan
     if not select(plan.state_changes, SetExpiry) and not plan.scheduled_revokes:
         return decision
-    state = apply_membership_changes(decision.prepared, plan.changes)
+    state = decision.after
     authority = Authority(state)
 
     removals = list(dict.fromkeys(select(plan.scheduled_revokes, RemoveMember)))

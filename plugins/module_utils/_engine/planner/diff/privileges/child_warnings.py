@@ -17,27 +17,25 @@ from ....model.inheritance import Family, TableName
 from ....model.memberships import find_inheriting, index_inheriting
 from ....model.prediction.defaults import read_layers
 from ....model.snapshot import ObjectGroup, Snapshot
-from ..scope import Scope
 from .bound_entries import NO_PRIVILEGES
 from .children import find_ruled_out
 from .declarations import Declaration, Declarations
-from .defaults import BoundDefaults
 
 #: The privileges whose use row security restricts.
 _ROW_PRIVILEGES = frozenset({"SELECT", "INSERT", "UPDATE", "DELETE"})
 
 
-def warn_about_row_security(snapshot: Snapshot, declarations: Declarations) -> list[Finding]:
+def warn_about_row_security(after: Snapshot, declarations: Declarations) -> list[Finding]:
     """Return a warning for each table with row security whose children lack it and are accessible to its grantees.
 
     The policies of a table do not apply to a query that names a child. Entries that name the child do not count.
     """
-    unprotected = _find_unprotected_children(snapshot)
+    unprotected = _find_unprotected_children(after)
     grantees: dict[tuple[TableName, str], set[int]] = defaultdict(set)
-    for group in snapshot.groups:
+    for group in after.groups:
         if group.kind != "table" or group.schema is None or group.extension:
             continue
-        schema = snapshot.schemas[group.schema].name
+        schema = after.schemas[group.schema].name
         if schema not in unprotected:
             continue
         for objects, declared in declarations.split(group, schema):
@@ -47,18 +45,19 @@ def warn_about_row_security(snapshot: Snapshot, declarations: Declarations) -> l
                 grantees[parent, schema] |= holders
 
     warnings = []
-    inheriting = index_inheriting(snapshot)
+    inheriting = index_inheriting(after)
     users: dict[tuple[str, frozenset[int]], list[str]] = {}
     for (parent, schema), oids in sorted(grantees.items()):
         key = (schema, frozenset(oids))
         if key not in users:
-            users[key] = _name_schema_users(oids, schema, snapshot, declarations, inheriting)
+            users[key] = _name_schema_users(oids, schema, after, inheriting)
         if users[key]:
+            names = sorted(name if name == "PUBLIC" else f'"{name}"' for name in users[key])
             warnings.append(
                 Finding.warning(
                     "row_security_bypassed",
                     f'row security on {parent} does not apply to its partitions or children in schema "{schema}", '
-                    f"which {join_names(users[key])} can access directly. Enable row security on them, or revoke that "
+                    f"which {join_names(names)} can access directly. Enable row security on them, or revoke that "
                     "access.",
                     roles=users[key],
                     objects=[str(parent)],
@@ -67,9 +66,9 @@ def warn_about_row_security(snapshot: Snapshot, declarations: Declarations) -> l
     return warnings
 
 
-def _find_unprotected_children(snapshot: Snapshot) -> Mapping[str, Mapping[str, TableName]]:
+def _find_unprotected_children(after: Snapshot) -> Mapping[str, Mapping[str, TableName]]:
     """Return the topmost ancestor with row security of each child that has none, by the child's schema and name."""
-    inheritance = snapshot.inheritance
+    inheritance = after.inheritance
     unprotected: dict[str, dict[str, TableName]] = {}
     if not any(family.parent.row_security for family in inheritance.families):
         return unprotected
@@ -82,27 +81,22 @@ def _find_unprotected_children(snapshot: Snapshot) -> Mapping[str, Mapping[str, 
 
 
 def _list_unnamed_holders(group: ObjectGroup, declared: Declaration) -> Iterator[int]:
-    """Yield the grantees that will have access to the rows of these tables because of a parent or a pattern."""
+    """Yield the grantees that have access to the rows of these tables because of a parent or a pattern."""
     for grantee, wanted in declared.grantees.items():
-        kept = wanted.tolerated & group.acl.of(grantee).keys()
-        unnamed = (wanted.granted | kept) - declared.named.get(grantee, NO_PRIVILEGES).granted
+        held = (wanted.granted | wanted.tolerated) & group.acl.of(grantee).keys()
+        unnamed = held - declared.named.get(grantee, NO_PRIVILEGES).granted
         if grantee != group.owner and unnamed & _ROW_PRIVILEGES:
             yield grantee
 
 
 def _name_schema_users(
-    grantees: Set[int], name: str, snapshot: Snapshot, declarations: Declarations, inheriting: Mapping[int, list[int]]
+    grantees: Set[int], name: str, after: Snapshot, inheriting: Mapping[int, list[int]]
 ) -> list[str]:
-    """Return the quoted names of the grantees that are subject to row security and can use a schema."""
-    schema = snapshot.schema_named(name)
+    """Return the names of the grantees that are subject to row security and can use a schema."""
+    schema = after.schema_named(name)
     if schema is None or not grantees:
         return []
     with_usage = {entry.grantee for entry in schema.acl.entries if entry.privilege == "USAGE"}
-    for grantee, wanted in declarations.find_on_schema(name).grantees.items():
-        if "USAGE" in wanted.absent:
-            with_usage.discard(grantee)
-        elif "USAGE" in wanted.granted | wanted.implied:
-            with_usage.add(grantee)
     users = find_inheriting(inheriting, with_usage)
 
     names = []
@@ -111,34 +105,32 @@ def _name_schema_users(
             if users - {schema.owner}:
                 names.append("PUBLIC")
             continue
-        role = snapshot.roles[grantee]
+        role = after.roles[grantee]
         if role.superuser or role.bypassrls:
             continue
         if PUBLIC_OID in users or users & find_inheriting(inheriting, {grantee}):
-            names.append(f'"{role.name}"')
+            names.append(role.name)
     return sorted(names)
 
 
-def warn_about_future_children(
-    snapshot: Snapshot, scope: Scope, declarations: Declarations, defaults: BoundDefaults
-) -> list[Finding]:
+def warn_about_future_children(after: Snapshot, declarations: Declarations) -> list[Finding]:
     """Return a warning for each table whose new children get privileges by default that the manifest rules out."""
-    if not snapshot.inheritance.families:
+    if not after.inheritance.families:
         return []
-    by_default = _find_default_privileges(snapshot, scope, defaults)
+    by_default = _find_default_privileges(after)
     warnings: list[Finding] = []
-    for family in snapshot.inheritance.families:
+    for family in after.inheritance.families:
         applicable = [by_default[schema] for schema in (family.schema, None) if schema in by_default]
         if not applicable:
             continue
         declared = declarations.find_on_table(family.parent.table, extension=family.parent.extension)
         for privileges_by_grantee in applicable:
-            warnings += _describe_future_access(family, declared, privileges_by_grantee, snapshot)
+            warnings += _describe_future_access(family, declared, privileges_by_grantee, after)
     return sort_findings(warnings)
 
 
 def _describe_future_access(
-    family: Family, declared: Declaration, by_default: Mapping[int, Set[str]], snapshot: Snapshot
+    family: Family, declared: Declaration, by_default: Mapping[int, Set[str]], after: Snapshot
 ) -> Iterator[Finding]:
     for grantee in by_default:
         ruled_out = find_ruled_out(declared.grantees.get(grantee, NO_PRIVILEGES), declared.exclusive)
@@ -148,30 +140,21 @@ def _describe_future_access(
             yield (
                 Finding.warning(
                     "future_children_exposed",
-                    f'default privileges grant role "{snapshot.ref(grantee).name}" {privileges} on new partitions or '
+                    f'default privileges grant role "{after.ref(grantee).name}" {privileges} on new partitions or '
                     f'children of {family.parent.table} in schema "{family.schema}" until the next run. '
                     "Set future: false on its entries for that schema, or create them in another schema.",
-                    roles=[snapshot.ref(grantee).name],
+                    roles=[after.ref(grantee).name],
                     objects=[str(family.parent.table)],
                 )
             )
 
 
-def _find_default_privileges(
-    snapshot: Snapshot, scope: Scope, defaults: BoundDefaults
-) -> Mapping[str | None, Mapping[int, Set[str]]]:
+def _find_default_privileges(after: Snapshot) -> Mapping[str | None, Mapping[int, Set[str]]]:
     """Return the privileges of each grantee on future tables after the plan, by schema. None stands for any schema."""
     privileges: dict[str | None, dict[int, set[str]]] = defaultdict(lambda: defaultdict(set))
-    for (_owner, schema, kind), grantees in defaults.wanted.items():
+    for (owner, schema, kind), acl in read_layers(after).items():
         if kind != "table":
             continue
-        for grantee, wanted in grantees.items():
-            privileges[schema][grantee] |= wanted.granted
-    for layer, acl in read_layers(snapshot).items():
-        owner, schema, kind = layer
-        if kind != "table" or schema in scope.schemas:
-            continue
         for grantee in acl.grantees().keys() - {owner}:
-            revoked = defaults.wanted.get(layer, {}).get(grantee, NO_PRIVILEGES).absent
-            privileges[schema][grantee] |= acl.of(grantee).keys() - revoked
+            privileges[schema][grantee] |= acl.of(grantee).keys()
     return dict(privileges)

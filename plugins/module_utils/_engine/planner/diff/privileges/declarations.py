@@ -137,11 +137,6 @@ class Declarations:
             own.find(table.name, extension=extension), on_table.find(table.name, extension=extension), lineage
         )
 
-    def find_on_schema(self, name: str) -> Declaration:
-        """Return the declaration on a schema."""
-        own, on_table = self._locate("schema", "", None)
-        return self._declare(own.find(name), on_table.everywhere, _Lineage())
-
     def _locate(self, kind: str, schema: str, column: str | None) -> tuple[_LocationEntries, _LocationEntries]:
         """Return the entries for a location and, if it is a column, those for its table."""
         table_location = None if column is None else (kind, schema, None)

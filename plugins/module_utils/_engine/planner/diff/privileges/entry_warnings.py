@@ -8,29 +8,46 @@
 
 from __future__ import annotations
 
-from collections import defaultdict
-from collections.abc import Iterable, Mapping, Set
+from collections.abc import Iterable
+from typing import NamedTuple
 
 from ....common.findings import Finding, sort_findings
 from ....common.privileges import PUBLIC_OID, is_predefined
+from ....model.acl import Acl
+from ....model.acl_lookup import AclLookup
 from ....model.memberships import Memberships
 from ....model.policy import Policy
 from ....model.snapshot import ObjectGroup, Snapshot
 from .bound_entries import NO_PRIVILEGES, DesiredPrivileges, Grantees
 from .declarations import Subset
-from .differences import Difference
 
 #: The privileges that a role needs to reach any object, by kind. Declaring them is good practice even while PUBLIC has
 #: them, because the role then keeps its access when PUBLIC loses it.
 _BASIC_PRIVILEGES = {"database": {"CONNECT", "TEMPORARY"}, "schema": {"USAGE"}}
 
 
-class EntryWarnings:
-    """Collects warnings about ineffective entries while the objects are compared."""
+class ComparedSubset(NamedTuple):
+    """Objects that entries apply to, with their group before the plan's grants and revokes, and its schema's name."""
 
-    def __init__(self, policy: Policy, snapshot: Snapshot) -> None:
-        self._snapshot = snapshot
-        self._memberships = Memberships(snapshot)
+    group: ObjectGroup
+    schema: str | None
+    subset: Subset
+
+
+def warn_about_entries(policy: Policy, compared: Iterable[ComparedSubset], after: Snapshot) -> list[Finding]:
+    """Return the warnings about redundant grants, and about revocations that do not remove the access."""
+    warnings = _EntryWarnings(policy, after)
+    for group, schema, subset in compared:
+        warnings.inspect(group, schema, subset)
+    return warnings.finish()
+
+
+class _EntryWarnings:
+    def __init__(self, policy: Policy, after: Snapshot) -> None:
+        self._after = after
+        self._memberships = Memberships(after)
+        self._acls = AclLookup(after)
+        self._unchanged = set(map(id, after.groups))
         self._expiring_sources = set()
         for entry in policy.grants:
             if entry.until is not None and not entry.expired:
@@ -41,11 +58,11 @@ class EntryWarnings:
         self._remaining_access: set[Finding] = set()
         self._owner_warnings: set[Finding] = set()
 
-    def inspect(
-        self, group: ObjectGroup, schema: str | None, subset: Subset, differences: Iterable[Difference]
-    ) -> None:
-        """Examine the entries for a subset of a group, given the differences that were found there."""
-        held = _project_privileges(group, differences)
+    def inspect(self, group: ObjectGroup, schema: str | None, subset: Subset) -> None:
+        held = group.acl
+        if id(group) not in self._unchanged:
+            first = (subset.objects or group.members.objects())[0]
+            held = self._acls.of(group.kind, first.oid, group.column)
         self._record_redundant_grants(group, subset.declared.grantees, held)
         # The export revokes USAGE on sequences only to cancel the USAGE that INSERT implies.
         if group.kind != "sequence":
@@ -54,12 +71,7 @@ class EntryWarnings:
                     self._record_remaining_access(group, grantee, wanted, held)
         self._record_revoke_from_owner(group, schema, subset)
 
-    def list_owner_warnings(self) -> list[Finding]:
-        """Return the warnings about entries that try to revoke privileges from an object's owner."""
-        return sort_findings(self._owner_warnings)
-
-    def list_entry_warnings(self) -> list[Finding]:
-        """Return the warnings about redundant grants, and about revocations that do not remove the access."""
+    def finish(self) -> list[Finding]:
         warnings = set(self._remaining_access)
         for source in self._redundant_sources - self._effective_sources:
             warnings.add(
@@ -69,10 +81,10 @@ class EntryWarnings:
                     "Set exclusive: true to revoke them from other roles.",
                 )
             )
-        return sort_findings(warnings)
+        return sort_findings(self._owner_warnings) + sort_findings(warnings)
 
-    def _record_redundant_grants(self, group: ObjectGroup, grantees: Grantees, held: Mapping[int, Set[str]]) -> None:
-        held_by_public = set(held.get(PUBLIC_OID, ())).difference(_BASIC_PRIVILEGES.get(group.kind, ()))
+    def _record_redundant_grants(self, group: ObjectGroup, grantees: Grantees, held: Acl) -> None:
+        held_by_public = set(held.of(PUBLIC_OID)).difference(_BASIC_PRIVILEGES.get(group.kind, ()))
         for grantee, wanted in grantees.items():
             if grantee == PUBLIC_OID:
                 continue
@@ -83,17 +95,15 @@ class EntryWarnings:
                 else:
                     self._effective_sources.update(sources)
 
-    def _record_remaining_access(
-        self, group: ObjectGroup, grantee: int, wanted: DesiredPrivileges, held: Mapping[int, Set[str]]
-    ) -> None:
+    def _record_remaining_access(self, group: ObjectGroup, grantee: int, wanted: DesiredPrivileges, held: Acl) -> None:
         """Record the revoked or expiring privileges that a role also has through PUBLIC or a group."""
         revocations = self._list_revocations(wanted)
         if not revocations:
             return
-        snapshot = self._snapshot
+        snapshot = self._after
         chains = self._memberships.find_paths(grantee, "inherit") if grantee in snapshot.roles else {}
         for privilege, source in revocations:
-            holders = [oid for oid in (PUBLIC_OID, *chains) if oid != grantee and privilege in held.get(oid, ())]
+            holders = [oid for oid in (PUBLIC_OID, *chains) if oid != grantee and privilege in held.of(oid)]
             if not holders or self._prevents_direct_grant(group, grantee, wanted, privilege):
                 continue
             chain = chains.get(holders[0]) or holders[:1]
@@ -114,7 +124,7 @@ class EntryWarnings:
         """
         if privilege not in wanted.absent or privilege in group.acl.of(grantee):
             return False
-        return privilege in wanted.canceled or is_predefined(self._snapshot.ref(grantee).name)
+        return privilege in wanted.canceled or is_predefined(self._after.ref(grantee).name)
 
     def _list_revocations(self, wanted: DesiredPrivileges) -> list[tuple[str, str]]:
         """Return the privilege and source location of each revocation, whether it is due now or on expiry."""
@@ -132,14 +142,14 @@ class EntryWarnings:
 
     def _record_revoke_from_owner(self, group: ObjectGroup, schema: str | None, subset: Subset) -> None:
         absent = subset.declared.named.get(group.owner, NO_PRIVILEGES).absent
-        if not subset.objects or not absent:
+        if not subset.objects or not absent or group.owner not in self._after.roles:
             return
         if group.column is None and absent.isdisjoint(group.acl.of(group.owner)):
             return  # The owner has revoked them from itself, and the entry keeps them from being granted again.
         label = subset.objects[0].label
         if schema is not None:
             label = f"{schema}.{label}"
-        owner = self._snapshot.ref(group.owner).name
+        owner = self._after.ref(group.owner).name
         self._owner_warnings.add(
             Finding.warning(
                 "owner_keeps_privileges",
@@ -149,16 +159,3 @@ class EntryWarnings:
                 objects=[label],
             )
         )
-
-
-def _project_privileges(group: ObjectGroup, differences: Iterable[Difference]) -> Mapping[int, Set[str]]:
-    """Return the privileges that each grantee holds once the differences are resolved."""
-    held: dict[int, set[str]] = defaultdict(set)
-    for grantee, privileges in group.acl.grantees().items():
-        held[grantee] = set(privileges)
-    for difference in differences:
-        if difference.grantor is None:
-            held[difference.grantee] |= difference.privileges
-        elif not difference.option:
-            held[difference.grantee] -= difference.privileges
-    return held

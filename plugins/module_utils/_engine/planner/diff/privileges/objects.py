@@ -16,7 +16,6 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence, Set
 from dataclasses import dataclass
 from typing import NamedTuple
 
-from ....common.findings import Finding
 from ....common.privileges import BOOTSTRAP_OID, KINDS, PUBLIC_OID
 from ....model.acl import Acl
 from ....model.acl_lookup import AclLookup, list_shared_groups, select_groups
@@ -27,11 +26,10 @@ from ....model.snapshot import Object, ObjectGroup, ObjectList, Snapshot
 from ..roles.retirements import find_owners
 from ..scope import Scope
 from .bound_entries import NO_PRIVILEGES, BoundEntries, DesiredPrivileges, Grantees, Lookups
-from .child_warnings import warn_about_future_children, warn_about_row_security
 from .declarations import Ancestry, Declarations, Subset
 from .defaults import BoundDefaults, find_allowed
 from .differences import Difference, SparedPrivileges, compare_acl
-from .entry_warnings import EntryWarnings
+from .entry_warnings import ComparedSubset
 
 
 @dataclass(frozen=True)
@@ -57,16 +55,14 @@ class PrivilegeComparison(NamedTuple):
     Attributes:
         changes: The grants and revocations, before filtering.
         with_other_grantors: The objects on which a role other than the owner has granted a privilege.
-        owner_warnings: The warnings about entries that try to revoke an owner's privileges.
-        entry_warnings: The warnings about other ineffective entries.
-        child_warnings: The warnings about access through partitions and inheritance children.
+        compared: The objects that entries apply to.
+        declarations: The declared privileges of all objects.
     """
 
     changes: list[Grant | Revoke]
     with_other_grantors: list[ObjectSet]
-    owner_warnings: list[Finding]
-    entry_warnings: list[Finding]
-    child_warnings: Sequence[Finding] = ()
+    compared: list[ComparedSubset]
+    declarations: Declarations
 
 
 def compare_privileges(
@@ -102,9 +98,7 @@ def compare_privileges(
     comparer = _Comparer(policy, snapshot, scope, entries, defaults, retiring, additive)
     for group in groups:
         comparer.compare_group(group)
-    if only_schemas:
-        return comparer.finish()
-    return comparer.finish()._replace(child_warnings=comparer.list_child_warnings())
+    return comparer.finish()
 
 
 def find_columns_without_acl(snapshot: Snapshot, entries: BoundEntries, lookups: Lookups) -> Iterator[ObjectGroup]:
@@ -202,12 +196,12 @@ class _Comparer:
         self._acls = AclLookup(snapshot)
         #: The owners of the objects in each schema. They need USAGE on it, or foreign key checks fail for all roles.
         self._object_owners = find_owners(snapshot.groups, snapshot, retiring)
-        self._warnings = EntryWarnings(policy, snapshot)
+        self._compared: list[ComparedSubset] = []
         self._changes: list[Grant | Revoke] = []
         self._with_other_grantors: list[ObjectSet] = []
 
     def compare_group(self, group: ObjectGroup) -> None:
-        """Add the changes and warnings for a group of objects with equal ACLs."""
+        """Add the changes for a group of objects with equal ACLs."""
         schema = get_schema_name(group, self._snapshot)
         has_other_grantors = any(entry.grantor != group.owner for entry in group.acl.entries)
         owner = self._retiring.get_final_owner(group.owner)
@@ -224,7 +218,8 @@ class _Comparer:
             if has_other_grantors and self._retiring.roles and not managed:
                 wanted = self._revoke_from_retiring_grantors(group, wanted)
             differences = self._find_differences(group, subset, wanted, allowed, managed)
-            self._warnings.inspect(group, schema, subset, differences)
+            if declared.grantees:
+                self._compared.append(ComparedSubset(group, schema, subset))
             if not differences and not has_other_grantors:
                 continue
 
@@ -239,14 +234,9 @@ class _Comparer:
         return PrivilegeComparison(
             changes=self._changes,
             with_other_grantors=self._with_other_grantors,
-            owner_warnings=self._warnings.list_owner_warnings(),
-            entry_warnings=self._warnings.list_entry_warnings(),
+            compared=self._compared,
+            declarations=self._declarations,
         )
-
-    def list_child_warnings(self) -> list[Finding]:
-        """Return the warnings about access through partitions and inheritance children."""
-        warnings = warn_about_row_security(self._snapshot, self._declarations)
-        return warnings + warn_about_future_children(self._snapshot, self._scope, self._declarations, self._defaults)
 
     def _find_differences(
         self, group: ObjectGroup, subset: Subset, wanted: Grantees, allowed: Sequence[Grantees], managed: bool

@@ -16,10 +16,8 @@ from typing import Any
 from ....common.findings import Finding
 from ....common.grouping import group_by
 from ....common.privileges import BOOTSTRAP_OID, is_predefined, is_provider
-from ....model.changes import Change
 from ....model.desired_state import DesiredState
 from ....model.policy import ATTRIBUTE_DEFAULTS, DesiredRole, Policy
-from ....model.prediction.memberships import apply_membership_changes
 from ....model.records import DirectoryUser
 from ....model.snapshot import Role, Snapshot
 from ....model.state_changes import AddDirectoryUser, RemoveDirectoryUser, StateChange
@@ -169,15 +167,12 @@ def _make_user(name: str, source: str, existing: Role | None, *, login: bool) ->
     return DesiredRole(name, source, attributes=attributes, login_only=True)
 
 
-def plan_directory_users(
-    desired: DesiredState, snapshot: Snapshot, changes: Sequence[Change], records: Sequence[DirectoryUser]
-) -> list[StateChange]:
+def plan_directory_users(desired: DesiredState, after: Snapshot, records: Sequence[DirectoryUser]) -> list[StateChange]:
     """Return the state changes that record who has joined or left the groups with ``manage_logins``.
 
     Args:
         desired: The result of ``resolve_directory_users``.
-        snapshot: The snapshot after the plan's role changes.
-        changes: The plan's changes.
+        after: The snapshot after the plan.
         records: The recorded users.
     """
     if not desired.directory_groups:
@@ -189,9 +184,8 @@ def plan_directory_users(
         if group in desired.directory_groups and all(record.removed for record in previous):
             planned.append(AddDirectoryUser(group, member, tuple(record.id for record in previous)))
 
-    after = apply_membership_changes(snapshot, changes)
-    remaining = {(snapshot.ref(row.group).name, snapshot.ref(row.member).name) for row in after.memberships}
-    logins = {role.name for role in snapshot.roles.values() if role.login}
+    remaining = {(after.ref(row.group).name, after.ref(row.member).name) for row in after.memberships}
+    logins = {role.name for role in after.roles.values() if role.login}
     for record in records:
         if record.removed or record.group not in desired.directory_groups:
             continue

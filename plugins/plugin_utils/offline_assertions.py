@@ -14,7 +14,6 @@ from collections.abc import Iterable, Mapping
 from typing import Any
 
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.assertions.evaluate import find_violations
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.assertions.links import ObjectLinks
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.findings import (
     ManifestInvalid,
     add_line_numbers,
@@ -55,6 +54,7 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planne
 from ansible_collections.pg_access.reconcile.plugins.plugin_utils._loading.compile import compile_policy
 
 from ..module_utils._engine.access.planned import PlannedAccess
+from ..module_utils._engine.model.object_links import ObjectLinks
 
 _DATABASE = "the database"
 _DATABASE_OID = 1

@@ -16,8 +16,8 @@ from typing import NamedTuple
 from ..access.effective import EffectiveAccess
 from ..access.grants import OWNS
 from ..access.role_sets import AFTER_SELF_GRANT, IMMEDIATE, RoleSet, split_roles
+from ..model.object_links import ObjectLinks
 from ..model.policy import Assertion
-from .links import ObjectLinks
 from .paths import PrivilegePath
 from .search import PathFinder
 from .subjects import find_subjects

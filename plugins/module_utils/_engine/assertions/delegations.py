@@ -23,8 +23,8 @@ from ..access.object_lookup import LocatedObject
 from ..access.role_sets import AFTER_SELF_GRANT, PUBLIC_BIT, RoleSet, split_roles
 from ..common.privileges import is_system_schema
 from ..model.memberships import Memberships
+from ..model.object_links import TriggerCall
 from ..model.policy import Assertion
-from .links import TriggerCall
 from .object_graph import Operation
 from .paths import HolderLookup, PrivilegePath
 from .selection import covers

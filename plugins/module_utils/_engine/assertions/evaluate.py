@@ -21,9 +21,9 @@ from ..common.findings import add_line_numbers
 from ..common.patterns import matches, matches_any
 from ..common.privileges import ALL, PUBLIC
 from ..model.memberships import MembershipChain, Memberships
+from ..model.object_links import ObjectLinks
 from ..model.policy import Assertion, GrantEntry, Policy
 from .baseline import Baseline
-from .links import ObjectLinks
 from .paths import PrivilegePath
 from .search import PathFinder
 from .subjects import find_allowed, find_subjects

@@ -12,11 +12,11 @@ from collections.abc import Iterable, Sequence
 from typing import NamedTuple
 
 from ..access.planned import PlannedAccess
+from ..catalog.object_links import read_object_links
 from ..common.driver import Connection
 from ..common.findings import Finding
 from ..model.policy import Policy
 from .evaluate import NAMES_PER_MESSAGE, Violation, find_violations
-from .links import read_object_links
 from .selection import list_missing_object_warnings
 
 #: The maximum number of role and object pairs that get a problem each. More would not fit into a result.

@@ -21,8 +21,8 @@ from ..access.view_access import UPDATABLE_BITS
 from ..common.patterns import is_pattern, matches_any
 from ..common.privileges import is_system_schema
 from ..model.inheritance import TableName
+from ..model.object_links import ObjectLinks, RuleUse
 from ..model.policy import ObjectSelector
-from .links import ObjectLinks, RuleUse
 from .selection import covers, covers_kind
 
 ROW_WRITES = ("INSERT", "UPDATE", "DELETE")

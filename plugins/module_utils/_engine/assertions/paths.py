@@ -16,8 +16,8 @@ from ..access.effective import EffectiveAccess
 from ..access.grants import OWNS, TABLE_KINDS
 from ..access.object_lookup import LocatedObject
 from ..access.role_sets import AFTER_SELF_GRANT, AFTER_SET_ROLE, IMMEDIATE, RoleSet, split_roles
+from ..model.object_links import ObjectLinks
 from ..model.policy import ObjectSelector
-from .links import ObjectLinks
 from .object_graph import ObjectGraph
 from .selection import covers
 

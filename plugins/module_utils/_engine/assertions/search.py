@@ -20,10 +20,10 @@ from ..access.grants import RELATION_KINDS, TABLE_KINDS
 from ..access.object_lookup import LocatedObject
 from ..access.role_sets import AFTER_SELF_GRANT, RoleSet
 from ..common.privileges import DEFAULT_COVERS, is_system_schema
+from ..model.object_links import DATA_READERS, FILE_WRITERS, ObjectLinks
 from ..model.policy import Assertion, ObjectSelector
 from ..model.snapshot import DefaultAcl
 from .delegations import Delegations
-from .links import DATA_READERS, FILE_WRITERS, ObjectLinks
 from .object_graph import ROW_WRITES, Operation
 from .paths import HolderLookup, PrivilegePath
 from .selection import covers, covers_kind

@@ -21,6 +21,7 @@ from typing import Any, NamedTuple
 from ..common.driver import Connection, psycopg
 from ..db.queries import fetch
 from ..model.code_use import Clause, CodeUse, ForeignKeyCheck, RelationCall, RowPolicy, RowSecurity, ViewUse
+from .rules import MENTIONS, SECURITY_INVOKER, SOURCES
 
 _Rows = Iterable[tuple[Any, ...]]
 
@@ -39,17 +40,16 @@ calls AS (
 )"""
 
 # The fourth to sixth columns use the bits of pg_relation_is_updatable(): UPDATE 4, INSERT 8, DELETE 16.
-# That function locks the view, so it is not called for a view that uses no relation.
-_VIEWS = """
-SELECT c.oid::int8, c.relnamespace::int8,
-       EXISTS (SELECT FROM pg_options_to_table(c.reloptions) AS o
-               WHERE o.option_name = 'security_invoker' AND o.option_value::bool),
+# That function locks the view, so it is not called for a view that uses no relation. OFFSET 0 keeps the planner from
+# parsing a rule again for each column.
+_VIEWS = f"""
+SELECT c.oid::int8, c.relnamespace::int8, {SECURITY_INVOKER},
        CASE WHEN count(t.oid) > 0 THEN pg_relation_is_updatable(c.oid, false) ELSE i.events END,
        CASE WHEN count(t.oid) > 0 THEN pg_relation_is_updatable(c.oid, true) ELSE i.events END,
        i.events,
        json_agg(json_build_array(
            t.oid::int8, t.relnamespace::int8, a.attname,
-           r.ev_type = '1' AND strpos(r.ev_action::text, ':relid ' || t.oid || ' ') > 0
+           r.ev_type = '1' AND t.oid = ANY(s.sources)
        )) FILTER (WHERE t.oid >= 16384)::text
 FROM pg_class AS c
 CROSS JOIN LATERAL (
@@ -60,8 +60,9 @@ CROSS JOIN LATERAL (
     ) AS instead(event)
 ) AS i
 JOIN pg_rewrite AS r ON r.ev_class = c.oid
-LEFT JOIN pg_depend AS d ON d.classid = 'pg_rewrite'::regclass AND d.objid = r.oid AND d.refobjid <> c.oid
-LEFT JOIN pg_class AS t ON d.refclassid = 'pg_class'::regclass AND t.oid = d.refobjid
+CROSS JOIN LATERAL (SELECT {SOURCES} OFFSET 0) AS s(sources)
+LEFT JOIN pg_depend AS d ON {MENTIONS} AND d.refobjid <> c.oid
+LEFT JOIN pg_class AS t ON t.oid = d.refobjid
 LEFT JOIN pg_attribute AS a ON a.attrelid = t.oid AND a.attnum = d.refobjsubid AND d.refobjsubid > 0
 WHERE c.relkind = 'v' AND c.oid >= 16384
 GROUP BY c.oid, i.events

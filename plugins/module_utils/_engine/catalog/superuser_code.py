@@ -11,20 +11,15 @@ from __future__ import annotations
 from ..common.driver import Connection
 from ..db.queries import EXPLODED, AclDecoder, fetch
 from ..model.code_use import OwnerCode, ViewSource
+from .rules import CHECKS_INVOKER, SOURCES
 
 _DEFINERS = "SELECT oid::int8 FROM pg_proc WHERE oid = ANY(%s::oid[]) AND prosecdef"
 
-# The relations behind a view are taken from its parse tree, because pg_depend omits system catalogs. An alias can
-# produce a false match.
 _VIEWS = f"""
 WITH views AS MATERIALIZED (
-    SELECT c.oid, ARRAY(SELECT DISTINCT substring(part FROM '^[0-9]+ ')::oid
-                        FROM unnest((string_to_array(w.ev_action::text, ':relid '))[2:]) AS part) AS used
-    FROM pg_class AS c
-    JOIN pg_rewrite AS w ON w.ev_class = c.oid AND w.rulename = '_RETURN'
-    WHERE c.oid = ANY(%s::oid[])
-      AND NOT EXISTS (SELECT FROM pg_options_to_table(c.reloptions)
-                      WHERE option_name = 'security_invoker' AND option_value::bool)
+    SELECT c.oid, {SOURCES} AS used
+    FROM pg_class AS c JOIN pg_rewrite AS r ON r.ev_class = c.oid AND r.ev_type = '1'
+    WHERE c.oid = ANY(%s::oid[]) AND NOT {CHECKS_INVOKER}
 )
 SELECT v.oid::int8, t.oid::int8, t.relrowsecurity,
        {EXPLODED.format(acl="coalesce(t.relacl, acldefault('r', t.relowner))")}

@@ -12,6 +12,7 @@ from collections.abc import Sequence
 from datetime import datetime
 from itertools import starmap
 
+from ..catalog.rules import CHECKS_INVOKER
 from ..common.driver import Connection
 from ..db.queries import fetch
 from ..model.records import UsageSnapshot
@@ -33,7 +34,7 @@ from .statistics import read_statistics
 # functions in aggregates, and otherwise the current user's. The owner becomes the current user for materialized views,
 # index maintenance and referential actions. Operators, domains and similar objects can be used without being named, so
 # their dependencies have an empty name.
-_DEPENDENCIES = """
+_DEPENDENCIES = f"""
 WITH on_write (classid, objid, relid) AS (
     SELECT 'pg_attrdef'::regclass::oid, oid, adrelid FROM pg_attrdef
     UNION ALL SELECT 'pg_trigger'::regclass, oid, tgrelid FROM pg_trigger WHERE NOT tgisinternal
@@ -41,13 +42,13 @@ WITH on_write (classid, objid, relid) AS (
 ), holder (classid, objid, name, owner, checked_for, writes, only_on_write) AS MATERIALIZED (
     SELECT 'pg_rewrite'::regclass::oid, r.oid, c.relname, c.relowner,
         CASE WHEN c.relkind = 'm' THEN 'everything'
-             WHEN r.ev_type <> '1' OR coalesce(c.reloptions::text, '') !~* 'security_invoker=(t|y|on|1)' THEN 'tables'
+             WHEN NOT {CHECKS_INVOKER} THEN 'tables'
         END,
-        r.ev_type <> '1' OR r.ev_action::text LIKE '%:rowMarks ({%', false
+        r.ev_type <> '1' OR r.ev_action::text LIKE '%:rowMarks ({{%', false
     FROM pg_rewrite AS r JOIN pg_class AS c ON c.oid = r.ev_class WHERE r.oid >= 16384
     UNION ALL
     SELECT 'pg_policy'::regclass, p.oid, c.relname, 0, NULL,
-        concat(p.polqual, p.polwithcheck) LIKE '%:rowMarks ({%', false
+        concat(p.polqual, p.polwithcheck) LIKE '%:rowMarks ({{%', false
     FROM pg_policy AS p JOIN pg_class AS c ON c.oid = p.polrelid
     UNION ALL
     SELECT w.classid, w.objid, c.relname, 0, NULL, false, true

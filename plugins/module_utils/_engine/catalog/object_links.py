@@ -11,13 +11,21 @@ Owners and ACLs come from the access model instead, because a plan can change th
 
 from __future__ import annotations
 
-from collections.abc import Mapping
-from dataclasses import dataclass, field
 from itertools import starmap
-from typing import NamedTuple
 
 from ..common.driver import Connection
 from ..db.queries import Query, fetch
+from ..model.object_links import (
+    DATA_READERS,
+    FILE_WRITERS,
+    Cascade,
+    Dependency,
+    ObjectLinks,
+    RuleUse,
+    SystemGrant,
+    TriggerCall,
+)
+from .rules import CHECKS_INVOKER, MENTIONS
 
 _DEFINERS = "SELECT oid::int8 FROM pg_proc WHERE prosecdef AND oid >= 16384"
 
@@ -52,18 +60,13 @@ WHERE contype = 'f' AND e.action IN ('c', 'n', 'd')
 
 _INHERITANCE = "SELECT inhparent::int8, inhrelid::int8 FROM pg_inherits"
 
-# security_invoker affects only the view's query. Its other rules are checked against the owner's privileges.
-_RULES = """
+_RULES = f"""
 SELECT DISTINCT r.ev_class::int8,
        CASE r.ev_type WHEN '1' THEN 'SELECT' WHEN '2' THEN 'UPDATE' WHEN '3' THEN 'INSERT' ELSE 'DELETE' END,
-       d.refobjid::int8,
-       r.ev_type = '1' AND EXISTS (
-           SELECT FROM pg_options_to_table(c.reloptions)
-           WHERE CASE WHEN option_name = 'security_invoker' THEN option_value::bool END
-       )
+       d.refobjid::int8, {CHECKS_INVOKER}
 FROM pg_rewrite AS r
 JOIN pg_class AS c ON c.oid = r.ev_class
-JOIN pg_depend AS d ON d.classid = 'pg_rewrite'::regclass AND d.objid = r.oid AND d.refclassid = 'pg_class'::regclass
+JOIN pg_depend AS d ON {MENTIONS}
 WHERE c.oid >= 16384 AND (d.refobjid <> r.ev_class OR r.ev_type <> '1')
 """
 
@@ -103,11 +106,6 @@ FROM used
 WHERE classid IN ('pg_proc'::regclass, 'pg_type'::regclass)
 """
 
-#: Objects in pg_catalog that expose the contents of any table.
-DATA_READERS = ("lo_import", "pg_read_binary_file", "pg_read_file", "pg_statistic", "pg_statistic_ext_data")
-
-#: Functions in pg_catalog that write server files. The last two are from the adminpack extension.
-FILE_WRITERS = ("lo_export", "pg_file_rename", "pg_file_write")
 
 _SYSTEM_GRANTS = """
 SELECT DISTINCT o.name, o.arguments, e.privilege_type, e.grantee::int8
@@ -123,78 +121,6 @@ WHERE o.name = ANY(%s::name[]) AND o.schema = 'pg_catalog'::regnamespace
 
 # A foreign table cannot have row security, so it counts as secured.
 _SECURED = "SELECT oid::int8, relforcerowsecurity OR relkind = 'f' FROM pg_class WHERE relrowsecurity OR relkind = 'f'"
-
-
-class TriggerCall(NamedTuple):
-    """A trigger function of a relation, and the statements that fire it: none if the trigger is disabled."""
-
-    relation: int
-    function: int
-    events: tuple[str, ...]
-
-
-class Cascade(NamedTuple):
-    """A foreign key that turns ``event`` on the referenced table into ``action`` on the referencing table."""
-
-    referenced: int
-    event: str
-    referencing: int
-    action: str
-
-
-class RuleUse(NamedTuple):
-    """A relation that a rule mentions. The query of a view or materialized view is its rule for SELECT."""
-
-    relation: int
-    event: str
-    used: int
-    security_invoker: bool
-
-
-class Dependency(NamedTuple):
-    """A function or type on which a relation depends. ``kind`` is "function" or "type"."""
-
-    relation: int
-    kind: str
-    oid: int
-
-
-class SystemGrant(NamedTuple):
-    """A privilege on one of ``DATA_READERS`` or ``FILE_WRITERS``. Only functions have ``arguments``."""
-
-    name: str
-    arguments: str | None
-    privilege: str
-    grantee: int
-
-
-@dataclass(frozen=True)
-class ObjectLinks:
-    """The links between a database's objects, which are identified by OID.
-
-    Attributes:
-        definers: SECURITY DEFINER functions.
-        aggregates: Pairs of an aggregate and one of its support functions.
-        triggers: User-defined triggers.
-        event_triggers: The functions of enabled event triggers.
-        cascades: Foreign keys with a referential action that writes.
-        inheritance: Pairs of a parent table and a partition or child table.
-        rules: The relations that views and rules mention.
-        dependencies: The functions and types on which relations depend.
-        system_grants: Privileges in pg_catalog that bypass table privileges.
-        secured: Tables with row security, and whether it is forced.
-    """
-
-    definers: frozenset[int] = frozenset()
-    aggregates: tuple[tuple[int, int], ...] = ()
-    triggers: tuple[TriggerCall, ...] = ()
-    event_triggers: frozenset[int] = frozenset()
-    cascades: tuple[Cascade, ...] = ()
-    inheritance: tuple[tuple[int, int], ...] = ()
-    rules: tuple[RuleUse, ...] = ()
-    dependencies: tuple[Dependency, ...] = ()
-    system_grants: tuple[SystemGrant, ...] = ()
-    secured: Mapping[int, bool] = field(default_factory=dict)
 
 
 def read_object_links(connection: Connection) -> ObjectLinks:

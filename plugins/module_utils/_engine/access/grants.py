@@ -9,7 +9,7 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from typing import NamedTuple
 
 from ..common.privileges import KINDS
@@ -44,6 +44,19 @@ _SYSTEM_COLUMNS = frozenset({"tableoid", "cmax", "xmax", "cmin", "xmin", "ctid"}
 
 #: Pairs of a privilege and a nonempty set of roles. Unlike a dictionary, this is hashable.
 RolesByPrivilege = tuple[tuple[str, RoleSet], ...]
+
+
+def list_predefined_privileges(state: Snapshot) -> Iterator[tuple[int, str, str]]:
+    """Yield the OID of a predefined role, a kind of object and a privilege that it has on all such objects."""
+    version = state.server.version
+    for name, privileges in PREDEFINED_PRIVILEGES.items():
+        oid = state.role_oid(name)
+        if oid is None:
+            continue
+        for privilege, kinds in privileges:
+            for kind in kinds:
+                if version >= max(KINDS[kind].privileges[privilege], PREDEFINED_SINCE.get(kind, 0)):
+                    yield oid, kind, privilege
 
 
 class GroupKey(NamedTuple):
@@ -123,7 +136,7 @@ class Grants:
     def __init__(self, state: Snapshot, names: list[str] | None = None) -> None:
         self.state = state
         self.roles = RoleGraph(state, names)
-        self.predefined = {kind: self._find_predefined_holders(kind) for kind in KINDS}
+        self.predefined = self._find_predefined_holders()
         self.objects: dict[GroupKey, list[AccessGroup]] = defaultdict(list)
         self.schemas: dict[str, AccessGroup] = {}
         self._decoded_acls: dict[tuple[str, str | None, int], _DecodedAcl] = {}
@@ -169,6 +182,10 @@ class Grants:
             holders |= group.owner
         return self.roles.reach(level, holders)
 
+    def is_granted(self, role: int, group: AccessGroup, privilege: str) -> bool:
+        """Return whether the role with this OID has a privilege on a group's objects without SET ROLE."""
+        return bool(self.find_granted(IMMEDIATE, group, privilege) & self.roles.collect([role]))
+
     def find_granted_by(self, kind: str, acl: Acl, privilege: str) -> RoleSet:
         """Return the roles that have a privilege, without SET ROLE, on any object with this ACL."""
         return self.roles.reach(IMMEDIATE, self._decode_acl(kind, acl).holders.get(privilege, 0))
@@ -189,17 +206,10 @@ class Grants:
         """Return the roles that have CONNECT on the connected database."""
         return self.find_granted(IMMEDIATE, self.get_database(), "CONNECT")
 
-    def _find_predefined_holders(self, kind: str) -> dict[str, RoleSet]:
-        holders: dict[str, RoleSet] = defaultdict(int)
-        if self.state.server.version < PREDEFINED_SINCE.get(kind, 0):
-            return holders
-        for name, privileges in PREDEFINED_PRIVILEGES.items():
-            oid = self.state.role_oid(name)
-            if oid is None:
-                continue
-            for privilege, kinds in privileges:
-                if kind in kinds:
-                    holders[privilege] |= self.roles.bits[oid]
+    def _find_predefined_holders(self) -> dict[str, dict[str, RoleSet]]:
+        holders: dict[str, dict[str, RoleSet]] = {kind: defaultdict(int) for kind in KINDS}
+        for oid, kind, privilege in list_predefined_privileges(self.state):
+            holders[kind][privilege] |= self.roles.bits[oid]
         return holders
 
     def _add_group(self, group: ObjectGroup) -> None:

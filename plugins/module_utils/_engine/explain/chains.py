@@ -33,9 +33,9 @@ class ChainFinder:
     Roles are given by OID, or as None if they do not exist on that side.
     """
 
-    def __init__(self, state: Snapshot, memberships: Memberships) -> None:
+    def __init__(self, state: Snapshot) -> None:
         self._state = state
-        self._memberships = memberships
+        self._memberships = Memberships(state)
 
     def find_holders(self, role: int | None) -> Mapping[int, MembershipChain]:
         """Return the shortest chain to each role whose privileges a role has, including itself and PUBLIC."""

@@ -16,14 +16,13 @@ from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import NamedTuple
 
-from ..access.grants import PREDEFINED_PRIVILEGES, PREDEFINED_SINCE, GroupKey
-from ..common.privileges import ALL, KINDS, PUBLIC, PUBLIC_OID
+from ..access.grants import GroupKey, list_predefined_privileges
+from ..common.grouping import group_by
+from ..common.privileges import ALL, PUBLIC, PUBLIC_OID
 from ..model.acl import Entry
 from ..model.desired_state import DesiredState
 from ..model.memberships import MembershipChain
-from ..model.prediction.retirements import RetiringRoles
 from ..model.snapshot import PUBLIC_REF, Object, Snapshot
-from ..planner.checks.permissions.authority import Authority
 from ..planner.decision import Decision
 from ..planner.diff.privileges.bound_entries import Lookups
 from ..planner.diff.privileges.declarations import Declaration
@@ -91,17 +90,14 @@ class _SubjectIndex:
 
 def compare_roles(names: Iterable[str], before: Snapshot, decision: Decision) -> list[ComparedRole]:
     """Return the named roles without duplicates, omitting those that exist on neither side of the plan."""
-    dropped = RetiringRoles.from_changes(decision.plan.changes).roles
     roles: dict[str, ComparedRole] = {}
     for name in names:
         if name.lower() == PUBLIC:
             roles[PUBLIC_REF.name] = ComparedRole(PUBLIC_REF.name, PUBLIC_OID, PUBLIC_OID)
             continue
         old_oid = before.role_oid(name)
-        new_oid = decision.prepared.role_oid(name)
-        if new_oid in dropped:
-            roles[name] = ComparedRole(name, old_oid, None)
-        elif old_oid is not None or new_oid is not None:
+        new_oid = decision.after.role_oid(name)
+        if old_oid is not None or new_oid is not None:
             roles[name] = ComparedRole(name, old_oid, new_oid)
     return list(roles.values())
 
@@ -117,13 +113,12 @@ class Explainer:
     """
 
     def __init__(self, policy: DesiredState, before: Snapshot, decision: Decision, lookups: Lookups) -> None:
-        after = decision.prepared
-        self._after = after
-        self._reasons = ReasonFinder(policy, after, decision.plan, lookups)
-        self._old_chains = ChainFinder(before, Authority(before))
-        self._new_chains = ChainFinder(after, Authority(after, decision.plan.changes))
+        self._predefined = group_by(list_predefined_privileges(before), lambda item: item[0])
+        self._reasons = ReasonFinder(policy, decision.prepared, decision.plan, lookups)
+        self._old_chains = ChainFinder(before)
+        self._new_chains = ChainFinder(decision.after)
         self._names = {PUBLIC_OID: PUBLIC_REF.name}
-        for role in (*after.roles.values(), *before.roles.values()):
+        for role in (*decision.after.roles.values(), *before.roles.values()):
             self._names[role.oid] = role.name
 
     def explain(self, roles: Iterable[ComparedRole], objects: Sequence[ComparedObjects]) -> list[Explanation]:
@@ -199,13 +194,10 @@ class Explainer:
                 collector.add(held._replace(via=held.via[:-1]), [Object(group, self._get_name(group))])
 
     def _add_predefined(self, collector: ExplanationCollector, subject: _Subject) -> None:
-        for name in PREDEFINED_PRIVILEGES:
-            oid = self._after.role_oid(name)
-            if oid is None:
-                continue
+        for oid, privileges in self._predefined.items():
             for path in _compare_paths(subject.role, subject.before.get(oid), subject.after.get(oid)):
                 reason = self._explain_chain(path)
-                for privilege, kind in _list_predefined_privileges(name, self._after.server.version):
+                for _oid, kind, privilege in privileges:
                     collector.add_global(self._describe(path, GroupKey(kind), privilege, PREDEFINED, reason))
 
     def _explain_chain(self, path: _Path) -> Reason:
@@ -331,11 +323,3 @@ def _list_reachable_entries(subject: _Subject, by_grantee: Mapping[int, Sequence
     grantees = (by_grantee.keys() & subject.before.keys()) | (by_grantee.keys() & subject.after.keys())
     for grantee in sorted(grantees):
         yield from by_grantee[grantee]
-
-
-def _list_predefined_privileges(role: str, version: int) -> Iterator[tuple[str, str]]:
-    """Yield each privilege and object kind that a predefined role covers in a major version."""
-    for privilege, kinds in PREDEFINED_PRIVILEGES[role]:
-        for kind in kinds:
-            if version >= KINDS[kind].privileges[privilege] and version >= PREDEFINED_SINCE.get(kind, 0):
-                yield privilege, kind

@@ -8,18 +8,15 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Set
+from collections.abc import Iterable
 from dataclasses import replace
+from functools import cached_property
 
-from ....access.grants import PREDEFINED_PRIVILEGES
-from ....common.privileges import PUBLIC_OID
-from ....model.changes import Change, Grant, TransientUsage
+from ....access.grants import Grants
+from ....model.changes import AddMember, Change, Grant, RemoveMember, TransientUsage
 from ....model.memberships import Memberships
-from ....model.prediction.memberships import apply_membership_changes
+from ....model.prediction.predict import predict
 from ....model.snapshot import RoleRef, Snapshot
-
-#: The predefined roles that have USAGE on every schema (see "Predefined Roles" in the PostgreSQL documentation).
-USE_EVERY_SCHEMA = {name for name, held in PREDEFINED_PRIVILEGES.items() if ("USAGE", ("schema",)) in held}
 
 
 class Authority(Memberships):
@@ -31,7 +28,7 @@ class Authority(Memberships):
         state: The starting point.
         changes: The changes that have run since. Only membership changes and grants of USAGE on schemas count.
         first: The snapshot before the plan, if it differs from ``state``.
-        usage: The schema name and the grantee of each earlier grant of USAGE in the plan.
+        usage: The plan's earlier grants of USAGE on schemas.
     """
 
     def __init__(
@@ -40,16 +37,16 @@ class Authority(Memberships):
         changes: Iterable[Change] = (),
         *,
         first: Snapshot | None = None,
-        usage: Set[tuple[str, int]] = frozenset(),
+        usage: Iterable[Grant] = (),
     ) -> None:
         changes = list(changes)
-        super().__init__(apply_membership_changes(state, changes))
+        on_memberships = [change for change in changes if isinstance(change, (AddMember, RemoveMember))]
+        super().__init__(predict(state, on_memberships))
         self._first = first or state
-        self._usage = set(usage)
+        self._usage = list(usage)
         for change in changes:
             if isinstance(change, Grant) and change.target.kind == "schema" and "USAGE" in change.privileges:
-                for schema in change.target.objects:
-                    self._usage.add((schema.name, change.grantee.oid))
+                self._usage.append(replace(change, privileges=frozenset({"USAGE"})))
 
     def with_changes(self, changes: Iterable[Change], state: Snapshot | None = None) -> Authority:
         """Return the authority after further changes, optionally with the roles and schemas of another snapshot."""
@@ -105,32 +102,24 @@ class Authority(Memberships):
 
     def can_create_schemas(self, role: int) -> bool:
         """Return whether a role has CREATE on the connected database, ignoring the plan's grants."""
-        if self.is_superuser(role):
-            return True
-        acl = self._state.database.acl
-        return any("CREATE" in acl.of(grantee) for grantee in (*self.find_inherited(role), PUBLIC_OID))
+        return self.is_superuser(role) or self._grants.is_granted(role, self._grants.get_database(), "CREATE")
 
     def can_create_in_schema(self, role: int, name: str) -> bool:
         """Return whether a role has CREATE on a schema, ignoring the plan's grants."""
-        schema = self._state.schema_named(name)
-        if schema is None or self.is_superuser(role):
-            return True
-        return any("CREATE" in schema.acl.of(grantee) for grantee in (*self.find_inherited(role), PUBLIC_OID))
+        return self._has_schema_privilege(role, name, "CREATE")
 
     def can_use_schema(self, role: int, name: str | None) -> bool:
         """Return whether a role has USAGE on a schema, which it needs to name the objects in that schema."""
-        if name is None:
+        return name is None or self._has_schema_privilege(role, name, "USAGE")
+
+    def _has_schema_privilege(self, role: int, name: str, privilege: str) -> bool:
+        if self.is_superuser(role) or self._state.schema_named(name) is None:
             return True
-        schema = self._state.schema_named(name)
-        if schema is None or self.is_superuser(role):
-            return True
-        # Ownership is not enough, because an owner can revoke its own USAGE.
-        for grantee in (*self.find_inherited(role), PUBLIC_OID):
-            if self._state.ref(grantee).name in USE_EVERY_SCHEMA:
-                return True
-            if "USAGE" in schema.acl.of(grantee) or (name, grantee) in self._usage:
-                return True
-        return False
+        return self._grants.is_granted(role, self._grants.schemas[name], privilege)
+
+    @cached_property
+    def _grants(self) -> Grants:
+        return Grants(predict(replace(self._state, groups=(), named=(), uninspected=None), self._usage))
 
     def plan_transient_usage(self, role: RoleRef, name: str) -> TransientUsage | None:
         """Return the change that grants a role USAGE on a schema for a few statements, or None if that is denied."""

@@ -406,8 +406,9 @@ def test_entries_without_effect_are_counted(db: Database) -> None:
     db.sql(*(f"CREATE ROLE r{number}" for number in range(25)), "CREATE TABLE t (); GRANT SELECT ON t TO PUBLIC")
     table = "{type: table, schema: public, name: t}"
     lines = [f"{{role: r{number}, privileges: SELECT, object: {table}}}" for number in range(25)]
-    warnings = db.reconcile(f"grants: [{', '.join(lines)}]", check=True).warnings
-    assert len(warnings) == 21 and warnings[-1].endswith("5 more entries have no effect")
+    result = db.reconcile(f"grants: [{', '.join(lines)}]", check=True)
+    assert len(result.find_findings("grant_redundant")) == 25
+    assert len(result.warnings) == 21 and "5 more" in result.warnings[-1]
 
 
 def test_invalid_expiries_are_refused(db: Database) -> None:

@@ -31,6 +31,7 @@ SUCCESS |= {
     "state_changes",
     "state_store",
     "access_changes",
+    "findings",
     "altered_roles",
     "new_schemas",
     "expiring",

@@ -42,7 +42,18 @@ def check_failure(result: Result, code: str) -> None:
     assert all(line == line.strip() and line for line in lines) and len(lines) < 20
     assert result.problems
     for problem in result.problems:
-        assert set(problem) == {"path", "file", "line", "role", "object", "message", "hint"}
+        assert set(problem) >= {
+            "code",
+            "severity",
+            "remedy",
+            "path",
+            "file",
+            "line",
+            "role",
+            "object",
+            "message",
+            "hint",
+        }
         assert problem["message"]
     assert ("sqlstate" in result) or not {"statement", "detail"} & keys
     assert SECRET not in json.dumps(result)

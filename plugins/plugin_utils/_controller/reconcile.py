@@ -19,13 +19,13 @@ from ...module_utils._engine.common.formatting import describe_value
 from ...module_utils._engine.model.policy import Policy
 from ...module_utils._engine.tasks.arguments import read_fingerprint_key
 from ...module_utils._engine.tasks.failures import add_findings, errors_as_failures
-from ...module_utils._engine.tasks.protocol import Output, ReportData, Request, Response
+from ...module_utils._engine.tasks.protocol import Output, Request, Response
 from ...module_utils._engine.tasks.specs.reconcile import RECONCILE_OPTIONS
 from .._loading.compile import compile_policies
 from .._rendering.output_directory import OutputDirectory
-from .._rendering.reports import WrittenReports, write_reports
+from .._rendering.reports import write_reports
 from .plans import number_name
-from .task import ControllerTask, Executor, join_summaries
+from .task import ControllerTask, Executor
 from .undo_handshake import apply_with_undo_scripts
 
 
@@ -101,7 +101,8 @@ class ReconcileController(ControllerTask):
         for report in output.reports:
             name = self._name_files(report.database, directory)
             written = write_reports(directory.path, name, report.content, self.invocation.host)
-            self._announce(result, report, written)
+            for warning in written.warnings:
+                self._warn_in(result, warning, report.address)
             bugs += written.bugs
         if bugs:
             raise bugs[0]
@@ -110,16 +111,6 @@ class ReconcileController(ControllerTask):
         """Return the name of a database's files, with a number if another server's database has the same name."""
         number = self.invocation.number_server(os.path.join(directory.path, database), database)
         return number_name(database, number)
-
-    def _announce(self, result: dict[str, Any], report: ReportData, written: WrittenReports) -> None:
-        for warning in written.warnings:
-            self._warn_in(result, warning, report.address)
-        lines = [self.redactor.mask_leaks(line) for line in written.summary]
-        if "databases" not in result:
-            result["summary"] += lines
-            return
-        result["databases"][report.database]["summary"] += lines
-        join_summaries(result)
 
     def _warn_in(self, result: dict[str, Any], text: str, address: str | None = None) -> None:
         finding = replace(Finding.warning("file_error", text), address=address)

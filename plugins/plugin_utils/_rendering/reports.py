@@ -8,6 +8,7 @@
 
 from __future__ import annotations
 
+import json
 import os
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
@@ -15,12 +16,16 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from ...module_utils._engine.common.failure import Failure, internal_failure
+from ...module_utils._engine.common.findings import add_line_numbers
 from ...module_utils._engine.common.yaml_text import to_yaml
+from ...module_utils._engine.result.report.review_terms import ReviewRow
 from .files import escape_file_name, write
 from .html.document import render_html
-from .review.spreadsheet import format_history
-from .review.workflow import UnreadableFileError, update_review
+from .spreadsheet import format_history, format_review
 from .templating import render
+
+#: The version of the JSON file, as in docs/review.schema.json.
+_REVIEW_FORMAT = 1
 
 
 @dataclass
@@ -28,12 +33,10 @@ class WrittenReports:
     """The messages for the user about the files.
 
     Attributes:
-        summary: Lines to append to the plan summary.
-        warnings: Files that could not be written or read, without the database's address.
+        warnings: Files that could not be written or removed, without the database's address.
         bugs: The internal errors that prevented a file from being generated.
     """
 
-    summary: list[str] = field(default_factory=list)
     warnings: list[str] = field(default_factory=list)
     bugs: list[Failure] = field(default_factory=list)
 
@@ -63,7 +66,7 @@ def write_reports(directory: str, database: str, report: Mapping[str, Any], host
         else:
             write("output_dir", backlog_path, _render_backlog(report["backlog"], report["review"]["usage_since"]))
     with _isolating_errors(written):
-        written.summary += update_review(prefix, report["review"])
+        _write_review(prefix, report["review"])
     return written
 
 
@@ -73,8 +76,6 @@ def _isolating_errors(written: WrittenReports) -> Iterator[None]:
         yield
     except Failure as failure:
         written.warnings.append(failure.message)
-    except UnreadableFileError as error:
-        written.warnings.append(str(error))
     except Exception as bug:
         written.bugs.append(internal_failure(bug, "A file in output_dir is missing or out of date. "))
 
@@ -92,3 +93,17 @@ def _remove_stale_file(path: str) -> list[str]:
     except OSError as error:
         return [f'could not remove file "{path}": {error.strerror}']
     return []
+
+
+def _write_review(prefix: str, review: Mapping[str, Any]) -> None:
+    data = {key: review[key] for key in ("database", "system_identifier", "time", "usage_since", "rows")}
+    write("output_dir", f"{prefix}-review.json", json.dumps({"format": _REVIEW_FORMAT, **data}, indent=1) + "\n")
+    write("output_dir", f"{prefix}-review.csv", format_review(_annotate_entry(row, review) for row in review["rows"]))
+
+
+def _annotate_entry(row: ReviewRow, review: Mapping[str, Any]) -> ReviewRow:
+    """Return a copy of a row whose manifest entry includes its line number and its last day."""
+    entry = row["entry"] or ""
+    if entry in review["last_days"]:
+        entry = f"{entry}, until {review['last_days'][entry]}"
+    return {**row, "entry": add_line_numbers(entry, review["line_numbers"])}

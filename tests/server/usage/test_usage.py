@@ -637,69 +637,7 @@ def test_nothing_is_recorded_without_statistics(db: Database) -> None:
 # Reviews
 
 
-def fill_in(table: Path, **decisions: str) -> None:
-    """Fill in a decision for each matching row, and save the file as a spreadsheet in another locale would."""
-    rows = list(csv.DictReader(io.StringIO(table.read_text(encoding="utf-8-sig"))))
-    for row in rows:
-        row["decision"] = decisions.get(f"{row['role']} {row['privileges']} {row['object']}", "")
-        row["reviewer"] = "anna" if row["decision"] else ""
-    with table.open("w", encoding="cp1252", newline="") as stream:
-        writer = csv.DictWriter(stream, rows[0], delimiter=";")
-        writer.writeheader()
-        writer.writerows(rows)
-
-
-def test_review_results_in_an_applied_plan(observed: Database, tmp_path: Path) -> None:
-    observed.sql("CREATE TABLE shop.t (id int); CREATE TABLE shop.u (id int); CREATE ROLE maria LOGIN IN ROLE mid")
-    observed.sql("GRANT SELECT, INSERT, DELETE ON shop.t TO app; GRANT SELECT ON shop.u TO mid, app")
-    use(observed, "SELECT * FROM shop.t")
-    manifest: dict[str, Any] = {
-        "schemas": [{"name": "shop"}],
-        "roles": [
-            {"name": "app", "external": True, "privilege_reconciliation": "additive"},
-            {"name": "maria", "external": True},
-        ],
-        "grants": [{"role": "mid", "privileges": "SELECT", "object": {"type": "table", "schema": "shop", "name": "u"}}],
-    }
-    observed.reconcile(manifest, check=True, output_dir=str(tmp_path))
-    table, answer = (OutputFiles(tmp_path, observed.name).get(f"-{end}") for end in ("review.csv", "decisions.yml"))
-    assert not answer.exists()
-    fill_in(
-        table,
-        **{
-            "app SELECT table shop.t": "keep",
-            "app INSERT, DELETE table shop.t": "revoke",
-            "app SELECT table shop.u": "2999-12-31",
-            "mid SELECT table shop.u": "revoke",
-            "maria INHERIT, SET role mid": "revoke",
-            "own OWNER schema shop": "revoke",
-            "app USAGE schema shop": "maybe",
-        },
-    )
-    # Used since the review.
-    use(observed, "INSERT INTO shop.t VALUES (1)")
-    result = observed.reconcile(manifest, check=True, output_dir=str(tmp_path))
-    assert f"  {table.name} has 6 decisions and 1 problem (see {answer.name})" in result.summary
-    text = answer.read_text()
-    decided = yaml.safe_load(text)
-    assert "app may have used INSERT on table shop.t since the review" in text
-    assert (
-        "grants[0]: remove SELECT on table shop.u for mid" in text and '"maybe" is not keep, revoke or a date' in text
-    )
-    assert "own has OWNER on schema shop (source: owner)" in text
-    # The only existing entry is the one to delete.
-    manifest["grants"] = decided["grants"]
-    manifest["memberships"] = decided["memberships"]
-    observed.converge(manifest)
-    assert {"app=ar/postgres"} <= (observed.acl("shop.t") or set())
-    assert {"app=r/postgres"} <= (observed.acl("shop.u") or set())
-    assert not observed.members("mid")
-    # Decisions that are already in effect are omitted.
-    observed.reconcile(manifest, check=True, output_dir=str(tmp_path))
-    assert "Add these" not in answer.read_text() and "Edit these" not in answer.read_text()
-
-
-def test_decisions_have_no_side_effects(observed: Database, tmp_path: Path) -> None:
+def test_backlog_file_has_no_side_effects(observed: Database, tmp_path: Path) -> None:
     """Any role that can create a table controls its name."""
     names = ["x\nroles: [{name: app, superuser: true}]\n#", "{{ lookup('pipe', 'id') }}", "*", "a, b", "=1+1"]
     for name in names:
@@ -712,40 +650,16 @@ def test_decisions_have_no_side_effects(observed: Database, tmp_path: Path) -> N
         "roles": [{"name": "app", "external": True, "privilege_reconciliation": "additive"}],
     }
     observed.reconcile(manifest, check=True, output_dir=str(tmp_path))
-    table, answer = (OutputFiles(tmp_path, observed.name).get(f"-{end}") for end in ("review.csv", "decisions.yml"))
-    rows = list(csv.reader(io.StringIO(table.read_text(encoding="utf-8-sig"))))
-    for row in rows[1:]:
-        row[-3:-1] = ["revoke" if row[1] == "maria" else "keep", "anna"]
-    # Another run has added a role, so the row numbers have changed.
-    with table.open("w", encoding="utf-8", newline="") as stream:
-        csv.writer(stream, delimiter="\t").writerows([rows[0], *reversed(rows[1:])])
-    result = observed.reconcile(manifest, check=True, output_dir=str(tmp_path))
-    assert not result.failed and "problem" not in " ".join(result.summary), result.summary
-    decided = yaml.safe_load(answer.read_text(encoding="utf-8"))
-    assert decided["memberships"] == [{"role": "mid", "members": [{"name": "app", "admin": True}], "exclusive": True}]
-    written = {name for line in decided["grants"] for name in listed(line["object"]["name"])}
-    assert written == {names[0], "a, b", "=1+1", "shop"}, written
-    assert {role for line in decided["grants"] for role in listed(line["role"])} == {"app", "mid"}, decided
-    for end in ("decisions.yml", "backlog.yml"):
-        lines = yaml.safe_load(OutputFiles(tmp_path, observed.name).get(f"-{end}").read_text(encoding="utf-8"))
-        plan = observed.reconcile({**manifest, **lines}, check=True)
-        assert not plan.failed, plan
-        assert not [line for line in plan.summary if line.startswith("  +")], plan.summary
+    entries = yaml.safe_load(OutputFiles(tmp_path, observed.name).get("-backlog.yml").read_text(encoding="utf-8"))
+    written = {name for entry in entries["grants"] for name in listed(entry["object"]["name"])}
+    assert written >= {names[0], "a, b", "=1+1"} and written.isdisjoint(names[1:3])
+    plan = observed.reconcile({**manifest, **entries}, check=True)
+    assert not plan.failed, plan
+    assert not [line for line in plan.summary if line.startswith("  +")], plan.summary
 
 
 def listed(value: Any) -> list[Any]:
     return value if isinstance(value, list) else [value]
-
-
-def test_edited_review_file_is_never_replaced(observed: Database, tmp_path: Path) -> None:
-    """A spreadsheet in another locale can put everything into the first column."""
-    table = OutputFiles(tmp_path, observed.name).get("-review.csv")
-    observed.reconcile({}, check=True, output_dir=str(tmp_path))
-    text = table.read_text(encoding="utf-8").replace("reviewer", "reviewer;;").replace(",,", ",,;revoke;anna")
-    table.write_text(text, encoding="utf-8")
-    result = observed.reconcile({}, check=True, output_dir=str(tmp_path))
-    assert table.read_text(encoding="utf-8") == text
-    assert any("0 decisions and 1 problem" in line for line in result.summary), result.summary
 
 
 def test_review_data_matches_its_schema(observed: Database, tmp_path: Path) -> None:

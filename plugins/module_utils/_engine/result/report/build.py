@@ -17,8 +17,6 @@ from ...common.secrets import MASK
 from ...common.timestamps import format_timestamp
 from ...explain.overview import AccessOverview
 from ...model.policy import Policy
-from ...model.snapshot import Snapshot
-from ...planner.diff.filters import is_ignored
 from ...summary.output import Row
 from ..backlog import build_backlog_manifest, list_backlog
 from ..outcome import Outcome
@@ -56,7 +54,7 @@ def build_report(
         JSON data with these keys:
 
         - ``access``: the content of the HTML report.
-        - ``review``: the rows of the review, and the facts needed to act on a reviewer's decisions.
+        - ``review``: the rows of the review, with the line numbers and last days of their entries.
         - ``backlog``: a manifest that resolves the suppressed revokes, or None if there are none.
         - ``temporary_access``: the rows of ``history``.
 
@@ -83,7 +81,7 @@ def build_report(
 
     report = {
         "access": access,
-        "review": _collect_review(outcome, overview, policy, current, applied=not check_mode),
+        "review": _collect_review(outcome, overview, policy, applied=not check_mode),
         "backlog": None,
         "temporary_access": history,
     }
@@ -92,9 +90,7 @@ def build_report(
     return {key: _mask(value, leaks) for key, value in report.items()}
 
 
-def _collect_review(
-    outcome: Outcome, overview: AccessOverview, policy: Policy, current: Snapshot, *, applied: bool
-) -> dict[str, Any]:
+def _collect_review(outcome: Outcome, overview: AccessOverview, policy: Policy, *, applied: bool) -> dict[str, Any]:
     server = outcome.snapshot.server
     last_days = {}
     for entry, expiry in outcome.desired.upcoming_expiries.items():
@@ -108,8 +104,6 @@ def _collect_review(
         "rows": list_review_rows(overview, outcome.usage, policy, outcome.plan.changes, applied=applied),
         "last_days": last_days,
         "line_numbers": policy.line_numbers,
-        "additive_roles": [name for name, role in policy.roles.items() if role.additive],
-        "ignored_roles": [role.name for role in current.roles.values() if is_ignored(role.name, policy)],
     }
 
 

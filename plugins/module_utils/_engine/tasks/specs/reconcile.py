@@ -104,8 +104,6 @@ RUN_OPTIONS: Options = {
             " undo script is on disk before the plan is committed.",
             "If one host manages databases of the same name on several servers, their files are numbered in the order"
             " of the run, as in C(shop (2\\).html).",
-            "If a reviewer has filled in the access review, the resulting manifest changes are written to"
-            " C(shop-decisions.yml).",
             "The files contain no passwords, and are readable only by their owner.",
             "A relative path is relative to the playbook. This option cannot be combined with C(async).",
         ],

@@ -35,7 +35,7 @@ from ansible_collections.pg_access.reconcile.plugins.plugin_utils._rendering.htm
 )
 from ansible_collections.pg_access.reconcile.plugins.plugin_utils._rendering.html.labels import shorten_label
 from ansible_collections.pg_access.reconcile.plugins.plugin_utils._rendering.html.matrix import read_cells
-from ansible_collections.pg_access.reconcile.plugins.plugin_utils._rendering.review.spreadsheet import format_review
+from ansible_collections.pg_access.reconcile.plugins.plugin_utils._rendering.spreadsheet import format_review
 from ansible_collections.pg_access.reconcile.plugins.plugin_utils._rendering.templating import read_asset
 from ansible_collections.pg_access.reconcile.tests.support.unit import reports
 from ansible_collections.pg_access.reconcile.tests.support.unit.world import World, declared, rule

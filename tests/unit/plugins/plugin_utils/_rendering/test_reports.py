@@ -43,14 +43,6 @@ def report(world: World) -> dict[str, Any]:
     return report_of(world, MANIFEST)
 
 
-def revoke_everything(directory: Path) -> str:
-    """Enter a decision in every row of the review, and return the new content."""
-    path = directory / "db-review.csv"
-    text = path.read_text(encoding="utf-8").replace(",,,", ",revoke,anna,")
-    path.write_text(text, encoding="utf-8")
-    return text
-
-
 def test_report_is_plain_json(report: dict[str, Any]) -> None:
     assert json.loads(json.dumps(report)) == report
 
@@ -119,48 +111,6 @@ def test_review_names_every_login_in_cells_that_a_spreadsheet_can_hold(world: Wo
     (tokens,) = [line for line in lines if line["object"] == "table s.tokens"]
     assert tokens["logins"] == "the same logins as in row number 1"
     assert {line["role"].lstrip("'") for line in lines if line["source"] == "login"} == {*logins, "postgres"}
-
-    # The first line of the row takes the decision.
-    for line in first[:2]:
-        line.update(decision="revoke", reviewer="anna")
-    with (tmp_path / "db-review.csv").open("w", encoding="utf-8", newline="") as file:
-        writer = csv.DictWriter(file, lines[0])
-        writer.writeheader()
-        writer.writerows(lines)
-    (summary,) = write_reports(str(tmp_path), "db", report_of(world, MANIFEST), "db1").summary
-    assert "has 1 decision and 1 problem" in summary
-    decisions = (tmp_path / "db-decisions.yml").read_text(encoding="utf-8")
-    assert "CONNECT" in decisions and "continuation line" in decisions
-
-
-@pytest.mark.parametrize(
-    ("old", "new", "reason"),
-    [
-        ("{", "", "it is not valid JSON"),
-        ('"format": 1', '"format": 2', "it is not a review in format 1"),
-        ('"rows"', '"lines"', "it is not a review in format 1"),
-        ('"rows": [', '"rows": [null,', "it contains an invalid row"),
-        ('"privileges": [', '"privileges": [1,', "it contains an invalid row"),
-        ('"entry"', '"other"', "it contains an invalid row"),
-    ],
-)
-def test_damaged_json_file_is_a_warning(
-    report: dict[str, Any], tmp_path: Path, old: str, new: str, reason: str
-) -> None:
-    write_reports(str(tmp_path), "db", report, "db1")
-    edited = revoke_everything(tmp_path)
-    path = tmp_path / "db-review.json"
-    path.write_text(path.read_text(encoding="utf-8").replace(old, new), encoding="utf-8")
-    assert write_reports(str(tmp_path), "db", report, "db1").warnings == [f'could not read file "{path}": {reason}']
-    assert (tmp_path / "db-review.csv").read_text(encoding="utf-8") == edited
-
-
-def test_edited_review_needs_its_json_file(report: dict[str, Any], tmp_path: Path) -> None:
-    write_reports(str(tmp_path), "db", report, "db1")
-    revoke_everything(tmp_path)
-    (tmp_path / "db-review.json").unlink()
-    (line,) = write_reports(str(tmp_path), "db", report, "db1").summary
-    assert line == "  db-review.csv was not processed: db-review.json is missing or is for another database"
 
 
 def test_rendering_does_not_import_the_driver() -> None:

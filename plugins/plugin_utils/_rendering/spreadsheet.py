@@ -12,17 +12,17 @@ import csv
 import io
 import json
 import re
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Sequence
 from itertools import zip_longest
 from zlib import crc32
 
-from ....module_utils._engine.common.escaping import escape_invisible
-from ....module_utils._engine.result.report.review_terms import ReviewRow
-from ..html.wording import StatusWording
-from ..templating import format_time
-from .rows import describe_target, describe_usage
+from ...module_utils._engine.common.escaping import escape_invisible
+from ...module_utils._engine.explain.model import EVERYTHING
+from ...module_utils._engine.result.report.review_terms import CLUSTER, FUTURE_PREFIX, ReviewRow
+from ...module_utils._engine.usage.status import format_usage
+from .html.wording import StatusWording
+from .templating import format_time
 
-#: The reviewer fills in ``decision`` and ``reviewer``.
 COLUMNS = (
     "number",
     "role",
@@ -33,13 +33,9 @@ COLUMNS = (
     "entry",
     "until",
     "usage",
-    "decision",
-    "reviewer",
     "id",
 )
 
-#: The columns that identify a row. ``id`` also covers the names on its continuation lines.
-KEY_COLUMNS = ("role", "privileges", "object", "id")
 
 _HISTORY_COLUMNS = (
     "group",
@@ -87,16 +83,6 @@ def format_history(memberships: Iterable[Sequence[str | None]]) -> str:
     return _format_csv(_HISTORY_COLUMNS, records)
 
 
-def identify_row(row: ReviewRow) -> tuple[str, ...]:
-    """Return the key by which a row is recognized in an edited file."""
-    return identify_cells(_make_lines(row)[0])
-
-
-def identify_cells(cells: Mapping[str, str]) -> tuple[str, ...]:
-    """Return the key of a row from its cells, ignoring the apostrophes and spaces that spreadsheets add or remove."""
-    return tuple(re.sub(r"['\s]+", "", cells[column]) for column in KEY_COLUMNS)
-
-
 def _format_csv(header: Sequence[str], records: Iterable[Sequence[str]]) -> str:
     stream = io.StringIO()
     writer = csv.writer(stream)
@@ -139,9 +125,7 @@ def _make_cells(row: ReviewRow) -> dict[str, str]:
         "source": row["source"],
         "entry": _WORDING.describe(row["status"], row["entry"]),
         "until": _describe_expiry(row),
-        "usage": describe_usage(row),
-        "decision": "",
-        "reviewer": "",
+        "usage": format_usage(row["usage"]),
         "id": _compute_id(row),
     }
     if row.get("with_grant_option"):
@@ -168,7 +152,7 @@ def _describe_expiry(row: ReviewRow) -> str:
 
 def _describe_objects(row: ReviewRow) -> str:
     target = row["object"]
-    description = describe_target(target["type"], target.get("schema"), ", ".join(target["name"]))
+    description = _describe_target(target["type"], target.get("schema"), ", ".join(target["name"]))
     if row.get("columns"):
         description += f" ({', '.join(row['columns'])})"
     return description
@@ -184,3 +168,18 @@ def _compute_id(row: ReviewRow) -> str:
 def _escape_cell(text: str) -> str:
     """Prevent a spreadsheet from evaluating any part of a cell as a formula."""
     return _FORMULA.sub(r"\1'\2", escape_invisible(text))
+
+
+def _describe_target(type_: str, schema: str | None, names: str) -> str:
+    """Return a description of a row's objects, such as ``table sales.orders``."""
+    if type_ == EVERYTHING:
+        return "all objects"
+    if type_ == CLUSTER:
+        return "all databases"
+    noun = type_.replace("_", " ")
+    if type_.startswith(FUTURE_PREFIX):
+        location = f"schema {schema}" if schema else "all schemas"
+        return f"{noun}s in {location} (created by {names})"
+    if schema:
+        return f"{noun} {schema}.{names}"
+    return f"{noun} {names}"

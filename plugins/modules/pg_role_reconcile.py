@@ -402,14 +402,6 @@ suppressed_revoke_count:
   returned: success
   type: int
   sample: 52
-unneeded_overrides:
-  description:
-    - "The roles with C(privilege_reconciliation: additive) that have no undeclared privileges left in this database.
-      Once that is true in all databases, you can remove the override."
-  returned: success
-  type: list
-  elements: str
-  sample: [batch]
 usage_since:
   description:
     - The start of the tracking period for privilege usage. Null if the statistics are unavailable or were not needed,
@@ -615,46 +607,6 @@ access_changes:
       description: The database in which a retirement makes the change, or null for the connected database.
       type: str
       sample:
-altered_roles:
-  description: The roles that the run creates, alters or drops, by name. See RV(access_changes) for the effect on access.
-  returned: success
-  type: list
-  elements: dict
-  contains:
-    role:
-      description: The name of the role.
-      type: str
-      sample: app
-    created:
-      description: Whether the role is created.
-      type: bool
-      sample: false
-    dropped:
-      description: Whether the role is dropped.
-      type: bool
-      sample: false
-    altered:
-      description:
-        - The other properties that change, such as C(CONNECTION LIMIT), C(VALID UNTIL), C(COMMENT) or a configuration
-          parameter.
-      type: list
-      elements: str
-      sample: [CONNECTION LIMIT, search_path]
-    password:
-      description: V(set) if the role gets a new password, V(removed) if its password is removed, and otherwise null.
-      type: str
-      sample: set
-new_schemas:
-  description: The schemas that the run creates.
-  returned: success
-  type: list
-  elements: str
-  sample: [marketing]
-expiring:
-  description: The roles that gain access with an expiry, each with the time of that expiry.
-  returned: success
-  type: dict
-  sample: {maria: "2027-01-31 23:00:00+00"}
 state_changes:
   description:
     - The changes to the state store, such as creating it, or adding, moving or removing an expiry. They are part of the plan
@@ -693,14 +645,6 @@ state_store:
       description: Why the store could not be read. It is null if the store was read or does not exist yet.
       type: str
       sample: role "access_reader" cannot read the state store in database "postgres"
-other_losses:
-  description:
-    - The lines of the plan about terminated sessions, revoked temporary memberships, and the objects and privileges of
-      retired roles in any database. Each is also an item of RV(access_changes).
-  returned: success
-  type: list
-  elements: str
-  sample: [objects owned by intern_2019 will be reassigned to app_owner]
 summary:
   description:
     - The plan as the task prints it, from the header to the digest. It accounts for every statement and lists losses first.

@@ -92,7 +92,7 @@ def leak_into_result(secret: str) -> None:
 
     def build_leaking_result(*args: Any, **kwargs: Any) -> Any:
         values = build_result(*args, **kwargs)
-        values["unneeded_overrides"] = [f"an unexpected place: {secret}"]
+        values["missing_databases"] = [f"an unexpected place: {secret}"]
         return values
 
     _replace(module, name, build_leaking_result)

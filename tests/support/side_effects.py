@@ -59,7 +59,7 @@ def check_state_changes(before: Mapping[str, str], after: Mapping[str, str], res
         announced.setdefault(item["table"], set()).update(item["roles"])
     role_names = {value.split("|")[0]: key[len("role ") :] for key, value in before.items() if key.startswith("role ")}
     role_names["0"] = "PUBLIC"
-    retired = {role["role"] for role in result["altered_roles"] if role["dropped"]}
+    retired = {name for name in role_names.values() if f"role {name}" in before and f"role {name}" not in after}
 
     written = set()
     for key in find_changed(before, after):

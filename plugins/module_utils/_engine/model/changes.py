@@ -119,7 +119,6 @@ class Plan:
         skipped: The changes that are not made for any other reason.
         findings: The planner's warnings, and its notes for the summary.
         managed: The source locations that make each schema or shared object managed.
-        unneeded_overrides: The additive roles that would lose nothing without that override.
         state_changes: The writes to the state store.
         scheduled_revokes: The existing access that these writes cause to expire earlier.
         remaining_sessions: The roles whose sessions are terminated because they have outlasted an earlier revocation.
@@ -130,7 +129,6 @@ class Plan:
     skipped: tuple[SkippedChange, ...] = ()
     findings: tuple[Finding, ...] = ()
     managed: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
-    unneeded_overrides: tuple[str, ...] = ()
     state_changes: tuple[StateChange, ...] = ()
     scheduled_revokes: tuple[Change, ...] = ()
     remaining_sessions: tuple[str, ...] = ()

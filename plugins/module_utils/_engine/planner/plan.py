@@ -117,7 +117,6 @@ def make_plan(
         skipped=skipped,
         findings=(*warnings, *report_remaining_triggers(snapshot, after, scope.schemas), *notes),
         managed=scope.describe(),
-        unneeded_overrides=unneeded,
     )
     return Decision(plan, checked.problems, prepared, after, checked.authority, differences.desired, unrevoked)
 

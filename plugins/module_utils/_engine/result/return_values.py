@@ -16,15 +16,12 @@ from ..common.failure import MAX_RESULT_SIZE
 from ..common.findings import MAX_FINDINGS_SIZE, format_warnings, limit_findings
 from ..common.grouping import select
 from ..common.timestamps import format_timestamp
-from ..model.changes import Change, CreateSchema, Grant, Revoke, SkippedEntry
+from ..model.changes import Change, Grant, Revoke, SkippedEntry
 from ..model.desired_state import TemporaryMembership
 from ..model.records import StoreStatus
 from ..model.state_changes import RecordUsage, SetExpiry
-from ..summary.events import list_other_losses
 from ..summary.lines import PlanLine
 from ..summary.output import make_item
-from ..summary.wording import describe
-from .altered_roles import find_expiring_roles, list_altered_roles
 from .backlog import list_backlog
 from .counts import count_plan
 from .difftext import format_diff
@@ -65,7 +62,8 @@ def build_return_values(
     """
     main = outcomes[-1]
     values = _describe_database(outcomes, applied=applied)
-    values.update(_describe_changes(outcomes, lines, applied=applied))
+    values["access_changes"] = [make_item(line, applied=applied) for line in lines]
+    values["state_changes"] = list_all_state_changes(outcomes)
     if diff:
         values["diff"] = []
         for outcome in outcomes:
@@ -117,7 +115,6 @@ def _describe_database(outcomes: Sequence[Outcome], *, applied: bool) -> dict[st
         "check_mode": not applied,
         "missing_databases": [],
         "suppressed_revoke_count": sum(counts["suppressed_revokes"].values()),
-        "unneeded_overrides": list(main.plan.unneeded_overrides),
         "usage_since": _find_usage_since(main),
         "counts": counts,
         "temporary_access": list_temporary_memberships(main.temporary_access),
@@ -127,25 +124,6 @@ def _describe_database(outcomes: Sequence[Outcome], *, applied: bool) -> dict[st
         "server": describe_server(main.snapshot),
         "state_store": _describe_store(main.records.status),
         "timings": dict(main.timings),
-    }
-
-
-def _describe_changes(outcomes: Sequence[Outcome], lines: Sequence[PlanLine], *, applied: bool) -> dict[str, Any]:
-    changes: list[Change] = []
-    other_losses = []
-    for outcome in outcomes:
-        changes += outcome.plan.changes
-        for line in filter(outcome.should_report, list_other_losses(outcome.plan.changes, outcome.snapshot)):
-            other_losses.append(describe(line, applied=applied))
-    main = outcomes[-1]
-    expiring = find_expiring_roles(main.plan.changes, main.desired.upcoming_expiries)
-    return {
-        "access_changes": [make_item(line, applied=applied) for line in lines],
-        "state_changes": list_all_state_changes(outcomes),
-        "altered_roles": list_altered_roles(changes),
-        "new_schemas": [change.name for change in select(changes, CreateSchema)],
-        "expiring": {role: format_timestamp(until) for role, until in expiring.items()},
-        "other_losses": other_losses,
     }
 
 

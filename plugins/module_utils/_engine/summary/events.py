@@ -57,11 +57,11 @@ def list_events(changes: Sequence[Change], snapshot: Snapshot) -> list[EventLine
         *_list_created_and_dropped_roles(changes),
         *_list_role_properties(changes, snapshot),
         *_list_schemas(changes, snapshot),
-        *list_other_losses(changes, snapshot),
+        *_list_other_losses(changes, snapshot),
     ]
 
 
-def list_other_losses(changes: Sequence[Change], snapshot: Snapshot) -> list[EventLine]:
+def _list_other_losses(changes: Sequence[Change], snapshot: Snapshot) -> list[EventLine]:
     """Return the lines about sessions, temporary memberships, and the objects of retired roles."""
     return [
         *_list_terminations(changes, snapshot),

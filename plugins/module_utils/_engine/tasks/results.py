@@ -104,7 +104,7 @@ class DatabaseResult:
 
     def _exempt_plan_from_masking(self) -> None:
         # A mask must never hide part of the plan. Its only free text is also in the SQL, where a secret is an error.
-        plan = [self.values[name] for name in ("summary", "access_changes", "other_losses", "plan_digest", "server")]
+        plan = [self.values[name] for name in ("summary", "access_changes", "plan_digest", "server")]
         self._redactor.allow(lambda: iter_leaves(plan, keys=True))
 
 

@@ -345,11 +345,6 @@ def run_of(plan: Plan, sql: Sequence[str] = ()) -> Outcome:
     return Outcome(state, plan, tuple(sql))
 
 
-def test_result_lists_unneeded_overrides() -> None:
-    result = build_return_values([run_of(Plan(unneeded_overrides=("b",)))], diff=False)
-    assert (result["changed"], result["unneeded_overrides"]) == (False, ["b"])
-
-
 def test_suppression_alone_changes_nothing() -> None:
     result = build_return_values([run_of(Plan(suppressed=(Revoke(table("t"), A, SELECT, O),)))], diff=False)
     assert result["changed"] is False

@@ -292,7 +292,7 @@ def test_override_only_relaxes_and_does_not_count_changes_skipped_by_the_mode(
     raw = {**LEGACY, "roles": LEGACY["roles"] if carries else declared("legacy", "other")}
     plan = world.plan(raw, mode=mode)
     assert (len(plan.changes), len(plan.suppressed), len(plan.skipped)) == (applied, suppressed, skipped)
-    assert plan.unneeded_overrides == ()
+    assert "override_unneeded" not in [finding.code for finding in plan.findings]
 
 
 def test_override_suppresses_only_undeclared_revokes_from_its_role() -> None:
@@ -321,7 +321,7 @@ def test_an_override_without_a_backlog_is_ready_to_be_removed() -> None:
     for name in ("legacy", "other"):
         world.role(name)
     world.table("s", "t", "o", ("other", "SELECT", "o"))
-    assert world.plan(LEGACY).unneeded_overrides == ("legacy",)
+    assert [each.roles for each in world.plan(LEGACY).findings if each.code == "override_unneeded"] == [("legacy",)]
     assert list_texts(world.plan(LEGACY).findings, "info") == (
         "privilege_reconciliation: additive is no longer needed in this database for legacy",
     )

@@ -16,6 +16,7 @@ description:
     statement was lost. See C(docs/unused-privileges.md) in the collection.
   - M(pg_access.reconcile.pg_role_reconcile) and M(pg_access.reconcile.pg_access_info) include the snapshots when they report
     usage.
+  - Usage tracking is experimental. Its inference may change in a minor release.
 author:
   - The pg_access.reconcile authors (!UNKNOWN)
 extends_documentation_fragment:

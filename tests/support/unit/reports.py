@@ -73,7 +73,6 @@ def report_of(
         impact=assess_impact(
             outcome.plan.changes, (access.before, access.after), access.changes, losses.get_marks(), {}
         ),
-        overview=build_overview(state, access, outcome, Lookups(), frozenset()),
         statements=tuple(composed),
     )
     name = database or state.server.database
@@ -82,6 +81,8 @@ def report_of(
     report: dict[str, Any] = build_report(
         run,
         policy,
+        build_overview(state, access, outcome, Lookups(), frozenset()),
+        None,
         mode=chosen.mode,
         check_mode=True,
         address=address,

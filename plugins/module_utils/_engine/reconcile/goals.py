@@ -12,6 +12,7 @@ from collections.abc import Collection
 from dataclasses import replace
 from datetime import datetime
 
+from ..access.planned import PlannedAccess
 from ..common.failure import as_failure
 from ..common.findings import Finding
 from ..common.grouping import select
@@ -33,7 +34,10 @@ from ..planner.diff.roles.directory_users import exclude_expired_users, plan_dir
 from ..planner.diff.roles.passwords import get_declared_passwords
 from ..planner.diff.schema_patterns import expand_schema_patterns
 from ..planner.diff.temporary_access import close_revoked, plan_policies, resolve_temporary_memberships
+from ..store.store import Store
 from .inspect.objects import Inspection
+from .progress import Progress
+from .proposal import Proposal
 
 
 class Goal:
@@ -60,6 +64,14 @@ class Goal:
     def plan_state(self, decision: Decision, inspection: Inspection, planning: Planning) -> Plan:
         """Return the decision's plan with the changes to expiries, temporary access and directory users."""
         return decision.plan
+
+    def observe(
+        self, db: Database, store: Store, proposal: Proposal, access: PlannedAccess | None, progress: Progress
+    ) -> None:
+        """Read whatever else the task needs from this transaction, before the plan runs. Each attempt calls this.
+
+        ``access`` is None if the plan was not assessed.
+        """
 
 
 class ApplyManifest(Goal):

@@ -55,9 +55,10 @@ def reconcile(db: Database, store: Store, goal: Goal, options: Options, progress
     with db.transaction(read_only=options.mode is Mode.CHECK) as writable:
         assumed = _establish_starting_point(db, options, progress, writable=writable)
         inspection = inspect_database(db, store, goal, assumed, options, progress)
-        proposal = plan_changes(db, store, goal, inspection, options, progress)
+        proposal = plan_changes(db, goal, inspection, options, progress)
         assessment = assess_plan(db, inspection, proposal.decision, options, progress)
 
+        goal.observe(db, store, proposal, assessment.access, progress)
         outcome = compose_outcome(db, proposal, assessment, options, progress)
         outcome = validate_plan(db, proposal, assessment, outcome, options, progress)
         record_scripts(db, proposal, outcome, options, progress)

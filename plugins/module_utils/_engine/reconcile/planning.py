@@ -31,9 +31,6 @@ from ..planner.plan import make_plan
 from ..planner.sql.digest import compute_digest
 from ..planner.sql.object_naming import ComposedPlan, compose_plan
 from ..result.outcome import Outcome
-from ..store.store import Store
-from ..usage.lookup import look_up_usage
-from ..usage.report import UsageReport
 from .cron_jobs import warn_about_cron_jobs
 from .goals import Goal
 from .inspect.objects import Inspection
@@ -42,14 +39,8 @@ from .proposal import Proposal, anticipate_first_database, select_changes
 from .validate.assessment import Assessment
 
 
-def plan_changes(
-    db: Database, store: Store, goal: Goal, inspection: Inspection, options: Options, progress: Progress
-) -> Proposal:
-    """Plan the changes to the database and to the state store.
-
-    Raises:
-        Failure: The usage evidence could not be read.
-    """
+def plan_changes(db: Database, goal: Goal, inspection: Inspection, options: Options, progress: Progress) -> Proposal:
+    """Plan the changes to the database and to the state store."""
     progress.start("plan")
     snapshot = inspection.snapshot
     planning = options.planning
@@ -58,12 +49,6 @@ def plan_changes(
     )
     decision = anticipate_first_database(decision, planning)
     decision = replace(decision, plan=goal.plan_state(decision, inspection, planning))
-
-    usage = None
-    if decision.plan.suppressed or options.report:
-        progress.start("usage")
-        usage = look_up_usage(db, store, inspection.records.status, snapshot)
-        progress.start("plan")
 
     decision = replace(decision, plan=_complete_state_changes(decision.plan, inspection, options))
     decision = check_expiry_permissions(decision)
@@ -81,7 +66,7 @@ def plan_changes(
     warnings += _warn_about_server(snapshot)
     own_changes = select_changes(decision.plan.changes, planning.selection)
     warnings += warn_about_cron_jobs(db, snapshot.server.database, own_changes)
-    return Proposal(inspection, decision, replace(decision.plan, changes=own_changes), usage, tuple(warnings))
+    return Proposal(inspection, decision, replace(decision.plan, changes=own_changes), tuple(warnings))
 
 
 def _complete_state_changes(plan: Plan, inspection: Inspection, options: Options) -> Plan:
@@ -156,9 +141,6 @@ def compose_outcome(
         snapshot.server, options.planning.policy, sql, statements, impact.digest, plan.state_changes, plan.changes
     )
 
-    usage = None
-    if proposal.usage is not None:
-        usage = UsageReport(proposal.usage, snapshot)
     return Outcome(
         snapshot=snapshot,
         plan=plan,
@@ -171,8 +153,6 @@ def compose_outcome(
         prepared=proposal.decision.prepared,
         records=inspection.records,
         temporary_access=list_active_memberships(inspection.desired, proposal.decision.plan),
-        usage=usage,
-        overview=assessment.overview,
         unrevoked=proposal.decision.unrevoked,
         findings=(*progress.warnings, *plan.findings, *proposal.warnings, *assessment.warnings),
     )

@@ -28,7 +28,6 @@ from ..model.options import Planning, Selection
 from ..model.prediction.retirements import RetiringRoles, assume_retired, substitute_new_owner
 from ..model.snapshot import Snapshot
 from ..planner.decision import Decision
-from ..usage.model import UsageEvidence
 from .inspect.objects import Inspection
 
 #: The manifest sections whose changes affect the whole cluster.
@@ -43,14 +42,12 @@ class Proposal:
         inspection: The input from which the plan was made.
         decision: The planner's result, with all changes.
         plan: The plan of this transaction: the decision's plan, limited to ``Planning.selection``.
-        usage: The usage evidence, if a backlog or a report needs it.
         warnings: Warnings about the server and about code that runs as a superuser.
     """
 
     inspection: Inspection
     decision: Decision
     plan: Plan
-    usage: UsageEvidence | None
     warnings: tuple[Finding, ...]
 
 

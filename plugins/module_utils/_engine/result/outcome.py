@@ -12,7 +12,6 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 
 from ..common.findings import Finding
-from ..explain.overview import AccessOverview
 from ..model.changes import Plan
 from ..model.desired_state import DesiredState, TemporaryMembership
 from ..model.records import Records
@@ -21,7 +20,6 @@ from ..model.statement import Statement
 from ..planner.sql.locks import Locks
 from ..summary.impact import Impact
 from ..summary.lines import Action, EventLine, PlanLine
-from ..usage.report import UsageReport
 
 
 @dataclass(frozen=True)
@@ -63,8 +61,6 @@ class Outcome:
         prepared: The snapshot with the plan's roles and schemas.
         records: The state store's records before the plan.
         temporary_access: The temporary memberships that remain after the plan.
-        usage: The usage evidence, if a backlog or a report needs it.
-        overview: The access of all roles, if a report is requested.
         unrevoked: Why some access may remain although the plan is committed. This fails the task afterward.
         unterminated_roles: After the commit, the roles with a planned termination that affected no session.
         findings: The findings for the result, without the database's address.
@@ -83,8 +79,6 @@ class Outcome:
     prepared: Snapshot | None = None
     records: Records = field(default_factory=Records)
     temporary_access: tuple[TemporaryMembership, ...] = ()
-    usage: UsageReport | None = None
-    overview: AccessOverview | None = None
     unrevoked: tuple[Finding, ...] = ()
     unterminated_roles: frozenset[str] = frozenset()
     findings: tuple[Finding, ...] = ()

@@ -22,6 +22,7 @@ from ..model.records import StoreStatus
 from ..model.state_changes import RecordUsage, SetExpiry
 from ..summary.lines import PlanLine
 from ..summary.output import make_item
+from ..usage.report import UsageReport
 from .backlog import list_backlog
 from .counts import count_plan
 from .difftext import format_diff
@@ -45,6 +46,7 @@ def build_return_values(
     *,
     applied: bool = False,
     diff: bool = False,
+    usage: UsageReport | None = None,
     leaks: Callable[[str], bool] = lambda _text: False,
     summary_size: int = 0,
 ) -> dict[str, Any]:
@@ -57,6 +59,7 @@ def build_return_values(
         lines: The plan lines of all these transactions.
         applied: Whether the plan has been applied.
         diff: Whether to include ``diff``.
+        usage: The usage of the privileges in the backlog.
         leaks: Returns whether a string from the database contains a secret.
         summary_size: The number of characters to reserve for the summary.
     """
@@ -64,6 +67,7 @@ def build_return_values(
     values = _describe_database(outcomes, applied=applied)
     values["access_changes"] = [make_item(line, applied=applied) for line in lines]
     values["state_changes"] = list_all_state_changes(outcomes)
+    values["usage_since"] = _find_usage_since(main, usage)
     if diff:
         values["diff"] = []
         for outcome in outcomes:
@@ -76,10 +80,10 @@ def build_return_values(
 
     # The complete lists are expensive to build, so skip them if they cannot fit. The facts repeat most of them.
     if 2 * _estimate_minimum_size(outcomes) <= limit:
-        values.update(_build_complete_lists(outcomes))
+        values.update(_build_complete_lists(outcomes, usage))
         if measure(values) <= limit:
             return values
-    values.update(_build_brief_lists(outcomes, limit))
+    values.update(_build_brief_lists(outcomes, usage, limit))
     return truncate(values, lines, limit)
 
 
@@ -115,7 +119,6 @@ def _describe_database(outcomes: Sequence[Outcome], *, applied: bool) -> dict[st
         "check_mode": not applied,
         "missing_databases": [],
         "suppressed_revoke_count": sum(counts["suppressed_revokes"].values()),
-        "usage_since": _find_usage_since(main),
         "counts": counts,
         "temporary_access": list_temporary_memberships(main.temporary_access),
         "expired": list(main.desired.expired_entries),
@@ -146,13 +149,13 @@ def _find_next_expiry(outcome: Outcome) -> str | None:
     return format_timestamp(min(future))
 
 
-def _find_usage_since(outcome: Outcome) -> str | None:
+def _find_usage_since(outcome: Outcome, usage: UsageReport | None) -> str | None:
     snapshots = select(outcome.plan.state_changes, RecordUsage)
     if snapshots:
         return format_timestamp(snapshots[0].snapshot.since)
-    if outcome.usage is None:
+    if usage is None:
         return None
-    return outcome.usage.since
+    return usage.since
 
 
 def _describe_store(status: StoreStatus) -> dict[str, Any]:
@@ -182,9 +185,9 @@ def _count_objects(change: Change | SkippedEntry) -> int:
     return 1
 
 
-def _build_complete_lists(outcomes: Sequence[Outcome]) -> dict[str, Any]:
+def _build_complete_lists(outcomes: Sequence[Outcome], usage: UsageReport | None) -> dict[str, Any]:
     main = outcomes[-1]
-    lists: dict[str, Any] = {"suppressed_revokes": _list_suppressed_revokes(main, brief=False)}
+    lists: dict[str, Any] = {"suppressed_revokes": _list_suppressed_revokes(main, usage, brief=False)}
     lists["sql"] = []
     for outcome in outcomes:
         lists["sql"] += outcome.sql
@@ -193,9 +196,9 @@ def _build_complete_lists(outcomes: Sequence[Outcome]) -> dict[str, Any]:
     return lists
 
 
-def _build_brief_lists(outcomes: Sequence[Outcome], limit: int) -> dict[str, Any]:
+def _build_brief_lists(outcomes: Sequence[Outcome], usage: UsageReport | None, limit: int) -> dict[str, Any]:
     main = outcomes[-1]
-    lists: dict[str, Any] = {"suppressed_revokes": _list_suppressed_revokes(main, brief=True)}
+    lists: dict[str, Any] = {"suppressed_revokes": _list_suppressed_revokes(main, usage, brief=True)}
     lists["sql"] = []
     for outcome in outcomes:
         # The statements that earlier attempts committed in other databases have no brief form.
@@ -209,8 +212,8 @@ def _build_brief_lists(outcomes: Sequence[Outcome], limit: int) -> dict[str, Any
     return lists
 
 
-def _list_suppressed_revokes(outcome: Outcome, *, brief: bool) -> list[dict[str, Any]]:
+def _list_suppressed_revokes(outcome: Outcome, usage: UsageReport | None, *, brief: bool) -> list[dict[str, Any]]:
     if not outcome.plan.suppressed:
         return []
     snapshot = outcome.prepared or outcome.snapshot
-    return list_backlog(outcome.plan.suppressed, snapshot, outcome.usage, brief=brief)
+    return list_backlog(outcome.plan.suppressed, snapshot, usage, brief=brief)

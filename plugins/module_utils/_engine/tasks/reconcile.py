@@ -34,6 +34,7 @@ from ..result.outcome import Outcome
 from ..result.report.build import build_report
 from ..store.store import Store
 from .database_run import DatabaseRun, DatabaseSkipped, assume_committed
+from .observed_manifest import ObservedManifest
 from .options import find_approved_plans, make_options
 from .protocol import ReportData
 from .results import DatabaseResult, combine_databases, make_facts
@@ -91,8 +92,9 @@ class ReconcileTask(WritingTask):
         with run.connect() as (db, store):
             self._enforce_expiries(db, store, run)
             options = self._complete_options(db, run)
-            outcome = run.run_main(db, store, ApplyManifest(run.policy, run.get_cutoff()), options)
-            self._render(db, store, run, outcome)
+            goal = ObservedManifest(run.policy, run.get_cutoff(), report=options.report)
+            outcome = run.run_main(db, store, goal, options)
+            self._render(db, store, run, goal, outcome)
 
     def _reconcile_several(self, runs: Sequence[DatabaseRun]) -> None:
         """Plan all databases before changing the first one. Only the first plan that needs the store creates it."""
@@ -112,14 +114,20 @@ class ReconcileTask(WritingTask):
         for run, preview in zip(runs, previews):
             with suppress(DatabaseSkipped), run.connect() as (db, store):
                 options = self._complete_options(db, run).assuming(store_creation)
-                outcome = self._run_after_preview(db, store, run, options, preview)
-                self._render(db, store, run, outcome)
+                goal = ObservedManifest(run.policy, run.get_cutoff(), report=options.report)
+                outcome = self._run_after_preview(db, store, run, goal, options, preview)
+                self._render(db, store, run, goal, outcome)
                 store_creation += _find_store_creation(outcome)
 
     def _run_after_preview(
-        self, db: Database, store: Store, run: DatabaseRun, options: Options, preview: Outcome | None
+        self,
+        db: Database,
+        store: Store,
+        run: DatabaseRun,
+        goal: ApplyManifest,
+        options: Options,
+        preview: Outcome | None,
     ) -> Outcome:
-        goal = ApplyManifest(run.policy, run.get_cutoff())
         if preview is None:
             return run.run_main(db, store, goal, options)
 
@@ -233,7 +241,7 @@ class ReconcileTask(WritingTask):
             options = options.with_planning(passwords=replace(options.planning.passwords, cleartext=True))
         return options
 
-    def _render(self, db: Database, store: Store, run: DatabaseRun, outcome: Outcome) -> None:
+    def _render(self, db: Database, store: Store, run: DatabaseRun, goal: ObservedManifest, outcome: Outcome) -> None:
         """Set the database's result, and collect its report data."""
         options = run.options
         if run.policy.is_empty and options.planning.policy.mode != "expired_only":
@@ -241,7 +249,7 @@ class ReconcileTask(WritingTask):
             db.report(Finding.warning("manifest_empty", "the manifest is empty, so this run manages nothing"))
 
         history = self._read_history(store, run, outcome)
-        result = DatabaseResult(db, [*run.preliminary, outcome], run.problems, diff=self.request.diff)
+        result = DatabaseResult(db, [*run.preliminary, outcome], run.problems, usage=goal.usage, diff=self.request.diff)
         result.add_temporary_access()
         run.result = result.values
 
@@ -251,6 +259,8 @@ class ReconcileTask(WritingTask):
             content = build_report(
                 outcome,
                 run.policy,
+                goal.overview,
+                goal.usage,
                 mode=options.planning.policy.mode,
                 check_mode=self.request.check_mode,
                 address=db.address,

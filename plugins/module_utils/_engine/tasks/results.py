@@ -25,6 +25,7 @@ from ..result.summary import collect_lines, list_rows, list_temporary_access, wr
 from ..summary.lines import PlanLine
 from ..summary.output import Body, Row, render
 from ..summary.remaining import list_remaining_lines
+from ..usage.report import UsageReport
 from .database_run import DatabaseRun
 from .failures import describe_failure
 
@@ -40,12 +41,21 @@ class DatabaseResult:
         outcomes: Its preliminary transactions, followed by the main one.
         problems: Why the task fails after these transactions.
         diff: Whether to include a diff.
+        usage: The usage of the privileges in the backlog.
 
     Attributes:
         values: The return values. ``summary`` has the header and the plan, but not the remaining temporary access.
     """
 
-    def __init__(self, db: Database, outcomes: Sequence[Outcome], problems: Sequence[Finding], *, diff: bool) -> None:
+    def __init__(
+        self,
+        db: Database,
+        outcomes: Sequence[Outcome],
+        problems: Sequence[Finding],
+        *,
+        diff: bool,
+        usage: UsageReport | None = None,
+    ) -> None:
         *preliminary, main = outcomes
         outcomes = [outcome for outcome in preliminary if outcome.changed] + [main]
         self._redactor = db.journal.redactor
@@ -60,6 +70,7 @@ class DatabaseResult:
             self._lines,
             applied=self._applied,
             diff=diff,
+            usage=usage,
             leaks=self._redactor.leaks,
             summary_size=self._body.size,
         )

@@ -48,10 +48,11 @@ def verify_plan(
     """
     if not outcome.statements:
         return outcome
-    if assessment.snapshots is None:
+    if assessment.access is None:
         raise RuntimeError("a plan has run without a prediction")
     progress.start("verify")
-    before, predicted = assessment.snapshots
+    before = assessment.access.before.state
+    predicted = assessment.access.after.state
     _check_login_access(db, outcome.sql)
 
     # A statement changes only the objects that it names, unless it fires an event trigger.

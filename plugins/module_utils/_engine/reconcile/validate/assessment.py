@@ -14,14 +14,12 @@ from typing import NamedTuple
 
 from ...access.planned import PlannedAccess
 from ...assertions.findings import check_assertions
-from ...catalog.built_in import add_built_in_objects, read_initial_privileges
 from ...catalog.hba_rules import AuthenticationChange, find_authentication_changes, read_hba_rules
 from ...catalog.objects import read_role_usage
 from ...common.driver import Connection
 from ...common.findings import INSUFFICIENT_PRIVILEGE, Finding
 from ...common.privileges import KINDS
 from ...db.database import Database
-from ...explain.overview import AccessOverview, build_overview
 from ...model.changes import AddMember, Change, DropRole, Plan, RemoveMember
 from ...model.desired_state import DesiredState
 from ...model.options import Options, Planning, Selection
@@ -49,16 +47,14 @@ class Assessment:
         guards: Why the plan requires approval.
         problems: Why the plan must not run at all, including failed assertions.
         warnings: Warnings for the result.
-        overview: The access of all roles, if a report is requested.
-        snapshots: The snapshot with all objects, and its predicted state after the plan. None if nothing was assessed.
+        access: The access to all objects before and after the plan. None if nothing was assessed.
     """
 
     impact: Impact = field(default_factory=Impact)
     guards: list[Finding] = field(default_factory=list)
     problems: list[Finding] = field(default_factory=list)
     warnings: list[Finding] = field(default_factory=list)
-    overview: AccessOverview | None = None
-    snapshots: tuple[Snapshot, Snapshot] | None = None
+    access: PlannedAccess | None = None
 
 
 class _Losses(NamedTuple):
@@ -96,18 +92,7 @@ def assess_plan(
     progress.start("access")
     snapshot = _read_all_objects(db, inspection, plan, options.planning)
     access = PlannedAccess(snapshot, decision.plan.changes)
-    assessment = _assess_access(db.connection, access, plan, inspection.desired, options.planning)
-    if options.report:
-        progress.start("explain")
-        assessment.overview = _read_overview(db, access, decision, inspection)
-    return assessment
-
-
-def _read_overview(db: Database, access: PlannedAccess, decision: Decision, inspection: Inspection) -> AccessOverview:
-    """Read the built-in objects only now, so that the summary and the digest are the same with and without reports."""
-    snapshot = add_built_in_objects(db.connection, access.before.state)
-    db.journal.redactor.allow(lambda: list_names(snapshot))
-    return build_overview(snapshot, access, decision, inspection.lookups, read_initial_privileges(db.connection))
+    return _assess_access(db.connection, access, plan, inspection.desired, options.planning)
 
 
 def _read_all_objects(db: Database, inspection: Inspection, plan: Plan, planning: Planning) -> Snapshot:
@@ -123,7 +108,7 @@ def _read_all_objects(db: Database, inspection: Inspection, plan: Plan, planning
 def _assess_access(
     connection: Connection, access: PlannedAccess, plan: Plan, desired: DesiredState, planning: Planning
 ) -> Assessment:
-    assessment = Assessment(snapshots=(access.before.state, access.after.state))
+    assessment = Assessment(access=access)
     if plan.changes:
         losses = _assess_losses(connection, access, plan, desired, planning)
         assessment.impact = _summarize_impact(access, losses, plan.changes, planning.selection)

@@ -23,6 +23,7 @@ from ...model.changes import Grant, Revoke, SkippedEntry
 from ...model.policy import Policy
 from ...model.snapshot import Role, RoleRef, Snapshot
 from ...planner.sql.order import format_sql
+from ...usage.report import UsageReport
 from ...usage.status import Usage
 from ..counts import count_suppressed
 from ..outcome import Outcome
@@ -37,13 +38,19 @@ Item = dict[str, Any]
 
 
 def collect_access(
-    outcome: Outcome, overview: AccessOverview, policy: Policy, backlog: Sequence[Mapping[str, Any]], current: Snapshot
+    outcome: Outcome,
+    overview: AccessOverview,
+    usage: UsageReport | None,
+    policy: Policy,
+    backlog: Sequence[Mapping[str, Any]],
+    current: Snapshot,
 ) -> dict[str, Any]:
     """Return the data for the HTML report as JSON data in a stable order. No list in it is shortened.
 
     Args:
         outcome: The main transaction.
         overview: The access of all roles before and after its plan.
+        usage: The usage of privileges, if it was looked up.
         policy: The compiled manifest.
         backlog: The complete entries from ``list_backlog``.
         current: The database as it is now, which is before or after the plan.
@@ -53,11 +60,11 @@ def collect_access(
     privileges = _list_privileges(overview.privileges, index)
 
     usages: Numbering[Usage] = Numbering()
-    roles = _list_roles(outcome, overview, policy, current, usages)
+    roles = _list_roles(outcome, overview, usage, policy, current, usages)
     privilege_usage = []
-    has_usage = any(usage.reason not in ("unavailable", "new_role") for usage in usages.numbers)
-    if outcome.usage is not None and has_usage:
-        privilege_usage = UsageCollector(outcome.usage, overview, index).collect(usages)
+    has_usage = any(each.reason not in ("unavailable", "new_role") for each in usages.numbers)
+    if usage is not None and has_usage:
+        privilege_usage = UsageCollector(usage, overview, index).collect(usages)
 
     memberships = [{**option._asdict(), "until": format_expiry(option.until)} for option in overview.memberships]
     return {
@@ -70,7 +77,7 @@ def collect_access(
         "memberships": memberships,
         "has_usage": has_usage,
         "privilege_usage": privilege_usage,
-        "usages": [usage.to_data() for usage in usages.numbers],
+        "usages": [each.to_data() for each in usages.numbers],
         **index.to_data(overview.before.state.code_use),
         "matrix": [cell._asdict() for cell in overview.matrix.cells],
         "matrix_has_members": overview.matrix.has_members,
@@ -86,7 +93,12 @@ def _is_user_object(kind: str, schema: str | None) -> bool:
 
 
 def _list_roles(
-    outcome: Outcome, overview: AccessOverview, policy: Policy, current: Snapshot, usages: Numbering[Usage]
+    outcome: Outcome,
+    overview: AccessOverview,
+    usage: UsageReport | None,
+    policy: Policy,
+    current: Snapshot,
+    usages: Numbering[Usage],
 ) -> list[Item]:
     connecting_before = _list_connecting(overview.before)
     connecting_after = _list_connecting(overview.after)
@@ -96,7 +108,7 @@ def _list_roles(
         item = _describe_role(role, row, policy)
         item["until"] = format_expiry(overview.role_expiries.get(role.name))
         item["connects"] = [role.name in connecting_before, role.name in connecting_after]
-        item["usage"] = usages.add(describe_login_usage(role.name, outcome.usage))
+        item["usage"] = usages.add(describe_login_usage(role.name, usage))
         items.append(item)
     return items
 

@@ -18,6 +18,7 @@ from ...common.timestamps import format_timestamp
 from ...explain.overview import AccessOverview
 from ...model.policy import Policy
 from ...summary.output import Row
+from ...usage.report import UsageReport
 from ..backlog import build_backlog_manifest, list_backlog
 from ..outcome import Outcome
 from .access import collect_access
@@ -28,6 +29,8 @@ from .review import list_review_rows, make_schema_check
 def build_report(
     outcome: Outcome,
     policy: Policy,
+    overview: AccessOverview | None,
+    usage: UsageReport | None,
     *,
     mode: str,
     check_mode: bool,
@@ -40,8 +43,10 @@ def build_report(
     """Return the report of one database, for ``write_reports`` on the controller.
 
     Args:
-        outcome: The main transaction. It must include the overview of all roles' access.
+        outcome: The main transaction.
         policy: The compiled manifest.
+        overview: The access of all roles.
+        usage: The usage of privileges, if it was looked up.
         mode: The value of ``reconciliation_mode``.
         check_mode: Whether the plan was only computed, and not applied.
         address: The database and its server, as ``database@host:port``.
@@ -59,12 +64,12 @@ def build_report(
         - ``temporary_access``: the rows of ``history``.
 
     Raises:
-        ValueError: The outcome has no overview.
+        ValueError: There is no overview.
     """
-    if outcome.overview is None:
+    if overview is None:
         raise ValueError("the run has no access overview")
-    overview = complete_expiries(outcome.overview, outcome, policy)
-    backlog = list_backlog(outcome.plan.suppressed, outcome.prepared or outcome.snapshot, outcome.usage, brief=False)
+    overview = complete_expiries(overview, outcome, policy)
+    backlog = list_backlog(outcome.plan.suppressed, outcome.prepared or outcome.snapshot, usage, brief=False)
 
     # A review is about the database as it is, so it includes the plan's effect only after an apply.
     current = overview.before.state if check_mode else overview.after.state
@@ -76,12 +81,12 @@ def build_report(
         "has_expired_access": has_expired_access,
         "warnings": [finding.complete_text for finding in outcome.findings if finding.severity == WARNING],
         "summary": [{"sign": row.sign, "text": row.text} for row in summary_rows],
-        **collect_access(outcome, overview, policy, backlog, current),
+        **collect_access(outcome, overview, usage, policy, backlog, current),
     }
 
     report = {
         "access": access,
-        "review": _collect_review(outcome, overview, policy, applied=not check_mode),
+        "review": _collect_review(outcome, overview, usage, policy, applied=not check_mode),
         "backlog": None,
         "temporary_access": history,
     }
@@ -90,7 +95,9 @@ def build_report(
     return {key: _mask(value, leaks) for key, value in report.items()}
 
 
-def _collect_review(outcome: Outcome, overview: AccessOverview, policy: Policy, *, applied: bool) -> dict[str, Any]:
+def _collect_review(
+    outcome: Outcome, overview: AccessOverview, usage: UsageReport | None, policy: Policy, *, applied: bool
+) -> dict[str, Any]:
     server = outcome.snapshot.server
     last_days = {}
     for entry, expiry in outcome.desired.upcoming_expiries.items():
@@ -100,8 +107,8 @@ def _collect_review(outcome: Outcome, overview: AccessOverview, policy: Policy, 
         "database": server.database,
         "system_identifier": server.system_identifier,
         "time": format_timestamp(server.clock),
-        "usage_since": outcome.usage.since if outcome.usage else None,
-        "rows": list_review_rows(overview, outcome.usage, policy, outcome.plan.changes, applied=applied),
+        "usage_since": usage.since if usage else None,
+        "rows": list_review_rows(overview, usage, policy, outcome.plan.changes, applied=applied),
         "last_days": last_days,
         "line_numbers": policy.line_numbers,
     }

@@ -208,7 +208,7 @@ common/escaping.py:
     in: _is_harmless
     replace: return is_visible(char)
     with: return char == "\n" or is_visible(char)
-    tests: tests/unit/plugins/module_utils/_engine/result/test_scripts.py::test_a_comment_stays_on_its_line
+    tests: tests/unit/plugins/module_utils/_engine/output/test_scripts.py::test_a_comment_stays_on_its_line
 
 common/read_file.py:
   - fault: A symbolic link among the manifests can read any file on the controller
@@ -394,14 +394,14 @@ planner/diff/databases.py:
     with: entry.connected and entry.name not in owners
     tests: tests/unit/plugins/module_utils/_engine/planner/diff/test_scope.py::test_a_file_for_one_database_is_refused_in_another
 
-planner/diff/warnings.py:
+analysis/warnings/roles.py:
   - fault: There is no warning when retiring a role drops a single table
     in: warn_about_drop_owned
     replace: if change.destroyed_count
     with: if change.destroyed_count > 1
     tests: tests/unit/plugins/module_utils/_engine/planner/checks/test_drop_blockers.py::test_warning_names_a_single_destroyed_table
 
-planner/checks/guards/access_loss.py:
+analysis/guards/access_loss.py:
   - fault: An undeclared login loses its privileges without approval
     in: AccessLossGuard._select_undeclared
     replace: "& self._undeclared &"
@@ -454,7 +454,7 @@ reconcile/apply/statements.py:
     with: if True
     tests: tests/server/checks/test_new_owners.py::test_role_that_owns_nothing_is_retired_unless_it_creates_an_object
 
-planner/checks/guards/limits.py:
+analysis/guards/limits.py:
   - fault: max_revokes does not count default privileges
     in: check_max_revokes
     replace: isinstance(change, (Revoke, RevokeDefault))
@@ -466,7 +466,7 @@ planner/checks/guards/limits.py:
     with: plan.changes
     tests: tests/unit/plugins/module_utils/_engine/expiry/test_expiry.py::test_an_expiry_on_existing_access_counts_as_a_revoke
 
-planner/checks/guards/self_protection.py:
+planner/checks/self_protection.py:
   - fault: The last superuser who can log in is dropped
     in: check_protected_roles
     replace: "_find_usable_superusers(after) - dropped"
@@ -590,7 +590,7 @@ planner/sql/digest.py:
     in: compute_digest
     replace: ', options.adopt_schema_owners]'
     with: ']'
-    tests: tests/unit/plugins/module_utils/_engine/result/test_result.py::test_digest_depends_on_server_options_and_statements
+    tests: tests/unit/plugins/module_utils/_engine/output/test_result.py::test_digest_depends_on_server_options_and_statements
   - fault: The plan digest ignores state changes
     in: compute_digest
     replace: content += list_state_to_approve(state_changes)
@@ -677,7 +677,7 @@ explain/chains.py:
     with: "return chains"
     tests: tests/unit/plugins/module_utils/_engine/explain/test_explain.py::test_privilege_held_directly_and_through_public_is_listed_twice
 
-result/report/build.py:
+report/build.py:
   - fault: The report shows a secret
     in: _mask
     replace: return MASK
@@ -771,7 +771,7 @@ reconcile/pipeline.py:
     with: pass
     tests: tests/server/resilience/test_load.py::test_only_changes_by_other_sessions_are_a_concurrent_update
 
-summary/impact.py:
+analysis/impact/impact.py:
   - fault: A statement that the access model considers harmless is missing from the summary
     in: assess_impact
     replace: '[*effective, *unreported]'
@@ -783,14 +783,14 @@ summary/impact.py:
     with: keys
     tests: tests/server/output/test_summary_attacks.py::test_pattern_added_after_the_approval_makes_the_plan_stale
 
-summary/effective.py:
+analysis/impact/effective.py:
   - fault: The summary of a large plan omits the members of a shared group
     in: _separate_shared_roles
     replace: (change.roles & shared, change.roles & ~shared)
     with: (change.roles & ~shared,)
     tests: tests/unit/plugins/module_utils/_engine/planner/test_complexity.py::test_members_of_a_shared_group_are_not_repeated_for_each_tenant
 
-summary/grouping.py:
+analysis/impact/grouping.py:
   - fault: The summary says "all tables" although some are missing
     in: Inventory.find_exceptions
     replace: tuple(sorted(existing - names))
@@ -969,14 +969,14 @@ export/roles.py:
     with: ''
     tests: tests/unit/plugins/module_utils/_engine/export/test_export_manifest.py::test_comment_containing_a_verifier_is_omitted
 
-result/report/logins.py:
+report/logins.py:
   - fault: The review lists logins that cannot connect
     in: find_connecting_logins
     replace: ' & access.find_connecting()'
     with: ''
     tests: tests/server/output/test_review_files.py::test_review_of_an_ordinary_admin_lists_logins_that_connect_through_a_group
 
-result/report/review.py:
+report/review.py:
   - fault: The review after an apply shows the memberships from before it
     in: list_review_rows
     replace: access = overview.after
@@ -1018,29 +1018,29 @@ planner/checks/permissions/hints.py:
     with: "if not entries"
     tests: tests/server/checks/test_hints.py
 
-result/scripts.py:
+output/scripts.py:
   - fault: The plan file contains a secret from the catalog
     in: _compose_undo_blocks
     replace: if leaks(statement.text)
     with: if False
-    tests: tests/unit/plugins/module_utils/_engine/result/test_scripts.py::test_an_undo_script_omits_statements_and_comments_with_secrets
+    tests: tests/unit/plugins/module_utils/_engine/output/test_scripts.py::test_an_undo_script_omits_statements_and_comments_with_secrets
   - fault: Check mode overwrites the undo script of the last apply
     in: make_undo_script
     replace: context.digest.partition(":")[2][:12]
     with: '""'
     tests: tests/server/output/test_undo_script.py::test_each_plan_has_its_own_undo_file
 
-result/counts.py:
+output/counts.py:
   - fault: The result counts a transient revoke as a real one
     in: _sum_privileges
     replace: ' if not change.compensating'
     with: ''
-    tests: tests/unit/plugins/module_utils/_engine/result/test_result.py::test_the_summary_counts_each_thing_once
+    tests: tests/unit/plugins/module_utils/_engine/output/test_result.py::test_the_summary_counts_each_thing_once
   - fault: The backlog counts a thousand tables as one
     in: count_suppressed
     replace: + count_privileges(change)
     with: + 1
-    tests: tests/unit/plugins/module_utils/_engine/result/test_result.py::test_the_summary_counts_each_thing_once
+    tests: tests/unit/plugins/module_utils/_engine/output/test_result.py::test_the_summary_counts_each_thing_once
 
 db/advisory_lock.py:
   - fault: An unprivileged login can block every run
@@ -1320,7 +1320,7 @@ plugin_utils/_controller/reconcile.py:
     with: pass
     tests: tests/server/output/test_undo_before_commit.py::test_refused_plan_leaves_no_script
 
-summary/events.py:
+analysis/impact/events.py:
   - fault: The summary omits the policies that a retirement drops
     in: _describe_drop_owned
     replace: 'if change.policies'
@@ -1332,7 +1332,7 @@ summary/events.py:
     with: 'from {quote_role(new)} to {quote_role(old)}'
     tests: tests/server/output/test_reported_changes.py::test_plan_and_approval
 
-summary/output.py:
+output/layout.py:
   - fault: A name can erase lines of the plan on a terminal
     in: render
     replace: 'escape_invisible(" ".join(parts))'

@@ -13,7 +13,6 @@ import itertools
 from collections.abc import Iterable, Mapping
 from typing import Any
 
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.assertions.evaluate import find_violations
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.findings import (
     ManifestInvalid,
     add_line_numbers,
@@ -54,6 +53,7 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planne
 from ansible_collections.pg_access.reconcile.plugins.plugin_utils._loading.compile import compile_policy
 
 from ..module_utils._engine.access.planned import PlannedAccess
+from ..module_utils._engine.analysis.assertions.evaluate import find_violations
 from ..module_utils._engine.model.object_links import ObjectLinks
 
 _DATABASE = "the database"

@@ -19,6 +19,7 @@ from unittest import mock
 import psycopg
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.catalog import cluster
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.db import commit, database, sessions
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.output import grant_entries, return_values
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.reconcile import (
     other_databases,
     pipeline,
@@ -30,7 +31,6 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.reconc
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.reconcile.inspect import (
     database as inspection,
 )
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.result import grant_entries, return_values
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.store import store, trust
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.tasks import results
 

@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING, Any
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.explain.items import build_items
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.explain.questions import explain_access
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.reconcile.validate import assessment
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.result.report import usage
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.report import usage
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.tasks import reconcile
 from ansible_collections.pg_access.reconcile.plugins.plugin_utils._rendering import reports
 

@@ -2,54 +2,35 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Check that each package of the engine only imports from those before it, and that there are no cycles."""
+"""Check that the engine has no prohibited imports and no cycles."""
 
 from __future__ import annotations
 
 import ast
 import re
+from collections.abc import Iterable
+from functools import cache
 from graphlib import TopologicalSorter
 from pathlib import Path
+
+import pytest
 
 PLUGINS = Path(__file__).parents[2] / "plugins"
 ENGINE = PLUGINS / "module_utils" / "_engine"
 
-#: Each package may import only those before it. docs/contributing/architecture.md describes them.
-PACKAGES = (
-    "common",
-    "validation",
-    "model",
-    "db",
-    "catalog",
-    "store",
-    "access",
-    "summary",
-    "planner",
-    "explain",
-    "assertions",
-    "usage",
-    "expiry",
-    "result",
-    "reconcile",
-    "manifest",
-    "export",
-    "tasks",
-)
+PURE = ("common", "model", "access", "planner", "analysis")
+CORE = (*PURE, "validation", "db", "catalog", "store", "expiry", "reconcile")
+
+#: Packages, and those that they must not import, even indirectly. docs/contributing/architecture.md gives the reasons.
+PROHIBITIONS = {
+    "decisions do no I/O": (PURE, {"db", "catalog", "store", "output", "reconcile"}),
+    "the model decides nothing": (("common", "model"), {"access", "planner", "analysis"}),
+    "analysis cannot change a plan": (("access", "planner"), {"analysis"}),
+    "optional features call the core": (CORE, {"usage", "explain", "report", "export", "tasks"}),
+}
 
 
-def test_no_import_from_later_packages() -> None:
-    assert {path.name for path in ENGINE.iterdir() if path.is_dir() and path.name != "__pycache__"} == set(PACKAGES)
-    upward = []
-    for path in ENGINE.glob("*/**/*.py"):
-        parts = path.relative_to(ENGINE).parts
-        for node in ast.walk(ast.parse(path.read_text(encoding="utf-8"))):
-            if isinstance(node, ast.ImportFrom) and node.level == len(parts):
-                package = str(node.module or node.names[0].name).partition(".")[0]
-                if PACKAGES.index(package) > PACKAGES.index(parts[0]):
-                    upward.append(f"{path.relative_to(ENGINE)}:{node.lineno} imports from {package}")
-    assert upward == []
-
-
+@cache
 def read_imports() -> dict[Path, set[Path]]:
     """Return the files that each plugin file imports by a relative path."""
     imports: dict[Path, set[Path]] = {}
@@ -68,16 +49,30 @@ def test_files_do_not_import_each_other_in_a_cycle() -> None:
     TopologicalSorter(read_imports()).prepare()
 
 
+def find_reached_packages(files: Iterable[Path]) -> dict[str, Path]:
+    """Return the engine's packages that these files import directly or indirectly, each with an importing file."""
+    reached: dict[str, Path] = {}
+    pending = list(files)
+    seen = set(pending)
+    for path in pending:
+        for imported in read_imports()[path] - seen:
+            reached.setdefault(imported.relative_to(ENGINE).parts[0], path)
+            seen.add(imported)
+            pending.append(imported)
+    return reached
+
+
+@pytest.mark.parametrize("rule", PROHIBITIONS)
+def test_prohibited_imports(rule: str) -> None:
+    packages, prohibited = PROHIBITIONS[rule]
+    assert all((ENGINE / name).is_dir() for name in (*packages, *prohibited))
+    reached = find_reached_packages(path for name in packages for path in (ENGINE / name).rglob("*.py"))
+    assert {name: path for name, path in reached.items() if name in prohibited} == {}
+
+
 def test_the_reconcile_module_does_not_ship_the_manifest_compiler() -> None:
-    imports = read_imports()
-    shipped: set[Path] = set()
-    pending = [ENGINE / "tasks" / "reconcile.py", ENGINE / "tasks" / "module.py"]
-    while pending:
-        path = pending.pop()
-        if path not in shipped:
-            shipped.add(path)
-            pending += imports[path]
-    assert [path for path in shipped if path.is_relative_to(ENGINE / "manifest")] == []
+    reached = find_reached_packages([ENGINE / "tasks" / "reconcile.py", ENGINE / "tasks" / "module.py"])
+    assert "planner" in reached and "manifest" not in reached
 
 
 def test_the_engine_does_not_import_pyyaml() -> None:

@@ -18,7 +18,7 @@ from typing import Any
 from ...module_utils._engine.common.failure import Failure, internal_failure
 from ...module_utils._engine.common.findings import add_line_numbers
 from ...module_utils._engine.common.yaml_text import to_yaml
-from ...module_utils._engine.result.report.review_terms import ReviewRow
+from ...module_utils._engine.report.review_terms import ReviewRow
 from .files import escape_file_name, write
 from .html.document import render_html
 from .spreadsheet import format_history, format_review

@@ -18,7 +18,7 @@ from zlib import crc32
 
 from ...module_utils._engine.common.escaping import escape_invisible
 from ...module_utils._engine.explain.model import EVERYTHING
-from ...module_utils._engine.result.report.review_terms import CLUSTER, FUTURE_PREFIX, ReviewRow
+from ...module_utils._engine.report.review_terms import CLUSTER, FUTURE_PREFIX, ReviewRow
 from ...module_utils._engine.usage.status import format_usage
 from .html.wording import StatusWording
 from .templating import format_time

@@ -9,22 +9,21 @@ from __future__ import annotations
 from typing import Any, Callable
 
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.access.planned import PlannedAccess
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.explain.overview import build_overview
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.options import PolicyOptions
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.checks.guards.access_loss import (
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.analysis.guards.access_loss import (
     AccessLossGuard,
 )
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.analysis.impact.impact import assess_impact
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.explain.overview import build_overview
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.options import PolicyOptions
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.output.layout import render
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.output.outcome import Outcome
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.output.summary import collect_lines
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.diff.privileges.bound_entries import (
     Lookups,
 )
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.plan import make_plan
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.sql.order import compose_statements
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.sql.privileges import count_inventory
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.result.outcome import Outcome
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.result.report.build import build_report
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.result.summary import collect_lines
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.summary.impact import assess_impact
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.summary.output import render
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.report.build import build_report
 from ansible_collections.pg_access.reconcile.tests.support.unit.world import World, declared, rule
 
 #: Hostile names: markup, quotes, a direction override, symbols, and the maximum length.
@@ -60,7 +59,7 @@ def report_of(
     policy = world.policy(raw)
     chosen = PolicyOptions()
     state = world.state
-    outcome = make_plan(policy, state, world.scope(policy), Lookups(), chosen)
+    outcome = world.outcome(raw)
     assert not outcome.problems, [problem.text for problem in outcome.problems]
     composed = compose_statements(outcome.plan.changes, count_inventory(state), state.server.version, session_role=None)
     access = PlannedAccess(state, outcome.plan.changes)

@@ -12,6 +12,10 @@ from collections.abc import Iterable, Sequence
 from typing import Any
 
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.access.planned import PlannedAccess
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.analysis.guards.access_loss import (
+    AccessLossGuard,
+)
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.analysis.warnings.collect import add_warnings
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.privileges import (
     BOOTSTRAP_OID,
     PUBLIC_OID,
@@ -50,9 +54,6 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.
     Server,
     Setting,
     Snapshot,
-)
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.checks.guards.access_loss import (
-    AccessLossGuard,
 )
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.decision import Decision
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.diff.privileges.bound_entries import (
@@ -261,7 +262,8 @@ class World:
         """Plan the manifest, and return the plan together with its problems."""
         policy = self.policy(raw)
         # Naming a role in a manifest does not create it.
-        return make_plan(policy, self.state, self.scope(policy), lookups or Lookups(), PolicyOptions(**options))
+        scope = self.scope(policy)
+        return add_warnings(make_plan(policy, self.state, scope, lookups or Lookups(), PolicyOptions(**options)), scope)
 
     def plan(self, raw: dict[str, Any], lookups: Lookups | None = None, **options: Any) -> Plan:
         """Return the plan for a manifest that must have no problems."""

@@ -23,8 +23,8 @@ from ..common.privileges import is_system_schema
 from ..model.policy import Policy
 from ..model.records import Records
 from ..model.snapshot import DefaultAcl, Schema, Snapshot
+from ..output.grant_entries import MANIFEST_TYPES, GrantEntries
 from ..planner.diff.privileges.future_objects import CreatorFinder
-from ..result.grant_entries import MANIFEST_TYPES, GrantEntries
 from .defaults import DefaultPrivilegeExporter, SchemaDefaults
 from .grants import GrantExporter
 from .memberships import export_memberships

@@ -12,6 +12,7 @@ from collections.abc import Mapping, Set
 from dataclasses import replace
 from typing import Any
 
+from ..analysis.warnings.superuser_code import find_superuser_code, select_gaining_users
 from ..catalog.cluster import read_cluster, read_settings
 from ..catalog.extensions import add_extension_schemas
 from ..catalog.inheritance import read_inheritance
@@ -27,7 +28,6 @@ from ..model.options import Options, PolicyOptions
 from ..model.policy import Policy
 from ..model.settings import fold_name
 from ..model.snapshot import Snapshot
-from ..planner.diff.superuser_code import find_superuser_code, select_gaining_users
 from ..planner.plan import make_plan
 from ..planner.sql.order import format_sql
 from ..reconcile.inspect.objects import inspect_policy

@@ -16,7 +16,7 @@ from ..common.names import describe_object
 from ..common.privileges import KINDS, PUBLIC_OID
 from ..model.acl import Acl, default_acl
 from ..model.snapshot import PUBLIC_REF, DefaultAcl, Snapshot
-from ..result.grant_entries import order_privileges
+from ..output.grant_entries import order_privileges
 from .model import Omission
 from .role_filter import RoleFilter
 

@@ -17,7 +17,7 @@ from ..common.privileges import KINDS, PUBLIC_OID, is_system_schema
 from ..common.text_checks import is_evaluated
 from ..model.acl import Acl
 from ..model.snapshot import Object, ObjectGroup, Snapshot
-from ..result.grant_entries import GrantEntries, order_privileges
+from ..output.grant_entries import GrantEntries, order_privileges
 from .children import ChildGrants, OmittedCopies
 from .initial_acls import InitialAcls, Privileges, get_non_owner_privileges
 from .model import Omission

@@ -17,8 +17,8 @@ from typing import NamedTuple
 
 from ..common.privileges import COVERS, KINDS, PUBLIC_OID
 from ..model.snapshot import PUBLIC_REF, Object, ObjectGroup
+from ..output.grant_entries import MANIFEST_TYPES
 from ..planner.diff.privileges.objects import get_initial_public_privileges
-from ..result.grant_entries import MANIFEST_TYPES
 from .defaults import SCHEMA_KINDS, SchemaDefaults
 from .initial_acls import Privileges, get_non_owner_privileges, get_privileges
 from .named_grants import GrantContext, GrantWriter

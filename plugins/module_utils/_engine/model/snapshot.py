@@ -535,3 +535,19 @@ class Snapshot:
         for schema in schemas:
             all_schemas[schema.oid] = schema
         return replace(self, schemas=all_schemas, _schema_names={})
+
+
+class HbaRule(NamedTuple):
+    """A record of pg_hba.conf.
+
+    Attributes:
+        databases: The database names and keywords that it matches.
+        users: The role names, ``+group`` names and keywords that it matches.
+        client: The connection type, address and netmask.
+        method: The authentication method, followed by its options.
+    """
+
+    databases: frozenset[str]
+    users: frozenset[str]
+    client: tuple[str | None, ...]
+    method: tuple[str, ...]

@@ -13,12 +13,11 @@ from dataclasses import replace
 from ..common.findings import Finding
 from ..model.desired_state import DesiredState
 from ..model.options import PolicyOptions
-from .checks.acl_size import check_acl_sizes
+from .checks.acl_size import check_acl_sizes, may_have_large_acl
 from .checks.feasibility import CheckedChanges, check_feasibility
 from .decision import Differences
 from .diff.roles.membership_cycles import prevent_cycles
 from .diff.roles.membership_grantors import choose_grantors
-from .diff.warnings import may_have_large_acl
 
 
 def check_changes(differences: Differences, policy: DesiredState, options: PolicyOptions) -> CheckedChanges:

@@ -86,7 +86,7 @@ class Decision:
         prepared: See ``Differences.prepared``.
         after: The snapshot after all changes.
         authority: The roles that can act as grantors while the plan runs, or None if nothing had to be checked.
-        desired: The desired state, including the default privileges that wildcard entries imply.
+        differences: The differences from which the plan was made.
         unrevoked: The reasons why some expired access remains, although the plan revokes the rest.
     """
 
@@ -95,5 +95,10 @@ class Decision:
     prepared: Snapshot
     after: Snapshot
     authority: Authority | None
-    desired: DesiredState
+    differences: Differences
     unrevoked: tuple[Finding, ...] = ()
+
+    @property
+    def desired(self) -> DesiredState:
+        """The desired state, including the default privileges that wildcard entries imply."""
+        return self.differences.desired

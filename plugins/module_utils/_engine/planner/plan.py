@@ -32,20 +32,18 @@ from ..model.prediction.predict import predict
 from ..model.prediction.retirements import RetiringRoles
 from ..model.snapshot import Snapshot
 from .check_changes import check_changes
+from .checks.acl_size import may_have_large_acl
 from .checks.feasibility import CheckedChanges
 from .checks.new_owners import OwnerComparer
 from .checks.passwords import check_passwords
-from .checks.triggers import report_remaining_triggers
 from .decision import Decision, Differences
 from .diff.databases import check_databases
 from .diff.filters import ADDITIVE_OWNER, OBJECT_MISSING, FilterContext, apply_filters, suppress_revokes, wait_for_owner
 from .diff.owners import find_owner_changes
 from .diff.privileges.binding import bind_entries
 from .diff.privileges.bound_entries import Lookups
-from .diff.privileges.child_warnings import warn_about_future_children, warn_about_row_security
 from .diff.privileges.columns import merge_columns
 from .diff.privileges.defaults import bind_defaults, compare_default_privileges
-from .diff.privileges.entry_warnings import warn_about_entries
 from .diff.privileges.future_objects import CreatorFinder, add_implied_defaults, list_future_entries
 from .diff.privileges.hypertables import note_hypertable_changes, preserve_chunk_privileges
 from .diff.privileges.objects import PrivilegeComparison, compare_privileges
@@ -58,7 +56,6 @@ from .diff.roles.retirements import exclude_dropped_objects, explain_missing, fi
 from .diff.roles.settings import check_settings
 from .diff.schemas import find_schema_changes
 from .diff.scope import Scope
-from .diff.warnings import collect_plan_warnings, may_have_large_acl, note_expired_passwords
 from .stray_children import describe_stray_children
 
 
@@ -89,18 +86,10 @@ def make_plan(
         checked, unrevoked = _check_differences(differences, desired, options)
 
     after = predict(snapshot, checked.changes)
-    comparison = differences.comparison
-    warnings = warn_about_row_security(after, comparison.declarations)
-    warnings += warn_about_future_children(after, comparison.declarations)
-    warnings += checked.warnings
-    warnings += collect_plan_warnings(checked.changes, differences.skipped_drops, desired, snapshot, after)
-    warnings += differences.desired.warnings
-    warnings += warn_about_entries(desired, comparison.compared, after)
     skipped = (*differences.skipped, *checked.skipped)
     notes = describe_provider_privileges(skipped, scope)
     notes += describe_stray_children(desired, differences)
     notes += note_hypertable_changes(checked.changes, prepared)
-    notes += note_expired_passwords(desired, snapshot)
     unneeded = _find_unneeded_overrides(desired, differences)
     if unneeded:
         names = join_names(unneeded)
@@ -115,10 +104,10 @@ def make_plan(
         changes=checked.changes,
         suppressed=tuple(merge_columns(differences.suppressed)),
         skipped=skipped,
-        findings=(*warnings, *report_remaining_triggers(snapshot, after, scope.schemas), *notes),
+        findings=(*checked.warnings, *differences.desired.warnings, *notes),
         managed=scope.describe(),
     )
-    return Decision(plan, checked.problems, prepared, after, checked.authority, differences.desired, unrevoked)
+    return Decision(plan, checked.problems, prepared, after, checked.authority, differences, unrevoked)
 
 
 def _check_differences(

@@ -15,13 +15,13 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping
 
+from ..common.display_names import quote_name, quote_role
 from ..common.findings import Finding, join_names, sort_findings
 from ..model.inheritance import Family
 from ..model.memberships import Memberships
 from ..model.policy import Policy
 from ..model.prediction.owners import index_new_owners
 from ..model.snapshot import ObjectGroup
-from ..summary.names import quote_name, quote_role
 from .decision import Differences
 
 

@@ -24,7 +24,7 @@ from ..expiry.isolation import read_busy_relations, split_failed_batch
 from ..model.inheritance import TableName
 from ..model.options import EXPIRY_MODE, Options, PolicyOptions, Selection
 from ..model.records import ROLE, Expiry
-from ..result.outcome import Outcome
+from ..output.outcome import Outcome
 from ..store.store import Store
 from .goals import DisableExpiredLogins, Goal, RevokeOnParents, RevokeRecorded
 from .retries import reconcile_with_retries

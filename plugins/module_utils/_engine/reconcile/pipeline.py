@@ -15,7 +15,7 @@ from ..db.database import Database
 from ..db.send import run_plan
 from ..model.changes import Change
 from ..model.options import Mode, Options
-from ..result.outcome import Outcome
+from ..output.outcome import Outcome
 from ..store.store import Store
 from .apply.commit import commit_plan
 from .apply.statements import apply_plan

@@ -10,6 +10,8 @@ from __future__ import annotations
 
 from dataclasses import replace
 
+from ..analysis.warnings.collect import add_warnings
+from ..analysis.warnings.superuser_code import find_superuser_code, select_gaining_users, warn_about_superuser_code
 from ..catalog.superuser_code import read_owner_code
 from ..common.findings import Finding, join_names
 from ..common.versions import SUPPORTED_SERVERS
@@ -17,20 +19,15 @@ from ..db.database import Database
 from ..model.changes import Plan
 from ..model.options import Mode, Options, Selection
 from ..model.snapshot import Snapshot
+from ..output.outcome import Outcome
 from ..planner.checks.permissions.expiries import check_expiry_permissions
 from ..planner.checks.store import check_store_use
 from ..planner.decision import Decision
 from ..planner.diff.roles.passwords import plan_fingerprints
-from ..planner.diff.superuser_code import (
-    find_superuser_code,
-    select_gaining_users,
-    warn_about_superuser_code,
-)
 from ..planner.diff.temporary_access import list_active_memberships
 from ..planner.plan import make_plan
 from ..planner.sql.digest import compute_digest
 from ..planner.sql.object_naming import ComposedPlan, compose_plan
-from ..result.outcome import Outcome
 from .cron_jobs import warn_about_cron_jobs
 from .goals import Goal
 from .inspect.objects import Inspection
@@ -47,6 +44,7 @@ def plan_changes(db: Database, goal: Goal, inspection: Inspection, options: Opti
     decision = make_plan(
         inspection.desired, snapshot, inspection.scope, inspection.lookups, planning.policy, planning.passwords
     )
+    decision = add_warnings(decision, inspection.scope)
     decision = anticipate_first_database(decision, planning)
     decision = replace(decision, plan=goal.plan_state(decision, inspection, planning))
 

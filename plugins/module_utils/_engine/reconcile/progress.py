@@ -12,11 +12,11 @@ import time
 from collections.abc import Sequence
 from dataclasses import dataclass, field
 
+from ..analysis.warnings.roles import warn_about_drop_owned
 from ..common.failure import Failure
 from ..common.findings import Finding
 from ..db.activity import Activity
 from ..model.changes import Change
-from ..planner.diff.warnings import warn_about_drop_owned
 
 
 @dataclass

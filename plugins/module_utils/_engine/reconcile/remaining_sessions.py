@@ -25,8 +25,8 @@ from ..model.changes import Plan
 from ..model.memberships import Memberships
 from ..model.records import Revocation
 from ..model.snapshot import Snapshot
+from ..output.outcome import Outcome
 from ..planner.checks.permissions.hints import suggest_predefined_roles
-from ..result.outcome import Outcome
 from .apply.sessions import report_survivor, terminate_and_wait
 
 

@@ -19,7 +19,7 @@ from ..model.memberships import Memberships
 from ..model.records import TemporaryAccess
 from ..model.snapshot import Snapshot
 from ..model.state_changes import CloseTemporaryAccess
-from ..result.outcome import Outcome
+from ..output.outcome import Outcome
 
 
 def check_retained_access(db: Database, outcome: Outcome) -> list[Finding]:

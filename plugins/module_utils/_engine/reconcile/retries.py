@@ -16,7 +16,7 @@ from ..db.database import Database
 from ..db.send import concurrent_update
 from ..db.signals import Interrupted
 from ..model.options import Mode, Options
-from ..result.outcome import Outcome
+from ..output.outcome import Outcome
 from ..store.store import Store
 from .goals import Goal
 from .pipeline import reconcile

@@ -16,10 +16,10 @@ from ..common.findings import Finding, join_names
 from ..db.database import Database
 from ..model.options import Mode, Options
 from ..model.scripts import Script
+from ..output.outcome import Outcome
+from ..output.scripts import ScriptContext, make_plan_script, make_undo_script
+from ..output.state_changes import describe_state_changes
 from ..planner.undo.compose import compose_undo
-from ..result.outcome import Outcome
-from ..result.scripts import ScriptContext, make_plan_script, make_undo_script
-from ..result.state_changes import describe_state_changes
 from .progress import Progress
 from .proposal import Proposal, anticipate_shared_roles
 

@@ -20,11 +20,11 @@ from ..explain.items import build_items
 from ..explain.model import Explanation
 from ..explain.summary_lines import format_explanations
 from ..model.policy import Policy
-from ..reconcile.current_access import CurrentAccess, read_current_access
+from ..output.return_values import list_temporary_memberships
+from ..output.server import describe_server
+from ..output.summary import list_temporary_access
 from ..reconcile.temporary_access import list_recorded_memberships
-from ..result.return_values import list_temporary_memberships
-from ..result.server import describe_server
-from ..result.summary import list_temporary_access
+from ..report.current_access import CurrentAccess, read_current_access
 from ..usage.status import list_advice
 from .specs.access_info import ACCESS_INFO_OPTIONS
 from .task import Task

@@ -22,13 +22,13 @@ from ..expiry.due import DueRecord
 from ..model.options import AssumedChanges, Mode, Options
 from ..model.policy import Policy
 from ..model.records import Revocation
+from ..output.outcome import Outcome
 from ..reconcile.expire import ExpiryPass
 from ..reconcile.goals import Goal
 from ..reconcile.inspect.objects import check_cluster
 from ..reconcile.remaining_sessions import terminate_remaining_sessions
 from ..reconcile.retained_access import check_retained_access
 from ..reconcile.retries import reconcile_with_retries
-from ..result.outcome import Outcome
 from ..store.store import Store
 from .missing_database import find_missing_database
 from .task import Task

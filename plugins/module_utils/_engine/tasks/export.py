@@ -26,7 +26,7 @@ from ..export.catalog import read_catalog, verify_export
 from ..export.model import ExportedManifest, Selection
 from ..export.omissions import list_warnings, summarize_omissions
 from ..model.snapshot import Snapshot
-from ..result.server import describe_server, list_names
+from ..output.server import describe_server, list_names
 from .specs.export import EXPORT_OPTIONS
 from .task import Task
 

@@ -25,8 +25,8 @@ from ..db.database import Database
 from ..db.journal import Journal
 from ..db.settings import ConnectionSettings
 from ..model.changes import Plan
-from ..result.counts import count_plan
-from ..result.server import describe_server
+from ..output.counts import count_plan
+from ..output.server import describe_server
 
 #: The databases to which PostgreSQL's own clients connect when any database will do (connectMaintenanceDatabase).
 _MAINTENANCE_DATABASES = ("postgres", "template1")

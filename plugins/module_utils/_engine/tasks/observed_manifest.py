@@ -15,10 +15,10 @@ from ..catalog.built_in import add_built_in_objects, read_initial_privileges
 from ..db.database import Database
 from ..explain.overview import AccessOverview, build_overview
 from ..model.policy import Policy
+from ..output.server import list_names
 from ..reconcile.goals import ApplyManifest
 from ..reconcile.progress import Progress
 from ..reconcile.proposal import Proposal
-from ..result.server import list_names
 from ..store.store import Store
 from ..usage.lookup import look_up_usage
 from ..usage.report import UsageReport

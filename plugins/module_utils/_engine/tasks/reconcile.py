@@ -23,6 +23,7 @@ from ..expiry.due import assume_closed, find_due
 from ..model.options import AssumedChanges, Options, Selection
 from ..model.records import Expiry
 from ..model.state_changes import CreateStore
+from ..output.outcome import Outcome
 from ..planner.checks.passwords import check_fingerprint_key
 from ..planner.sql.digest import compute_digest, list_to_approve
 from ..planner.sql.order import compose_statements
@@ -30,8 +31,7 @@ from ..reconcile.expire import without_approval
 from ..reconcile.goals import ApplyManifest, DisableRemovedUsers
 from ..reconcile.retries import preview_apply, reconcile_with_retries
 from ..reconcile.validate.approval import describe_for_approval
-from ..result.outcome import Outcome
-from ..result.report.build import build_report
+from ..report.build import build_report
 from ..store.store import Store
 from .database_run import DatabaseRun, DatabaseSkipped, assume_committed
 from .observed_manifest import ObservedManifest

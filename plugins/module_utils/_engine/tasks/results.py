@@ -13,18 +13,18 @@ from collections.abc import Sequence
 from dataclasses import replace
 from typing import Any
 
+from ..analysis.impact.lines import PlanLine
 from ..common.failure import Failure
 from ..common.findings import INFO, Finding
 from ..common.nested import iter_leaves
 from ..common.redaction import Redactor
 from ..db.database import Database
-from ..result.outcome import Outcome
-from ..result.return_values import build_return_values, list_all_state_changes
-from ..result.size_limit import FACTS
-from ..result.summary import collect_lines, list_rows, list_temporary_access, write_header
-from ..summary.lines import PlanLine
-from ..summary.output import Body, Row, render
-from ..summary.remaining import list_remaining_lines
+from ..output.layout import Body, Row, render
+from ..output.outcome import Outcome
+from ..output.remaining import list_remaining_lines
+from ..output.return_values import build_return_values, list_all_state_changes
+from ..output.size_limit import FACTS
+from ..output.summary import collect_lines, list_rows, list_temporary_access, write_header
 from ..usage.report import UsageReport
 from .database_run import DatabaseRun
 from .failures import describe_failure

@@ -21,9 +21,9 @@ from ..model.options import Options
 from ..model.records import Records
 from ..model.snapshot import Snapshot
 from ..model.temporary_access import AccessRequest
+from ..output.outcome import Outcome
+from ..output.server import list_names
 from ..reconcile.temporary_access import GrantTemporaryAccess, find_active_records, list_recorded_memberships
-from ..result.outcome import Outcome
-from ..result.server import list_names
 from ..store.store import Store
 from .database_run import DatabaseRun
 from .options import choose_mode

@@ -16,7 +16,7 @@ from typing import Any
 from ..common.failure import Failure, as_failure
 from ..common.findings import Finding
 from ..db.database import Database
-from ..result.outcome import Outcome
+from ..output.outcome import Outcome
 from .database_run import DatabaseRun, DatabaseSkipped
 from .failures import describe_failure
 from .results import DatabaseResult, describe_partial_failure

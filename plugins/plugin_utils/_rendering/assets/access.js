@@ -231,7 +231,7 @@ function findRecordedUsage(role, privilege, object) {
   return role.usageByPrivilege.find(matches)?.usage;
 }
 
-// Returns whether a role uses a privilege, or undefined if that was not looked up. See result/report/usage.py.
+// Returns whether a role uses a privilege, or undefined if that was not looked up. See report/usage.py.
 function findUsage({role, holder, chain, grant}, privilege, object) {
   const own = findRecordedUsage(role, privilege, object);
   const shared = findRecordedUsage(holder, privilege, object);

@@ -15,7 +15,7 @@ from typing import Any, NamedTuple
 
 from ....module_utils._engine.common.grouping import group_by
 from ....module_utils._engine.explain.model import LOST, UNCHANGED
-from ....module_utils._engine.result.report.review_terms import SOURCE_LOGIN, SOURCE_MEMBER, ReviewRow
+from ....module_utils._engine.report.review_terms import SOURCE_LOGIN, SOURCE_MEMBER, ReviewRow
 from .wording import StatusWording
 
 PUBLIC = "PUBLIC"

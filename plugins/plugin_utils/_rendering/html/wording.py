@@ -12,7 +12,7 @@ from collections.abc import Mapping
 from typing import NamedTuple
 
 from ....module_utils._engine.explain import model as explain
-from ....module_utils._engine.result.reason_labels import REASON_LABELS
+from ....module_utils._engine.output.reason_labels import REASON_LABELS
 
 
 class Level(NamedTuple):

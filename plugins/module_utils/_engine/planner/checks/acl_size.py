@@ -25,8 +25,10 @@ from ...model.acl_lookup import AclLookup
 from ...model.changes import Change, Grant, Revoke, Target
 from ...model.prediction.acls import apply_change
 from ...model.snapshot import Snapshot
-from ..diff.warnings import LARGE_ACL_GRANTEES
 from .permissions.privileges import describe_target
+
+#: An object with this many grantees gets a warning, and its revokes run before its grants.
+LARGE_ACL_GRANTEES = 1500
 
 #: The object types whose ACLs are stored in such a catalog.
 _LIMITED_KINDS = frozenset({"table", "view", "materialized_view", "sequence", "large_object"})
@@ -177,3 +179,11 @@ def _list_unchanged_large_acls(state: Snapshot, changed_oids: Mapping[str | None
 
 def _list_keys(target: Target) -> list[_AclKey]:
     return [_AclKey(target.kind, target.objects[0].oid, column) for column in target.columns or (None,)]
+
+
+def may_have_large_acl(changes: Sequence[Change], snapshot: Snapshot) -> bool:
+    """Return whether an object could reach ``LARGE_ACL_GRANTEES``. This cheap test rules out most databases."""
+    threshold = LARGE_ACL_GRANTEES // 2
+    if len(changes) >= threshold:
+        return True
+    return any(len(group.acl.entries) >= threshold for group in (*snapshot.groups, *snapshot.named))

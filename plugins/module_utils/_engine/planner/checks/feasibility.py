@@ -36,7 +36,6 @@ from ..decision import Differences
 from ..diff.filters import FilterContext, names_ignored_role
 from ..diff.privileges.columns import merge_columns, preserve_column_privileges
 from .drop_blockers import find_drop_blockers
-from .guards.self_protection import check_admin_settings, check_protected_roles
 from .new_owners import check_new_owners
 from .other_databases import add_other_databases, check_other_databases
 from .permissions.authority import Authority
@@ -50,6 +49,7 @@ from .permissions.retirements import check_retirement_permissions
 from .permissions.roles import check_roles
 from .permissions.schemas import authorize_schemas
 from .permissions.settings import check_setting_permissions
+from .self_protection import check_admin_settings, check_protected_roles
 
 
 class CheckedChanges(NamedTuple):

@@ -11,10 +11,10 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Mapping
 
+from ...common.display_names import quote_role
 from ...common.findings import Finding, join_names
 from ...common.privileges import is_provider
 from ...model.changes import Revoke, RevokeDefault, SkippedChange
-from ...summary.names import quote_role
 from .scope import Scope
 
 

@@ -28,8 +28,8 @@ from ...model.records import Records
 from ...model.snapshot import RoleRef, Snapshot
 from ...model.state_changes import OpenTemporaryAccess, SetExpiry, SetFingerprint
 from ...model.terminations import plan_terminations
+from ...output.outcome import Outcome
 from ...planner.diff.roles.passwords import compute_fingerprint, get_declared_passwords
-from ...result.outcome import Outcome
 from ...store.store import Store
 from ...store.writes import PendingWrite
 from ..progress import Progress

@@ -21,9 +21,9 @@ from ...db.send import concurrent_update, run_plan
 from ...model.changes import Change, ReassignOwned
 from ...model.dependencies import OWNER
 from ...model.snapshot import Snapshot
+from ...output.outcome import Outcome
 from ...planner.checks.acl_size import explain_acl_overflow
 from ...planner.sql.locks import explain_lock_exhaustion
-from ...result.outcome import Outcome
 from ..other_databases import clean_up_database, open_transaction_in
 from ..progress import Progress
 from ..proposal import Proposal

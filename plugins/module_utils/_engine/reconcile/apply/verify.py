@@ -27,8 +27,8 @@ from ...model.options import Options
 from ...model.prediction.comparison import Discrepancy, Fact, compare_snapshots
 from ...model.snapshot import ObjectGroup, Snapshot
 from ...model.statement import Statement
+from ...output.outcome import Outcome
 from ...planner.sql.digest import list_schema_wide_changes
-from ...result.outcome import Outcome
 from ..other_databases import open_transaction_in
 from ..progress import Progress
 from ..proposal import Proposal

@@ -23,10 +23,10 @@ from ...model.options import Options, Planning, Selection
 from ...model.prediction.predict import predict
 from ...model.records import Records
 from ...model.snapshot import Snapshot
+from ...output.server import list_names
 from ...planner.checks.drop_blockers import assume_expired
 from ...planner.diff.roles.attributes import find_declared_roles
 from ...planner.diff.roles.retirements import exclude_other_databases, find_retired_roles
-from ...result.server import list_names
 from ...store.store import Store
 from ..goals import Goal
 from ..other_databases import read_other_databases

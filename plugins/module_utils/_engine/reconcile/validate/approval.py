@@ -13,16 +13,16 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
 from typing import Any
 
+from ...analysis.impact.lines import Action
 from ...common.escaping import escape_invisible
 from ...common.findings import Finding, join_names
 from ...common.grouping import select
 from ...model.options import Options, PolicyOptions
 from ...model.state_changes import CreateStore, SetFingerprint, StateChange
+from ...output.layout import make_item
+from ...output.outcome import Outcome
+from ...output.summary import collect_lines
 from ...planner.sql.digest import compute_digest, list_state_to_approve, list_to_approve, needs_approval
-from ...result.outcome import Outcome
-from ...result.summary import collect_lines
-from ...summary.lines import Action
-from ...summary.output import make_item
 
 #: The error message lists this many differences, and counts the rest. Check mode shows the whole new plan.
 _MAX_DIFFERENCES = 12

@@ -12,9 +12,14 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from typing import NamedTuple
 
+from ...access.authentication import AuthenticationChange, find_authentication_changes
 from ...access.planned import PlannedAccess
-from ...assertions.findings import check_assertions
-from ...catalog.hba_rules import AuthenticationChange, find_authentication_changes, read_hba_rules
+from ...analysis.assertions.findings import check_assertions
+from ...analysis.guards.access_loss import AccessLossGuard
+from ...analysis.guards.omitted_login import find_omitted_logins
+from ...analysis.impact.impact import Impact, RoleMarks, assess_impact
+from ...catalog.hba_rules import read_hba_rules
+from ...catalog.object_links import read_object_links
 from ...catalog.objects import read_role_usage
 from ...common.driver import Connection
 from ...common.findings import INSUFFICIENT_PRIVILEGE, Finding
@@ -26,12 +31,9 @@ from ...model.options import Options, Planning, Selection
 from ...model.prediction.owners import index_new_owners
 from ...model.prediction.predict import predict
 from ...model.snapshot import Snapshot
-from ...planner.checks.guards.access_loss import AccessLossGuard
-from ...planner.checks.guards.omitted_login import find_omitted_logins
-from ...planner.checks.guards.self_protection import check_admin_authentication, check_protected_roles, find_lockout
+from ...output.server import list_names
+from ...planner.checks.self_protection import check_admin_authentication, check_protected_roles, find_lockout
 from ...planner.decision import Decision
-from ...result.server import list_names
-from ...summary.impact import Impact, RoleMarks, assess_impact
 from ..inspect.all_objects import add_unmanaged_objects
 from ..inspect.objects import Inspection
 from ..progress import Progress
@@ -120,7 +122,7 @@ def _assess_access(
         assessment.guards += guards
         assessment.problems += problems
     if desired.assertions:
-        findings = check_assertions(connection, desired, access)
+        findings = check_assertions(desired, access, read_object_links(connection))
         assessment.problems += findings.problems
         assessment.warnings += findings.warnings
     return assessment

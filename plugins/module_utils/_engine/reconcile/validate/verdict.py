@@ -11,6 +11,15 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import replace
 
+from ...analysis.guards.limits import (
+    check_max_revokes,
+    check_member_removals,
+    find_adopted_roles,
+    find_joining_roles,
+    find_unlisted_members,
+)
+from ...analysis.impact.events import WOULD_FAIL, list_findings
+from ...analysis.impact.lines import Action
 from ...catalog.temporary_access import read_used_roles
 from ...common.driver import Connection
 from ...common.failure import as_failure
@@ -21,23 +30,14 @@ from ...db.database import Database
 from ...model.changes import Change
 from ...model.options import Mode, Options
 from ...model.snapshot import Snapshot
-from ...planner.checks.guards.limits import (
-    check_max_revokes,
-    check_member_removals,
-    find_adopted_roles,
-    find_joining_roles,
-    find_unlisted_members,
-)
+from ...output.difftext import format_diff
+from ...output.outcome import Outcome, Verdict
 from ...planner.checks.new_owners import find_transfer_guards
 from ...planner.checks.permissions.hints import add_declarations
 from ...planner.checks.permissions.privileges import check_argument_types
 from ...planner.checks.permissions.runners import add_runners
 from ...planner.checks.store import find_publication_guards
 from ...planner.sql.locks import find_lock_problems, find_lock_warnings
-from ...result.difftext import format_diff
-from ...result.outcome import Outcome, Verdict
-from ...summary.events import WOULD_FAIL, list_findings
-from ...summary.lines import Action
 from ..progress import Progress
 from ..proposal import Proposal
 from .approval import check_approval

@@ -8,6 +8,7 @@
 
 from __future__ import annotations
 
+from ...analysis.warnings.roles import find_suspicious_new_schema
 from ...catalog.hba_rules import are_hba_rules_hidden
 from ...catalog.objects import has_user_objects
 from ...common.driver import Connection
@@ -15,9 +16,8 @@ from ...common.findings import Finding
 from ...db.commit_status import has_synchronous_standby
 from ...model.changes import AddMember, DropRole, Plan, RemoveMember, select_sent_passwords
 from ...model.snapshot import Snapshot
+from ...output.outcome import Outcome
 from ...planner.checks.permissions.hints import compose
-from ...planner.diff.warnings import find_suspicious_new_schema
-from ...result.outcome import Outcome
 
 
 def warn_about_plan(connection: Connection, outcome: Outcome) -> list[Finding]:

@@ -203,3 +203,11 @@ class Declarations:
                 excepted = entry.privileges - wanted.granted - on_table.get(grantee, NO_PRIVILEGES).granted
                 extended[grantee] = replace(wanted, excepted=wanted.excepted | excepted)
         return extended
+
+
+class ComparedSubset(NamedTuple):
+    """Objects that entries apply to, with their group before the plan's grants and revokes, and its schema's name."""
+
+    group: ObjectGroup
+    schema: str | None
+    subset: Subset

@@ -26,10 +26,9 @@ from ....model.snapshot import Object, ObjectGroup, ObjectList, Snapshot
 from ..roles.retirements import find_owners
 from ..scope import Scope
 from .bound_entries import NO_PRIVILEGES, BoundEntries, DesiredPrivileges, Grantees, Lookups
-from .declarations import Ancestry, Declarations, Subset
+from .declarations import Ancestry, ComparedSubset, Declarations, Subset
 from .defaults import BoundDefaults, find_allowed
 from .differences import Difference, SparedPrivileges, compare_acl
-from .entry_warnings import ComparedSubset
 
 
 @dataclass(frozen=True)

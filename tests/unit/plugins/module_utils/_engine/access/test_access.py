@@ -19,8 +19,11 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.access
     AFTER_SELF_GRANT,
     list_bits,
 )
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.summary.impact import RoleMarks, assess_impact
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.summary.wording import describe
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.analysis.impact.impact import (
+    RoleMarks,
+    assess_impact,
+)
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.analysis.impact.wording import describe
 from ansible_collections.pg_access.reconcile.tests.support.unit.world import World
 
 #: Whether access is lost, the roles, their privileges, the number of objects, and the column.

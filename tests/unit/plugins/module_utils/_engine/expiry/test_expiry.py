@@ -8,6 +8,9 @@ from __future__ import annotations
 
 from dataclasses import replace
 
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.analysis.guards.limits import (
+    check_max_revokes,
+)
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.timestamps import from_microseconds
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.expiry.due import find_due
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.changes import Plan
@@ -24,9 +27,7 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.
     Subject,
 )
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.state_changes import SetExpiry
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.checks.guards.limits import (
-    check_max_revokes,
-)
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.output.outcome import Outcome
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.diff.privileges.bound_entries import (
     Lookups,
 )
@@ -36,7 +37,6 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.reconc
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.reconcile.validate.approval import (
     check_approval,
 )
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.result.outcome import Outcome
 from ansible_collections.pg_access.reconcile.tests.support.unit.world import World, declared, rule
 
 APP = Subject(ROLE, "app")

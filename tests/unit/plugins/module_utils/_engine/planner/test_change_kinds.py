@@ -23,13 +23,13 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.
     apply_role_changes,
 )
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.snapshot import RoleRef
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.sql.order import compose_statements
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.undo.compose import compose_undo
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.result.difftext import format_diff
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.result.reasons import list_reasons
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.result.skipped_changes import (
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.output.difftext import format_diff
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.output.reasons import list_reasons
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.output.skipped_changes import (
     list_skipped_changes,
 )
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.sql.order import compose_statements
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.undo.compose import compose_undo
 from ansible_collections.pg_access.reconcile.tests.support.unit.world import World, kinds_of_changes
 
 pytest.importorskip("psycopg")

@@ -16,6 +16,11 @@ import pytest
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.access import compare_defaults
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.access.planned import PlannedAccess
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.access.role_sets import IMMEDIATE, RoleGraph
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.analysis.impact.impact import (
+    RoleMarks,
+    assess_impact,
+)
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.analysis.impact.lines import PrivilegeLine
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.catalog.cluster import _read_restricted
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.db.queries import AclDecoder
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.changes import (
@@ -29,6 +34,10 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.desired_state import DesiredState
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.options import PolicyOptions
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.snapshot import Object, RoleRef
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.output.outcome import Outcome
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.output.return_values import (
+    build_return_values,
+)
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.checks.feasibility import (
     _find_invalid_names,
 )
@@ -41,12 +50,6 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planne
     combine_entries,
 )
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.sql.order import compose_statements
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.result.outcome import Outcome
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.result.return_values import (
-    build_return_values,
-)
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.summary.impact import RoleMarks, assess_impact
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.summary.lines import PrivilegeLine
 from ansible_collections.pg_access.reconcile.tests.support.unit.arguments import read_policy
 from ansible_collections.pg_access.reconcile.tests.support.unit.reports import report_of
 from ansible_collections.pg_access.reconcile.tests.support.unit.world import World, declared, rule

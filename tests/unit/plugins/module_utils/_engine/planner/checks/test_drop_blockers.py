@@ -11,6 +11,9 @@ from dataclasses import replace
 from typing import Any
 
 import pytest
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.analysis.warnings.roles import (
+    warn_about_drop_owned,
+)
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.findings import Finding
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.changes import (
     AlterSchemaOwner,
@@ -38,9 +41,6 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planne
 )
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.checks.permissions.retirements import (
     check_retirement_permissions,
-)
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.diff.warnings import (
-    warn_about_drop_owned,
 )
 from ansible_collections.pg_access.reconcile.tests.support.unit.world import World
 

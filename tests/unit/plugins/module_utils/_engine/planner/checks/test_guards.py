@@ -8,10 +8,10 @@ from __future__ import annotations
 
 from typing import Any
 
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.changes import RevokeDefault
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.checks.guards.limits import (
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.analysis.guards.limits import (
     check_max_revokes,
 )
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.changes import RevokeDefault
 from ansible_collections.pg_access.reconcile.tests.support.unit.world import (
     Plan,
     World,

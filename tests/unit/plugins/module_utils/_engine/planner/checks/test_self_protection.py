@@ -24,7 +24,7 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.
     apply_role_changes,
 )
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.snapshot import Object
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.checks.guards.self_protection import (
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.checks.self_protection import (
     check_protected_roles,
     find_lockout,
 )

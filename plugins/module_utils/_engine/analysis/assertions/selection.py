@@ -1,0 +1,82 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+# These utilities are private to the collection: their names and signatures may change in any release.
+
+"""Match objects against the selectors of an assertion."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator
+
+from ...access.effective import EffectiveAccess
+from ...access.object_lookup import LocatedObject
+from ...common.findings import Finding
+from ...common.patterns import matches, matches_any
+from ...common.privileges import COVERS
+from ...model.policy import ObjectSelector, Policy
+from ...model.snapshot import Object
+
+
+def covers(selectors: Iterable[ObjectSelector], located: LocatedObject) -> bool:
+    """Return whether any of the selectors covers an object."""
+    kind, schema, _column = located.key
+    for selector in selectors:
+        if covers_kind(selector, kind, schema) and _covers_name(selector, kind, located.item):
+            return True
+    return False
+
+
+def covers_kind(selector: ObjectSelector, kind: str, schema: str | None) -> bool:
+    """Return whether a selector can cover objects of a kind in a schema, regardless of their names."""
+    if selector.type is not None and kind not in COVERS[selector.type]:
+        return False
+    if selector.schema is None:
+        return True
+    if schema is None:
+        return kind in ("schema", "database")
+    return matches(schema, selector.schema)
+
+
+def _covers_name(selector: ObjectSelector, kind: str, item: Object) -> bool:
+    if kind == "schema":
+        pattern = selector.name if selector.schema is None else selector.schema
+        return pattern is None or matches(item.name, pattern)
+    if matches_any(item.name, selector.excepted):
+        return False
+    return selector.name is None or matches(item.name, selector.name) or item.label == selector.name
+
+
+def list_missing_object_warnings(policy: Policy, access: EffectiveAccess) -> Iterator[Finding]:
+    """Yield a warning for each schema or object that an assertion names but that does not exist."""
+    for assertion in policy.assertions:
+        for selector in assertion.objects:
+            missing = _find_missing(selector, access)
+            # A pattern can be meant for future objects.
+            if missing is not None and "*" not in missing:
+                yield Finding.warning("no_match", f"{missing} does not exist", path=assertion.source)
+
+
+def _find_missing(selector: ObjectSelector, access: EffectiveAccess) -> str | None:
+    """Describe the schema or object that a selector names, if it does not exist."""
+    if selector.schema is not None and not any(matches(name, selector.schema) for name in access.schemas):
+        return f'schema "{selector.schema}"'
+    if selector.name is None or _covers_any_object(selector, access):
+        return None
+    kind = selector.type or "object"
+    if selector.schema:
+        return f'{kind} "{selector.schema}.{selector.name}"'
+    return f'{kind} "{selector.name}"'
+
+
+def _covers_any_object(selector: ObjectSelector, access: EffectiveAccess) -> bool:
+    for key, groups in access.objects.items():
+        # A selector without a type also covers the schema and the database, which are not the object that it names.
+        is_container = selector.type is None and selector.schema is not None and key.schema is None
+        if is_container or not covers_kind(selector, key.kind, key.schema):
+            continue
+        for group in groups:
+            if any(_covers_name(selector, key.kind, item) for item in group.members.objects()):
+                return True
+    return False

@@ -1,0 +1,450 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+# These utilities are private to the collection: their names and signatures may change in any release.
+
+"""Guard against plans that revoke access which a role may still need. Approving the plan overrides this guard.
+
+Sets of roles are bit masks (``RoleSet``).
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Collection, Iterable, Iterator, Mapping
+from typing import Callable
+
+from ...access.changes import ADMIN, ATTRIBUTES, CONNECTION_LIMIT, AccessChange
+from ...access.effective import EffectiveAccess
+from ...access.grants import GroupKey
+from ...access.planned import PlannedAccess
+from ...access.role_sets import AFTER_SET_ROLE, PUBLIC_BIT, RoleSet, list_bits
+from ...common.display_names import join_roles, quote_name, quote_role
+from ...common.findings import Finding, join_names
+from ...common.grouping import select
+from ...common.patterns import matches
+from ...common.privileges import KINDS, PUBLIC_OID
+from ...model.changes import AlterOwner, AlterRole, AlterSchemaOwner, DropRole, Plan, RemoveMember, Revoke
+from ...model.desired_state import DesiredState
+from ...planner.diff.filters import is_ignored, is_undeclared
+from ..impact.effective import list_effective_facts, list_role_names
+from ..impact.grouping import Inventory, merge_facts
+from ..impact.impact import RoleMarks, mark_connected
+from ..impact.lines import PrivilegeLine
+from ..impact.wording import describe
+
+_APPROVE = "or approve the plan with the plan option"
+
+#: Selects the roles for which a change of effective access requires approval.
+_Selector = Callable[[AccessChange], RoleSet]
+
+
+class AccessLossGuard:
+    """Finds the roles that lose access which they may need.
+
+    Args:
+        access: Effective access before and after the plan.
+        plan: The plan.
+        policy: The desired state.
+        sessions: For each connected role, whether one of its sessions is in this database.
+        routines: For each owner of SECURITY DEFINER routines, one of them. The access that they need is unknown.
+        foreign_key_owners: The owner and the schema name of each table that takes part in a foreign key.
+        rule_tables: For each owner of relations with rules, one of them.
+    """
+
+    def __init__(
+        self,
+        access: PlannedAccess,
+        plan: Plan,
+        policy: DesiredState,
+        sessions: Mapping[int, bool],
+        routines: Mapping[int, str],
+        foreign_key_owners: Collection[tuple[int, str]] = (),
+        rule_tables: Mapping[int, str] | None = None,
+    ) -> None:
+        self._access = access
+        self._plan = plan
+        self._policy = policy
+        before = access.before
+        self._database = before.state.server.database
+
+        self._connected = _to_role_set(before, sessions)
+        self._connected_here = _to_role_set(before, (oid for oid, is_here in sessions.items() if is_here))
+        self._code = _describe_code(routines, rule_tables or {})
+        self._code_owners = _to_role_set(before, self._code)
+        self._key_owners_by_schema: dict[str, RoleSet] = defaultdict(int)
+        for owner, schema in foreign_key_owners:
+            self._key_owners_by_schema[schema] |= _to_role_set(before, [owner])
+
+        self._undeclared = _find_undeclared_roles(before, plan, policy)
+        self._exempt = _find_exempt_roles(before, plan, policy)
+        self._transferred_users = _to_role_set(before, _list_transferred_users(plan, policy))
+        self._intended = _IntendedLosses(before, plan)
+        self._with_expired_entries = _find_roles_with_expired_entries(policy)
+        self._login_keys = {change.role.name: change.login_key for change in select(plan.changes, AlterRole)}
+        self._patterns = _list_ignore_patterns(policy)
+        self._short_lived = _find_short_lived_logins(before, policy, self._patterns)
+
+        # A cluster can have hundreds of logins that could connect, but have no privileges here. They do not count.
+        self._in_use = (_find_privileged_roles(before) & before.roles.logins) | self._code_owners
+        self._privileged_after = _find_privileged_roles(access.after)
+
+        # A role that logins reach with SET ROLE is protected like a login. PostgREST works that way.
+        self._set_role_logins = _find_set_role_logins(access, self._exempt)
+        self._possibly_in_use = self._in_use | self._connected_here
+        self._set_by_sessions: RoleSet = 0
+        for oid, logins in self._set_role_logins.items():
+            role = before.roles.bits[oid]
+            self._possibly_in_use |= role
+            if logins & self._connected_here:
+                self._set_by_sessions |= role
+
+    def get_marks(self) -> RoleMarks:
+        """Return the facts about roles that the summary and the digest use."""
+        in_use = self._undeclared & self._in_use
+        return RoleMarks(
+            self._undeclared, in_use, self._connected_here, self._connected, self._short_lived, self._patterns
+        )
+
+    def find_guards(self) -> list[Finding]:
+        """Return a problem for each loss that requires approval."""
+        problems = self._report(self._select_undeclared, "undeclared roles will lose access")
+        problems += self._report(self._select_in_use, "roles that are in use will lose access")
+        problems += self._report(
+            self._select_locked_out, "roles with privileges will be locked out", ", while other privileges remain"
+        )
+        return problems
+
+    def list_warnings(self) -> list[Finding]:
+        """Return a warning if the plan grants privileges to logins that cannot connect to the database."""
+        after = self._access.after
+        gaining: RoleSet = 0
+        for change in self._access.changes:
+            if not change.lost and _concerns_objects(change):
+                gaining |= change.roles
+        unable = gaining & after.roles.logins & ~after.find_connecting() & ~PUBLIC_BIT
+        if not unable:
+            return []
+        logins = sorted(after.roles.names[number] for number in list_bits(unable))
+        names = join_names(logins)
+        return [
+            Finding.warning(
+                "cannot_connect",
+                f'{names} cannot connect to database "{self._database}", although the plan grants privileges there',
+                roles=logins,
+            )
+        ]
+
+    def _select_undeclared(self, change: AccessChange) -> RoleSet:
+        """Select undeclared roles that may need the access."""
+        in_use = self._possibly_in_use | self._find_key_owners(change)
+        return change.roles & self._undeclared & in_use & ~self._exempt
+
+    def _select_in_use(self, change: AccessChange) -> RoleSet:
+        """Select declared roles that sessions or code use, unless the manifest explicitly revokes the access."""
+        if _concerns_objects(change):
+            in_use = (self._connected_here & ~self._transferred_users) | self._code_owners
+        else:
+            in_use = self._connected & ~self._transferred_users
+        in_use |= self._set_by_sessions | self._find_key_owners(change)
+        return self._select_unintended(change) & in_use
+
+    def _select_locked_out(self, change: AccessChange) -> RoleSet:
+        """Select other declared roles that can no longer connect, although they keep privileges in the database."""
+        loses_connect = "CONNECT" in change.privileges and change.names == (self._database,)
+        if not loses_connect and "LOGIN" not in change.privileges:
+            return 0
+        connected = self._connected if change.key == ATTRIBUTES else self._connected_here
+        return self._select_unintended(change) & self._privileged_after & ~connected
+
+    def _select_unintended(self, change: AccessChange) -> RoleSet:
+        """Select the declared roles that lose the access although the manifest does not revoke it explicitly."""
+        return change.roles & ~self._undeclared & ~self._exempt & ~self._intended.find_roles(change)
+
+    def _find_key_owners(self, change: AccessChange) -> RoleSet:
+        """Return the table owners whose foreign key checks would fail without this schema USAGE."""
+        owners: RoleSet = 0
+        if change.key.kind == "schema" and "USAGE" in change.privileges:
+            for schema in change.names:
+                owners |= self._key_owners_by_schema.get(schema, 0)
+        return owners
+
+    def _report(self, select_roles: _Selector, headline: str, suffix: str = "") -> list[Finding]:
+        """Return a problem for each summary line of the selected losses. All of them share one brief."""
+        lines = self._summarize_losses(select_roles)
+        roles: set[str] = set()
+        brief_notes: dict[str, None] = {}
+        messages = []
+        for line in lines:
+            notes = list(self._describe_dependents(line))
+            messages.append("; ".join([describe(line) + suffix, *notes]))
+            brief_notes.update(dict.fromkeys(notes))
+            roles.update(line.roles)
+        brief = "; ".join([f"{headline}: {join_roles(sorted(roles))}", *brief_notes])
+
+        problems = []
+        for line, message in zip(lines, messages):
+            role = line.roles[0] if len(line.roles) == 1 else None
+            hint = self._write_hint(line)
+            problems.append(
+                Finding(role=role, roles=line.roles, message=message, hint=hint, code="unsafe_plan", brief=brief)
+            )
+        return problems
+
+    def _summarize_losses(self, select_roles: _Selector) -> list[PrivilegeLine]:
+        before = self._access.before
+        after = self._access.after
+        logins = before.roles.logins | after.roles.logins
+        # A login that cannot connect has no use for privileges. If the plan locks it out, the loss of CONNECT counts.
+        can_use_privileges = ~logins | (before.find_connecting() & after.find_connecting())
+
+        losses = []
+        for change in self._access.changes:
+            if not self._can_break_queries(change):
+                continue
+            roles = select_roles(change) & ~PUBLIC_BIT
+            if _concerns_objects(change):
+                roles &= logins if "CONNECT" in change.privileges else can_use_privileges
+            if roles:
+                losses.append(change._replace(roles=roles))
+        if not losses:
+            return []
+        facts = list_effective_facts(losses, after.roles, self._undeclared)
+        return mark_connected(merge_facts(facts, Inventory(before.state)), after, self.get_marks())
+
+    def _can_break_queries(self, change: AccessChange) -> bool:
+        # No query depends on future objects or on a grant option.
+        if not change.lost or change.creator or change.grant_option:
+            return False
+        if change.privileges == (ADMIN,):
+            # A dropped role needs no administrator.
+            return any(self._access.after.state.role_oid(name) is not None for name in change.names)
+        return True
+
+    def _describe_dependents(self, line: PrivilegeLine) -> Iterator[str]:
+        """Yield a note on everything that depends on the lost access, other than the roles' own sessions."""
+        before = self._access.before
+        loses_usage = line.form.kind == "schema" and "USAGE" in line.privileges
+        schemas = line.objects[0].names if loses_usage else ()
+        for name in line.roles:
+            oid = before.state.role_oid(name) or PUBLIC_OID
+            bit = before.roles.bits[oid]
+            role = quote_role(name)
+            for schema in schemas:
+                if self._key_owners_by_schema.get(schema, 0) & bit:
+                    yield f"foreign key checks on the tables of {role} need USAGE on schema {quote_name(schema)}"
+            if oid in self._code:
+                yield f"{self._code[oid]} runs with the privileges of {role}"
+            if oid in self._set_role_logins:
+                logins = sorted(list_role_names(before.roles, self._set_role_logins[oid]))
+                yield f"{join_roles(logins)} can SET ROLE to {role}"
+
+    def _write_hint(self, line: PrivilegeLine) -> str:
+        if self._with_expired_entries.intersection(line.roles):
+            return f"Correct the until date that has passed, declare the required privileges, {_APPROVE}."
+        if "CONNECT" in line.privileges:
+            return f"Declare CONNECT on the database, {_APPROVE}."
+        if line.form.kind == "view":
+            return f"Declare the required privileges, including those of the view's owner, {_APPROVE}."
+        if "LOGIN" not in line.privileges:
+            return f"Declare the required privileges, {_APPROVE}."
+        login_key = self._login_keys.get(line.roles[0], "login")
+        if login_key != "login":
+            return f"Give it a {login_key} to keep it, {_APPROVE}."
+        return f"Set login: true to keep it or login: false to remove it, {_APPROVE}."
+
+
+class _IntendedLosses:
+    """The privileges and role attributes that the manifest removes explicitly."""
+
+    def __init__(self, access: EffectiveAccess, plan: Plan) -> None:
+        self._access = access
+        # The object names, by group key, a role's bit position and privilege. A role attribute has an empty name.
+        self._objects: dict[tuple[GroupKey, int, str], set[str]] = defaultdict(set)
+        self._roles: dict[GroupKey, RoleSet] = defaultdict(int)
+        self._without_usage: dict[str | None, RoleSet] = defaultdict(int)
+        for change in plan.changes:
+            if change.entry_expired:
+                continue  # A date can be mistyped, so an expiry does not prove that the loss is intended.
+            if isinstance(change, Revoke) and change.explicit and not change.option_only:
+                self._add_revoke(change)
+            elif isinstance(change, AlterRole):
+                self._add_attributes(change)
+
+    def _add_revoke(self, change: Revoke) -> None:
+        target = change.target
+        labels = [item.label for item in target.objects]
+        for column in target.columns or (None,):
+            for privilege in change.privileges:
+                self._add(GroupKey(target.kind, target.schema, column), change.grantee.oid, privilege, labels)
+        if target.kind == "schema" and "USAGE" in change.privileges:
+            for schema in labels:
+                self._without_usage[schema] |= _to_role_set(self._access, [change.grantee.oid])
+
+    def _add_attributes(self, change: AlterRole) -> None:
+        explicit = change.attributes.keys() - change.omitted
+        if change.removes_login_by_omission:
+            explicit.add("login")  # This loss has its own guard: see find_omitted_logins.
+        for name in explicit:
+            attribute = CONNECTION_LIMIT if name == "connection_limit" else name.upper()
+            self._add(ATTRIBUTES, change.role.oid, attribute, [""])
+
+    def _add(self, key: GroupKey, role: int, privilege: str, labels: Iterable[str]) -> None:
+        for position in list_bits(_to_role_set(self._access, [role])):
+            self._roles[key] |= 1 << position
+            self._objects[key, position, privilege].update(labels)
+
+    def find_roles(self, change: AccessChange) -> RoleSet:
+        """Return the roles in a change from which the manifest explicitly removes all of this access."""
+        kind, schema, column = change.key
+        # Revoking USAGE on a schema includes the access to its objects.
+        roles = self._without_usage[schema] & change.roles
+        # Revoking a privilege on a table includes its columns.
+        covering_groups = {GroupKey(kind, schema, column), GroupKey(kind, schema)}
+        for key in covering_groups:
+            for position in list_bits(self._roles[key] & change.roles):
+                if all(_covers(self._objects[key, position, privilege], change) for privilege in change.privileges):
+                    roles |= 1 << position
+        return roles
+
+
+def _covers(labels: set[str], change: AccessChange) -> bool:
+    """Return whether the labels include every object of a change."""
+    return labels.issuperset(change.names or [""]) and len(labels) >= change.object_count
+
+
+def _concerns_objects(change: AccessChange) -> bool:
+    """Return whether a change is about privileges on objects, as opposed to role attributes or memberships."""
+    return change.key.kind in KINDS
+
+
+def _to_role_set(access: EffectiveAccess, oids: Iterable[int | None]) -> RoleSet:
+    """Return the roles with these OIDs, ignoring PUBLIC and roles that do not exist."""
+    roles: RoleSet = 0
+    for oid in oids:
+        roles |= access.roles.bits.get(oid or PUBLIC_OID, 0)
+    return roles & ~PUBLIC_BIT
+
+
+def _describe_code(routines: Mapping[int, str], rule_tables: Mapping[int, str]) -> dict[int, str]:
+    """Return one example of code that runs with each owner's privileges, by owner."""
+    examples = dict(routines)
+    for owner, table in rule_tables.items():
+        examples.setdefault(owner, f"a rule on {table}")
+    return examples
+
+
+def _find_undeclared_roles(access: EffectiveAccess, plan: Plan, policy: DesiredState) -> RoleSet:
+    """Return the roles that the manifest does not declare, except retired ones and those whose access has expired."""
+    state = access.state
+    excluded: list[int | None] = []
+    for change in plan.changes:
+        if isinstance(change, RemoveMember) and change.record_expired:
+            excluded.append(change.member.oid)
+        elif isinstance(change, Revoke) and change.record_expired:
+            excluded.append(change.grantee.oid)
+        elif isinstance(change, DropRole):
+            excluded.append(change.role.oid)
+    for name, role in policy.roles.items():
+        if role.expired:
+            excluded.append(state.role_oid(name))
+
+    undeclared = [role.oid for role in state.roles.values() if is_undeclared(role.ref, policy)]
+    return _to_role_set(access, undeclared) & ~_to_role_set(access, excluded) & ~access.roles.unreported
+
+
+def _find_exempt_roles(access: EffectiveAccess, plan: Plan, policy: DesiredState) -> RoleSet:
+    """Return dropped roles, removed directory users, and the roles that run the plan, which self-protection covers."""
+    oids: list[int | None] = list(access.state.running_as)
+    for change in select(plan.changes, DropRole):
+        oids.append(change.role.oid)
+    for name in policy.removed_users:
+        oids.append(access.state.role_oid(name))
+    return _to_role_set(access, oids)
+
+
+def _list_transferred_users(plan: Plan, policy: DesiredState) -> list[int]:
+    """Return the directory users who leave groups, which is routine even while they are connected.
+
+    The result is empty if the plan has other changes through which they could lose access.
+    """
+    if any(isinstance(change, (AlterSchemaOwner, AlterOwner, DropRole)) for change in plan.changes):
+        return []
+    for revoke in select(plan.changes, Revoke):
+        if revoke.grantee.name not in policy.removed_users:
+            return []
+    users = []
+    for removal in select(plan.changes, RemoveMember):
+        role = policy.roles.get(removal.member.name)
+        if role is None or not role.login_only:
+            return []
+        users.append(removal.member.oid)
+    return users
+
+
+def _find_roles_with_expired_entries(policy: DesiredState) -> set[str]:
+    names = {name for name, role in policy.roles.items() if role.expired}
+    for _group, member in policy.expired_memberships:
+        names.add(member)
+    for entry in policy.grants:
+        if entry.expired:
+            names.update(entry.roles)
+    return names
+
+
+def _find_privileged_roles(access: EffectiveAccess) -> RoleSet:
+    """Return the roles that have more access in this database than PUBLIC has, whether or not they can log in."""
+    holders = access.roles.unreported
+    for role in access.state.roles.values():
+        if role.replication:
+            holders |= access.roles.bits[role.oid]
+
+    for (kind, _schema, _column), groups in access.objects.items():
+        if kind in ("tablespace", "parameter"):
+            continue
+        for group in groups:
+            if kind == "database" and group.members.objects()[0].oid != access.state.server.database_oid:
+                continue
+            holders |= group.owner
+            for roles in group.holders.values():
+                holders |= roles
+    return access.roles.reach(AFTER_SET_ROLE, holders & ~PUBLIC_BIT)
+
+
+def _find_set_role_logins(access: PlannedAccess, excluded: RoleSet) -> dict[int, RoleSet]:
+    """Return, by OID, the logins that can SET ROLE to a role before and after the plan. Superusers do not count."""
+    before = access.before
+    after = access.after
+    candidates = before.roles.logins & before.find_connecting()
+    candidates &= ~before.roles.superusers[AFTER_SET_ROLE] & ~excluded
+    groups = {row.group for row in before.state.memberships}
+
+    logins_by_role = {}
+    for oid in groups & after.state.roles.keys():
+        role = before.roles.bits[oid]
+        able = before.roles.find_becoming(AFTER_SET_ROLE, oid) & after.roles.find_becoming(AFTER_SET_ROLE, oid)
+        logins = able & candidates & ~role
+        if logins:
+            logins_by_role[oid] = logins
+    return logins_by_role
+
+
+def _list_ignore_patterns(policy: DesiredState) -> tuple[str, ...]:
+    """Return the entries of ``ignore_roles`` that have both a wildcard and literal text."""
+    return tuple(sorted(pattern for pattern in policy.ignore_roles if "*" in pattern and pattern.strip("*")))
+
+
+def _find_short_lived_logins(
+    access: EffectiveAccess, policy: DesiredState, patterns: Collection[str]
+) -> dict[str, str]:
+    """Return the ignored logins that match one of these patterns, each with its first matching pattern."""
+    logins = {}
+    for role in access.state.roles.values():
+        if not role.login:
+            continue
+        for pattern in patterns:
+            if matches(role.name, pattern) and is_ignored(role.name, policy):
+                logins[role.name] = pattern
+                break
+    return logins

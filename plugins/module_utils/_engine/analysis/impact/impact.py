@@ -1,0 +1,226 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+# These utilities are private to the collection: their names and signatures may change in any release.
+
+"""Combine a plan's changes with their effect on access into the lines of its summary."""
+
+from __future__ import annotations
+
+import hashlib
+import json
+from collections import defaultdict
+from collections.abc import Collection, Iterable, Mapping, Sequence
+from dataclasses import dataclass, field, replace
+
+from ...access.authentication import AuthenticationChange
+from ...access.changes import AccessChange
+from ...access.effective import EffectiveAccess
+from ...access.role_sets import RoleSet
+from ...common.privileges import KINDS
+from ...model.changes import Change
+from ...model.snapshot import Snapshot
+from .effective import list_effective_facts, list_role_names, omit_implied_by_public
+from .events import list_authentication_changes, list_events
+from .grouping import Fact, Inventory, merge_facts
+from .lines import MEMBERSHIP, Action, PlanLine, PrivilegeLine
+from .owners import list_transfers
+from .statements import find_unreported, list_statement_facts
+
+_ACTIONS = list(Action)
+
+
+@dataclass(frozen=True)
+class RoleMarks:
+    """The facts about the affected roles that the summary and the digest use.
+
+    Attributes:
+        undeclared: The roles that the manifest does not declare.
+        in_use: The undeclared roles that may need their access. The digest covers them.
+        connected_here: The roles with a session in this database.
+        connected: The roles with a session in any database.
+        short_lived: The ``ignore_roles`` pattern of each login that the digest does not identify by name.
+        patterns: The patterns that can match such logins. The digest covers them, so that none can be added later.
+    """
+
+    undeclared: RoleSet = 0
+    in_use: RoleSet = 0
+    connected_here: RoleSet = 0
+    connected: RoleSet = 0
+    short_lived: Mapping[str, str] = field(default_factory=dict)
+    patterns: tuple[str, ...] = ()
+
+
+@dataclass(frozen=True)
+class Impact:
+    """The privilege changes of a plan.
+
+    Attributes:
+        lines: The changes in effective access, and every GRANT and REVOKE that those do not cover.
+        digest: Identifies the changes in effective access. It is empty if there are none.
+    """
+
+    lines: tuple[PlanLine, ...] = ()
+    digest: str = ""
+
+
+def assess_impact(
+    changes: Sequence[Change],
+    sides: tuple[EffectiveAccess, EffectiveAccess],
+    access_changes: Sequence[AccessChange],
+    marks: RoleMarks,
+    authentication: Mapping[str, AuthenticationChange],
+) -> Impact:
+    """Return the privilege lines of a plan, and their digest.
+
+    Args:
+        changes: The plan's changes.
+        sides: Effective access before and after the plan.
+        access_changes: The differences between the two.
+        marks: Facts about the roles.
+        authentication: The logins that ``pg_hba.conf`` will treat differently.
+    """
+    before, after = sides
+    statements = list_statement_facts(change for change in changes if change.database is None)
+    grantees = _find_grantees(statements, sides)
+    logins = before.roles.logins | after.roles.logins
+    access_changes = _omit_impossible_grants(_omit_new_logins(access_changes, sides), sides)
+    shown = omit_implied_by_public(access_changes, logins, grantees)
+    effective = list_effective_facts(shown, after.roles, marks.undeclared)
+    unreported = find_unreported(statements, effective, sides)
+
+    merged = merge_facts([*effective, *unreported], Inventory(before.state))
+    lines: tuple[PlanLine, ...] = (*mark_connected(merged, after, marks), *list_authentication_changes(authentication))
+    named: set[str] = set()
+    for fact in statements:
+        named.update(fact.roles)
+    short_lived = {name: pattern for name, pattern in marks.short_lived.items() if name not in named}
+    # The members of a new role follow from the statements, except for its creator, which depends on who applies them.
+    covered = [change for change in shown if not _is_about_new_group(change, before)]
+    return Impact(lines, _compute_digest(covered, after, replace(marks, short_lived=short_lived)))
+
+
+def _find_grantees(
+    statements: Iterable[Fact], sides: tuple[EffectiveAccess, EffectiveAccess]
+) -> dict[tuple[str, str], RoleSet]:
+    """Return the roles that the statements name, by object kind and schema."""
+    bit_by_name = {}
+    for side in sides:
+        for oid, role in side.state.roles.items():
+            bit_by_name[role.name] = side.roles.bits[oid]
+    grantees: dict[tuple[str, str], RoleSet] = defaultdict(int)
+    for fact in statements:
+        for name in fact.roles:
+            grantees[fact.form.kind, fact.schema] |= bit_by_name.get(name, 0)
+    return grantees
+
+
+def list_plan_lines(changes: Sequence[Change], before: Snapshot, impact: Impact) -> list[PlanLine]:
+    """Return all lines about a plan's changes, unsorted. ``before`` is the snapshot before the plan."""
+    # Effective access is compared only in the connected database.
+    elsewhere = list_statement_facts(change for change in changes if change.database is not None)
+    return [*impact.lines, *merge_facts(elsewhere), *list_events(changes, before), *list_transfers(changes, before)]
+
+
+def sort_lines(lines: Iterable[PlanLine]) -> list[PlanLine]:
+    """Return the lines with the losses first, beginning with those of undeclared roles."""
+
+    def get_position(line: PlanLine) -> tuple[bool, bool, int]:
+        undeclared = isinstance(line, PrivilegeLine) and line.form.undeclared
+        return not line.lost, not undeclared, _ACTIONS.index(line.action)
+
+    return sorted(lines, key=get_position)
+
+
+def mark_connected(lines: Iterable[PrivilegeLine], access: EffectiveAccess, marks: RoleMarks) -> list[PrivilegeLine]:
+    """Return the lines with ``connected`` set to the roles that have a session which the loss can affect."""
+    here = frozenset(list_role_names(access.roles, marks.connected_here))
+    anywhere = frozenset(list_role_names(access.roles, marks.connected))
+    marked = []
+    for line in lines:
+        sessions = here if line.form.kind in KINDS else anywhere
+        if line.lost and not sessions.isdisjoint(line.roles):
+            marked.append(replace(line, connected=sessions.intersection(line.roles)))
+        else:
+            marked.append(line)
+    return marked
+
+
+def _make_role_set(access: EffectiveAccess, names: Collection[str]) -> RoleSet:
+    """Return the set of the roles with these names. Position 0 is PUBLIC, which is never included."""
+    roles = 0
+    for position, name in enumerate(access.roles.names):
+        if position and name in names:
+            roles |= 1 << position
+    return roles
+
+
+def _omit_new_logins(
+    changes: Sequence[AccessChange], sides: tuple[EffectiveAccess, EffectiveAccess]
+) -> list[AccessChange]:
+    """Omit LOGIN for created and dropped roles, which have lines of their own."""
+    before, after = sides
+    surviving = before.roles.all & after.roles.all
+    result = []
+    for change in changes:
+        if change.privileges == ("LOGIN",):
+            result.append(change._replace(roles=change.roles & surviving))
+        else:
+            result.append(change)
+    return result
+
+
+def _omit_impossible_grants(
+    changes: Sequence[AccessChange], sides: tuple[EffectiveAccess, EffectiveAccess]
+) -> list[AccessChange]:
+    """Omit the ADMIN OPTION that the creator of a role receives, if a read-only login only previews the plan."""
+    before, after = sides
+    login = before.state.roles[before.state.server.current_user]
+    if login.superuser or login.createrole:
+        return list(changes)
+    creator = after.roles.find_members(before.roles.bits[login.oid])
+    result = []
+    for change in changes:
+        if _is_about_new_group(change, before):
+            result.append(change._replace(roles=change.roles & ~creator))
+        else:
+            result.append(change)
+    return result
+
+
+def _is_about_new_group(change: AccessChange, before: EffectiveAccess) -> bool:
+    return change.key[0] == MEMBERSHIP and before.state.role_oid(change.names[0]) is None
+
+
+def _compute_digest(
+    changes: Sequence[AccessChange],
+    access: EffectiveAccess,
+    marks: RoleMarks,
+) -> str:
+    """Hash the changes in effective access, regardless of sessions and of which short-lived logins exist right now.
+
+    It covers memberships but not their effect on authentication, because a reviewer cannot read ``pg_hba.conf``.
+    """
+    patterns = marks.short_lived
+    short_lived = _make_role_set(access, patterns)
+    # A short-lived login that shares a change with another role, such as its group, adds nothing to that change.
+    # The plan thus also survives the first login that matches a pattern, and the removal of the last one.
+    stable = []
+    for change in changes:
+        other_roles = change.roles & ~short_lived
+        stable.append(change._replace(roles=other_roles or change.roles))
+    facts = list_effective_facts(stable, access.roles, marks.in_use & ~short_lived)
+    if patterns:
+        facts = [_replace_roles(fact, patterns) for fact in facts]
+
+    keys: list[object] = []
+    for line in merge_facts(facts):
+        keys.append((line.form, line.roles, line.privileges, line.objects, line.columns, line.creators))
+    if not keys:
+        return ""
+    return hashlib.sha256(json.dumps([marks.patterns, keys]).encode()).hexdigest()
+
+
+def _replace_roles(fact: Fact, patterns: Mapping[str, str]) -> Fact:
+    return fact._replace(roles=frozenset(patterns.get(name, name) for name in fact.roles))

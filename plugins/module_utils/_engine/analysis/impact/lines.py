@@ -1,0 +1,145 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+# These utilities are private to the collection: their names and signatures may change in any release.
+
+"""The lines of a plan summary, as data. Every output that shows a plan is rendered from these."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from enum import Enum
+from typing import NamedTuple, Union
+
+from ...access.role_sets import IMMEDIATE
+
+#: The object types of role attributes and of memberships. All other types are the keys of ``KINDS``.
+ATTRIBUTE, MEMBERSHIP = "", "role"
+
+
+class Action(str, Enum):
+    """The kinds of change that a line can report, in the order in which a summary lists them."""
+
+    LOSE = "lose"
+    DROP = "drop"
+    TERMINATE = "terminate"
+    CREATE = "create"
+    GAIN = "gain"
+    REVOKE = "revoke"
+    GRANT = "grant"
+    HOLD = "hold"
+    ALTER = "alter"
+    RECORD = "record"
+    REMAIN = "remain"
+    GUARD = "guard"
+    FAILURE = "failure"
+
+
+class Form(NamedTuple):
+    """The properties that privilege changes must have in common to share a line.
+
+    Attributes:
+        action: LOSE or GAIN for a change in access. GRANT or REVOKE for a statement that no such change of its
+            grantee accounts for. HOLD for a privilege that is granted and revoked again before the commit.
+        kind: The object type.
+        how: The ``qualifier`` of the ``AccessChange``.
+        future: Whether the line is about default privileges.
+        grant_option: Whether the line is about the grant option, rather than the privilege itself.
+        no_policy: Whether row security hides every row from the roles.
+        redundant: For GRANT and REVOKE, whether the roles hold the privileges both before and after the plan.
+        undeclared: Whether the roles lose access without being declared in the manifest.
+        database: The database concerned, or an empty string for the connected one.
+    """
+
+    action: Action
+    kind: str
+    how: int = IMMEDIATE
+    future: bool = False
+    grant_option: bool = False
+    no_policy: bool = False
+    redundant: bool = False
+    undeclared: bool = False
+    database: str = ""
+
+
+class SchemaObjects(NamedTuple):
+    """The objects that a line covers in one schema.
+
+    Attributes:
+        schema: The schema, or an empty string for objects outside schemas and for global default privileges.
+        names: The sorted names of the objects. Routine names include their argument types. Empty for future objects.
+        excepted: The schema's other objects of this type, or None if there are too many to write "all except".
+    """
+
+    schema: str
+    names: tuple[str, ...]
+    excepted: tuple[str, ...] | None = None
+
+
+@dataclass(frozen=True)
+class PrivilegeLine:
+    """A change of every listed privilege, on every listed object, for every listed role.
+
+    Attributes:
+        form: The kind of change.
+        roles: Sorted role names. PUBLIC is spelled ``public``, which PostgreSQL does not allow as a role name.
+        privileges: Privileges, role attributes or membership options.
+        objects: The objects, by schema.
+        columns: The columns of each object, if the change is limited to columns.
+        creators: For future objects, the roles that create them.
+        connected: The roles that lose access while they have a session.
+    """
+
+    form: Form
+    roles: tuple[str, ...]
+    privileges: tuple[str, ...]
+    objects: tuple[SchemaObjects, ...] = ()
+    columns: tuple[str, ...] = ()
+    creators: tuple[str, ...] = ()
+    connected: frozenset[str] = frozenset()
+
+    @property
+    def action(self) -> Action:
+        """The kind of change, as in ``EventLine``."""
+        return self.form.action
+
+    @property
+    def lost(self) -> bool:
+        """Whether the roles lose a privilege, even one that they could not use."""
+        return self.action is Action.LOSE or (self.action is Action.REVOKE and not self.form.redundant)
+
+
+class Tenses(NamedTuple):
+    """A phrase for check mode, and the same phrase for after an apply."""
+
+    planned: str
+    applied: str
+
+
+@dataclass(frozen=True)
+class EventLine:
+    """Any other line: a role or schema that changes, terminated sessions, a state change, or a finding.
+
+    Attributes:
+        action: The kind of change.
+        subject: The beginning of the sentence, with names already quoted.
+        predicate: The rest of the sentence.
+        roles: The roles concerned.
+        kind: The type of ``objects``, if there are any.
+        objects: The names of the objects concerned.
+        lost: Whether the line reports a loss.
+        database: The database concerned, or an empty string for the connected one.
+    """
+
+    action: Action
+    subject: str
+    predicate: Tenses
+    roles: tuple[str, ...] = ()
+    kind: str = ""
+    objects: tuple[str, ...] = ()
+    lost: bool = False
+    database: str = ""
+
+
+PlanLine = Union[PrivilegeLine, EventLine]

@@ -1,0 +1,34 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+# These utilities are private to the collection: their names and signatures may change in any release.
+
+"""Warn about a plan and the state that it leaves. This is the entry point for warnings that need no further query."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+from ...planner.decision import Decision
+from ...planner.diff.scope import Scope
+from .children import warn_about_future_children, warn_about_row_security
+from .entries import warn_about_entries
+from .roles import collect_plan_warnings, note_expired_passwords
+from .triggers import report_remaining_triggers
+
+
+def add_warnings(decision: Decision, scope: Scope) -> Decision:
+    """Return the decision with the warnings and notes in its plan's findings."""
+    plan = decision.plan
+    differences = decision.differences
+    before = differences.before
+    after = decision.after
+    findings = warn_about_row_security(after, differences.comparison.declarations)
+    findings += warn_about_future_children(after, differences.comparison.declarations)
+    findings += collect_plan_warnings(plan.changes, differences.skipped_drops, decision.desired, before, after)
+    findings += plan.findings
+    findings += warn_about_entries(decision.desired, differences.comparison.compared, after)
+    findings += report_remaining_triggers(before, after, scope.schemas)
+    findings += note_expired_passwords(decision.desired, before)
+    return replace(decision, plan=replace(plan, findings=tuple(findings)))

@@ -1,0 +1,152 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+# These utilities are private to the collection: their names and signatures may change in any release.
+
+"""Warn about grant entries that do not have the effect that they appear to have."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+
+from ...common.findings import Finding, sort_findings
+from ...common.privileges import PUBLIC_OID, is_predefined
+from ...model.acl import Acl
+from ...model.acl_lookup import AclLookup
+from ...model.memberships import Memberships
+from ...model.policy import Policy
+from ...model.snapshot import ObjectGroup, Snapshot
+from ...planner.diff.privileges.bound_entries import NO_PRIVILEGES, DesiredPrivileges, Grantees
+from ...planner.diff.privileges.declarations import ComparedSubset, Subset
+
+#: The privileges that a role needs to reach any object, by kind. Declaring them is good practice even while PUBLIC has
+#: them, because the role then keeps its access when PUBLIC loses it.
+_BASIC_PRIVILEGES = {"database": {"CONNECT", "TEMPORARY"}, "schema": {"USAGE"}}
+
+
+def warn_about_entries(policy: Policy, compared: Iterable[ComparedSubset], after: Snapshot) -> list[Finding]:
+    """Return the warnings about redundant grants, and about revocations that do not remove the access."""
+    warnings = _EntryWarnings(policy, after)
+    for group, schema, subset in compared:
+        warnings.inspect(group, schema, subset)
+    return warnings.finish()
+
+
+class _EntryWarnings:
+    def __init__(self, policy: Policy, after: Snapshot) -> None:
+        self._after = after
+        self._memberships = Memberships(after)
+        self._acls = AclLookup(after)
+        self._unchanged = set(map(id, after.groups))
+        self._expiring_sources = set()
+        for entry in policy.grants:
+            if entry.until is not None and not entry.expired:
+                self._expiring_sources.add(entry.source)
+        # An entry can be redundant on one object and effective on another.
+        self._redundant_sources: set[str] = set()
+        self._effective_sources: set[str] = set()
+        self._remaining_access: set[Finding] = set()
+        self._owner_warnings: set[Finding] = set()
+
+    def inspect(self, group: ObjectGroup, schema: str | None, subset: Subset) -> None:
+        held = group.acl
+        if id(group) not in self._unchanged:
+            first = (subset.objects or group.members.objects())[0]
+            held = self._acls.of(group.kind, first.oid, group.column)
+        self._record_redundant_grants(group, subset.declared.grantees, held)
+        # The export revokes USAGE on sequences only to cancel the USAGE that INSERT implies.
+        if group.kind != "sequence":
+            for grantee, wanted in subset.declared.grantees.items():
+                if grantee != PUBLIC_OID:
+                    self._record_remaining_access(group, grantee, wanted, held)
+        self._record_revoke_from_owner(group, schema, subset)
+
+    def finish(self) -> list[Finding]:
+        warnings = set(self._remaining_access)
+        for source in self._redundant_sources - self._effective_sources:
+            warnings.add(
+                Finding.warning(
+                    "grant_redundant",
+                    f"{source} grants privileges that PUBLIC already has. "
+                    "Set exclusive: true to revoke them from other roles.",
+                )
+            )
+        return sort_findings(self._owner_warnings) + sort_findings(warnings)
+
+    def _record_redundant_grants(self, group: ObjectGroup, grantees: Grantees, held: Acl) -> None:
+        held_by_public = set(held.of(PUBLIC_OID)).difference(_BASIC_PRIVILEGES.get(group.kind, ()))
+        for grantee, wanted in grantees.items():
+            if grantee == PUBLIC_OID:
+                continue
+            for privilege in wanted.granted:
+                sources = wanted.sources.get(privilege, ())
+                if privilege in held_by_public and privilege not in group.acl.of(grantee):
+                    self._redundant_sources.update(sources)
+                else:
+                    self._effective_sources.update(sources)
+
+    def _record_remaining_access(self, group: ObjectGroup, grantee: int, wanted: DesiredPrivileges, held: Acl) -> None:
+        """Record the revoked or expiring privileges that a role also has through PUBLIC or a group."""
+        revocations = self._list_revocations(wanted)
+        if not revocations:
+            return
+        snapshot = self._after
+        chains = self._memberships.find_paths(grantee, "inherit") if grantee in snapshot.roles else {}
+        for privilege, source in revocations:
+            holders = [oid for oid in (PUBLIC_OID, *chains) if oid != grantee and privilege in held.of(oid)]
+            if not holders or self._prevents_direct_grant(group, grantee, wanted, privilege):
+                continue
+            chain = chains.get(holders[0]) or holders[:1]
+            through = " > ".join(snapshot.ref(oid).name for oid in chain)
+            role = snapshot.ref(grantee).name
+            if privilege in wanted.absent:
+                warning = f'{source} revokes {privilege}, but role "{role}" still has it through {through}'
+            else:
+                warning = f'{source} expires, but role "{role}" will still have {privilege} through {through}'
+            self._remaining_access.add(Finding.warning("access_remains", warning, roles=[role]))
+
+    def _prevents_direct_grant(
+        self, group: ObjectGroup, grantee: int, wanted: DesiredPrivileges, privilege: str
+    ) -> bool:
+        """Return whether an entry that revokes nothing now has a purpose anyway, as the entries of an export do.
+
+        It either cancels an implied privilege, or records that a predefined role has lost one of its initial ones.
+        """
+        if privilege not in wanted.absent or privilege in group.acl.of(grantee):
+            return False
+        return privilege in wanted.canceled or is_predefined(self._after.ref(grantee).name)
+
+    def _list_revocations(self, wanted: DesiredPrivileges) -> list[tuple[str, str]]:
+        """Return the privilege and source location of each revocation, whether it is due now or on expiry."""
+        revocations = []
+        for privilege in wanted.absent:
+            for source in wanted.sources.get(privilege, ()):
+                revocations.append((privilege, source))
+        if not self._expiring_sources:
+            return revocations
+        for privilege in wanted.granted:
+            for source in wanted.sources.get(privilege, ()):
+                if source in self._expiring_sources:
+                    revocations.append((privilege, source))
+        return revocations
+
+    def _record_revoke_from_owner(self, group: ObjectGroup, schema: str | None, subset: Subset) -> None:
+        absent = subset.declared.named.get(group.owner, NO_PRIVILEGES).absent
+        if not subset.objects or not absent or group.owner not in self._after.roles:
+            return
+        if group.column is None and absent.isdisjoint(group.acl.of(group.owner)):
+            return  # The owner has revoked them from itself, and the entry keeps them from being granted again.
+        label = subset.objects[0].label
+        if schema is not None:
+            label = f"{schema}.{label}"
+        owner = self._after.ref(group.owner).name
+        self._owner_warnings.add(
+            Finding.warning(
+                "owner_keeps_privileges",
+                f'state: absent has no effect on role "{owner}", which owns {label}: '
+                "an owner's privileges are never revoked",
+                roles=[owner],
+                objects=[label],
+            )
+        )

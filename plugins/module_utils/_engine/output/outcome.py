@@ -1,0 +1,100 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+# These utilities are private to the collection: their names and signatures may change in any release.
+
+"""The outcome of one transaction, from which results, summaries, scripts and reports are rendered."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+
+from ..analysis.impact.impact import Impact
+from ..analysis.impact.lines import Action, EventLine, PlanLine
+from ..common.findings import Finding
+from ..model.changes import Plan
+from ..model.desired_state import DesiredState, TemporaryMembership
+from ..model.records import Records
+from ..model.snapshot import Server, Snapshot
+from ..model.statement import Statement
+from ..planner.sql.locks import Locks
+
+
+@dataclass(frozen=True)
+class Verdict:
+    """The result of validating a plan.
+
+    Attributes:
+        problems: Why the admin login cannot run the plan, including missing privileges and a missing approval.
+        errors: The problems that fail the task. In check mode, missing privileges do not, because a reviewer with a
+            read-only login still needs the plan.
+        guards: The guards that stop the plan. They are evaluated only if there are no errors.
+        lines: In check mode, the summary lines that announce these findings.
+    """
+
+    problems: tuple[Finding, ...] = ()
+    errors: tuple[Finding, ...] = ()
+    guards: tuple[Finding, ...] = ()
+    lines: tuple[EventLine, ...] = ()
+
+    @property
+    def blocking(self) -> bool:
+        """Whether the plan must not run."""
+        return bool(self.problems or self.guards)
+
+
+@dataclass(frozen=True)
+class Outcome:
+    """The result of one transaction, whether its plan was applied, only computed, or rejected.
+
+    Attributes:
+        snapshot: The database before the plan.
+        plan: The changes, preceded by those that earlier attempts have committed in other databases.
+        sql: The statements for ``plan``, with passwords masked.
+        statements: The last attempt's part of ``sql``, with the changes behind each statement.
+        digest: The plan digest.
+        impact: The plan's effect on access.
+        verdict: The problems and guards that stop the plan.
+        desired: The desired state.
+        prepared: The snapshot with the plan's roles and schemas.
+        records: The state store's records before the plan.
+        temporary_access: The temporary memberships that remain after the plan.
+        unrevoked: Why some access may remain although the plan is committed. This fails the task afterward.
+        unterminated_roles: After the commit, the roles with a planned termination that affected no session.
+        findings: The findings for the result, without the database's address.
+        timings: The seconds spent in each phase.
+        locks: The locks that ``statements`` take, by database. None stands for the connected database.
+    """
+
+    snapshot: Snapshot
+    plan: Plan
+    sql: tuple[str, ...] = ()
+    statements: tuple[Statement, ...] = ()
+    digest: str = ""
+    impact: Impact = field(default_factory=Impact)
+    verdict: Verdict = field(default_factory=Verdict)
+    desired: DesiredState = field(default_factory=DesiredState)
+    prepared: Snapshot | None = None
+    records: Records = field(default_factory=Records)
+    temporary_access: tuple[TemporaryMembership, ...] = ()
+    unrevoked: tuple[Finding, ...] = ()
+    unterminated_roles: frozenset[str] = frozenset()
+    findings: tuple[Finding, ...] = ()
+    timings: Mapping[str, float] = field(default_factory=dict)
+    locks: Mapping[str | None, Locks] = field(default_factory=dict)
+
+    @property
+    def server(self) -> Server:
+        """The server and the connected database."""
+        return self.snapshot.server
+
+    @property
+    def changed(self) -> bool:
+        """Whether the plan has statements, state changes or sessions to terminate."""
+        return bool(self.sql or self.plan.state_changes or self.plan.remaining_sessions)
+
+    def should_report(self, line: PlanLine) -> bool:
+        """Return False for a line that announced terminations, if the apply then terminated none of those sessions."""
+        return line.action is not Action.TERMINATE or not self.unterminated_roles.issuperset(line.roles)

@@ -1,0 +1,194 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+# These utilities are private to the collection: their names and signatures may change in any release.
+
+"""Assemble the summary of one database: a header, every plan line, the differences that remain, and the digest."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from operator import itemgetter
+from typing import Any
+
+from ..analysis.impact.events import WOULD_FAIL, list_findings, list_remaining_sessions
+from ..analysis.impact.impact import list_plan_lines, sort_lines
+from ..analysis.impact.lines import Action, PlanLine
+from ..common.display_names import quote_role
+from ..common.escaping import escape_invisible
+from ..common.findings import MAX_LISTED_NAMES, Finding, join_names
+from ..common.grouping import group_by
+from ..planner.diff.filters import OBJECT_MISSING
+from ..usage.status import NOT_SEEN, format_period, list_advice
+from .layout import Body, Row
+from .outcome import Outcome
+from .reason_labels import REASON_LABELS
+from .state_changes import list_state_lines
+
+
+def collect_lines(outcomes: Sequence[Outcome], failures: Iterable[Finding] = ()) -> list[PlanLine]:
+    """Return the sorted plan lines of one database.
+
+    Args:
+        outcomes: Its transactions, such as the revocation of expired access and the main plan.
+        failures: In check mode, further reasons why an apply would fail.
+    """
+    lines: list[PlanLine] = []
+    for outcome in outcomes:
+        lines += filter(outcome.should_report, list_plan_lines(outcome.plan.changes, outcome.snapshot, outcome.impact))
+        lines += list_state_lines(outcome.plan.state_changes)
+        lines += list_remaining_sessions(outcome.plan.remaining_sessions)
+        lines += outcome.verdict.lines
+    return sort_lines([*lines, *list_findings(Action.FAILURE, WOULD_FAIL, failures)])
+
+
+def write_header(result: Mapping[str, Any], address: str, statement_count: int) -> str:
+    """Return the first line of a summary.
+
+    Args:
+        result: The module's result for the database.
+        address: The host or socket directory, followed by a colon and the port.
+        statement_count: The number of statements, which a truncated result does not list in full.
+    """
+    host = "localhost" if address.startswith("/") else address.removesuffix(":5432")
+    server = result["server"]
+    location = escape_invisible(f"{server['database']} on {host} as {server['executor']}")
+    if not result["changed"]:
+        if any(item["privileges"] for item in result["access_changes"]):
+            return f"{location}: no statements, but changes to shared roles affect this database"
+        return f"{location}: no changes"
+
+    if statement_count:
+        work = _format_count(statement_count, "statement")
+        verb = "run"
+    elif result["state_changes"]:
+        work = _format_count(len(result["state_changes"]), "state change")
+        verb = "record"
+    else:
+        work = "session terminations"
+        verb = "perform"
+    if result["check_mode"]:
+        return f"Plan for {location}: {work} to {verb}"
+    return f"Applied to {location}: {work}"
+
+
+def list_rows(
+    result: Mapping[str, Any], body: Body, temporary_access: Iterable[Row] = (), most: int = MAX_LISTED_NAMES
+) -> list[Row]:
+    """Return the rows that follow the header.
+
+    Args:
+        result: The module's result for the database.
+        body: The rendered plan lines.
+        temporary_access: The rows from ``list_temporary_access``.
+        most: The maximum number of names in a line about remaining differences.
+    """
+    rows = list(body.changes)
+    for text in _describe_remaining(result, most):
+        rows.append(Row("=", escape_invisible(text)))
+    rows += temporary_access
+    rows += body.findings
+    if "reviewer" in result["server"]:
+        rows.append(Row("", escape_invisible(_describe_review(result))))
+    if body.notice is not None:
+        # The notice is repeated at the end, where the reader of a long plan looks for the digest.
+        notice = Row("", body.notice)
+        rows = [notice, *rows, notice]
+    if result["changed"] and result["plan_digest"]:
+        rows.append(Row("", f"Plan digest: {result['plan_digest']}"))
+    return rows
+
+
+def list_temporary_access(result: Mapping[str, Any]) -> list[Row]:
+    """Return a row for each temporary membership that remains active."""
+    rows = []
+    for access in result["temporary_access"]:
+        member = quote_role(access["member"])
+        group = quote_role(access["group"])
+        text = f"{member} has temporary membership in {group} until {access['until']}"
+        if access["reason"]:
+            text += f" ({access['reason']})"
+        rows.append(Row("=", escape_invisible(text)))
+    return rows
+
+
+def _describe_review(result: Mapping[str, Any]) -> str:
+    """Describe the changes that an apply can add to a reviewer's plan. ``check_approval`` relies on this notice."""
+    text = f"Planned by {quote_role(result['server']['reviewer'])}. The apply may also set passwords"
+    store = result["state_store"]
+    if not store["exists"]:
+        text += f", and create the state store in database {store['database']} for their fingerprints"
+    return text + "."
+
+
+def _describe_remaining(result: Mapping[str, Any], most: int) -> Iterator[str]:
+    """Describe the differences from the manifest that remain after the plan."""
+    if result["counts"]["suppressed_revokes"]:
+        yield _describe_backlog(result, most)
+        yield from list_advice(entry["usage"] for entry in result["suppressed_revokes"])
+    yield from _describe_skipped_changes(result, most)
+    if result["expired"]:
+        yield f"expired entries that can be removed from the manifest: {join_names(result['expired'], most=most)}"
+
+
+def _describe_backlog(result: Mapping[str, Any], most: int) -> str:
+    counts: Mapping[str, int] = result["counts"]["suppressed_revokes"]
+    phrases = []
+    for role in sorted(counts, key=lambda role: (-counts[role], role)):
+        phrases.append(f"{quote_role(role)} keeps {_format_count(counts[role], 'undeclared privilege')}")
+    text = join_names(phrases, most=most)
+
+    unused = [entry for entry in result["suppressed_revokes"] if entry["usage"]["status"] == NOT_SEEN]
+    # A truncated list would produce a count that is too low.
+    if unused and not result.get("truncated"):
+        count = sum(map(_count_privileges, unused))
+        text += f": {count} not seen {format_period(unused[0]['usage'])}, which is evidence, not proof"
+    return f"{text} (see suppressed_revokes)"
+
+
+def _count_privileges(entry: Mapping[str, Any]) -> int:
+    """Count the privileges of a ``grants`` entry separately for each schema, object and column."""
+    target = entry["object"]
+    count = len(entry["privileges"])
+    for names in (target.get("schema"), target["name"], entry.get("columns")):
+        if isinstance(names, list):
+            count *= len(names)
+    return count
+
+
+def _name_missing_object(target: Mapping[str, Any]) -> str:
+    name = ".".join(filter(None, (target["schema"], target["name"])))
+    if target["columns"]:
+        name += f" ({', '.join(target['columns'])})"
+    return f"{target['type'].replace('_', ' ')} {name}"
+
+
+def _describe_skipped_changes(result: Mapping[str, Any], most: int) -> Iterator[str]:
+    """Yield a line for each reason. It must make sense without the result, as in the comment on a pull request."""
+    by_reason = group_by(result["skipped_changes"], itemgetter("reason"))
+    missing = by_reason.pop(OBJECT_MISSING, None)
+    if missing:
+        names = list(dict.fromkeys(_name_missing_object(change["object"]) for change in missing))
+        text = f"skipped until they exist: {join_names(names, most=most)}"
+        if roles := _name_roles(missing, most):
+            text += f" (for {roles})"
+        yield text
+    for reason, changes in sorted(by_reason.items()):
+        text = f"{_format_count(len(changes), 'change')} skipped"
+        if result.get("truncated"):
+            text = f"at least {text}"
+        if roles := _name_roles(changes, most):
+            text += f" for {roles}"
+        yield f"{text}: {REASON_LABELS.get(reason, reason)}"
+
+
+def _name_roles(changes: Iterable[Mapping[str, Any]], most: int) -> str:
+    names = sorted({change["role"] for change in changes if change["role"]})
+    return join_names([quote_role(name) for name in names], most=most)
+
+
+def _format_count(number: int, noun: str) -> str:
+    if number == 1:
+        return f"1 {noun}"
+    return f"{number} {noun}s"

@@ -1,0 +1,125 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+# These utilities are private to the collection: their names and signatures may change in any release.
+
+"""Collect the data from which the controller renders the HTML report and the review files."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from datetime import timedelta
+from typing import Any, Callable
+
+from ..common.findings import WARNING
+from ..common.secrets import MASK
+from ..common.timestamps import format_timestamp
+from ..explain.overview import AccessOverview
+from ..model.policy import Policy
+from ..output.backlog import build_backlog_manifest, list_backlog
+from ..output.layout import Row
+from ..output.outcome import Outcome
+from ..usage.report import UsageReport
+from .access import collect_access
+from .expiries import complete_expiries
+from .review import list_review_rows, make_schema_check
+
+
+def build_report(
+    outcome: Outcome,
+    policy: Policy,
+    overview: AccessOverview | None,
+    usage: UsageReport | None,
+    *,
+    mode: str,
+    check_mode: bool,
+    address: str,
+    leaks: Callable[[str], bool],
+    summary_rows: Sequence[Row],
+    history: Sequence[Sequence[str | None]] = (),
+    has_expired_access: bool = False,
+) -> dict[str, Any]:
+    """Return the report of one database, for ``write_reports`` on the controller.
+
+    Args:
+        outcome: The main transaction.
+        policy: The compiled manifest.
+        overview: The access of all roles.
+        usage: The usage of privileges, if it was looked up.
+        mode: The value of ``reconciliation_mode``.
+        check_mode: Whether the plan was only computed, and not applied.
+        address: The database and its server, as ``database@host:port``.
+        leaks: Returns whether a string contains a secret. Such strings are masked.
+        summary_rows: The complete plan summary, without its header.
+        history: The temporary memberships from ``Store.read_history``.
+        has_expired_access: Whether earlier transactions of the task revoke expired access, which ``outcome`` lacks.
+
+    Returns:
+        JSON data with these keys:
+
+        - ``access``: the content of the HTML report.
+        - ``review``: the rows of the review, with the line numbers and last days of their entries.
+        - ``backlog``: a manifest that resolves the suppressed revokes, or None if there are none.
+        - ``temporary_access``: the rows of ``history``.
+
+    Raises:
+        ValueError: There is no overview.
+    """
+    if overview is None:
+        raise ValueError("the run has no access overview")
+    overview = complete_expiries(overview, outcome, policy)
+    backlog = list_backlog(outcome.plan.suppressed, outcome.prepared or outcome.snapshot, usage, brief=False)
+
+    # A review is about the database as it is, so it includes the plan's effect only after an apply.
+    current = overview.before.state if check_mode else overview.after.state
+    access = {
+        "address": address,
+        "time": format_timestamp(outcome.server.clock),
+        "mode": mode,
+        "check_mode": check_mode,
+        "has_expired_access": has_expired_access,
+        "warnings": [finding.complete_text for finding in outcome.findings if finding.severity == WARNING],
+        "summary": [{"sign": row.sign, "text": row.text} for row in summary_rows],
+        **collect_access(outcome, overview, usage, policy, backlog, current),
+    }
+
+    report = {
+        "access": access,
+        "review": _collect_review(outcome, overview, usage, policy, applied=not check_mode),
+        "backlog": None,
+        "temporary_access": history,
+    }
+    if backlog:
+        report["backlog"] = build_backlog_manifest(backlog, make_schema_check(current))
+    return {key: _mask(value, leaks) for key, value in report.items()}
+
+
+def _collect_review(
+    outcome: Outcome, overview: AccessOverview, usage: UsageReport | None, policy: Policy, *, applied: bool
+) -> dict[str, Any]:
+    server = outcome.snapshot.server
+    last_days = {}
+    for entry, expiry in outcome.desired.upcoming_expiries.items():
+        # An entry that expires at midnight was last valid on the day before.
+        last_days[entry] = format_timestamp(expiry - timedelta(microseconds=1))[:10]
+    return {
+        "database": server.database,
+        "system_identifier": server.system_identifier,
+        "time": format_timestamp(server.clock),
+        "usage_since": usage.since if usage else None,
+        "rows": list_review_rows(overview, usage, policy, outcome.plan.changes, applied=applied),
+        "last_days": last_days,
+        "line_numbers": policy.line_numbers,
+    }
+
+
+def _mask(value: Any, leaks: Callable[[str], bool]) -> Any:
+    """Return a copy as plain JSON data, in which every string that contains a secret is masked."""
+    if isinstance(value, str):
+        return MASK if leaks(value) else value
+    if isinstance(value, (list, tuple)):
+        return [_mask(item, leaks) for item in value]
+    if isinstance(value, Mapping):
+        return {_mask(key, leaks): _mask(item, leaks) for key, item in value.items()}
+    return value

@@ -1,0 +1,149 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+# These utilities are private to the collection: their names and signatures may change in any release.
+
+"""Read the access that roles have now, and compare it with a manifest without applying that manifest."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass
+from datetime import datetime
+
+from ..common.findings import Finding
+from ..common.grouping import group_by
+from ..common.privileges import KINDS
+from ..db.database import Database
+from ..explain.model import DIRECT, PENDING, Explanation
+from ..explain.questions import explain_access
+from ..model.changes import Plan, SkippedChange
+from ..model.options import Options, Planning, Selection
+from ..model.policy import Policy
+from ..model.records import Records
+from ..model.snapshot import Snapshot
+from ..output.server import list_names
+from ..planner.checks.store import warn_about_unreadable_store
+from ..planner.decision import Decision
+from ..planner.plan import find_differences
+from ..reconcile.goals import ApplyManifest
+from ..reconcile.inspect.all_objects import add_unmanaged_objects
+from ..reconcile.inspect.database import inspect_database
+from ..reconcile.inspect.objects import Inspection
+from ..reconcile.progress import Progress
+from ..store.store import Store
+from ..usage.lookup import look_up_usage
+from ..usage.report import UsageReport
+
+# Retirements do not change who has access here, so there is no need to connect to the other databases.
+_OPTIONS = Options(planning=Planning(selection=Selection.DATABASE_ONLY))
+
+
+@dataclass(frozen=True)
+class CurrentAccess:
+    """The access in one database.
+
+    Attributes:
+        snapshot: The roles, and the objects of all schemas.
+        records: The state store's records. They are empty if it cannot be read.
+        privileges: The selected privileges and memberships.
+        usage_since: The start of the tracking period, or None if usage cannot be determined.
+    """
+
+    snapshot: Snapshot
+    records: Records
+    privileges: Sequence[Explanation]
+    usage_since: str | None
+
+
+class _CompareManifest(ApplyManifest):
+    """Resolves a manifest that will not be applied, and can therefore do without the state store."""
+
+    def needs_store(self, planning: Planning) -> bool:
+        return False
+
+
+def read_current_access(
+    db: Database,
+    store: Store,
+    policy: Policy,
+    cutoff: datetime,
+    roles: Sequence[str] | None,
+    tables: Sequence[str] | None,
+) -> CurrentAccess:
+    """Read the selected privileges in one read-only transaction.
+
+    Args:
+        db: The database.
+        store: The state store.
+        policy: The manifest that determines each privilege's status. It may be empty.
+        cutoff: The time against which the manifest's expiries are compared.
+        roles: The roles to report, or None for all.
+        tables: The tables to report, or None for all objects.
+
+    Raises:
+        Failure: The catalog could not be read, or a selected role or table does not exist.
+    """
+    progress = Progress(db.journal.activity)
+    store.probe()
+    with db.read_only():
+        inspection = inspect_database(db, store, _CompareManifest(policy, cutoff), (), _OPTIONS, progress)
+        snapshot = add_unmanaged_objects(db.connection, inspection.snapshot, inspection.scope, ())
+        db.journal.redactor.allow(lambda: list_names(snapshot))
+        evidence = look_up_usage(db, store, inspection.records.status, inspection.snapshot)
+    for warning in warn_about_unreadable_store(inspection.records.status, needed=False):
+        db.report(warning)
+
+    progress.start("explain")
+    decision = _compare_with_manifest(db, inspection, snapshot)
+    usage = UsageReport(evidence, snapshot)
+    privileges: list[Explanation] = []
+    for explanation in explain_access(roles, tables, snapshot, decision, inspection.lookups):
+        privileges += _add_usage(explanation, usage, snapshot)
+    return CurrentAccess(snapshot, inspection.records, privileges, usage.since)
+
+
+def _compare_with_manifest(db: Database, inspection: Inspection, snapshot: Snapshot) -> Decision:
+    """Return a decision that changes nothing, and lists the differences from the manifest as pending.
+
+    Guards, assertions and permissions are not evaluated, because nothing will be applied.
+    """
+    planning = _OPTIONS.planning
+    differences = find_differences(
+        inspection.desired,
+        inspection.snapshot,
+        inspection.scope,
+        inspection.lookups,
+        planning.policy,
+        planning.passwords,
+    )
+    if differences.problems:
+        db.report(
+            Finding.warning(
+                "manifest_mismatch", f"the manifest does not match this database: {differences.problems[0].text}"
+            )
+        )
+
+    skipped = list(differences.skipped)
+    for change in (*differences.members, *differences.privileges, *differences.retired):
+        skipped.append(SkippedChange(change, PENDING))
+    plan = Plan(suppressed=differences.suppressed, skipped=tuple(skipped))
+    return Decision(plan, (), snapshot, snapshot, None, differences)
+
+
+def _add_usage(explanation: Explanation, usage: UsageReport, snapshot: Snapshot) -> Iterator[Explanation]:
+    """Yield the explanation with the usage of a direct grant, split where the usage of its objects differs."""
+    held = explanation.held
+    role = snapshot.role_oid(held.role)
+    if role is None or held.source != DIRECT or held.kind not in KINDS or not explanation.objects:
+        yield explanation
+        return
+    labels = [item.label for item in explanation.objects]
+    descriptions = usage.describe(
+        role, held.kind, held.schema, labels, held.privilege, on_columns=bool(explanation.columns)
+    )
+    by_usage = group_by(explanation.objects, lambda item: descriptions[item.label])
+    whole = explanation.whole and len(by_usage) == 1
+    for description, objects in by_usage.items():
+        yield explanation._replace(objects=tuple(objects), whole=whole, usage=description.to_data())

@@ -1,0 +1,357 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+# These utilities are private to the collection: their names and signatures may change in any release.
+
+"""List the current access of all roles as rows on which a reviewer can decide."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from datetime import datetime
+from typing import Any, Callable, NamedTuple, Optional
+
+from ..access.effective import EffectiveAccess
+from ..access.role_sets import IMMEDIATE, RoleSet, list_bits
+from ..common.grouping import group_by, select
+from ..common.privileges import KINDS, PUBLIC_OID, is_predefined
+from ..explain.model import (
+    BY_PUBLIC,
+    DECLARED,
+    DIRECT,
+    GAINED,
+    LOST,
+    OWNER,
+    OWNS,
+    PREDEFINED,
+    RETIRED,
+    ROLE,
+    SUPERUSER,
+    TEMPORARY,
+    UNDECLARED,
+    UNMANAGED,
+    Explanation,
+    HeldPrivilege,
+    MembershipOption,
+)
+from ..explain.overview import AccessOverview
+from ..model.acl import Acl
+from ..model.changes import Change, RevokeDefault
+from ..model.policy import Policy
+from ..model.snapshot import Snapshot
+from ..output.grant_entries import MANIFEST_TYPES, order_privileges
+from ..planner.checks.permissions.authority import Authority
+from ..usage.report import UsageReport
+from ..usage.status import Usage
+from . import review_terms as terms
+from .logins import describe_login_usage, find_connecting_logins, format_expiry, get_password_expiry
+from .review_terms import ReviewRow
+
+#: Takes the names of a role and a schema, and returns whether the role has USAGE on the schema.
+SchemaCheck = Callable[[str, Optional[str]], bool]
+
+_SOURCES = {
+    DIRECT: terms.SOURCE_GRANTED,
+    OWNER: terms.SOURCE_OWNER,
+    BY_PUBLIC: terms.SOURCE_PUBLIC,
+    SUPERUSER: terms.SOURCE_SUPERUSER,
+    PREDEFINED: terms.SOURCE_PREDEFINED_ROLE,
+}
+
+#: A longer list of logins appears once, and later rows refer to it. With thousands of logins in a group that has
+#: privileges in thousands of schemas, the files would otherwise be too large to open.
+MAX_REPEATED_LOGINS = 500
+
+_REVIEWED_ATTRIBUTES = ("createrole", "createdb", "replication", "bypassrls")
+
+
+class _RowKey(NamedTuple):
+    """The properties that objects must have in common, besides their privileges, to share a row."""
+
+    role: str
+    kind: str
+    schema: str | None
+    columns: tuple[str, ...]
+    grant_option: bool
+    source: str
+    status: str
+    entry: str | None
+    usage: Usage | None
+    until: datetime | None
+
+
+class _LoginLists:
+    """Lists the logins that can connect and use a role's privileges. A superuser is listed only for itself."""
+
+    def __init__(self, access: EffectiveAccess) -> None:
+        self._access = access
+        self._connecting = find_connecting_logins(access)
+        self._first_rows: dict[RoleSet, int] = {}
+
+    def find(self, name: str) -> RoleSet:
+        graph = self._access.roles
+        role = graph.bits[self._access.state.role_oid(name) or PUBLIC_OID]
+        members = graph.find_members(role) & ~graph.superusers[IMMEDIATE]
+        return (members | role) & self._connecting
+
+    def describe(self, name: str, number: int) -> dict[str, Any]:
+        """Return the keys with which the row with this number lists the logins of a role."""
+        logins = self.find(name)
+        if logins in self._first_rows:
+            return {"logins": None, "logins_as_in_row": self._first_rows[logins]}
+        names = sorted(self._access.roles.names[position] for position in list_bits(logins))
+        if len(names) > MAX_REPEATED_LOGINS:
+            self._first_rows[logins] = number
+        return {"logins": names}
+
+
+def list_review_rows(
+    overview: AccessOverview, usage: UsageReport | None, policy: Policy, changes: Sequence[Change], *, applied: bool
+) -> list[ReviewRow]:
+    """Return the numbered rows of a review. A privilege that members inherit is listed once, for the group.
+
+    Args:
+        overview: The access of all roles before and after the plan.
+        usage: The privileges that statements have used, if known.
+        policy: The compiled manifest.
+        changes: The plan's changes.
+        applied: Whether these changes have been made.
+    """
+    if applied:
+        access = overview.after
+        not_current = LOST
+        pending: Sequence[Change] = ()
+    else:
+        access = overview.before
+        not_current = GAINED
+        pending = changes
+    logins = _LoginLists(access)
+    privileges = []
+    for explanation in overview.privileges:
+        if explanation.held.plan != not_current and _needs_privilege_row(explanation.held, logins):
+            privileges.append(explanation)
+    memberships = [option for option in overview.memberships if option.plan != not_current]
+
+    rows = list(_list_login_rows(access, usage, policy, overview))
+    rows += _list_privilege_rows(privileges, usage, access.state)
+    rows += _list_attribute_rows(access.state, overview.after.state)
+    rows += _list_default_privilege_rows(access.state, pending)
+    rows += _list_membership_rows(memberships)
+    rows.sort(key=_rank_row)
+
+    numbered = []
+    for number, row in enumerate(rows, 1):
+        numbered.append({"number": number, **row, **logins.describe(row["role"], number)})
+    return numbered
+
+
+def make_schema_check(state: Snapshot) -> SchemaCheck:
+    """Return a test for USAGE on a schema, without which privileges on the objects in it have no effect."""
+    authority = Authority(state)
+
+    def can_use_schema(role: str, schema: str | None) -> bool:
+        return authority.can_use_schema(state.role_oid(role) or PUBLIC_OID, schema)
+
+    return can_use_schema
+
+
+def _rank_row(row: ReviewRow) -> tuple[bool, str, bool, bool]:
+    """Sort by role, with PUBLIC first, and start each role with its login and its memberships."""
+    return row["role"] != "PUBLIC", row["role"], row["source"] != terms.SOURCE_LOGIN, row["object"]["type"] != ROLE
+
+
+def _make_row(role: str, privileges: Iterable[str], target: dict[str, Any], source: str, status: str) -> ReviewRow:
+    return {
+        "role": role,
+        "privileges": list(privileges),
+        "object": target,
+        "all": False,
+        "source": source,
+        "status": status,
+        "entry": None,
+        "usage": None,
+        "until": None,
+        "effective": True,
+    }
+
+
+def _make_target(type_: str, schema: str | None, names: list[str]) -> dict[str, Any]:
+    if schema is None:
+        return {"type": type_, "name": names}
+    return {"type": type_, "schema": schema, "name": names}
+
+
+def _list_privilege_rows(
+    explanations: Iterable[Explanation], usage: UsageReport | None, state: Snapshot
+) -> list[ReviewRow]:
+    privileges_by_key: dict[_RowKey, dict[str, set[str]]] = defaultdict(lambda: defaultdict(set))
+    schema_totals: dict[tuple[str, str | None], int] = {}
+    for explanation in explanations:
+        held = explanation.held
+        names = _list_object_names(explanation)
+        if explanation.whole:
+            schema_totals[held.kind, held.schema] = len(names)
+        for name, object_usage in _describe_usage(explanation, names, usage, state).items():
+            privileges_by_key[_make_key(explanation, object_usage)][name].add(held.privilege)
+
+    can_use_schema = make_schema_check(state)
+    rows = []
+    for key, privileges_by_name in privileges_by_key.items():
+        for privileges, names in _group_by_privileges(privileges_by_name).items():
+            row = _make_privilege_row(key, sorted(names), privileges)
+            row["all"] = len(names) == schema_totals.get((key.kind, key.schema))
+            if key.source in (DIRECT, BY_PUBLIC):
+                row["effective"] = can_use_schema(key.role, key.schema)
+            rows.append(row)
+    return rows
+
+
+def _needs_privilege_row(held: HeldPrivilege, logins: _LoginLists) -> bool:
+    if is_predefined(held.role) and held.source != DIRECT and not logins.find(held.role):
+        return False
+    # The row about ownership stands for all of the owner's privileges.
+    return held.source != OWNER or held.privilege == OWNS
+
+
+def _list_object_names(explanation: Explanation) -> list[str]:
+    return [item.label for item in explanation.objects] or ["*"]
+
+
+def _describe_usage(
+    explanation: Explanation, names: Sequence[str], usage: UsageReport | None, state: Snapshot
+) -> Mapping[str, Usage | None]:
+    """Return the usage of a privilege by object name. It is None unless the privilege is granted directly."""
+    held = explanation.held
+    if held.plan == GAINED:
+        # It has had no chance to be used, so "not seen" would be misleading.
+        return dict.fromkeys(names)
+    role = state.role_oid(held.role)
+    if usage is None or role is None or held.source != DIRECT or held.kind not in KINDS:
+        return dict.fromkeys(names)
+    return usage.describe(role, held.kind, held.schema, names, held.privilege, on_columns=bool(explanation.columns))
+
+
+def _make_key(explanation: Explanation, usage: Usage | None) -> _RowKey:
+    held = explanation.held
+    return _RowKey(
+        role=held.role,
+        kind=held.kind,
+        schema=held.schema,
+        columns=explanation.columns,
+        grant_option=held.grant_option,
+        source=held.source,
+        status=held.status,
+        entry=held.entry,
+        usage=usage,
+        until=held.until,
+    )
+
+
+def _group_by_privileges(privileges_by_name: Mapping[str, set[str]]) -> dict[frozenset[str], list[str]]:
+    return group_by(privileges_by_name, lambda name: frozenset(privileges_by_name[name]))
+
+
+def _make_privilege_row(key: _RowKey, names: list[str], privileges: frozenset[str]) -> ReviewRow:
+    type_ = MANIFEST_TYPES.get(key.kind, key.kind)
+    ordered: Sequence[str] = sorted(privileges)
+    if key.kind in KINDS and privileges.issubset(KINDS[key.kind].privileges):
+        ordered = order_privileges(privileges, type_)
+
+    target = _make_target(type_, key.schema, names)
+    row = _make_row(key.role, ordered, target, _SOURCES.get(key.source, key.source), key.status)
+    row["entry"] = key.entry
+    if key.usage is not None:
+        row["usage"] = key.usage.to_data()
+    row["until"] = format_expiry(key.until)
+    if key.columns:
+        row["columns"] = list(key.columns)
+    if key.grant_option:
+        row["with_grant_option"] = True
+    return row
+
+
+def _list_login_rows(
+    access: EffectiveAccess, usage: UsageReport | None, policy: Policy, overview: AccessOverview
+) -> Iterator[ReviewRow]:
+    """Yield a row for each login that can connect, whatever the source of its CONNECT privilege."""
+    connecting = find_connecting_logins(access)
+    after = overview.after.state
+    target = _make_target("database", None, [access.state.server.database])
+    for role in access.state.roles.values():
+        if not access.roles.bits[role.oid] & connecting:
+            continue
+        row = _make_row(role.name, ["LOGIN"], target, terms.SOURCE_LOGIN, UNMANAGED)
+        if role.name in policy.roles:
+            row.update(status=DECLARED, entry=policy.roles[role.name].source)
+        if role.oid not in after.roles:
+            row["status"] = RETIRED
+        elif not after.roles[role.oid].login:
+            row["status"] = UNDECLARED
+        row["usage"] = describe_login_usage(role.name, usage).to_data()
+        row["until"] = format_expiry(overview.role_expiries.get(role.name))
+        row["valid_until"] = format_expiry(get_password_expiry(role))
+        yield row
+
+
+def _list_attribute_rows(state: Snapshot, after: Snapshot) -> Iterator[ReviewRow]:
+    """Yield a row for each role with administrative attributes. Superusers already have a privilege row."""
+    for role in state.roles.values():
+        if role.superuser or is_predefined(role.name):
+            continue
+        attributes = [name for name in _REVIEWED_ATTRIBUTES if getattr(role, name)]
+        if not attributes:
+            continue
+        planned = after.roles.get(role.oid)
+        status = UNDECLARED
+        if planned is not None and all(getattr(planned, name) for name in attributes):
+            status = "attribute"
+        target = _make_target(terms.CLUSTER, None, ["*"])
+        yield _make_row(role.name, map(str.upper, attributes), target, terms.SOURCE_ATTRIBUTE, status)
+
+
+def _list_default_privilege_rows(state: Snapshot, pending: Iterable[Change]) -> Iterator[ReviewRow]:
+    """Yield a row for each grantee of default privileges, other than the creating role itself."""
+    revoked = set()
+    for change in select(pending, RevokeDefault):
+        revoked.add((change.owner.oid, change.schema, change.kind, change.grantee.oid))
+
+    for default in state.default_acls:
+        schema = None
+        if default.schema is not None:
+            schema = state.schemas[default.schema].name
+        for (grantee, grant_option), privileges in _group_by_grantee(default.acl).items():
+            if grantee == default.owner:
+                continue
+            status = "default_privilege"
+            if (default.owner, schema, default.kind, grantee) in revoked:
+                status = UNDECLARED
+            target = _make_target(terms.FUTURE_PREFIX + default.kind, schema, [state.ref(default.owner).name])
+            ordered = order_privileges(privileges, MANIFEST_TYPES[default.kind])
+            row = _make_row(state.ref(grantee).name, ordered, target, terms.SOURCE_DEFAULT_PRIVILEGE, status)
+            if grant_option:
+                row["with_grant_option"] = True
+            yield row
+
+
+def _group_by_grantee(acl: Acl) -> dict[tuple[int, bool], set[str]]:
+    """Return the privileges in an ACL by grantee OID and grant option."""
+    privileges: dict[tuple[int, bool], set[str]] = defaultdict(set)
+    for entry, grant_option in acl.entries.items():
+        privileges[entry.grantee, bool(grant_option)].add(entry.privilege)
+    return privileges
+
+
+def _list_membership_rows(options: Iterable[MembershipOption]) -> Iterator[ReviewRow]:
+    memberships = group_by(options, lambda option: (option.member, option.group))
+    for (member, group), held in memberships.items():
+        if is_predefined(member) and is_predefined(group):
+            continue
+        first = held[0]
+        names = [option.option for option in held]
+        row = _make_row(member, names, _make_target(ROLE, None, [group]), terms.SOURCE_MEMBER, first.status)
+        row.update(entry=first.entry, until=format_expiry(first.until))
+        if first.status == TEMPORARY:
+            row["entry"] = f"temporary {first.entry}"
+        yield row

@@ -32,7 +32,7 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.policy import Policy
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.settings import fold_name
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.snapshot import (
-    Database,
+    DatabaseRow,
     Object,
     ObjectGroup,
     ObjectList,
@@ -197,7 +197,7 @@ def _make_roles(policy: Policy) -> dict[int, Role]:
     return roles
 
 
-def _make_databases(policy: Policy) -> dict[int, Database]:
+def _make_databases(policy: Policy) -> dict[int, DatabaseRow]:
     other_names = set()
     for grant in policy.grants:
         if grant.kind == "database" and grant.name is not None:
@@ -205,7 +205,7 @@ def _make_databases(policy: Policy) -> dict[int, Database]:
     acl = default_acl("database", BOOTSTRAP_OID, _VERSION)
     databases = {}
     for oid, name in enumerate([_DATABASE, *sorted(other_names)], _DATABASE_OID):
-        databases[oid] = Database(oid, name, BOOTSTRAP_OID, acl)
+        databases[oid] = DatabaseRow(oid, name, BOOTSTRAP_OID, acl)
     return databases
 
 

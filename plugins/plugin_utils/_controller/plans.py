@@ -26,7 +26,7 @@ MAX_ARTIFACT_LENGTH = 100_000
 #: The keys of a saved plan that only explain why it is stale, in the order in which an artifact omits them.
 _DETAILS = ("access_changes", "sql")
 
-Plan = dict[str, Any]
+SavedPlan = dict[str, Any]
 
 
 class RunCounter:
@@ -56,7 +56,7 @@ class RunCounter:
         return members.index(member) + 1
 
 
-def make_plans(result: Mapping[str, Any], task: str = "") -> list[Plan]:
+def make_plans(result: Mapping[str, Any], task: str = "") -> list[SavedPlan]:
     """Return the saved plan of each existing database in a result. ``task`` is the file name and line of the task."""
     plans = []
     for each in _list_database_results(result):
@@ -71,7 +71,7 @@ def _list_database_results(result: Mapping[str, Any]) -> list[Mapping[str, Any]]
     return [result]
 
 
-def _make_plan(database: str, result: Mapping[str, Any], task: str) -> Plan:
+def _make_plan(database: str, result: Mapping[str, Any], task: str) -> SavedPlan:
     plan = {
         "task": task,
         "database": database,
@@ -92,7 +92,7 @@ def _make_plan(database: str, result: Mapping[str, Any], task: str) -> Plan:
     return plan
 
 
-def make_artifact(host: str, plans: Iterable[Plan], run: RunCounter) -> dict[str, dict[str, Plan]]:
+def make_artifact(host: str, plans: Iterable[SavedPlan], run: RunCounter) -> dict[str, dict[str, SavedPlan]]:
     """Return a task's part of the AWX artifact. Each plan keeps its digest and summary, and lists omitted keys."""
     keyed = {}
     for plan in plans:
@@ -115,7 +115,7 @@ def check_writable(path: str) -> None:
         raise OSError(f"{path} cannot be written")
 
 
-def read_plan(path: str, host: str) -> dict[str, Plan]:
+def read_plan(path: str, host: str) -> dict[str, SavedPlan]:
     """Return a host's plans from a plan file, by key. A missing file has none.
 
     Raises:
@@ -132,7 +132,7 @@ def read_plan(path: str, host: str) -> dict[str, Plan]:
         raise ValueError(f"{path} has no plan in it. Delete it, and run with --check.") from None
 
 
-def find_plan(saved: Any, host: str) -> dict[str, Plan]:
+def find_plan(saved: Any, host: str) -> dict[str, SavedPlan]:
     """Return a host's plans from the content of a plan file or an AWX artifact, by key.
 
     Raises:
@@ -147,7 +147,7 @@ def find_plan(saved: Any, host: str) -> dict[str, Plan]:
     return {}
 
 
-def save_plans(path: str, host: str, plans: Iterable[Plan], run: RunCounter) -> None:
+def save_plans(path: str, host: str, plans: Iterable[SavedPlan], run: RunCounter) -> None:
     """Add plans to a file. They replace the plans that earlier playbook runs saved for the same host and database."""
     with _edit_plans(path, host) as saved:
         for plan in plans:
@@ -174,13 +174,13 @@ def remove_plans_of_missing_databases(path: str, host: str, result: Mapping[str,
             saved[:] = [plan for plan in saved if not _may_be_for(plan, server)]
 
 
-def _may_be_for(plan: Plan, server: Mapping[str, Any]) -> bool:
+def _may_be_for(plan: SavedPlan, server: Mapping[str, Any]) -> bool:
     """Return whether a plan is for a result's database. An empty system identifier can be that of any cluster."""
     database, identifier = _get_target(plan)
     return database == server["database"] and server["system_identifier"] in (identifier, "")
 
 
-def remove_plans(path: str, host: str, applied: Iterable[Plan]) -> None:
+def remove_plans(path: str, host: str, applied: Iterable[SavedPlan]) -> None:
     """Remove one saved plan for each applied one, because an approval can be used only once."""
     with _edit_plans(path, host) as saved:
         for plan in applied:
@@ -189,7 +189,7 @@ def remove_plans(path: str, host: str, applied: Iterable[Plan]) -> None:
                 saved.remove(approval)
 
 
-def _find_approval(saved: Iterable[Plan], applied: Plan) -> Plan | None:
+def _find_approval(saved: Iterable[SavedPlan], applied: SavedPlan) -> SavedPlan | None:
     candidates = [plan for plan in saved if _get_target(plan) == _get_target(applied)]
     # If the changes were made by other means, the task's approval is obsolete although its digest differs.
     for key in ("digest", "task"):
@@ -204,7 +204,7 @@ def _find_approval(saved: Iterable[Plan], applied: Plan) -> Plan | None:
     return None
 
 
-def _get_target(plan: Plan) -> tuple[str, str]:
+def _get_target(plan: SavedPlan) -> tuple[str, str]:
     return plan["database"], plan.get("system_identifier", "")
 
 
@@ -216,7 +216,7 @@ def number_name(database: str, number: int) -> str:
 
 
 @contextmanager
-def _edit_plans(path: str, host: str) -> Iterator[list[Plan]]:
+def _edit_plans(path: str, host: str) -> Iterator[list[SavedPlan]]:
     """Provide the plans for a host as a list, and write it back."""
     # An exception does reach the inner context manager, because this generator is a context manager too.
     # pylint: disable=unknown-option-value,contextmanager-generator-missing-cleanup

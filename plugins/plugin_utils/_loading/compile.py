@@ -15,7 +15,7 @@ from typing import Any
 from ...module_utils._engine.common.findings import Finding, ManifestInvalid
 from ...module_utils._engine.common.formatting import describe_value, join_path
 from ...module_utils._engine.common.secrets import Secrets
-from ...module_utils._engine.manifest.declarations import Declarations
+from ...module_utils._engine.manifest.declarations import EntryCollector
 from ...module_utils._engine.manifest.expand import expand
 from ...module_utils._engine.manifest.passwords import add_passwords
 from ...module_utils._engine.manifest.policy_checks import check_memberships, check_retirements
@@ -91,7 +91,7 @@ def _check_databases_option(databases: Any) -> None:
             raise ManifestInvalid([Finding(path=join_path("databases", name), message=message, hint="Quote it.")])
 
 
-def _raise_problems(declarations: Iterable[Declarations]) -> None:
+def _raise_problems(declarations: Iterable[EntryCollector]) -> None:
     problems = []
     for declared in declarations:
         problems += declared.report.problems

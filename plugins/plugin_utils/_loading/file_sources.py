@@ -16,7 +16,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from ...module_utils._engine.common.formatting import show_value
 from ...module_utils._engine.common.secrets import Secrets
 from ...module_utils._engine.manifest.builder import Builder
-from ...module_utils._engine.manifest.declarations import Declarations
+from ...module_utils._engine.manifest.declarations import EntryCollector
 from ...module_utils._engine.manifest.manifest_validator import ManifestValidator
 from ...module_utils._engine.manifest.spec import SECTIONS
 from ...module_utils._engine.tasks.argument_secrets import find_role_secrets
@@ -38,7 +38,7 @@ _NATIVE_MANIFEST = {
 
 
 def add_files(
-    declared: Declarations, files: Sequence[Mapping[str, str]], secrets: Secrets, other_paths: Iterable[str]
+    declared: EntryCollector, files: Sequence[Mapping[str, str]], secrets: Secrets, other_paths: Iterable[str]
 ) -> None:
     """Add the entries of manifest files in any supported format.
 
@@ -69,7 +69,7 @@ def add_files(
     check_targets(declared)
 
 
-def _decode_files(declared: Declarations, files: Sequence[Mapping[str, str]]) -> dict[str, bytes]:
+def _decode_files(declared: EntryCollector, files: Sequence[Mapping[str, str]]) -> dict[str, bytes]:
     """Return the content of each readable file by path, and report the others."""
     contents = {}
     for file in files:
@@ -96,7 +96,7 @@ def _describe_path(path: str) -> str:
     return show_value(path)
 
 
-def _add_documents(declared: Declarations, secrets: Secrets, prefix: str, documents: list[Document]) -> None:
+def _add_documents(declared: EntryCollector, secrets: Secrets, prefix: str, documents: list[Document]) -> None:
     first = documents[0]
     file_format = detect_format(first.content)
     if file_format is Format.RESOURCES:
@@ -109,7 +109,7 @@ def _add_documents(declared: Declarations, secrets: Secrets, prefix: str, docume
         _add_native_manifest(declared, secrets, first)
 
 
-def _add_native_manifest(declared: Declarations, secrets: Secrets, document: Document) -> None:
+def _add_native_manifest(declared: EntryCollector, secrets: Secrets, document: Document) -> None:
     secrets.add_all(find_role_secrets(document.content.get("roles")))
     validator = ManifestValidator(declared.report, native=True)
     fields = validator.read_fields(document.content, _NATIVE_MANIFEST, document.path)

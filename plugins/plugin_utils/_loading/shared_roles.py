@@ -12,13 +12,13 @@ from collections.abc import Iterable
 from dataclasses import replace
 
 from ...module_utils._engine.common.formatting import show_value
-from ...module_utils._engine.manifest.declarations import Declarations
+from ...module_utils._engine.manifest.declarations import EntryCollector
 from ...module_utils._engine.model.policy import DesiredRole, Policy
 
 
-def merge_roles(declarations: Iterable[Declarations]) -> Declarations:
+def merge_roles(declarations: Iterable[EntryCollector]) -> EntryCollector:
     """Return the cluster-wide entries of several expanded manifests, with a report of their conflicts."""
-    cluster = Declarations()
+    cluster = EntryCollector()
     for declared in declarations:
         cluster.report.files.update(declared.report.files)
         cluster.report.lines.update(declared.report.lines)
@@ -31,7 +31,7 @@ def merge_roles(declarations: Iterable[Declarations]) -> Declarations:
     return cluster
 
 
-def _merge_role(cluster: Declarations, role: DesiredRole) -> None:
+def _merge_role(cluster: EntryCollector, role: DesiredRole) -> None:
     first = cluster.roles.get(role.name)
     if first is not None:
         if role.generated and role != first:
@@ -47,7 +47,7 @@ def _merge_role(cluster: Declarations, role: DesiredRole) -> None:
         cluster.add_role(role)
 
 
-def _merge_memberships(cluster: Declarations, declared: Declarations) -> None:
+def _merge_memberships(cluster: EntryCollector, declared: EntryCollector) -> None:
     """Add a manifest's memberships, except those that another manifest declares identically."""
     for key, membership in declared.memberships.items():
         first = cluster.memberships.get(key)
@@ -62,7 +62,7 @@ def _merge_memberships(cluster: Declarations, declared: Declarations) -> None:
         cluster.add_directory_group(group, directory_group)
 
 
-def check_first_database(first: Policy, later: Iterable[Policy], cluster: Declarations) -> None:
+def check_first_database(first: Policy, later: Iterable[Policy], cluster: EntryCollector) -> None:
     """Report the entries of later databases that would change a role, which only the first plan can show."""
     for policy in later:
         for name, role in policy.roles.items():
@@ -76,7 +76,7 @@ def check_first_database(first: Policy, later: Iterable[Policy], cluster: Declar
             cluster.report.add(role.source, message, "Declare the role once, in the manifest option.", role=name)
 
 
-def share_roles(policy: Policy, cluster: Declarations, *, with_passwords: bool) -> Policy:
+def share_roles(policy: Policy, cluster: EntryCollector, *, with_passwords: bool) -> Policy:
     """Return one database's policy with the entries from ``merge_roles``.
 
     External roles and ``database_config`` are not shared between databases.

@@ -14,13 +14,13 @@ from typing import Any
 from ...module_utils._engine.common.formatting import describe_value, join_path
 from ...module_utils._engine.common.nested import as_list
 from ...module_utils._engine.common.secrets import Secrets
-from ...module_utils._engine.manifest.declarations import Declarations
+from ...module_utils._engine.manifest.declarations import EntryCollector
 from ...module_utils._engine.manifest.sections import add_sections
 from .file_sources import add_files
 from .parts import is_file
 
 
-def read_declarations(arguments: Mapping[str, Any], secrets: Secrets, database: str | None = None) -> Declarations:
+def read_declarations(arguments: Mapping[str, Any], secrets: Secrets, database: str | None = None) -> EntryCollector:
     """Return the entries of a manifest, with a report of their problems. Inline parts are read before files.
 
     Args:
@@ -34,7 +34,7 @@ def read_declarations(arguments: Mapping[str, Any], secrets: Secrets, database: 
     if not parts:
         parts = [("manifest", None)]
 
-    declared = Declarations()
+    declared = EntryCollector()
     files = []
     for path, part in parts:
         if is_file(part):
@@ -55,7 +55,7 @@ def _label_parts(option: str, manifest: Any) -> list[tuple[str, Any]]:
     return [(f"{option}[{index}]: ", part) for index, part in enumerate(parts)]
 
 
-def _add_inline_part(declared: Declarations, path: str, part: Any) -> None:
+def _add_inline_part(declared: EntryCollector, path: str, part: Any) -> None:
     if isinstance(part, Mapping):
         # In the common case of a single dict, paths start at the section: "roles[0]".
         prefix = "" if path == "manifest" else path

@@ -11,12 +11,12 @@ from typing import Any
 
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.findings import ManifestInvalid
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.secrets import Secrets
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.declarations import Declarations
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.declarations import EntryCollector
 from ansible_collections.pg_access.reconcile.plugins.plugin_utils._loading.sources import read_declarations
 from ansible_collections.pg_access.reconcile.tests.support.unit.arguments import as_arguments
 
 
-def read(raw: Mapping[str, Any]) -> Declarations:
+def read(raw: Mapping[str, Any]) -> EntryCollector:
     """Return the declarations in a task's arguments, or raise ManifestInvalid."""
     declared = read_declarations(as_arguments(raw), Secrets())
     if declared.report.problems:
@@ -24,6 +24,6 @@ def read(raw: Mapping[str, Any]) -> Declarations:
     return declared
 
 
-def read_files(paths: Sequence[str], **options: Any) -> Declarations:
+def read_files(paths: Sequence[str], **options: Any) -> EntryCollector:
     """Return the declarations in manifest files, or raise ManifestInvalid."""
     return read({"manifest": list(paths), **options})

@@ -42,7 +42,7 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.policy import Policy
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.snapshot import (
     PUBLIC_REF,
-    Database,
+    DatabaseRow,
     DefaultAcl,
     Membership,
     Object,
@@ -83,7 +83,7 @@ class World:
         self._roles: dict[str, Role] = {"postgres": Role(BOOTSTRAP_OID, "postgres", superuser=True, login=True)}
         self._memberships: list[Membership] = []
         self._schemas: dict[str, Schema] = {}
-        self._databases: dict[str, Database] = {}
+        self._databases: dict[str, DatabaseRow] = {}
         self._groups: list[ObjectGroup] = []
         self._named: list[ObjectGroup] = []
         self._defaults: list[DefaultAcl] = []
@@ -137,10 +137,10 @@ class World:
         """Return an ACL with only these entries."""
         return Acl(self.entries(*held))
 
-    def database(self, name: str, owner: str = "postgres", *held: Held) -> Database:
+    def database(self, name: str, owner: str = "postgres", *held: Held) -> DatabaseRow:
         found = self._databases.get(name)
         oid = found.oid if found else next(self._numbers)
-        self._databases[name] = Database(oid, name, self.oid(owner), self.acl("database", owner, *held))
+        self._databases[name] = DatabaseRow(oid, name, self.oid(owner), self.acl("database", owner, *held))
         return self._databases[name]
 
     def schema(self, name: str, owner: str = "postgres", *held: Held) -> Schema:

@@ -20,7 +20,7 @@ from ..db.queries import EXPLODED, NESTED_LOGS, SYSTEM_IDENTIFIER, AclDecoder, Q
 from ..model.dependencies import OpenSession
 from ..model.settings import fold_name, is_custom
 from ..model.snapshot import (
-    Database,
+    DatabaseRow,
     Identity,
     LockTable,
     Membership,
@@ -172,7 +172,7 @@ def read_cluster(connection: Connection, databases: Iterable[str], verifiers_of:
         schemas[oid] = Schema(oid, name, owner, decode_acl(acl, explicit))
     databases_by_oid = {}
     for oid, name, owner, explicit, acl in database_rows:
-        databases_by_oid[oid] = Database(oid, name, owner, decode_acl(acl, explicit))
+        databases_by_oid[oid] = DatabaseRow(oid, name, owner, decode_acl(acl, explicit))
 
     system_identifier, verifiers = _read_restricted(connection, server, roles, verifiers_of)
     return Snapshot(

@@ -19,8 +19,8 @@ from ..model.object_links import (
     DATA_READERS,
     FILE_WRITERS,
     Cascade,
-    Dependency,
     ObjectLinks,
+    RelationDependency,
     RuleUse,
     SystemGrant,
     TriggerCall,
@@ -147,7 +147,7 @@ def read_object_links(connection: Connection) -> ObjectLinks:
         cascades=tuple(starmap(Cascade, rows["cascades"])),
         inheritance=tuple(rows["inheritance"]),
         rules=tuple(starmap(RuleUse, rows["rules"])),
-        dependencies=tuple(starmap(Dependency, rows["dependencies"])),
+        dependencies=tuple(starmap(RelationDependency, rows["dependencies"])),
         system_grants=tuple(starmap(SystemGrant, rows["system_grants"])),
         secured=dict(rows["secured"]),
     )

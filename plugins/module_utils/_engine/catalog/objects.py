@@ -286,7 +286,7 @@ WHERE NOT t.tgisinternal AND t.tgenabled <> 'D' AND t.tgparentid = 0 AND c.relna
 """
 
 
-class SchemaObjects(NamedTuple):
+class SchemaContents(NamedTuple):
     """The result of ``read_objects``.
 
     Attributes:
@@ -325,7 +325,7 @@ class RoleUsage(NamedTuple):
     rule_tables: Mapping[int, str]
 
 
-def read_objects(connection: Connection, schemas: Sequence[int]) -> SchemaObjects:
+def read_objects(connection: Connection, schemas: Sequence[int]) -> SchemaContents:
     """Return the objects in the schemas with these OIDs, in one round trip."""
     oids = sorted(schemas)
     relations, columns, routines, types, default_rows, trigger_rows = fetch(
@@ -351,7 +351,7 @@ def read_objects(connection: Connection, schemas: Sequence[int]) -> SchemaObject
         kind = DEFAULT_ACL_KINDS.get(type_code, type_code)
         default_acls.append(DefaultAcl(owner, schema, kind, decode_acl(acl)))
 
-    return SchemaObjects(tuple(groups), tuple(default_acls), tuple(Trigger(*row) for row in trigger_rows))
+    return SchemaContents(tuple(groups), tuple(default_acls), tuple(Trigger(*row) for row in trigger_rows))
 
 
 def read_schemaless_objects(

@@ -36,7 +36,7 @@ RESERVED_WORDS = frozenset({"y", "n", "yes", "no", "on", "off", "true", "false",
 _SHORT_ESCAPES = {'"': '\\"', "\\": "\\\\", "\n": "\\n", "\t": "\\t", "\r": "\\r"}
 
 
-class Entry(dict[str, Any]):
+class CommentedEntry(dict[str, Any]):
     """A manifest entry that can carry a YAML comment."""
 
     comment: str | None = None
@@ -65,7 +65,7 @@ def _is_entry_list(value: Any) -> bool:
 def _format_entry(entry: Any) -> list[str]:
     """Return the lines of an entry. Its comment follows it if both fit on one line, and otherwise precedes it."""
     lines = _format_item(entry, _INDENT)
-    if not isinstance(entry, Entry) or not entry.comment:
+    if not isinstance(entry, CommentedEntry) or not entry.comment:
         return lines
     commented = f"{lines[0]}  # {entry.comment}"
     if len(lines) == 1 and len(commented) <= MAX_LINE_LENGTH:

@@ -28,7 +28,7 @@ from ..planner.diff.privileges.future_objects import CreatorFinder
 from .defaults import DefaultPrivilegeExporter, SchemaDefaults
 from .grants import GrantExporter
 from .memberships import export_memberships
-from .model import ExportedManifest, Omission, Selection
+from .model import ExportedManifest, ExportPatterns, Omission
 from .named_grants import GrantWriter
 from .queries import ExportCatalog
 from .role_filter import RoleFilter
@@ -43,7 +43,7 @@ class _SchemaOptions(NamedTuple):
 
 
 def build_manifest(
-    state: Snapshot, extras: ExportCatalog, selection: Selection, leaks: Callable[[str], bool], records: Records
+    state: Snapshot, extras: ExportCatalog, selection: ExportPatterns, leaks: Callable[[str], bool], records: Records
 ) -> ExportedManifest:
     """Return the manifest for a database, and everything that it omits.
 
@@ -94,7 +94,12 @@ class _ManifestBuilder:
     """
 
     def __init__(
-        self, state: Snapshot, extras: ExportCatalog, selection: Selection, schemas: Set[str], omissions: list[Omission]
+        self,
+        state: Snapshot,
+        extras: ExportCatalog,
+        selection: ExportPatterns,
+        schemas: Set[str],
+        omissions: list[Omission],
     ) -> None:
         self.exported_schemas: set[str] = set()
         self._schemas = schemas

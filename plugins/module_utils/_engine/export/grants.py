@@ -18,7 +18,7 @@ from ..model.acl_lookup import list_shared_groups
 from ..model.snapshot import ObjectGroup, Snapshot
 from .defaults import SchemaDefaults
 from .initial_acls import get_non_owner_privileges
-from .model import Omission, Selection
+from .model import ExportPatterns, Omission
 from .named_grants import GrantContext, GrantWriter
 from .queries import ExportCatalog, UncoveredType
 from .role_filter import RoleFilter
@@ -89,7 +89,7 @@ class GrantExporter:
                     writer.add_changes_from_initial(group, becomes_managed=False)
         return writer
 
-    def report_uncovered_types(self, selection: Selection) -> Iterator[Omission]:
+    def report_uncovered_types(self, selection: ExportPatterns) -> Iterator[Omission]:
         """Yield the changed privileges on row, array and multirange types, which no entry can name."""
         for uncovered in self._extras.uncovered_types:
             if selection.includes_schema(uncovered.schema):

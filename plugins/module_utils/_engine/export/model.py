@@ -15,7 +15,7 @@ from ..common.patterns import matches_any
 
 
 @dataclass(frozen=True)
-class Selection:
+class ExportPatterns:
     """The schemas and roles to export, as patterns.
 
     Attributes:

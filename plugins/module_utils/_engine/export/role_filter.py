@@ -15,7 +15,7 @@ from ..common.names import is_valid_in_manifest
 from ..common.patterns import matches_any
 from ..common.privileges import BOOTSTRAP_OID, PUBLIC_OID, is_predefined, is_provider_here
 from ..model.snapshot import Role, Snapshot
-from .model import Selection
+from .model import ExportPatterns
 
 #: The parts of a name that a manifest cannot contain: the start of a Jinja2 template, and bytes that are not UTF-8.
 _INVALID_IN_PATTERN = re.compile(r"\{(?=[{%#])|\A#(?=jinja2:)|[\ud800-\udfff]")
@@ -33,7 +33,7 @@ class RoleFilter:
         with_invalid_name: The roles that are not ignored, but whose names a manifest cannot contain.
     """
 
-    def __init__(self, state: Snapshot, selection: Selection) -> None:
+    def __init__(self, state: Snapshot, selection: ExportPatterns) -> None:
         self._state = state
         self._selection = selection
         self.with_invalid_name: set[int] = set()

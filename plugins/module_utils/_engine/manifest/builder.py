@@ -35,7 +35,7 @@ from ..model.policy import (
     TemporaryAccessPolicy,
 )
 from ..validation.fields import Fields, Item
-from .declarations import Binding, Declarations, Profile, SourcedValue
+from .declarations import Binding, EntryCollector, Profile, SourcedValue
 from .policy_checks import check_expiry_conflicts, describe_reserved_role
 from .privilege_reader import PrivilegeReader
 from .spec_roles import EXTERNAL_ROLE_OPTIONS, ROLE_OPTIONS
@@ -58,7 +58,7 @@ class Builder:
     foreign = False
     covers: Mapping[str, tuple[str, ...]] = COVERS
 
-    def __init__(self, declared: Declarations) -> None:
+    def __init__(self, declared: EntryCollector) -> None:
         self._declared = declared
         self._report = declared.report
         self._privileges = PrivilegeReader(declared.report, self.covers, without_implied=self.foreign)

@@ -68,7 +68,7 @@ class SourcedValue(NamedTuple):
     source: str
 
 
-class Declarations:
+class EntryCollector:
     """Collects entries and their problems. If a name is declared twice, the first declaration is kept.
 
     Attributes not listed here have the same meaning as in ``Policy``.

@@ -18,7 +18,7 @@ from ..common.privileges import API_ROLES, KINDS, is_predefined
 from ..common.suggestions import Suggester
 from ..common.text_checks import InvalidValue, check_declared_role, fill_pattern
 from ..model.policy import DefaultPrivilegeEntry, DesiredRole, DesiredSchema, GrantEntry, Policy, fill_settings
-from .declarations import Binding, Declarations, Profile
+from .declarations import Binding, EntryCollector, Profile
 from .passwords import add_passwords
 from .policy_checks import (
     check_future,
@@ -31,7 +31,7 @@ from .policy_checks import (
 from .spec import DEFAULT_ROLE_PATTERN
 
 
-def expand(declared: Declarations, passwords: Any = None) -> Policy:
+def expand(declared: EntryCollector, passwords: Any = None) -> Policy:
     """Return the policy for a complete set of declarations. It is valid only if their report has no problems.
 
     Args:
@@ -102,7 +102,7 @@ def _find_api_roles(grants: list[GrantEntry], defaults: list[DefaultPrivilegeEnt
     return API_ROLES & grantees
 
 
-def _find_first_references(declared: Declarations) -> dict[str, str]:
+def _find_first_references(declared: EntryCollector) -> dict[str, str]:
     """Return the path of each role's declaration, or else of the first reference to it."""
     paths = {name: role.source for name, role in declared.roles.items()}
     for name, path in declared.named_roles:
@@ -110,14 +110,14 @@ def _find_first_references(declared: Declarations) -> dict[str, str]:
     return paths
 
 
-def _check_missing_owners(declared: Declarations) -> None:
+def _check_missing_owners(declared: EntryCollector) -> None:
     if declared.get_global("default_owner") is not None or "default_owner" in declared.incomplete_sections:
         return
     for path, reason in declared.missing_owners.items():
         declared.report.add(path, f"is required, because {reason}")
 
 
-def _generate_role(declared: Declarations, binding: Binding, profile_names: Suggester) -> DesiredRole | None:
+def _generate_role(declared: EntryCollector, binding: Binding, profile_names: Suggester) -> DesiredRole | None:
     """Return the role that a profile generates for a schema, or None if the profile or the role name is invalid."""
     profile = declared.profiles.get(binding.profile)
     if profile is None:
@@ -162,7 +162,7 @@ def _generate_grants(profile: Profile, schema: str, role: str) -> list[GrantEntr
 
 
 def _generate_default_privileges(
-    declared: Declarations, binding: Binding, schema: DesiredSchema, role: str
+    declared: EntryCollector, binding: Binding, schema: DesiredSchema, role: str
 ) -> list[DefaultPrivilegeEntry]:
     """Return a profile's default privileges for one schema, whose owner is assumed to create the objects."""
     templates = declared.profiles[binding.profile].default_privileges

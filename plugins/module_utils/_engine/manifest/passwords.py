@@ -22,10 +22,10 @@ from ..common.text_checks import TEMPLATE, InvalidValue, check_string
 from ..common.verifiers import detect_verifier_kind, find_password_problem
 from ..model.policy import DesiredRole, Password
 from ..validation.report import Report
-from .declarations import Declarations
+from .declarations import EntryCollector
 
 
-def add_passwords(declared: Declarations, option: Any) -> list[Finding]:
+def add_passwords(declared: EntryCollector, option: Any) -> list[Finding]:
     """Give the declared roles their passwords, and with them LOGIN.
 
     Args:
@@ -57,7 +57,7 @@ def add_passwords(declared: Declarations, option: Any) -> list[Finding]:
     return warnings
 
 
-def _set_password(declared: Declarations, role: DesiredRole, password: Password) -> None:
+def _set_password(declared: EntryCollector, role: DesiredRole, password: Password) -> None:
     problem = find_password_problem(password.text, role.name)
     if problem is not None:
         declared.report.add(password.source, problem, role=role.name)
@@ -66,7 +66,7 @@ def _set_password(declared: Declarations, role: DesiredRole, password: Password)
     declared.roles[role.name] = replace(role, password=password, attributes={**role.attributes, "login": True})
 
 
-def _report_unknown_role(declared: Declarations, name: str, path: str, role_names: Suggester) -> None:
+def _report_unknown_role(declared: EntryCollector, name: str, path: str, role_names: Suggester) -> None:
     if declared.incomplete_sections & {"roles", "schemas", "profiles"}:
         # The role may be declared in the part that could not be read.
         return

@@ -17,7 +17,7 @@ from ..common.privileges import ALL
 from ..model.policy import GrantEntry
 from ..validation.fields import Fields
 from ..validation.report import Report
-from .declarations import Declarations
+from .declarations import EntryCollector
 
 
 def describe_reserved_role(name: str) -> str:
@@ -42,7 +42,7 @@ def check_expiry_conflicts(report: Report, fields: Fields, keys: Iterable[str]) 
             report.add(fields.path_of(key), "cannot be combined with until", "Remove one of them.")
 
 
-def check_memberships(declared: Declarations) -> None:
+def check_memberships(declared: EntryCollector) -> None:
     """Report memberships that PostgreSQL would reject, including cycles."""
     report = declared.report
     groups_by_member: dict[str, list[str]] = {}
@@ -87,7 +87,7 @@ def _find_cycles(groups_by_member: Mapping[str, list[str]]) -> Iterator[list[str
                 unvisited_groups.append(iter(groups_by_member[group]))
 
 
-def check_retirements(declared: Declarations) -> None:
+def check_retirements(declared: EntryCollector) -> None:
     """Report retired roles that other entries declare or refer to."""
     for name, retirement in declared.retirements.items():
         role = declared.roles.get(name)

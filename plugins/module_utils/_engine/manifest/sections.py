@@ -14,7 +14,7 @@ from typing import Any
 from ..common.findings import ManifestInvalid
 from ..model.policy import Policy
 from .builder import Builder
-from .declarations import Declarations
+from .declarations import EntryCollector
 from .expand import expand
 from .manifest_validator import ManifestValidator
 from .spec import SECTIONS
@@ -26,7 +26,7 @@ def build_policy(sections: Mapping[str, Any]) -> Policy:
     Raises:
         ManifestInvalid: The manifest has problems. The exception lists all of them.
     """
-    declared = Declarations()
+    declared = EntryCollector()
     add_sections(declared, sections, path="")
     policy = expand(declared)
     if declared.report.problems:
@@ -34,7 +34,7 @@ def build_policy(sections: Mapping[str, Any]) -> Policy:
     return policy
 
 
-def add_sections(declared: Declarations, sections: Mapping[str, Any], path: str) -> None:
+def add_sections(declared: EntryCollector, sections: Mapping[str, Any], path: str) -> None:
     """Validate a dict of sections, and add its entries to ``declared``.
 
     Args:

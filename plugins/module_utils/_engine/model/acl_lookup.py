@@ -12,7 +12,7 @@ import json
 from collections.abc import Iterator
 
 from .acl import Acl
-from .snapshot import Database, ObjectGroup, ObjectList, Schema, Snapshot
+from .snapshot import DatabaseRow, ObjectGroup, ObjectList, Schema, Snapshot
 
 
 def list_shared_groups(snapshot: Snapshot) -> list[ObjectGroup]:
@@ -26,7 +26,7 @@ def list_shared_groups(snapshot: Snapshot) -> list[ObjectGroup]:
     return groups
 
 
-def _make_group(kind: str, item: Schema | Database) -> ObjectGroup:
+def _make_group(kind: str, item: Schema | DatabaseRow) -> ObjectGroup:
     members = ObjectList(1, json.dumps([[item.oid, item.name]]))
     return ObjectGroup(kind, None, item.owner, item.acl, members)
 

@@ -46,7 +46,7 @@ class RuleUse(NamedTuple):
     security_invoker: bool
 
 
-class Dependency(NamedTuple):
+class RelationDependency(NamedTuple):
     """A function or type on which a relation depends. ``kind`` is "function" or "type"."""
 
     relation: int
@@ -87,6 +87,6 @@ class ObjectLinks:
     cascades: tuple[Cascade, ...] = ()
     inheritance: tuple[tuple[int, int], ...] = ()
     rules: tuple[RuleUse, ...] = ()
-    dependencies: tuple[Dependency, ...] = ()
+    dependencies: tuple[RelationDependency, ...] = ()
     system_grants: tuple[SystemGrant, ...] = ()
     secured: Mapping[int, bool] = field(default_factory=dict)

@@ -237,7 +237,7 @@ class Schema:
 
 
 @dataclass(frozen=True)
-class Database:
+class DatabaseRow:
     """A row of ``pg_database``."""
 
     oid: int
@@ -461,7 +461,7 @@ class Snapshot:
     roles: Mapping[int, Role]
     memberships: tuple[Membership, ...]
     schemas: Mapping[int, Schema]
-    databases: Mapping[int, Database]
+    databases: Mapping[int, DatabaseRow]
     groups: tuple[ObjectGroup, ...] = ()
     named: tuple[ObjectGroup, ...] = ()
     default_acls: tuple[DefaultAcl, ...] = ()
@@ -509,7 +509,7 @@ class Snapshot:
         return role.ref
 
     @property
-    def database(self) -> Database:
+    def database(self) -> DatabaseRow:
         """The connected database."""
         return self.databases[self.server.database_oid]
 

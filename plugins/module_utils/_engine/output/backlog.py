@@ -15,7 +15,7 @@ from typing import Any, Callable, NamedTuple
 from ..common.grouping import group_by, select
 from ..common.names import is_valid_label
 from ..common.nested import as_list
-from ..common.yaml_text import Entry
+from ..common.yaml_text import CommentedEntry
 from ..model.acl import Acl
 from ..model.acl import Entry as AclEntry
 from ..model.acl_lookup import AclLookup
@@ -35,7 +35,7 @@ class _BacklogEntry(NamedTuple):
 
     role: str
     usage: Usage
-    entry: Entry
+    entry: CommentedEntry
 
 
 class _DefaultGrant(NamedTuple):
@@ -168,7 +168,7 @@ def _make_default_entry(grant: _DefaultGrant, schemas: list[str]) -> _BacklogEnt
     item: dict[str, Any] = {"role": grant.role, "privileges": list(privileges), "on_type": grant.kind}
     if grant.grant_option:
         item["with_grant_option"] = True
-    entry = Entry(owner=grant.owner)
+    entry = CommentedEntry(owner=grant.owner)
     if schemas:
         entry["schema"] = unwrap_single(schemas)
     entry["grant"] = [item]

@@ -16,7 +16,7 @@ from typing import Any, NamedTuple
 from ..common.nested import as_list
 from ..common.patterns import matches
 from ..common.privileges import COVERS, KINDS, PUBLIC
-from ..common.yaml_text import Entry
+from ..common.yaml_text import CommentedEntry
 
 
 def _find_manifest_type(kind: str) -> str:
@@ -171,7 +171,7 @@ class GrantEntries:
                 roles.update(grant.roles)
         return roles
 
-    def join(self, counts: Mapping[tuple[str, str], int], schemas: Collection[str]) -> list[Entry]:
+    def join(self, counts: Mapping[tuple[str, str], int], schemas: Collection[str]) -> list[CommentedEntry]:
         """Return the merged entries in a stable order.
 
         Args:
@@ -251,8 +251,8 @@ def _abbreviate_schemas(names: tuple[str, ...], declared: Collection[str]) -> tu
     return names
 
 
-def _make_entry(grant: _Grant) -> Entry:
-    entry = Entry(
+def _make_entry(grant: _Grant) -> CommentedEntry:
+    entry = CommentedEntry(
         role=unwrap_single(grant.roles), privileges=unwrap_single(grant.privileges), object=_make_target(grant)
     )
     if grant.columns:

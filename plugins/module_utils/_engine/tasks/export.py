@@ -23,7 +23,7 @@ from ..common.yaml_text import to_yaml
 from ..db.database import Database
 from ..export.build import build_manifest, count_entries
 from ..export.catalog import read_catalog, verify_export
-from ..export.model import ExportedManifest, Selection
+from ..export.model import ExportedManifest, ExportPatterns
 from ..export.omissions import list_warnings, summarize_omissions
 from ..model.snapshot import Snapshot
 from ..output.server import describe_server, list_names
@@ -72,7 +72,7 @@ class ExportTask(Task):
         snapshot = snapshot.with_fingerprints(records.fingerprints)
         redactor.allow(lambda: list_names(snapshot))
 
-        selection = Selection(params["schemas"], params["roles"], params["ignore_roles"] or ())
+        selection = ExportPatterns(params["schemas"], params["roles"], params["ignore_roles"] or ())
         _check_patterns(db, snapshot, selection)
         self.journal.activity.phase = "export"
         exported = build_manifest(snapshot, extras, selection, redactor.leaks, records)
@@ -89,7 +89,7 @@ class ExportTask(Task):
         return snapshot, exported
 
 
-def _check_patterns(db: Database, snapshot: Snapshot, selection: Selection) -> None:
+def _check_patterns(db: Database, snapshot: Snapshot, selection: ExportPatterns) -> None:
     """Warn about each pattern that matches nothing.
 
     Raises:

@@ -26,9 +26,9 @@ from .model import (
     Coverage,
     RelationKey,
     ServerStatistics,
-    Statement,
     TableCounters,
     TableStatistics,
+    TrackedStatement,
 )
 from .statement_text import contains_constant, find_copied_table, find_words, make_statement_key
 from .status import Period
@@ -75,7 +75,7 @@ class History:
             closed.append(Period(snapshot.since, snapshot.recorded_at))
         return Coverage(None if evicted else max(since, snapshot.recorded_at), tuple(closed[-_MAX_PERIODS:]))
 
-    def classify(self, statement: Statement, server: ServerStatistics) -> Statement:
+    def classify(self, statement: TrackedStatement, server: ServerStatistics) -> TrackedStatement:
         """Return a statement with the fields ``new`` and ``counted`` set."""
         reset_at = from_microseconds(server.counters.tables_reset_at)
         first_seen = max(statement.first_seen, from_microseconds(server.counters.reset_at))
@@ -130,7 +130,7 @@ class History:
             return server.counters.evictions > 0
         return server.counters.evictions != recorded.evictions
 
-    def _is_new(self, statement: Statement, server: ServerStatistics) -> bool:
+    def _is_new(self, statement: TrackedStatement, server: ServerStatistics) -> bool:
         recorded = self._counters.get(server.name)
         if self._snapshot is None or recorded is None or recorded.reset_at != server.counters.reset_at:
             # A reset restarts the call counts.

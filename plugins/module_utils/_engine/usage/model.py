@@ -65,7 +65,7 @@ class BlindSpot(NamedTuple):
     reason: str
 
 
-class Statement(NamedTuple):
+class TrackedStatement(NamedTuple):
     """A statement that a role has run.
 
     Attributes:
@@ -256,8 +256,8 @@ class ServerStatistics:
     untracked_roles: Sequence[int] = ()
     since: datetime = EPOCH
     created_at: datetime = EPOCH
-    completed: Sequence[Statement] = ()
-    sessions: Sequence[Statement] = ()
+    completed: Sequence[TrackedStatement] = ()
+    sessions: Sequence[TrackedStatement] = ()
     unflushed_roles: Sequence[int] = ()
     tables: Sequence[TableStatistics] = ()
     called_functions: Sequence[RelationKey] = ()
@@ -311,7 +311,7 @@ class UsageEvidence:
     is_copy: bool = False
     records: Sequence[UsageRecord] = ()
     servers: Sequence[ServerStatistics] = ()
-    statements: Sequence[Statement] = ()
+    statements: Sequence[TrackedStatement] = ()
     tracks_nested: bool = False
     has_unqueried_standbys: bool = False
     role_problems: Mapping[int, str] = field(default_factory=dict)

@@ -16,7 +16,7 @@ from ..common.timestamps import EPOCH, from_microseconds
 from ..db.queries import SYSTEM_IDENTIFIER, fetch
 from ..model.quoting import compose
 from ..model.snapshot import Snapshot
-from .model import Counters, ServerStatistics, Statement, TableCounters, TableStatistics
+from .model import Counters, ServerStatistics, TableCounters, TableStatistics, TrackedStatement
 from .status import Usage
 
 _CONDITIONS = """
@@ -174,7 +174,7 @@ def read_statistics(connection: Connection, state: Snapshot, standby: str = "") 
 
     statements = []
     for text, role, calls, rows, first_seen, top_level in completed:
-        statements.append(Statement(text, role, calls, rows, from_microseconds(first_seen), standby, top_level))
+        statements.append(TrackedStatement(text, role, calls, rows, from_microseconds(first_seen), standby, top_level))
     return ServerStatistics(
         name=standby,
         limit=_find_limit(conditions, standby),
@@ -183,7 +183,7 @@ def read_statistics(connection: Connection, state: Snapshot, standby: str = "") 
         # The fallback is merely the time of the first statement.
         created_at=created_at if conditions.can_stat_files and created_at else EPOCH,
         completed=statements,
-        sessions=[Statement(text, role, server=standby) for text, role, _unflushed in sessions],
+        sessions=[TrackedStatement(text, role, server=standby) for text, role, _unflushed in sessions],
         unflushed_roles=[role for _text, role, unflushed in sessions if unflushed],
         tables=list(map(_decode_table, tables)),
         called_functions=functions,

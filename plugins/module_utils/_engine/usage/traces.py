@@ -16,7 +16,7 @@ from ..common.privileges import STORE_SCHEMA
 from ..common.timestamps import EPOCH
 from ..model.snapshot import Snapshot
 from .code_index import DYNAMIC, SEQUENCE_FUNCTIONS, UNTRACKED, WRITE_PRIVILEGES, CodeIndex, find_table_privileges
-from .model import ANY_TABLE, UNCOUNTED, BlindSpot, Statement, UsageEvidence
+from .model import ANY_TABLE, UNCOUNTED, BlindSpot, TrackedStatement, UsageEvidence
 from .statement_text import (
     Reference,
     find_command,
@@ -100,7 +100,7 @@ class Trace:
 
 
 def trace_statements(
-    statements: Iterable[Statement], usage: UsageEvidence, state: Snapshot, code: CodeIndex
+    statements: Iterable[TrackedStatement], usage: UsageEvidence, state: Snapshot, code: CodeIndex
 ) -> dict[int, Trace]:
     """Return the traces of statements, keyed by the OID of the role whose privileges were checked, or by ANY_ROLE.
 
@@ -134,7 +134,7 @@ class _Tracer:
         for role, reason in usage.role_problems.items():
             self._add_problem(role, reason)
 
-    def add(self, statement: Statement) -> None:
+    def add(self, statement: TrackedStatement) -> None:
         user = statement.role
         text = statement.text
         last_seen = self._state.server.clock if self._usage.has_snapshot and statement.new else EPOCH
@@ -193,7 +193,7 @@ class _Tracer:
         if "pg_stat_statements" in words or "compute_query_id" in words:
             self._add_problem(user, "tracking_disabled")
 
-    def _add_completed(self, trace: Trace, statement: Statement, text: str, last_seen: datetime) -> None:
+    def _add_completed(self, trace: Trace, statement: TrackedStatement, text: str, last_seen: datetime) -> None:
         if not statement.counted:
             self._uncounted_roles.add(statement.role)
         role = self._state.roles.get(statement.role)
@@ -205,7 +205,7 @@ class _Tracer:
         if statement.new or self._code.has_hidden_renames:
             self._add_references(trace, statement, text, last_seen)
 
-    def _add_references(self, trace: Trace, statement: Statement, text: str, last_seen: datetime) -> None:
+    def _add_references(self, trace: Trace, statement: TrackedStatement, text: str, last_seen: datetime) -> None:
         for reference in find_references(text):
             if reference.schema is None and reference.name in self._temporary_tables:
                 continue

@@ -16,7 +16,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from .model import DELETED, INSERT_ABORTED, PLANNED, READ, UPDATED, BlindSpot, Statement
+from .model import DELETED, INSERT_ABORTED, PLANNED, READ, UPDATED, BlindSpot, TrackedStatement
 from .statement_text import find_command
 from .tokens import tokenize
 
@@ -54,7 +54,7 @@ class Transactions:
     ended: int = 0
     rolled_back: bool = False
 
-    def add(self, statement: Statement) -> None:
+    def add(self, statement: TrackedStatement) -> None:
         """Count a statement if it is a transaction command."""
         text = statement.text or ""
         command = find_command(text)

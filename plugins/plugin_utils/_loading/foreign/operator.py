@@ -22,7 +22,7 @@ from ....module_utils._engine.common.secrets import Secrets
 from ....module_utils._engine.common.suggestions import Suggester
 from ....module_utils._engine.common.text_checks import CHECKS, InvalidValue
 from ....module_utils._engine.manifest.builder import Builder
-from ....module_utils._engine.manifest.declarations import ClusterReference, Declarations
+from ....module_utils._engine.manifest.declarations import ClusterReference, EntryCollector
 from ....module_utils._engine.manifest.policy_checks import describe_reserved_role
 from ....module_utils._engine.model.policy import (
     DefaultPrivilegeEntry,
@@ -42,7 +42,7 @@ from .secrets import find_misplaced_values
 _VALID_KINDS = (*KINDS, CONNECTION_KIND)
 
 
-def add_operator_resources(declared: Declarations, secrets: Secrets, documents: Sequence[Document]) -> None:
+def add_operator_resources(declared: EntryCollector, secrets: Secrets, documents: Sequence[Document]) -> None:
     """Add the operator resources of one file to ``declared``, and their possible secrets to ``secrets``."""
     for document in documents:
         spec = document.content.get("spec")
@@ -58,7 +58,7 @@ class OperatorBuilder(Builder):
 
     foreign = True
 
-    def __init__(self, declared: Declarations) -> None:
+    def __init__(self, declared: EntryCollector) -> None:
         super().__init__(declared)
         #: The path of each resource, by kind, namespace and name.
         self._resource_paths: dict[tuple[str, str, str], str] = {}

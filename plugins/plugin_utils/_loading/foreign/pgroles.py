@@ -15,7 +15,7 @@ from typing import Any
 from ....module_utils._engine.common.privileges import KINDS
 from ....module_utils._engine.common.secrets import Secrets
 from ....module_utils._engine.manifest.builder import Builder
-from ....module_utils._engine.manifest.declarations import Declarations
+from ....module_utils._engine.manifest.declarations import EntryCollector
 from ....module_utils._engine.manifest.manifest_validator import ManifestValidator
 from ....module_utils._engine.model.policy import DesiredMembership, ExpectedDatabase
 from ....module_utils._engine.validation.fields import Fields
@@ -29,7 +29,7 @@ _DEFAULT_ROLE_PATTERN = "{schema}-{profile}"
 _COVERS = {kind: (kind,) for kind in KINDS}
 
 
-def add_pgroles_manifest(declared: Declarations, secrets: Secrets, document: Document) -> None:
+def add_pgroles_manifest(declared: EntryCollector, secrets: Secrets, document: Document) -> None:
     """Validate a pgroles manifest, and add its entries to ``declared`` and its possible secrets to ``secrets``."""
     report = declared.report
     # pgroles ignores "<<" like any unknown key, so a role without LOGIN there could have it here.
@@ -45,7 +45,7 @@ def add_pgroles_manifest(declared: Declarations, secrets: Secrets, document: Doc
         report.add(document.path, "declares nothing, because it has no manifest section")
 
 
-def reject_bundle(declared: Declarations, secrets: Secrets, document: Document) -> None:
+def reject_bundle(declared: EntryCollector, secrets: Secrets, document: Document) -> None:
     """Report a file of a pgroles bundle, and add its possible secrets to ``secrets``."""
     secrets.add_all(_find_secrets(document.content))
     hint = "Merge the bundle into one pgroles manifest."
@@ -68,7 +68,7 @@ class PgrolesBuilder(Builder):
     foreign = True
     covers = _COVERS
 
-    def __init__(self, declared: Declarations, manifest: Fields) -> None:
+    def __init__(self, declared: EntryCollector, manifest: Fields) -> None:
         super().__init__(declared)
         self._manifest = manifest
 

@@ -13,7 +13,7 @@ from typing import NamedTuple
 
 from ....module_utils._engine.common.formatting import show_value
 from ....module_utils._engine.common.secrets import Secrets
-from ....module_utils._engine.manifest.declarations import Declarations
+from ....module_utils._engine.manifest.declarations import EntryCollector
 from ..document import Document
 from .formats import IGNORED_KINDS, format_title, is_resource
 from .operator import add_operator_resources
@@ -36,7 +36,7 @@ _POSTGRES_POLICY = _ResourceType("pgroles.io", "PostgresPolicy")
 _GENERIC_LIST = _ResourceType("", "List")
 
 
-def add_resources(declared: Declarations, secrets: Secrets, prefix: str, documents: Sequence[Document]) -> None:
+def add_resources(declared: EntryCollector, secrets: Secrets, prefix: str, documents: Sequence[Document]) -> None:
     """Add the entries that a file of Kubernetes resources declares.
 
     Args:
@@ -77,7 +77,7 @@ def _get_type(document: Document) -> _ResourceType:
     return _ResourceType(group=api_version.rpartition("/")[0], kind=kind)
 
 
-def _report_unsupported(declared: Declarations, resource: Document, resource_type: _ResourceType) -> None:
+def _report_unsupported(declared: EntryCollector, resource: Document, resource_type: _ResourceType) -> None:
     path = f"{resource.path}kind"
     if resource_type == _POSTGRES_POLICY:
         hint = "Move the roles and privileges in its spec to a manifest file."
@@ -90,7 +90,7 @@ def _report_unsupported(declared: Declarations, resource: Document, resource_typ
     declared.report.add(path, f"{subject} is not supported", f"Remove it, and keep only the resources of {GROUP}.")
 
 
-def _unpack_list(declared: Declarations, document: Document) -> Iterator[Document]:
+def _unpack_list(declared: EntryCollector, document: Document) -> Iterator[Document]:
     """Yield the items of a list as ``kubectl get`` or the Kubernetes API returns it, or else the resource itself."""
     items = document.content.get("items")
     resource_type = _get_type(document)

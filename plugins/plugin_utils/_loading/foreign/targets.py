@@ -9,16 +9,16 @@
 from __future__ import annotations
 
 from ....module_utils._engine.common.formatting import show_value
-from ....module_utils._engine.manifest.declarations import ClusterReference, Declarations
+from ....module_utils._engine.manifest.declarations import ClusterReference, EntryCollector
 
 
-def check_targets(declared: Declarations) -> None:
+def check_targets(declared: EntryCollector) -> None:
     """Report each entry from another tool's file that names a different cluster or database than the first one."""
     _check_clusters(declared)
     _check_databases(declared)
 
 
-def _check_clusters(declared: Declarations) -> None:
+def _check_clusters(declared: EntryCollector) -> None:
     if not declared.clusters:
         return
     expected = declared.clusters[0]
@@ -39,7 +39,7 @@ def _format_cluster(cluster: ClusterReference) -> str:
     return show_value(cluster.name)
 
 
-def _check_databases(declared: Declarations) -> None:
+def _check_databases(declared: EntryCollector) -> None:
     databases = [database for database in declared.databases if database.connected]
     if not databases:
         return

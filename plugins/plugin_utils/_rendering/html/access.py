@@ -25,7 +25,7 @@ Item = Mapping[str, Any]
 
 
 @dataclass(frozen=True)
-class Membership:
+class ReportedMembership:
     """A direct membership.
 
     Attributes:
@@ -47,7 +47,7 @@ class Membership:
     until: str | None
 
 
-class Expiry(NamedTuple):
+class RowExpiry(NamedTuple):
     """The time at which the access in a review row ends or, with ``is_password``, a login's password expires."""
 
     time: str
@@ -94,15 +94,15 @@ def _resolve_logins(rows: Sequence[ReviewRow]) -> Iterator[ReviewRow]:
             yield row
 
 
-def _list_expiries(rows: Iterable[ReviewRow]) -> Iterator[Expiry]:
+def _list_expiries(rows: Iterable[ReviewRow]) -> Iterator[RowExpiry]:
     for row in rows:
         if row["until"]:
-            yield Expiry(row["until"], row)
+            yield RowExpiry(row["until"], row)
         if row.get("valid_until"):
-            yield Expiry(row["valid_until"], row, is_password=True)
+            yield RowExpiry(row["valid_until"], row, is_password=True)
 
 
-def _merge_memberships(options: Iterable[Item]) -> list[Membership]:
+def _merge_memberships(options: Iterable[Item]) -> list[ReportedMembership]:
     options_by_roles = group_by(options, itemgetter("group", "member"))
     memberships = []
     for (group, member), same_roles in sorted(options_by_roles.items()):
@@ -110,7 +110,7 @@ def _merge_memberships(options: Iterable[Item]) -> list[Membership]:
     return memberships
 
 
-def _make_membership(group: str, member: str, options: Sequence[Item]) -> Membership:
+def _make_membership(group: str, member: str, options: Sequence[Item]) -> ReportedMembership:
     plan = options[0]["plan"]
     if any(option["plan"] != plan for option in options):
         plan = UNCHANGED
@@ -125,4 +125,4 @@ def _make_membership(group: str, member: str, options: Sequence[Item]) -> Member
         if option["plan"] != plan:
             changed[option["option"]] = option["plan"]
     until = max(option["until"] or "" for option in options) or None
-    return Membership(group, member, tuple(names), plan, changed, tuple(dict.fromkeys(reasons)), until)
+    return ReportedMembership(group, member, tuple(names), plan, changed, tuple(dict.fromkeys(reasons)), until)

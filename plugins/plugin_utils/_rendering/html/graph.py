@@ -17,7 +17,7 @@ from ....module_utils._engine.common.grouping import group_by
 from ....module_utils._engine.common.privileges import is_predefined
 from ....module_utils._engine.explain.model import GAINED, LOST, UNCHANGED
 from ..templating import format_count
-from .access import AccessReport, Item, Membership
+from .access import AccessReport, Item, ReportedMembership
 from .labels import shorten_label
 from .layout import NODE_HEIGHT, NODE_WIDTH, Layout, lay_out
 
@@ -158,7 +158,7 @@ def _cluster_by_profile(names: Iterable[str], roles: Mapping[str, Item]) -> list
     return clusters
 
 
-def _merge_equivalent(clusters: Sequence[_Cluster], memberships: Iterable[Membership]) -> list[_Cluster]:
+def _merge_equivalent(clusters: Sequence[_Cluster], memberships: Iterable[ReportedMembership]) -> list[_Cluster]:
     """Merge the single roles that have the same groups and the same members."""
     cluster_of = _index_roles(clusters)
     groups: dict[int, set[int]] = defaultdict(set)
@@ -205,7 +205,7 @@ def _describe_role(name: str, role: Item) -> str:
     return "group"
 
 
-def _list_edges(memberships: Iterable[Membership], node_of: Mapping[str, int]) -> list[Edge]:
+def _list_edges(memberships: Iterable[ReportedMembership], node_of: Mapping[str, int]) -> list[Edge]:
     counts: Counter[Edge] = Counter()
     for membership in memberships:
         group = node_of[membership.group]
@@ -215,7 +215,7 @@ def _list_edges(memberships: Iterable[Membership], node_of: Mapping[str, int]) -
     return [edge._replace(memberships=count) for edge, count in sorted(counts.items())]
 
 
-def _classify_access(membership: Membership) -> str:
+def _classify_access(membership: ReportedMembership) -> str:
     if "INHERIT" in membership.options:
         return "inherit"
     if "SET" in membership.options:

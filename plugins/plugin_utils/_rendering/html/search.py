@@ -18,7 +18,7 @@ from ....module_utils._engine.common.escaping import escape_invisible
 from ....module_utils._engine.explain.model import UNCHANGED
 from ....module_utils._engine.usage.status import COLUMN_USAGE, NOT_SEEN, format_period
 from ..templating import format_time
-from .access import AccessReport, Item, Membership
+from .access import AccessReport, Item, ReportedMembership
 
 #: Without these characters, no name can end the script element or start a comment in it.
 _ESCAPES = str.maketrans({"<": "\\u003c", ">": "\\u003e", "&": "\\u0026"})
@@ -89,7 +89,7 @@ def _describe_role(role: Item, reasons: Mapping[str, str]) -> dict[str, Any]:
     return _omit_absent(values)
 
 
-def _describe_membership(report: AccessReport, membership: Membership, numbers: Mapping[str, int]) -> list[Any]:
+def _describe_membership(report: AccessReport, membership: ReportedMembership, numbers: Mapping[str, int]) -> list[Any]:
     """Return the member, the group, the plan's effect on INHERIT and on SET, the reason and the expiry."""
     plans = {**dict.fromkeys(membership.options, membership.plan), **membership.changed_options}
     reason = "; ".join(report.describe_status(status, entry) for status, entry in membership.reasons)

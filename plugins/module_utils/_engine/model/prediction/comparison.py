@@ -21,7 +21,7 @@ from ..snapshot import Object, ObjectGroup, Snapshot
 from .defaults import find_layer_acl, read_layers
 
 
-class Fact(NamedTuple):
+class CatalogFact(NamedTuple):
     """Something that the catalogs say about a role or an object. Roles are named, because OIDs cannot be predicted.
 
     Attributes:
@@ -47,7 +47,7 @@ class Discrepancy(NamedTuple):
     """
 
     subject: str
-    fact: Fact
+    fact: CatalogFact
     added: bool
     extension: bool = False
     name: TableName | None = None
@@ -67,20 +67,23 @@ def compare_snapshots(old: Snapshot, new: Snapshot) -> list[Discrepancy]:
     return sorted(differences, key=lambda difference: (difference.subject, difference.fact.text, difference.added))
 
 
-def _list_role_facts(state: Snapshot) -> Iterator[tuple[str, Fact]]:
+def _list_role_facts(state: Snapshot) -> Iterator[tuple[str, CatalogFact]]:
     for role in state.roles.values():
         subject = f"role {role.name}"
         roles = (role.name,)
-        yield subject, Fact("role", roles)
+        yield subject, CatalogFact("role", roles)
         for attribute, default in ATTRIBUTE_DEFAULTS.items():
             value = getattr(role, attribute)
             if value != default:
-                yield subject, Fact(f"attribute {attribute} = {str(value).lower()}", roles)
+                yield subject, CatalogFact(f"attribute {attribute} = {str(value).lower()}", roles)
         if role.comment:
-            yield subject, Fact("comment", roles, role.comment)
+            yield subject, CatalogFact("comment", roles, role.comment)
         for text, settings in (("value", role.config), ("value in this database", role.database_config)):
             for name, stored in settings.items():
-                yield f"setting {fold_name(name)} of {subject}", Fact(text, roles, parse_stored_value(name, stored))
+                yield (
+                    f"setting {fold_name(name)} of {subject}",
+                    CatalogFact(text, roles, parse_stored_value(name, stored)),
+                )
 
     for row in state.memberships:
         member = state.ref(row.member).name
@@ -90,18 +93,18 @@ def _list_role_facts(state: Snapshot) -> Iterator[tuple[str, Fact]]:
             text += f" from {state.ref(row.grantor).name}"
         if row.options:
             text += f" with {', '.join(sorted(row.options)).upper()}"
-        yield f"membership of {member} in {group}", Fact(text, (member, group))
+        yield f"membership of {member} in {group}", CatalogFact(text, (member, group))
 
 
-def _describe_acl(acl: Acl, state: Snapshot, column: str | None = None) -> set[Fact]:
+def _describe_acl(acl: Acl, state: Snapshot, column: str | None = None) -> set[CatalogFact]:
     facts = set()
     for entry, grantable in acl.entries.items():
         grantee = state.ref(entry.grantee).name
         privilege = entry.privilege if column is None else f"{entry.privilege} ({column})"
         text = f"{privilege} for {grantee} from {state.ref(entry.grantor).name}"
-        facts.add(Fact(text, (grantee,)))
+        facts.add(CatalogFact(text, (grantee,)))
         if grantable:
-            facts.add(Fact(f"grant option of {text}", (grantee,)))
+            facts.add(CatalogFact(f"grant option of {text}", (grantee,)))
     return facts
 
 
@@ -130,7 +133,7 @@ def _compare_default_privileges(old: Snapshot, new: Snapshot) -> Iterator[Discre
 def _compare_objects(old: Snapshot, new: Snapshot) -> Iterator[Discrepancy]:
     old_objects = _index_objects(old)
     # Most objects share their ACLs with many others.
-    compared: dict[object, list[tuple[Fact, bool]]] = {}
+    compared: dict[object, list[tuple[CatalogFact, bool]]] = {}
     for key, (item, new_groups) in _index_objects(new).items():
         if key not in old_objects or None not in new_groups:
             continue
@@ -159,10 +162,10 @@ def _index_objects(state: Snapshot) -> dict[object, tuple[Object, _Groups]]:
     return objects
 
 
-def _describe_object(groups: _Groups, state: Snapshot) -> set[Fact]:
+def _describe_object(groups: _Groups, state: Snapshot) -> set[CatalogFact]:
     facts = set()
     for column, group in groups.items():
         owner = state.ref(group.owner).name
-        facts.add(Fact(f"owner {owner}", (owner,)))
+        facts.add(CatalogFact(f"owner {owner}", (owner,)))
         facts |= _describe_acl(group.acl, state, column)
     return facts

@@ -18,7 +18,7 @@ from ...common.privileges import SHARED_KINDS
 from ..acl import Acl
 from ..acl_lookup import list_shared_groups
 from ..changes import Change, Grant, GrantDefault, Revoke, RevokeDefault
-from ..snapshot import Database, ObjectGroup, ObjectList, Schema, Snapshot
+from ..snapshot import DatabaseRow, ObjectGroup, ObjectList, Schema, Snapshot
 from .acls import AclProjector, affects_connected_database, group_equivalent_objects, order_as_statements
 from .defaults import predict_default_acls
 from .memberships import apply_membership_changes
@@ -71,13 +71,13 @@ class _AclPredictor:
     def predict(self) -> Snapshot:
         state = self._state
         schemas: dict[int, Schema] = {}
-        databases: dict[int, Database] = {}
+        databases: dict[int, DatabaseRow] = {}
         for group in self._project(list_shared_groups(replace(state, named=()))):
             for item in group.members.objects():
                 if group.kind == "schema":
                     schemas[item.oid] = Schema(item.oid, item.name, group.owner, group.acl)
                 else:
-                    databases[item.oid] = Database(item.oid, item.name, group.owner, group.acl)
+                    databases[item.oid] = DatabaseRow(item.oid, item.name, group.owner, group.acl)
 
         def project_remaining(groups: Sequence[ObjectGroup]) -> tuple[ObjectGroup, ...]:
             return tuple(group for group in self._project(groups) if group.schema is None or group.schema in schemas)

@@ -15,7 +15,7 @@ from typing import TypeVar
 from ...common.grouping import select
 from ..acl import Acl, change_owner, drop_roles
 from ..changes import AlterSchemaOwner, Change, DropOwned, DropRole, Grant, ReassignOwned, Revoke
-from ..snapshot import Database, ObjectGroup, RoleRef, Schema, Snapshot
+from ..snapshot import DatabaseRow, ObjectGroup, RoleRef, Schema, Snapshot
 
 
 @dataclass(frozen=True)
@@ -54,7 +54,7 @@ class RetiringRoles:
         return owner
 
 
-_Owned = TypeVar("_Owned", Database, ObjectGroup, Schema)
+_Owned = TypeVar("_Owned", DatabaseRow, ObjectGroup, Schema)
 
 
 def assume_retired(state: Snapshot, retiring: RetiringRoles) -> Snapshot:

@@ -24,7 +24,7 @@ from ...db.send import concurrent_update
 from ...model.acl import Acl
 from ...model.inheritance import TIMESCALEDB_SCHEMA
 from ...model.options import Options
-from ...model.prediction.comparison import Discrepancy, Fact, compare_snapshots
+from ...model.prediction.comparison import CatalogFact, Discrepancy, compare_snapshots
 from ...model.snapshot import ObjectGroup, Snapshot
 from ...model.statement import Statement
 from ...output.outcome import Outcome
@@ -91,7 +91,7 @@ def verify_plan(
 
 
 def _attribute(
-    differences: Sequence[Discrepancy], before: Snapshot, predicted: Snapshot, triggered: set[tuple[str, Fact]]
+    differences: Sequence[Discrepancy], before: Snapshot, predicted: Snapshot, triggered: set[tuple[str, CatalogFact]]
 ) -> tuple[list[Discrepancy], list[Discrepancy]]:
     """Return the planned changes that did not happen, and the unplanned ones that this transaction has made."""
     new_schemas = [replace(each, acl=Acl()) for oid, each in predicted.schemas.items() if oid not in before.schemas]
@@ -113,7 +113,7 @@ def _attribute(
     return missed, unplanned
 
 
-def _identify(differences: Iterable[Discrepancy]) -> set[tuple[str, Fact]]:
+def _identify(differences: Iterable[Discrepancy]) -> set[tuple[str, CatalogFact]]:
     return {(difference.subject, difference.fact) for difference in differences}
 
 
@@ -129,7 +129,7 @@ def _read_catalogs(connection: Connection, predicted: Snapshot) -> Snapshot:
     return replace(snapshot, groups=groups, named=named, default_acls=default_acls)
 
 
-def _find_concurrent_changes(db: Database, before: Snapshot, predicted: Snapshot) -> set[tuple[str, Fact]]:
+def _find_concurrent_changes(db: Database, before: Snapshot, predicted: Snapshot) -> set[tuple[str, CatalogFact]]:
     """Return what other sessions have changed. A second connection sees their changes, but not ours."""
     with suppress(Failure), open_transaction_in(db, before.server.database, read_only=True) as observer:
         committed = _read_catalogs(observer.connection, predicted)

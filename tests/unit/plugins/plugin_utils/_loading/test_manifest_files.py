@@ -20,7 +20,7 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common
     Finding,
     ManifestInvalid,
 )
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.declarations import Declarations
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.declarations import EntryCollector
 from ansible_collections.pg_access.reconcile.plugins.plugin_utils._loading import yaml_documents
 from ansible_collections.pg_access.reconcile.tests.support.unit.arguments import read_policy
 from ansible_collections.pg_access.reconcile.tests.support.unit.declared import read_files
@@ -33,7 +33,7 @@ def write(parent: Path, text: str, name: str = "access.yml") -> str:
     return str(path)
 
 
-def read(parent: Path, *texts: str) -> Declarations:
+def read(parent: Path, *texts: str) -> EntryCollector:
     names = ["access.yml"] if len(texts) == 1 else [f"{chr(ord('a') + number)}.yml" for number in range(len(texts))]
     paths = [write(parent, text, name) for text, name in zip(texts, names)]
     return read_files(paths)

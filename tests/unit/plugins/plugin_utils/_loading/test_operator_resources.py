@@ -25,7 +25,7 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common
     ManifestInvalid,
 )
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.secrets import Secrets
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.declarations import Declarations
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.declarations import EntryCollector
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.policy import DesiredRole, Policy
 from ansible_collections.pg_access.reconcile.plugins.plugin_utils._loading.foreign import operator_spec
 from ansible_collections.pg_access.reconcile.tests.support.unit.arguments import read_policy
@@ -75,7 +75,7 @@ def write(directory: Path, content: Any, name: str = "access.yml") -> str:
     return str(path)
 
 
-def read(directory: Path, *resources: Resource) -> Declarations:
+def read(directory: Path, *resources: Resource) -> EntryCollector:
     return read_files([write(directory, resources)])
 
 

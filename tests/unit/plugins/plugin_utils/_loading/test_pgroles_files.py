@@ -18,7 +18,7 @@ pytest.importorskip("yaml")
 
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.findings import ManifestInvalid
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.secrets import Secrets
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.declarations import Declarations
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.declarations import EntryCollector
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.policy import Policy
 from ansible_collections.pg_access.reconcile.tests.support.unit.arguments import read_policy
 from ansible_collections.pg_access.reconcile.tests.support.unit.declared import read_files
@@ -35,11 +35,11 @@ def write(directory: Path, text: str, name: str = "access.yml") -> str:
     return str(path)
 
 
-def read(directory: Path, text: str) -> Declarations:
+def read(directory: Path, text: str) -> EntryCollector:
     return read_files([write(directory, text)])
 
 
-def marked(directory: Path, text: str) -> Declarations:
+def marked(directory: Path, text: str) -> EntryCollector:
     return read(directory, MARK + textwrap.dedent(text))
 
 

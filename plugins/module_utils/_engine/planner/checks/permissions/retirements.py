@@ -33,7 +33,7 @@ from ....common.remedies import (
 from ....model.changes import Change, DropOwned, DropRole, Grant, ReassignOwned, RemoveMember, Revoke
 from ....model.dependencies import OWNER, Wrapper, group_by_role
 from ....model.prediction.retirements import RetiringRoles
-from ....model.snapshot import Database, RoleRef, Schema, Snapshot
+from ....model.snapshot import DatabaseRow, RoleRef, Schema, Snapshot
 from ..drop_blockers import index_labels, is_never_dropped
 from ..remaining_acls import list_remaining_entries
 from . import hints
@@ -45,7 +45,7 @@ _SIGNAL_BACKEND = "pg_signal_backend"
 #: For objects in these catalogs, REASSIGN OWNED requires only the privileges of both roles.
 _UNCHECKED_CATALOGS = ("pg_class", "pg_type", "pg_user_mapping", "pg_default_acl")
 
-_Container = Union[Schema, Database, Wrapper]
+_Container = Union[Schema, DatabaseRow, Wrapper]
 
 #: The descriptions of the objects that a role owns, by catalog.
 _Owned = Mapping[str, Sequence[str]]

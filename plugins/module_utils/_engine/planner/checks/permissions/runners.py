@@ -20,7 +20,7 @@ from ....common.remedies import (
     MissingSelfGrant,
     Prerequisite,
 )
-from ....model.snapshot import Database, Schema, Snapshot
+from ....model.snapshot import DatabaseRow, Schema, Snapshot
 from .authority import Authority
 
 
@@ -76,7 +76,7 @@ class RunnerFinder:
             return SUPERUSER
         return f'"{self._state.ref(runner).name}"'
 
-    def _find_container(self, keyword: str, name: str) -> Schema | Database | None:
+    def _find_container(self, keyword: str, name: str) -> Schema | DatabaseRow | None:
         if keyword == "SCHEMA":
             return self._state.schema_named(name)
         if keyword == "DATABASE" and name == self._state.server.database:
@@ -117,7 +117,7 @@ class RunnerFinder:
         return None
 
 
-def _list_grantors(container: Schema | Database, privilege: str) -> Iterator[int]:
+def _list_grantors(container: Schema | DatabaseRow, privilege: str) -> Iterator[int]:
     yield container.owner
     for entry, grantable in container.acl.entries.items():
         if grantable and entry.privilege == privilege:

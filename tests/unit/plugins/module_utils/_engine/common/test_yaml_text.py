@@ -10,7 +10,7 @@ from typing import Any
 
 import pytest
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.yaml_text import (
-    Entry,
+    CommentedEntry,
     quote_string,
     to_yaml,
 )
@@ -41,7 +41,9 @@ def test_manifest_round_trip() -> None:
 
 
 def test_short_entry_is_one_line() -> None:
-    line = Entry(role="r", privileges=["SELECT", "INSERT"], object={"type": "table", "schema": "s", "name": "*"})
+    line = CommentedEntry(
+        role="r", privileges=["SELECT", "INSERT"], object={"type": "table", "schema": "s", "name": "*"}
+    )
     line.comment = "look"
     assert to_yaml({"roles": MANIFEST["roles"], "grants": [line], "ignore_roles": ["a", "b"]}).splitlines() == [
         "roles:",
@@ -71,7 +73,7 @@ def test_any_string_survives_a_round_trip(text: str) -> None:
 
 def test_long_entry_is_split_only_where_necessary() -> None:
     names = [f"a_table_with_a_long_name_{number}" for number in range(6)]
-    entry = Entry(role="r", privileges=["SELECT", "INSERT"], object={"type": "table", "name": names})
+    entry = CommentedEntry(role="r", privileges=["SELECT", "INSERT"], object={"type": "table", "name": names})
     entry.comment = "look"
     assert to_yaml({"grants": [entry]}).splitlines() == [
         "grants:",
@@ -89,7 +91,7 @@ def test_long_entry_is_split_only_where_necessary() -> None:
 @pytest.mark.parametrize("count", [70, 151, 400])
 def test_long_string_is_wrapped_and_survives_a_round_trip(text: str, count: int) -> None:
     long = text * count
-    entry = Entry(name=long, config={long: long}, members=[long, {"name": long}, [long]])
+    entry = CommentedEntry(name=long, config={long: long}, members=[long, {"name": long}, [long]])
     entry.comment = "remark " * count + "x" * count
     value = {"roles": [entry], "ignore_roles": [long]}
     written = to_yaml(value)

@@ -10,7 +10,7 @@ from typing import Any
 
 import pytest
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.export.build import build_manifest
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.export.model import Selection
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.export.model import ExportPatterns
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.export.queries import ExportCatalog
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.records import Records
 from ansible_collections.pg_access.reconcile.tests.support.unit.world import World
@@ -19,7 +19,7 @@ SECRET = "SCRAM-SHA-256$4096:c2FsdA==$a:b"
 
 
 def exported(world: World) -> dict[str, Any]:
-    return build_manifest(world.state, ExportCatalog(), Selection(), lambda _text: False, Records()).manifest
+    return build_manifest(world.state, ExportCatalog(), ExportPatterns(), lambda _text: False, Records()).manifest
 
 
 def test_grant_option_is_exported_only_for_its_table() -> None:

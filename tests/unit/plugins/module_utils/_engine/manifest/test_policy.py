@@ -15,7 +15,7 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common
     ManifestInvalid,
 )
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.privileges import COVERS
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.declarations import Declarations
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.declarations import EntryCollector
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.expand import expand
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.policy import (
     DefaultPrivilegeEntry,
@@ -65,7 +65,7 @@ def only(raw: dict[str, Any]) -> Finding:
 
 
 def test_empty_manifest_declares_nothing() -> None:
-    assert expand(Declarations()) == Policy()
+    assert expand(EntryCollector()) == Policy()
 
 
 def test_profile_generates_a_role_for_each_schema() -> None:

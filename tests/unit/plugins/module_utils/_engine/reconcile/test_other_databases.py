@@ -41,7 +41,7 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.
     RoleDependencies,
 )
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.snapshot import (
-    Database,
+    DatabaseRow,
     Membership,
     Object,
     Role,
@@ -189,7 +189,7 @@ def test_privilege_missing_in_every_database_is_reported_once() -> None:
 # Shared objects
 
 ENTRIES = {Entry(OLD.oid, "CONNECT", BOSS.oid): True, Entry(FRIEND.oid, "CONNECT", OLD.oid): False}
-APP = Database(1, "app", BOSS.oid, Acl(ENTRIES))
+APP = DatabaseRow(1, "app", BOSS.oid, Acl(ENTRIES))
 CONNECT = Grant(
     Target("database", None, (Object(1, "app"),), BOSS), FRIEND, frozenset({"CONNECT"}), compensating=True, late=True
 )
@@ -215,7 +215,7 @@ def test_privileges_removed_by_drop_owned_are_regranted_in_the_same_transaction(
 
 
 def test_unrelated_changes_stay_in_the_connected_database() -> None:
-    other = Database(1, "app", BOSS.oid, Acl({Entry(FRIEND.oid, "CONNECT", BOSS.oid): False}))
+    other = DatabaseRow(1, "app", BOSS.oid, Acl({Entry(FRIEND.oid, "CONNECT", BOSS.oid): False}))
     rows = (Membership(TEAM.oid, FRIEND.oid, BOSS.oid, False, True, True),)
     changes = [AddMember(TEAM, FRIEND, {"admin": True}, "", exists=True), CONNECT, *RETIRED]
     world = elsewhere(HOLDS, memberships=rows, databases={1: other})

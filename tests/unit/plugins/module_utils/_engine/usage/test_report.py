@@ -20,7 +20,7 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.usage.model import (
     Coverage,
     ServerStatistics,
-    Statement,
+    TrackedStatement,
     UsageEvidence,
 )
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.usage.report import UsageReport
@@ -53,9 +53,9 @@ EVIDENCE = UsageEvidence(coverage=Coverage(EARLIER), servers=[ServerStatistics()
     ("evidence", "reason"),
     [
         (EVIDENCE, "no_activity"),
-        (replace(EVIDENCE, statements=[Statement("BEGIN", APP, 1)]), "activity"),
-        (replace(EVIDENCE, statements=[Statement("SELECT $1", GROUP, 1)]), "no_activity"),
-        (replace(EVIDENCE, statements=[Statement("SET ROLE team", GROUP, 1)]), "set_role"),
+        (replace(EVIDENCE, statements=[TrackedStatement("BEGIN", APP, 1)]), "activity"),
+        (replace(EVIDENCE, statements=[TrackedStatement("SELECT $1", GROUP, 1)]), "no_activity"),
+        (replace(EVIDENCE, statements=[TrackedStatement("SET ROLE team", GROUP, 1)]), "set_role"),
         (replace(EVIDENCE, coverage=Coverage(None, (Period(EPOCH, EARLIER),))), "evicted"),
         (replace(EVIDENCE, has_unqueried_standbys=True), "standby"),
         (UsageEvidence("not installed"), "unavailable"),
@@ -66,7 +66,7 @@ def test_whether_a_login_was_seen(evidence: UsageEvidence, reason: str) -> None:
 
 
 def test_login_may_have_used_a_privilege_after_set_role() -> None:
-    statements = [Statement("SET ROLE team", GROUP, 1), Statement("DELETE FROM s.t", GROUP, 1)]
+    statements = [TrackedStatement("SET ROLE team", GROUP, 1), TrackedStatement("DELETE FROM s.t", GROUP, 1)]
     usage = UsageReport(replace(EVIDENCE, statements=statements), STATE).describe(
         APP, "table", "s", ["t", "u"], "DELETE"
     )
@@ -93,7 +93,7 @@ def test_role_that_the_plan_creates_has_unknown_usage() -> None:
 def test_transactions_that_can_hide_a_query(commands: str, activities: set[str]) -> None:
     transactions = Transactions()
     for text in commands.split("|"):
-        transactions.add(Statement(text, APP, 1))
+        transactions.add(TrackedStatement(text, APP, 1))
     assert {spot.activity for spot in transactions.find_blind_spots(switched_to=False)} == activities
 
 

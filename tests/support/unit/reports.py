@@ -17,7 +17,7 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.explai
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.options import PolicyOptions
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.output.layout import render
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.output.outcome import Outcome
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.output.summary import collect_lines
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.output.plan_lines import collect_lines
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.diff.privileges.bound_entries import (
     Lookups,
 )

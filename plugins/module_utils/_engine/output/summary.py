@@ -8,39 +8,18 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping
 from operator import itemgetter
 from typing import Any
 
-from ..analysis.impact.events import WOULD_FAIL, list_findings, list_remaining_sessions
-from ..analysis.impact.impact import list_plan_lines, sort_lines
-from ..analysis.impact.lines import Action, PlanLine
 from ..common.display_names import quote_role
 from ..common.escaping import escape_invisible
-from ..common.findings import MAX_LISTED_NAMES, Finding, join_names
+from ..common.findings import MAX_LISTED_NAMES, join_names
 from ..common.grouping import group_by
 from ..planner.diff.filters import OBJECT_MISSING
 from ..usage.status import NOT_SEEN, format_period, list_advice
 from .layout import Body, Row
-from .outcome import Outcome
 from .reason_labels import REASON_LABELS
-from .state_changes import list_state_lines
-
-
-def collect_lines(outcomes: Sequence[Outcome], failures: Iterable[Finding] = ()) -> list[PlanLine]:
-    """Return the sorted plan lines of one database.
-
-    Args:
-        outcomes: Its transactions, such as the revocation of expired access and the main plan.
-        failures: In check mode, further reasons why an apply would fail.
-    """
-    lines: list[PlanLine] = []
-    for outcome in outcomes:
-        lines += filter(outcome.should_report, list_plan_lines(outcome.plan.changes, outcome.snapshot, outcome.impact))
-        lines += list_state_lines(outcome.plan.state_changes)
-        lines += list_remaining_sessions(outcome.plan.remaining_sessions)
-        lines += outcome.verdict.lines
-    return sort_lines([*lines, *list_findings(Action.FAILURE, WOULD_FAIL, failures)])
 
 
 def write_header(result: Mapping[str, Any], address: str, statement_count: int) -> str:

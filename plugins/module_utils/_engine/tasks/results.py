@@ -21,10 +21,11 @@ from ..common.redaction import Redactor
 from ..db.database import Database
 from ..output.layout import Body, Row, render
 from ..output.outcome import Outcome
+from ..output.plan_lines import collect_lines
 from ..output.remaining import list_remaining_lines
 from ..output.return_values import build_return_values, list_all_state_changes
 from ..output.size_limit import FACTS
-from ..output.summary import collect_lines, list_rows, list_temporary_access, write_header
+from ..output.summary import list_rows, list_temporary_access, write_header
 from ..usage.report import UsageReport
 from .database_run import DatabaseRun
 from .failures import describe_failure

@@ -21,7 +21,7 @@ from ...model.options import Options, PolicyOptions
 from ...model.state_changes import CreateStore, SetFingerprint, StateChange
 from ...output.layout import make_item
 from ...output.outcome import Outcome
-from ...output.summary import collect_lines
+from ...output.plan_lines import collect_lines
 from ...planner.sql.digest import compute_digest, list_state_to_approve, list_to_approve, needs_approval
 
 #: The error message lists this many differences, and counts the rest. Check mode shows the whole new plan.

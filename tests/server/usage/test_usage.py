@@ -138,8 +138,8 @@ def evict(database: Database) -> None:
     database.sql("".join(f"DECLARE {name} CURSOR FOR SELECT;" + f"FETCH {name};" * 5 for name in names))
     assert database.value("SELECT dealloc FROM pg_stat_statements_info")
     # Without free entries, the test's own statements would cause further evictions. Removing all entries would
-    # reset the counter.
-    use(database, "-- postgres\nSET ROLE own; SELECT 1")
+    # reset the counter, so one stays, with enough calls to survive another eviction.
+    use(database, "-- postgres\nSET ROLE own" + "; SELECT 1" * 20)
     database.sql("SELECT pg_stat_statements_reset('postgres'::regrole, 0, 0)")
 
 
@@ -641,7 +641,9 @@ def test_backlog_file_has_no_side_effects(observed: Database, tmp_path: Path) ->
     """Any role that can create a table controls its name."""
     names = ["x\nroles: [{name: app, superuser: true}]\n#", "{{ lookup('pipe', 'id') }}", "*", "a, b", "=1+1"]
     for name in names:
-        observed.sql(f'CREATE TABLE shop."{name}" (id int); GRANT SELECT ON shop."{name}" TO app')
+        # An entry is omitted as a whole if a manifest cannot express one of its names.
+        privilege = "INSERT" if name in names[1:3] else "SELECT"
+        observed.sql(f'CREATE TABLE shop."{name}" (id int); GRANT {privilege} ON shop."{name}" TO app')
     # PUBLIC has EXECUTE on new functions. An entry declaring that would also grant USAGE on the schema.
     observed.sql("CREATE FUNCTION shop.f() RETURNS int LANGUAGE sql AS 'SELECT 1'", "CREATE ROLE maria LOGIN")
     observed.sql("GRANT mid TO app WITH ADMIN OPTION; GRANT mid TO maria; CREATE TABLE shop.later (id int)")

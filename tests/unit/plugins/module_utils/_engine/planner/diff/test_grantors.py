@@ -347,6 +347,7 @@ def test_usage_comes_from_public_from_a_group_and_from_the_plan() -> None:
     world.schema("open", "o", ("PUBLIC", "USAGE", "o"))
     shut = world.schema("shut", "o", ("g", "USAGE", "o"))
     world.member("m", "g")
+    world.role("x")
     found = authority(world)
     assert found.can_use_schema(world.oid("x"), "open")
     assert found.can_use_schema(world.oid("m"), "shut")

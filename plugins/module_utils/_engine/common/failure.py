@@ -43,6 +43,7 @@ class Failure(Exception):
         sql: The statements that were committed before the failure.
         cause: For ``partially_applied``, the code of the original failure.
         more: The remaining lines of the error message.
+        blockers: The sessions that have caused a lock timeout, if they are known.
     """
 
     def __init__(
@@ -60,6 +61,7 @@ class Failure(Exception):
         sql: Sequence[str] = (),
         cause: str | None = None,
         more: Sequence[str] = (),
+        blockers: Sequence[str] = (),
     ) -> None:
         super().__init__(message)
         self.code = code
@@ -74,6 +76,7 @@ class Failure(Exception):
         self.sql = sql
         self.cause = cause
         self.more = more
+        self.blockers = blockers
 
     @property
     def text(self) -> str:
@@ -97,6 +100,10 @@ class Failure(Exception):
     def with_message(self, message: str) -> Failure:
         """Return the failure with a different message."""
         return self._copy(message=message)
+
+    def with_blockers(self, blockers: Sequence[str]) -> Failure:
+        """Return the failure with these descriptions of sessions, which its message lists too."""
+        return self._copy(message=f"{self.message}. Blocked by: {'; '.join(blockers)}", blockers=blockers)
 
     def with_problems(self, others: Sequence[Finding]) -> Failure:
         """Return the failure with an additional message line for each of these problems."""

@@ -22,8 +22,6 @@ from .database import Database
 from .queries import fetch
 from .sessions import SESSION_DESCRIPTION, Session, terminate_sessions
 
-_BLOCKED_BY = "Blocked by:"
-
 _IN_THIS_DATABASE = "l.database = (SELECT oid FROM pg_database WHERE datname = current_database())"
 
 # A lock counts as explicit unless it has a mode that SELECT, pg_dump, DML, VACUUM or ANALYZE would take.
@@ -116,7 +114,7 @@ def watch_blockers(db: Database, process: int, find_reason: Callable[[Blocker], 
 
 def name_read_blockers(failure: Failure, db: Database) -> Failure:
     """Add the likely blockers to the lock timeout of a query, which only ACCESS EXCLUSIVE locks can block."""
-    if failure.code != "lock_timeout" or failure.statement is not None or _BLOCKED_BY in failure.message:
+    if failure.code != "lock_timeout" or failure.statement is not None or failure.blockers:
         return failure
     with suppress(Failure), db.read_only():
         (rows,) = fetch(db.connection, [(_READ_BLOCKERS, ())])
@@ -180,8 +178,7 @@ class _Watcher(threading.Thread):
 def _with_blockers(failure: Failure, blockers: Sequence[Blocker]) -> Failure:
     if failure.code != "lock_timeout" or not blockers:
         return failure
-    names = "; ".join(blocker.description for blocker in blockers)
-    named = failure.with_message(f"{failure.message}. {_BLOCKED_BY} {names}")
+    named = failure.with_blockers([blocker.description for blocker in blockers])
     remedies = "; ".join(blocker.remedy for blocker in blockers if blocker.remedy)
     if not remedies:
         return named

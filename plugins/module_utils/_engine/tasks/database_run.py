@@ -106,9 +106,11 @@ class DatabaseRun:
         check_cluster(missing.server["system_identifier"], self.options.guards.expected_system_identifier)
         task.journal.redactor.allow(lambda: [missing.name, *map(str, missing.server.values())])
         warning = f'database "{missing.name}" does not exist, so nothing was evaluated'
+        hint = None
         if task.params.get("plan") is not None:
-            warning += " and no plan was saved. Hint: Create the database, and plan again."
-        finding = Finding.warning("database_missing", warning, objects=[missing.name])
+            warning += " and no plan was saved"
+            hint = "Create the database, and plan again."
+        finding = Finding.warning("database_missing", warning, objects=[missing.name], hint=hint)
         task.journal.findings.append(replace(finding, address=missing.address))
         self.result = missing.describe(task.params["state_db"], diff=task.request.diff)
         self._is_missing = True

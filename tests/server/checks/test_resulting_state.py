@@ -11,7 +11,7 @@ from typing import Any, NamedTuple
 import pytest
 
 from tests.support.harness import Database
-from tests.support.state_store import AdminLogin, create_shop, select_entry
+from tests.support.state_store import SOON, AdminLogin, create_shop, select_entry
 
 
 class Case(NamedTuple):
@@ -114,3 +114,17 @@ def test_remedy_for_skipped_default_privileges_lets_the_next_run_succeed(db: Dat
     db.sql(*(step["sql"] for step in finding["remedy"]))
     db.converge(manifest, **admin)
     assert db.value("SELECT has_table_privilege('bi', 's.t', 'SELECT')")
+
+
+def test_expiry_on_a_reassigned_table_is_judged_with_its_new_owner(db: Database, admin_login: AdminLogin) -> None:
+    admin = create_shop(db, admin_login)
+    db.sql("CREATE ROLE old IN ROLE owner; ALTER TABLE s.t OWNER TO old; GRANT SELECT ON s.t TO ann")
+    if admin:
+        db.sql("GRANT old TO adm WITH ADMIN OPTION")
+    db.connect("ann")
+    manifest = {
+        "retirements": [{"role": "old", "reassign_owned_to": "owner"}],
+        "grants": [select_entry("ann", "t", SOON)],
+    }
+    result = db.fails(manifest, "unsafe_plan", check_too=False, **admin)
+    assert [problem["roles"] for problem in result.problems] == [["ann"]]

@@ -24,6 +24,7 @@ from ..model.desired_state import DesiredState
 from ..model.inheritance import TableName
 from ..model.options import Planning
 from ..model.policy import Policy
+from ..model.prediction.retirements import RetiringRoles, substitute_new_owner
 from ..model.records import MEMBERSHIP, ROLE, Records, Subject
 from ..model.snapshot import Snapshot
 from ..model.state_changes import CloseExpiry, CloseTemporaryAccess, StateChange
@@ -117,12 +118,13 @@ class ApplyManifest(Goal):
         expiry_changes = plan_expiries(
             decision.desired, inspection.snapshot, decision.prepared, inspection.lookups, records
         )
+        retiring = RetiringRoles.from_changes(plan.changes)
         for change in expiry_changes:
             if change.revokes and mode == "additive":
                 skipped += [SkippedChange(revoke, "mode") for revoke in change.revokes]
             else:
                 state_changes += change.state_changes
-                scheduled += change.revokes
+                scheduled += [substitute_new_owner(revoke, retiring) for revoke in change.revokes]
         state_changes += close_revoked(plan.changes, records.open_temporary_access)
         state_changes += plan_policies(decision.desired, decision.prepared, records.temporary_access_policies, mode)
         state_changes += plan_directory_users(decision.desired, decision.after, records.directory_users)

@@ -18,7 +18,7 @@ CASCADE, also removes b's entry. The owner needs no grant option, and a superuse
 
 from __future__ import annotations
 
-from collections.abc import Container, Iterable, Mapping, Sequence, Set
+from collections.abc import Collection, Container, Iterable, Mapping, Sequence, Set
 from dataclasses import dataclass, field
 from functools import lru_cache
 from typing import Callable, NamedTuple
@@ -170,7 +170,7 @@ def can_grant(entries: Entries, option: GrantOption, owner: int, has_privs: HasP
 
 
 def select_best_grantor(
-    role: int, inherited: Iterable[int], privileges: Iterable[str], options: Container[GrantOption], owner: int
+    role: int, inherited: Collection[int], privileges: Iterable[str], options: Collection[GrantOption], owner: int
 ) -> int:
     """Return the role that PostgreSQL records as the grantor of a GRANT (select_best_grantor).
 
@@ -184,6 +184,8 @@ def select_best_grantor(
     Returns:
         The first inherited role that is the owner or can grant all the privileges. If there is none, ``role``.
     """
+    if not options:
+        return owner if owner in inherited else role  # An admin login can inherit from thousands of owners.
     for grantor in inherited:
         if grantor == owner or all((grantor, privilege) in options for privilege in privileges):
             return grantor

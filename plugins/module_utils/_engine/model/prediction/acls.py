@@ -9,7 +9,7 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import NamedTuple, Optional, Union
 
 from ...common.grouping import select
@@ -213,7 +213,7 @@ class AclProjector:
 
     def _grant(self, by_column: ObjectEntries, owner: int, change: Grant) -> None:
         role = self._current_user if change.run_as is None else change.run_as.oid
-        candidates: Iterable[int] = self._memberships.find_inherited(role)
+        candidates: Collection[int] = self._memberships.find_inherited(role)
         if role in self._superusers:
             candidates = (owner,)  # A superuser's GRANT is recorded as the owner's.
         for column in change.target.columns or (None,):

@@ -95,18 +95,21 @@ def _attribute(
 ) -> tuple[list[Discrepancy], list[Discrepancy]]:
     """Return the planned changes that did not happen, and the unplanned ones that this transaction has made."""
     new_schemas = [replace(each, acl=Acl()) for oid, each in predicted.schemas.items() if oid not in before.schemas]
-    planned = _identify(compare_snapshots(before.with_schemas(new_schemas), predicted))
+    changes = compare_snapshots(before.with_schemas(new_schemas), predicted)
+    planned = _identify(changes)
     planned_subjects = {subject for subject, _fact in planned}
-    planned_facts = {fact for _subject, fact in planned}
+    granted = {change.fact for change in changes if change.added}
+    losing = {change.fact.roles for change in changes if not change.added}
     # No other session can see a new role.
     created = {role.name for oid, role in predicted.roles.items() if oid not in before.roles}
     missed = []
     unplanned = []
     for difference in differences:
         subject, fact = difference.subject, difference.fact
+        repeats_plan = fact in granted if difference.added else fact.roles in losing
         if (subject, fact) in planned:
             missed.append(difference)
-        elif fact in planned_facts and _may_be_chunk(difference, before):
+        elif repeats_plan and _may_be_chunk(difference, before):
             continue  # The plan announces that TimescaleDB repeats its statements.
         elif subject in planned_subjects or created.intersection(fact.roles) or (subject, fact) in triggered:
             unplanned.append(difference)

@@ -26,6 +26,10 @@ PUBLIC_OID = 0
 #: OID of the role that initdb creates (BOOTSTRAP_SUPERUSERID in pg_authid.dat).
 BOOTSTRAP_OID = 10
 
+#: The role attributes that give access, and all boolean attributes, in the order in which statements list them.
+ACCESS_ATTRIBUTES = ("superuser", "createdb", "createrole", "replication", "bypassrls", "login")
+BOOLEAN_ATTRIBUTES = (*ACCESS_ATTRIBUTES, "inherit")
+
 #: Stands for all privileges that an object kind has on the connected server.
 ALL = "ALL"
 

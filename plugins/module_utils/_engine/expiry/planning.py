@@ -283,7 +283,7 @@ class _PrivilegeComparison:
         self, desired: DesiredState, before: Snapshot, prepared: Snapshot, recorded: _RecordedExpiries
     ) -> None:
         self._desired = desired
-        self._after = prepared
+        self._prepared = prepared
         self._recorded = recorded
         self._plain_logins = _find_logins_without_members(before)
         self._entry_expiries = {entry.source: entry.until for entry in desired.grants}
@@ -298,7 +298,7 @@ class _PrivilegeComparison:
         grantees = self._find_concerned_grantees()
         if not grantees:
             return
-        snapshot = self._after
+        snapshot = self._prepared
         rules, _problems = bind_entries(self._desired, snapshot, lookups)
         self._schema_entries = _index_schema_entries(self._desired, rules)
         columns = find_columns_without_acl(snapshot, rules, lookups)
@@ -321,7 +321,7 @@ class _PrivilegeComparison:
         for entry in self._desired.grants:
             if entry.until is not None:
                 names.update(entry.roles)
-        oids = {role.oid for role in self._after.roles.values() if role.name in names}
+        oids = {role.oid for role in self._prepared.roles.values() if role.name in names}
         if PUBLIC in names:
             oids.add(PUBLIC_OID)
         return oids
@@ -332,7 +332,7 @@ class _PrivilegeComparison:
         """Yield the privileges that the manifest grants to these grantees on a group's objects."""
         schema = None
         if group.schema is not None:
-            schema = self._after.schemas[group.schema].name
+            schema = self._prepared.schemas[group.schema].name
         for part in declarations.split(group, schema):
             # Patterns do not match extension objects, and an owner's privileges are never revoked.
             wanted_by_grantee = part.declared.named if group.extension else part.declared.grantees
@@ -347,7 +347,7 @@ class _PrivilegeComparison:
     def _compare_privilege(self, privilege: _GrantedPrivilege, children: ChildExpiries) -> Iterator[ExpiryChange]:
         """Yield the changes that leave existing access intact, and separately those that cut it short."""
         group = privilege.group
-        role = PUBLIC if privilege.grantee == PUBLIC_OID else self._after.ref(privilege.grantee).name
+        role = PUBLIC if privilege.grantee == PUBLIC_OID else self._prepared.ref(privilege.grantee).name
         entries = list(privilege.entries)
         if group.kind == "schema" and privilege.name == "USAGE":
             entries += self._schema_entries.get((privilege.objects[0].name, role), ())
@@ -394,12 +394,12 @@ class _PrivilegeComparison:
         """Return the revocations that a privilege's expiry will eventually make on some of its objects."""
         group = privilege.group
         columns = (group.column,) if group.column else ()
-        target = Target(group.kind, privilege.schema, objects, self._after.ref(group.owner), columns)
-        grantee = self._after.ref(privilege.grantee)
+        target = Target(group.kind, privilege.schema, objects, self._prepared.ref(group.owner), columns)
+        grantee = self._prepared.ref(privilege.grantee)
         privileges = frozenset({privilege.name})
         revocations: list[Change] = []
         for oid in grantors:
-            grantor = self._after.ref(oid)
+            grantor = self._prepared.ref(oid)
             revocations.append(Revoke(target, grantee, privileges, grantor, run_as=grantor, entry_expired=True))
         return revocations
 

@@ -16,7 +16,7 @@ from ..access.effective import EffectiveAccess
 from ..access.role_sets import list_bits
 from ..common.grouping import group_by
 from ..common.nested import as_list
-from ..common.privileges import is_system_schema, sort_privileges
+from ..common.privileges import ACCESS_ATTRIBUTES, is_system_schema, sort_privileges
 from ..explain.model import GAINED, LOST, UNCHANGED, ComparedRole, Explanation
 from ..explain.overview import AccessOverview
 from ..model.changes import Grant, Revoke, SkippedEntry
@@ -31,8 +31,6 @@ from ..usage.status import Usage
 from .logins import describe_login_usage, find_connecting_logins, format_expiry, get_password_expiry
 from .objects import Numbering, ObjectIndex
 from .usage import UsageCollector
-
-_ATTRIBUTES = ("superuser", "createdb", "createrole", "replication", "bypassrls", "login")
 
 Item = dict[str, Any]
 
@@ -134,7 +132,7 @@ def _describe_role(compared: ComparedRole, role: Role | None, policy: Policy) ->
         item["plan"] = GAINED
 
     if role is not None:
-        item["attributes"] = [name.upper() for name in _ATTRIBUTES if getattr(role, name)]
+        item["attributes"] = [name.upper() for name in ACCESS_ATTRIBUTES if getattr(role, name)]
         item["comment"] = role.comment
         item["valid_until"] = format_expiry(get_password_expiry(role))
 

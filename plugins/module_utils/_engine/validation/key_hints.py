@@ -12,10 +12,11 @@ import re
 from collections.abc import Collection, Mapping
 from typing import NamedTuple
 
+from ..common.privileges import BOOLEAN_ATTRIBUTES
+
 _ROLES = "roles: [{name: app}]"
 _GRANTS = "grants: [{role: app, privileges: [SELECT], object: {type: table, schema: shop, name: orders}}]"
 _OBJECT = "object: {type: table, schema: shop, name: orders}"
-_ROLE_FLAGS = ("login", "superuser", "createdb", "createrole", "inherit", "replication", "bypassrls")
 _MEMBERS = "members: [app]"
 _EXISTING = "Remove it, because a missing role is always an error."
 _UNTRUSTED = "Remove it, because all names and values are always quoted."
@@ -83,7 +84,7 @@ KEY_HINTS: Mapping[str, Mapping[str, str]] = {
         **_each("priv privs privileges grants", f"Remove it, and write {_GRANTS}."),
         **_each("groups group in_role memberships", "member_of"),
         **_each("members role admin users", "memberships: [{role: readers, members: [app]}]"),
-        **{f"no{name}": f"{name}: false" for name in _ROLE_FLAGS},
+        **{f"no{name}": f"{name}: false" for name in BOOLEAN_ATTRIBUTES},
         "fail_on_user": "Remove it, because a role that cannot be dropped is always an error.",
     },
     # memberships

@@ -16,7 +16,7 @@ from ...access.changes import ADMIN, MEMBER, ROW_VISIBILITY, SET_ROLE
 from ...access.effective import EffectiveAccess
 from ...access.grants import AccessGroup, GroupKey
 from ...access.role_sets import IMMEDIATE
-from ...common.privileges import KINDS, PUBLIC, PUBLIC_OID
+from ...common.privileges import ACCESS_ATTRIBUTES, KINDS, PUBLIC, PUBLIC_OID
 from ...model.changes import (
     AddMember,
     AlterRole,
@@ -36,7 +36,6 @@ from .lines import ATTRIBUTE, MEMBERSHIP, Action, Form
 INHERIT = "INHERIT"
 
 _MEMBERSHIP_OPTIONS = {"admin": ADMIN, "inherit": INHERIT, "set": SET_ROLE}
-_ATTRIBUTES = ("superuser", "createdb", "createrole", "replication", "bypassrls", "login")
 
 #: The action to report for a statement that no change in effective access accounts for.
 _STATEMENT_ACTIONS = {Action.GAIN: Action.GRANT, Action.LOSE: Action.REVOKE}
@@ -215,7 +214,7 @@ def _list_membership(change: AddMember | RemoveMember) -> Iterator[Fact]:
 
 
 def _list_attributes(change: AlterRole | CreateRole) -> Iterator[Fact]:
-    for attribute in _ATTRIBUTES:
+    for attribute in ACCESS_ATTRIBUTES:
         if attribute not in change.attributes:
             continue
         if attribute == "login" and isinstance(change, CreateRole):

@@ -14,6 +14,7 @@ from typing import Any, Union
 
 from ...common.driver import sql
 from ...common.grouping import group_by
+from ...common.privileges import BOOLEAN_ATTRIBUTES
 from ...common.secrets import MASK
 from ...common.timestamps import Timestamp, format_timestamp, is_representable
 from ..quoting import compose, make_comment, quote, quote_setting
@@ -23,9 +24,6 @@ from .base import Change, ChangeSubject, Composed, Sides
 
 #: The value of a role attribute.
 Value = Union[bool, int, Timestamp]
-
-#: The boolean attributes, in the order in which statements list them.
-_FLAGS = ("superuser", "createdb", "createrole", "replication", "bypassrls", "login", "inherit")
 
 
 def _format_valid_until(value: Value) -> str:
@@ -37,7 +35,7 @@ def _format_valid_until(value: Value) -> str:
 def _compose_attributes(attributes: Mapping[str, Value]) -> Any:
     """Return the options of CREATE ROLE or ALTER ROLE, each preceded by a space."""
     options = []
-    for name in _FLAGS:
+    for name in BOOLEAN_ATTRIBUTES:
         if name not in attributes:
             continue
         keyword = name.upper()

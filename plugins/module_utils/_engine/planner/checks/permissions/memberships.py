@@ -13,6 +13,7 @@ on the group, and the privileges of the role that is recorded as the grantor (ch
 from __future__ import annotations
 
 from collections.abc import Sequence
+from dataclasses import replace
 from typing import NamedTuple
 
 from ....common.findings import Finding
@@ -72,7 +73,7 @@ def _authorize_grants(changes: list[AddMember], state: Snapshot, authority: Auth
         for change in pending:
             problem = _check_change(change, state, authority)
             if problem is None:
-                allowed.append(change)
+                allowed.append(_name_grantor(change, state, authority))
             else:
                 denied.append(change)
                 problems.append(problem)
@@ -82,6 +83,20 @@ def _authorize_grants(changes: list[AddMember], state: Snapshot, authority: Auth
         authority = authority.with_changes(allowed)
         pending = denied
     return AuthorizedMemberships(ordered, [], authority)
+
+
+def _name_grantor(change: AddMember, state: Snapshot, authority: Authority) -> AddMember:
+    """Add GRANTED BY if the ADMIN OPTION comes from a group that the admin login joins earlier in the plan."""
+    admin = state.server.current_user
+    if change.grantor or state.server.version < 16:
+        return change
+    grantor = authority.find_best_admin(admin, change.group.oid)
+    if grantor is None or grantor == admin:
+        return change
+    options = change.options
+    if change.exists and any(row.key == (change.group.oid, change.member.oid, grantor) for row in state.memberships):
+        options = {name: value for name, value in options.items() if value}  # That row keeps its other options.
+    return replace(change, grantor=state.ref(grantor), options=options)
 
 
 def _authorize_revokes(changes: Sequence[RemoveMember], state: Snapshot, authority: Authority) -> AuthorizedMemberships:

@@ -9,7 +9,8 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Collection, Iterable, Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
+from functools import cached_property
 from typing import NamedTuple, Optional, Union
 
 from ...common.grouping import select
@@ -176,8 +177,13 @@ class AclProjector:
         self._retired = self._retiring.roles | self._retiring.new_owners.keys()
         self._current_user = state.server.current_user
         self._superusers = {role.oid for role in state.roles.values() if role.superuser}
-        phases = sort_into_phases(select(changes, AddMember), select(changes, RemoveMember))
-        self._memberships = Memberships(apply_membership_changes(state, phases.before_privileges))
+        self._changes = changes
+        self._state = state
+
+    @cached_property
+    def _memberships(self) -> Memberships:
+        phases = sort_into_phases(select(self._changes, AddMember), select(self._changes, RemoveMember))
+        return Memberships(apply_membership_changes(self._state, phases.before_privileges))
 
     def involves_retired_role(self, group: ObjectGroup) -> bool:
         """Return whether a retirement changes a group's owner or ACL, even if no statement names its objects."""
@@ -213,9 +219,8 @@ class AclProjector:
 
     def _grant(self, by_column: ObjectEntries, owner: int, change: Grant) -> None:
         role = self._current_user if change.run_as is None else change.run_as.oid
-        candidates: Collection[int] = self._memberships.find_inherited(role)
-        if role in self._superusers:
-            candidates = (owner,)  # A superuser's GRANT is recorded as the owner's.
+        # A superuser's GRANT is recorded as the owner's.
+        candidates = (owner,) if role in self._superusers else self._memberships.find_inherited(role)
         for column in change.target.columns or (None,):
             entries = by_column.setdefault(column, {})
             options = acl.find_grant_options(by_column[None]) | acl.find_grant_options(entries)

@@ -36,7 +36,7 @@ def prevent_cycles(changes: Sequence[Change], snapshot: Snapshot) -> tuple[list[
     for addition in additions:
         if addition.member.oid in after.find_groups(addition.group.oid):
             problems.append(_report_cycle(addition, after, snapshot))
-    if problems:
+    if problems or not select(changes, RemoveMember):
         return list(changes), problems
 
     # Find the groups that would temporarily be members of themselves if all additions ran first.

@@ -15,9 +15,8 @@ from typing import TYPE_CHECKING, Any
 
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.explain.items import build_items
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.explain.questions import explain_access
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.reconcile.validate import assessment
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.report import usage
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.tasks import reconcile
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.tasks import observed_manifest, reconcile
 from ansible_collections.pg_access.reconcile.plugins.plugin_utils._rendering import reports
 
 from tests.support.output_files import OutputFiles
@@ -62,7 +61,7 @@ def reconcile_with_report(
 
 
 def _write_explanations(roles: Sequence[str], path: Path) -> None:
-    build_overview = assessment.build_overview  # type: ignore[attr-defined]
+    build_overview = observed_manifest.build_overview  # type: ignore[attr-defined]
 
     def write_and_build(state: Any, access: Any, decision: Any, lookups: Any, initial: Any) -> Any:
         explanations = explain_access(roles, None, access.before.state, decision, lookups)
@@ -72,7 +71,7 @@ def _write_explanations(roles: Sequence[str], path: Path) -> None:
         path.write_text(json.dumps(items), encoding="utf-8")
         return build_overview(state, access, decision, lookups, initial)
 
-    assessment.build_overview = write_and_build  # type: ignore[attr-defined, assignment]
+    observed_manifest.build_overview = write_and_build  # type: ignore[attr-defined, assignment]
 
 
 def explain_plan(run: Callable[..., Result], roles: Sequence[str], *arguments: Any, **options: Any) -> Result:

@@ -265,7 +265,6 @@ def test_message_for_many_problems_solves_all_of_them(db: Database) -> None:
 
 @pytest.mark.parametrize("plan", [None, {}])
 def test_check_mode_names_the_missing_privileges(db: Database, plan: dict[str, Any] | None) -> None:
-    """Its result has no ``problems`` to refer to."""
     admin = db.create_admin()
     db.sql("CREATE ROLE o; CREATE ROLE r; CREATE SCHEMA s AUTHORIZATION o; SET ROLE o; CREATE TABLE s.t (); RESET ROLE")
     manifest = "grants: [{role: r, privileges: SELECT, object: {type: table, schema: s, name: t}}]"
@@ -274,4 +273,4 @@ def test_check_mode_names_the_missing_privileges(db: Database, plan: dict[str, A
     (warning,) = db.reconcile(manifest, check=True, plan=plan, **admin).warnings
     assert all(problem["message"] in warning for problem in problems), warning
     assert '"findings"' not in warning
-    assert ("check again" in warning) == (plan is not None)
+    assert ("plan again" in warning) == (plan is not None)

@@ -6,11 +6,15 @@
       member: alice
       duration: 30m
       reason: INC-4711
-      manifest:
+      manifest: &manifest
         roles:
           - {name: editor, temporary_access: {eligible: alice, max_duration: 8h}}
           - {name: alice, login: true}
   block:
+    - name: Record who is eligible
+      pg_access.reconcile.pg_role_reconcile:
+        manifest: *manifest
+
     - name: Grant in check mode, and then twice for real
       pg_access.reconcile.pg_temporary_access:
       check_mode: "{{ item }}"

@@ -28,14 +28,13 @@ def test_missing_schema_is_reported(db: Database, tmp_path: Path) -> None:
     assert 'role "r" has EXECUTE on function' in text and "Weird(Name)" in text
 
 
-def test_five_of_many_missing_schemas_are_named(db: Database, tmp_path: Path) -> None:
+def test_each_missing_schema_is_named(db: Database, tmp_path: Path) -> None:
     db.sql("CREATE ROLE r")
     for number in range(7):
         db.sql(f"CREATE SCHEMA s{number}", WEIRD.format(s=f"s{number}"))
         db.sql(f'GRANT EXECUTE ON FUNCTION s{number}."Weird(Name)"() TO r')
     warnings = read_warnings(db, tmp_path)
-    assert [text.split(" ", 2)[1] for text in warnings[:5]] == [f'"s{number}"' for number in range(5)]
-    assert warnings[5:] == ["2 more schemas were not exported"]
+    assert [text.split(" ", 2)[1] for text in warnings] == [f'"s{number}"' for number in range(7)]
 
 
 def summarize_omissions(db: Database, tmp_path: Path, **filters: list[str]) -> list[str]:

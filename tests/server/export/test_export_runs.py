@@ -187,6 +187,7 @@ def test_result_is_documented(db: Database, tmp_path: Path, documented: Mapping[
     result = db.run_export(dest=str(tmp_path / "x"), diff=True)
     assert {entry["reason"] for entry in result["not_exported"]} == {"password", "owner_privileges"}
     success = {
+        "findings",
         "changed",
         "manifest",
         "yaml",

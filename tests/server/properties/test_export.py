@@ -114,7 +114,7 @@ def test_run_with_an_export_changes_nothing(
         if idle:
             refused = trial.db.run_export(**options)
             assert (refused.failed, refused.error_code) == (True, "object_missing")
-            assert [problem["path"] for problem in refused.findings] == sorted(idle, reverse=True)
+            assert [problem["path"] for problem in refused.problems] == sorted(idle, reverse=True)
             for option in idle:
                 del options[option]
         result = trial.db.run_export(**options)

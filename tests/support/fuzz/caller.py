@@ -180,7 +180,9 @@ def check_answer(call: Call, answer: Answer, kind: str) -> None:
         require(result["findings"], "no problems", output)
     for problem in result["findings"]:
         require(
-            set(problem) == {"path", "file", "line", "role", "object", "message", "hint"}, "a problem's keys", problem
+            set(problem) >= {"code", "path", "file", "line", "role", "object", "message", "hint"},
+            "a problem's keys",
+            problem,
         )
         require(isinstance(problem["message"], str) and problem["message"].strip(), "a problem's message", problem)
         require(problem["path"] is None or isinstance(problem["path"], str), "a problem's path", problem)

@@ -15,12 +15,13 @@ from collections.abc import Mapping
 from dataclasses import replace
 from typing import Any
 
+from ..common import remedies
 from ..common.serialization import from_data, is_record_class, to_data
 from . import policy as policy_module
 from .policy import Policy
 
 #: The classes that a serialized policy may contain.
-POLICY_CLASSES = tuple(filter(is_record_class, vars(policy_module).values()))
+POLICY_CLASSES = tuple(filter(is_record_class, (*vars(policy_module).values(), *vars(remedies).values())))
 
 
 def dump_policy(policy: Policy) -> tuple[Any, dict[str, str]]:

@@ -600,7 +600,8 @@ def test_check_mode_names_the_missing_privileges(shop: Database, role: str) -> N
     admin = create_admin(shop)
     shop.sql(f"REVOKE {role} FROM adm")
     hints = [problem["hint"] for problem in grant(shop, check=True, **admin).problems]
-    assert [role in hint for hint in hints] == [True]
+    options = " WITH INHERIT TRUE" if shop.version >= 16 else ""
+    assert hints == [f'GRANT "{role}" TO "adm"{options}']
     shop.sql(*hints)
     assert grant(shop, **admin).changed
 

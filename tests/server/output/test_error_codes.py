@@ -42,7 +42,10 @@ def check_failure(result: Result, code: str) -> None:
     assert all(line == line.strip() and line for line in lines) and len(lines) < 20
     assert result.problems
     for problem in result.problems:
-        assert set(problem) >= {
+        assert set(problem) == {
+            "address",
+            "roles",
+            "objects",
             "code",
             "severity",
             "remedy",

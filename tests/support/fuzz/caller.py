@@ -180,7 +180,22 @@ def check_answer(call: Call, answer: Answer, kind: str) -> None:
         require(result["findings"], "no problems", output)
     for problem in result["findings"]:
         require(
-            set(problem) >= {"code", "path", "file", "line", "role", "object", "message", "hint"},
+            set(problem)
+            == {
+                "severity",
+                "code",
+                "address",
+                "roles",
+                "objects",
+                "remedy",
+                "path",
+                "file",
+                "line",
+                "role",
+                "object",
+                "message",
+                "hint",
+            },
             "a problem's keys",
             problem,
         )

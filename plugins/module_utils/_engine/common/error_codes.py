@@ -102,7 +102,8 @@ ERROR_CODES: Mapping[str, tuple[str, str]] = {
         "Run the task again. If the transaction was committed, the new plan is empty.",
     ),
     "not_converged": (
-        "The catalogs differed from the plan after it had run, so the transaction was rolled back.",
+        "The catalogs differed from the plan after it had run, so the transaction was rolled back."
+        " Or an exported manifest does not match its database.",
         "Check any event triggers named in `msg`. If there are none, please report a bug.",
     ),
     "server_error": ("The server rejected a statement.", "See `msg` and `statement`."),

@@ -89,22 +89,11 @@ def _warn_about_server(snapshot: Snapshot) -> list[Finding]:
     server = snapshot.server
     warnings = []
     sessions = [str(session) for session in snapshot.stray_sessions]
-    if len(sessions) == 1:
-        warnings.append(
-            Finding.warning(
-                "sessions_without_role",
-                f"1 session belongs to a role that no longer exists: {join_names(sessions)}",
-                objects=sessions,
-            )
-        )
-    elif sessions:
-        warnings.append(
-            Finding.warning(
-                "sessions_without_role",
-                f"{len(sessions)} sessions belong to roles that no longer exist: {join_names(sessions)}",
-                objects=sessions,
-            )
-        )
+    if sessions:
+        fact = f"{len(sessions)} sessions belong to roles that no longer exist"
+        if len(sessions) == 1:
+            fact = "1 session belongs to a role that no longer exists"
+        warnings.append(Finding.warning("sessions_without_role", f"{fact}: {join_names(sessions)}", objects=sessions))
     if not server.system_identifier:
         warnings.append(
             Finding.warning(

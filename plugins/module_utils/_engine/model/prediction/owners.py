@@ -116,8 +116,8 @@ def apply_schema_changes(snapshot: Snapshot, changes: Iterable[Change]) -> Snaps
             schemas.append(Schema(placeholder_oid, change.name, owner, _compute_initial_acl(owner, snapshot)))
         elif isinstance(change, AlterSchemaOwner):
             schema = snapshot.schemas[change.oid]
-            entries = change_owner(schema.acl.entries, schema.owner, change.owner.oid)
-            schemas.append(replace(schema, owner=change.owner.oid, acl=Acl(entries, schema.acl.explicit)))
+            acl = _transfer_acl(schema.acl, schema.owner, change.owner.oid)
+            schemas.append(replace(schema, owner=change.owner.oid, acl=acl))
     if not schemas:
         return snapshot
     return snapshot.with_schemas(schemas)

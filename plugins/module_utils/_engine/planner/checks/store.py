@@ -174,7 +174,7 @@ def _check_planned_trust(plan: Plan, status: StoreStatus, after: Snapshot) -> li
         return []
     superusers = frozenset(role.name for role in after.roles.values() if role.superuser)
     trusted_after = replace(status, superusers=superusers).trusted
-    store = f'the state store (schema {STORE_SCHEMA} in database "{status.database}")'
+    store = _describe_store(status)
     new_owners = {change.role.name: change.new_owner.name for change in select(plan.changes, ReassignOwned)}
     dropped = {change.role.name: change for change in select(plan.changes, DropRole)}
 
@@ -209,7 +209,7 @@ def _check_planned_privileges(
     """
     if mode == EXPIRY_MODE or not (plan.changes and status.exists):
         return []
-    store = f'the state store (schema {STORE_SCHEMA} in database "{status.database}")'
+    store = _describe_store(status)
     admin = state.roles[state.server.current_user]
     before = {PUBLIC_OID, *Memberships(state).find_inherited(admin.oid)}
     after = {PUBLIC_OID, *Memberships(predicted).find_inherited(admin.oid)}
@@ -231,3 +231,7 @@ def _check_planned_privileges(
         hint = "Keep the membership or the grant through which it has them."
         problems.append(Finding(role=admin.name, message=message, hint=hint, code="self_protection"))
     return problems
+
+
+def _describe_store(status: StoreStatus) -> str:
+    return f'the state store (schema {STORE_SCHEMA} in database "{status.database}")'

@@ -13,7 +13,7 @@ class, export it below, add it to the execution order in ``planner/sql/order.py`
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Union
 
@@ -26,6 +26,7 @@ from .change_kinds.privileges import Grant, GrantDefault, Revoke, RevokeDefault,
 from .change_kinds.retirements import DropOwned, DropRole, OwnerRelation, ReassignOwned
 from .change_kinds.roles import AlterRole, CommentRole, CreateRole, RoleChange, SetConfig, SetPassword, Value
 from .change_kinds.schemas import AlterSchemaOwner, CreateSchema
+from .effects import Effect
 from .snapshot import RoleRef
 from .state_changes import StateChange
 
@@ -61,6 +62,7 @@ __all__ = [
     "TransientUsage",
     "Value",
     "count_privileges",
+    "describe_changes",
     "select_sent_passwords",
 ]
 
@@ -145,3 +147,8 @@ def count_privileges(change: PrivilegeChange | DefaultChange) -> int:
         return len(change.privileges)
     columns = len(change.target.columns) or 1
     return len(change.privileges) * len(change.target.objects) * columns
+
+
+def describe_changes(changes: Iterable[Change]) -> list[Effect]:
+    """Return the effects of all the changes, in order."""
+    return [effect for change in changes for effect in change.describe()]

@@ -13,24 +13,20 @@ from typing import Any
 
 from ..common.grouping import select
 from ..model.changes import (
-    AddMember,
-    AlterOwner,
-    AlterRole,
-    AlterSchemaOwner,
     Change,
-    CommentRole,
-    CreateRole,
-    CreateSchema,
-    DropRole,
-    Grant,
-    GrantDefault,
     Plan,
-    RemoveMember,
     Revoke,
     RevokeDefault,
-    SetConfig,
-    SetPassword,
     count_privileges,
+    describe_changes,
+)
+from ..model.effects import (
+    MembershipEffect,
+    PrivilegeEffect,
+    PropertyEffect,
+    RoleEffect,
+    SchemaEffect,
+    TransferEffect,
 )
 
 
@@ -61,54 +57,37 @@ def count_suppressed(changes: Iterable[Revoke | RevokeDefault]) -> dict[str, int
 
 
 def _count_changes(changes: Sequence[Change]) -> dict[str, dict[str, int]]:
+    effects = describe_changes(changes)
+    created = {effect.role for effect in select(effects, RoleEffect) if effect.created}
+    dropped = {effect.role for effect in select(effects, RoleEffect) if not effect.created}
+    properties = select(effects, PropertyEffect)
+    altered = {effect.role for effect in properties if effect.key != ("password",)}
+    schemas = select(effects, SchemaEffect)
+    transferred = [objects for effect in select(effects, TransferEffect) for objects in effect.objects.values()]
+    privileges = [effect for effect in select(effects, PrivilegeEffect) if not effect.compensating]
     return {
-        "roles": _count_roles(changes),
-        "passwords": {"set": len(select(changes, SetPassword))},
-        "memberships": _count_memberships(changes),
+        "roles": {"created": len(created), "altered": len(altered - created), "dropped": len(dropped)},
+        "passwords": {"set": sum(effect.key == ("password",) for effect in properties)},
+        "memberships": _count_memberships(select(effects, MembershipEffect)),
         "schemas": {
-            "created": len(select(changes, CreateSchema)),
-            "owner_changed": len(select(changes, AlterSchemaOwner)),
+            "created": sum(effect.before is None for effect in schemas),
+            "owner_changed": sum(effect.before is not None for effect in schemas),
         },
-        "objects": {"owner_changed": sum(change.object_count for change in select(changes, AlterOwner))},
-        "grants": {
-            "granted": _sum_privileges(select(changes, Grant)),
-            "revoked": _sum_privileges(select(changes, Revoke)),
-        },
-        "default_privileges": {
-            "granted": _sum_privileges(select(changes, GrantDefault)),
-            "revoked": _sum_privileges(select(changes, RevokeDefault)),
-        },
+        "objects": {"owner_changed": sum(map(len, transferred))},
+        "grants": _sum_privileges([effect for effect in privileges if not effect.creator]),
+        "default_privileges": _sum_privileges([effect for effect in privileges if effect.creator]),
     }
 
 
-def _count_roles(changes: Sequence[Change]) -> dict[str, int]:
-    created = {change.role.oid for change in select(changes, CreateRole)}
-    altered = {change.role.oid for change in changes if isinstance(change, (AlterRole, CommentRole, SetConfig))}
-    return {"created": len(created), "altered": len(altered - created), "dropped": len(select(changes, DropRole))}
-
-
-def _count_memberships(changes: Sequence[Change]) -> dict[str, int]:
-    added = set()
-    altered = set()
-    removed = set()
-    for grant in select(changes, AddMember):
-        membership = grant.group.oid, grant.member.oid
-        if not grant.exists:
-            added.add(membership)
-        elif grant.raised:
-            altered.add(membership)
-    for revoke in select(changes, RemoveMember):
-        membership = revoke.group.oid, revoke.member.oid
-        if revoke.replaced:
-            # Another grantor's row takes its place, so the member loses at most an option.
-            if revoke.lowered:
-                altered.add(membership)
-        elif revoke.option:
-            altered.add(membership)
-        else:
-            removed.add(membership)
+def _count_memberships(effects: Sequence[MembershipEffect]) -> dict[str, int]:
+    added = {(effect.group, effect.role) for effect in effects if effect.whole and effect.granted}
+    removed = {(effect.group, effect.role) for effect in effects if effect.whole and not effect.granted}
+    altered = {(effect.group, effect.role) for effect in effects if effect.options and not effect.whole}
     return {"added": len(added), "altered": len(altered - added), "removed": len(removed)}
 
 
-def _sum_privileges(changes: Iterable[Grant | Revoke | GrantDefault | RevokeDefault]) -> int:
-    return sum(count_privileges(change) for change in changes if not change.compensating)
+def _sum_privileges(effects: Sequence[PrivilegeEffect]) -> dict[str, int]:
+    return {
+        "granted": sum(effect.total for effect in effects if effect.granted),
+        "revoked": sum(effect.total for effect in effects if not effect.granted),
+    }

@@ -4,25 +4,34 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Build the text for ``--diff``: the affected state before and after the plan, in YAML that resembles a manifest.
-
-Most changes describe themselves through ``Change.diff``. Privileges are handled here, because many objects share a
-line.
-"""
+"""Build the text for ``--diff``: the affected state before and after the plan. It is YAML, but not a manifest."""
 
 from __future__ import annotations
 
 import json
 import re
 from collections import Counter, defaultdict
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
+from datetime import datetime
 from typing import Any, Callable, Final, NamedTuple
 
 from ..common.escaping import escape_invisible
-from ..common.privileges import KINDS, sort_privileges
+from ..common.grouping import select
+from ..common.privileges import KINDS, PUBLIC, sort_privileges
 from ..common.secrets import MASK
+from ..common.timestamps import format_timestamp
 from ..common.yaml_text import RESERVED_WORDS, format_flow
-from ..model.changes import Change, Grant, GrantDefault, Plan, Revoke, RevokeDefault
+from ..model.changes import Plan, describe_changes
+from ..model.effects import (
+    Effect,
+    MembershipEffect,
+    PrivilegeEffect,
+    PropertyEffect,
+    RetirementEffect,
+    RoleEffect,
+    SchemaEffect,
+    TransferEffect,
+)
 from ..model.snapshot import Snapshot
 from .state_changes import describe_state_changes
 
@@ -40,6 +49,8 @@ _AFTER: Final = "after"
 #: The lines of a section on the _BEFORE and _AFTER sides.
 _Sides = dict[str, list[str]]
 
+#: The values of the entries on one side of a section, by database and name.
+_Entries = dict[tuple[str, str], dict[str, Any]]
 #: The number of objects in the connected database, by kind and schema.
 _Totals = Mapping[tuple[str, str], int]
 
@@ -76,13 +87,14 @@ def format_diff(
     """
     totals = _count_objects(state)
     state_changes = list(map(_format_item, describe_state_changes(plan.state_changes)))
+    effects = describe_changes(plan.changes)
     sections = {
-        "roles": _diff_entries(plan, "roles", leaks),
-        "memberships": _diff_entries(plan, "memberships", leaks),
-        "schemas": _diff_entries(plan, "schemas", leaks),
-        "grants": _diff_grants(plan.changes, totals, "with_grant_option"),
-        "default_privileges": _diff_default_privileges(plan.changes, "with_grant_option"),
-        "retirements": _diff_entries(plan, "retirements", leaks),
+        "roles": _diff_roles(effects, leaks),
+        "memberships": _diff_memberships(effects),
+        "schemas": _diff_schemas(effects),
+        "grants": _diff_grants(effects, totals, "with_grant_option"),
+        "default_privileges": _diff_default_privileges(effects, "with_grant_option"),
+        "retirements": _diff_retirements(effects),
         "state_changes": {_BEFORE: [], _AFTER: state_changes},
     }
     before = _format_side(sections, _BEFORE)
@@ -96,7 +108,7 @@ def format_diff(
         "after": after,
     }
     if plan.suppressed:
-        diff["suppressed"] = _format_suppressed(plan.suppressed, database, totals)
+        diff["suppressed"] = _format_suppressed(describe_changes(plan.suppressed), database, totals)
     return [diff]
 
 
@@ -125,7 +137,7 @@ def _format_side(sections: Mapping[str, _Sides], side: str) -> str:
     return "".join(lines)
 
 
-def _format_suppressed(revokes: Sequence[Change], database: str, totals: _Totals) -> str:
+def _format_suppressed(revokes: Sequence[Effect], database: str, totals: _Totals) -> str:
     """Return the privileges that the revokes would remove, under a heading."""
     sections = {
         "grants": _diff_grants(revokes, totals, "grant_option_only"),
@@ -135,43 +147,80 @@ def _format_suppressed(revokes: Sequence[Change], database: str, totals: _Totals
     return f"{heading}\n{_format_side(sections, _BEFORE)}"
 
 
-def _diff_entries(plan: Plan, section: str, leaks: Callable[[str], bool]) -> _Sides:
-    """Return the lines of a section whose changes describe themselves. Changes to the same object share an entry."""
-    before: dict[tuple[str, str], dict[str, Any]] = defaultdict(dict)
-    after: dict[tuple[str, str], dict[str, Any]] = defaultdict(dict)
-    for change in plan.changes:
-        if change.diff_section != section:
+def _diff_roles(effects: Sequence[Effect], leaks: Callable[[str], bool]) -> _Sides:
+    before: _Entries = defaultdict(dict)
+    after: _Entries = defaultdict(dict)
+    for effect in select(effects, PropertyEffect):
+        is_secret = isinstance(effect.before, str) and leaks(effect.before)
+        _set_value(before["", effect.role], effect.key, MASK if is_secret else effect.before)
+        _set_value(after["", effect.role], effect.key, effect.after)
+    for role in select(effects, RoleEffect):
+        present, absent = (after, before) if role.created else (before, after)
+        present.setdefault(("", role.role), {})
+        absent.pop(("", role.role), None)
+    return _format_entries(before, after, "name")
+
+
+def _set_value(entry: dict[str, Any], key: Sequence[str], value: object) -> None:
+    for name in key[:-1]:
+        entry = entry.setdefault(name, {})
+    if value is not None:
+        entry[key[-1]] = format_timestamp(value) if isinstance(value, datetime) else value
+
+
+def _diff_memberships(effects: Sequence[Effect]) -> _Sides:
+    entries: dict[str, _Entries] = {_BEFORE: defaultdict(dict), _AFTER: defaultdict(dict)}
+    for effect in select(effects, MembershipEffect):
+        if not (effect.whole or effect.options):
             continue
-        _role, _kind, _schema, name = change.get_subject()
-        key = (change.database or "", str(name))
-        old_values, new_values = change.diff()
-        if old_values is not None:
-            _merge_values(before[key], old_values, leaks)
-        if new_values is not None:
-            _merge_values(after[key], new_values, _never_leaks)
-    return {_BEFORE: _format_entries(section, before), _AFTER: _format_entries(section, after)}
+        present, absent = (_AFTER, _BEFORE) if effect.granted else (_BEFORE, _AFTER)
+        key = (effect.database, effect.group)
+        entries[present][key].setdefault(effect.role, {}).update(effect.options)
+        if not effect.whole:
+            entries[absent][key].setdefault(effect.role, {}).update(dict.fromkeys(effect.options, False))
+
+    sides: _Sides = {_BEFORE: [], _AFTER: []}
+    for side, groups in entries.items():
+        for (_database, group), members in sorted(groups.items()):
+            sides[side] += _format_membership(group, members)
+    return sides
 
 
-def _merge_values(entry: dict[str, Any], values: Mapping[str, Any], leaks: Callable[[str], bool]) -> None:
-    for key, value in values.items():
-        if isinstance(value, Mapping):
-            _merge_values(entry.setdefault(key, {}), value, leaks)
-        elif isinstance(value, str) and leaks(value):
-            entry[key] = MASK
-        else:
-            entry[key] = value
+def _diff_schemas(effects: Sequence[Effect]) -> _Sides:
+    before: _Entries = defaultdict(dict)
+    after: _Entries = defaultdict(dict)
+    for effect in select(effects, SchemaEffect):
+        after["", effect.schema] = {"owner": effect.owner.name} if effect.owner else {}
+        if effect.before:
+            before["", effect.schema] = {"owner": effect.before.name}
+    for transfer in select(effects, TransferEffect):
+        for kind, objects in transfer.objects.items():
+            key = ("object_owners", f"{kind.replace('_', ' ')} {', '.join(item.label for item in objects)}")
+            _set_value(before["", transfer.schema], key, transfer.before)
+            _set_value(after["", transfer.schema], key, transfer.owner)
+    return _format_entries(before, after, "name")
 
 
-def _format_entries(section: str, entries: Mapping[tuple[str, str], Mapping[str, Any]]) -> list[str]:
-    """Format the entries of a section, given their values by database and name."""
-    name_key = "role" if section == "retirements" else "name"
-    lines = []
-    for (database, name), values in sorted(entries.items()):
-        if section == "memberships":
-            lines += _format_membership(name, values)
-        else:
-            lines.append(_format_item({**_start_entry(database), name_key: name, **values}))
-    return lines
+def _diff_retirements(effects: Sequence[Effect]) -> _Sides:
+    before: _Entries = defaultdict(dict)
+    after: _Entries = defaultdict(dict)
+    for effect in select(effects, RetirementEffect):
+        key = (effect.database, effect.role.name)
+        if effect.new_owner:
+            after[key]["reassign_owned_to"] = effect.new_owner
+        if effect.policies:
+            before[key]["policies"] = effect.policies
+        if effect.objects:
+            before[key]["objects"] = effect.objects
+    return _format_entries(before, after, "role")
+
+
+def _format_entries(before: _Entries, after: _Entries, name_key: str) -> _Sides:
+    sides: _Sides = {_BEFORE: [], _AFTER: []}
+    for side, entries in ((_BEFORE, before), (_AFTER, after)):
+        for (database, name), values in sorted(entries.items()):
+            sides[side].append(_format_item({**_start_entry(database), name_key: name, **values}))
+    return sides
 
 
 def _format_membership(group: str, options_by_member: Mapping[str, Any]) -> list[str]:
@@ -188,18 +237,18 @@ def _start_entry(database: str) -> dict[str, Any]:
     return {}
 
 
-def _list_appearances(change: Grant | Revoke | GrantDefault | RevokeDefault) -> Iterator[tuple[str, bool]]:
-    """Yield each side on which a change's privileges appear, and whether they have the grant option there."""
-    if change.compensating:
+def _list_appearances(effect: PrivilegeEffect) -> Iterator[tuple[str, bool]]:
+    """Yield each side on which the privileges appear, and whether they have the grant option there."""
+    if effect.compensating:
         return
-    if isinstance(change, (Grant, GrantDefault)):
-        if change.upgrade:
-            yield _BEFORE, False
-        yield _AFTER, change.with_grant_option
-    else:
-        yield _BEFORE, change.option_only
-        if change.option_only:
-            yield _AFTER, False
+    present, absent = (_AFTER, _BEFORE) if effect.granted else (_BEFORE, _AFTER)
+    yield present, effect.grant_option
+    if effect.option_only:
+        yield absent, False
+
+
+def _name_grantee(effect: PrivilegeEffect) -> str:
+    return "PUBLIC" if effect.role == PUBLIC else effect.role
 
 
 def _count_objects(state: Snapshot | None) -> _Totals:
@@ -212,15 +261,14 @@ def _count_objects(state: Snapshot | None) -> _Totals:
     return totals
 
 
-def _diff_grants(changes: Iterable[Change], totals: _Totals, option_key: str) -> _Sides:
+def _diff_grants(effects: Sequence[Effect], totals: _Totals, option_key: str) -> _Sides:
     """Return the lines for privileges on objects. ``option_key`` is the key that marks a grant option."""
     names_by_line: dict[tuple[str, _GrantLine], set[str]] = defaultdict(set)
-    for change in changes:
-        if not isinstance(change, (Grant, Revoke)):
+    for effect in select(effects, PrivilegeEffect):
+        if effect.creator:
             continue
-        names = [item.label for item in change.target.objects]
-        for side, grant_option in _list_appearances(change):
-            names_by_line[side, _make_grant_line(change, grant_option=grant_option)].update(names)
+        for side, grant_option in _list_appearances(effect):
+            names_by_line[side, _make_grant_line(effect, grant_option=grant_option)].update(effect.names)
 
     sides: _Sides = {_BEFORE: [], _AFTER: []}
     for (side, line), objects in sorted(names_by_line.items()):
@@ -234,15 +282,14 @@ def _diff_grants(changes: Iterable[Change], totals: _Totals, option_key: str) ->
     return sides
 
 
-def _make_grant_line(change: Grant | Revoke, *, grant_option: bool) -> _GrantLine:
-    target = change.target
+def _make_grant_line(effect: PrivilegeEffect, *, grant_option: bool) -> _GrantLine:
     return _GrantLine(
-        database=change.database or "",
-        role=change.grantee.name,
-        kind_rank=_KIND_ORDER.index(target.kind),
-        schema=target.schema or "",
-        privileges=sort_privileges(change.privileges, target.kind),
-        columns=target.columns,
+        database=effect.database,
+        role=_name_grantee(effect),
+        kind_rank=_KIND_ORDER.index(effect.kind),
+        schema=effect.schema,
+        privileges=sort_privileges(effect.privileges, effect.kind),
+        columns=effect.columns,
         grant_option=grant_option,
     )
 
@@ -258,18 +305,18 @@ def _describe_objects(line: _GrantLine, names: set[str], totals: _Totals) -> str
     return f"{noun} " + ", ".join(prefix + name for name in sorted(names))
 
 
-def _diff_default_privileges(changes: Iterable[Change], option_key: str) -> _Sides:
+def _diff_default_privileges(effects: Sequence[Effect], option_key: str) -> _Sides:
     """Return the lines for default privileges. ``option_key`` is the key that marks a grant option."""
     sides: _Sides = {_BEFORE: [], _AFTER: []}
-    for change in changes:
-        if not isinstance(change, (GrantDefault, RevokeDefault)):
+    for effect in select(effects, PrivilegeEffect):
+        if not effect.creator:
             continue
-        for side, grant_option in _list_appearances(change):
-            entry: dict[str, Any] = {"owner": change.owner.name}
-            if change.schema is not None:
-                entry["schema"] = change.schema
-            privileges = sort_privileges(change.privileges, change.kind)
-            entry.update(role=change.grantee.name, privileges=privileges, on_type=change.kind)
+        for side, grant_option in _list_appearances(effect):
+            entry: dict[str, Any] = {"owner": effect.creator}
+            if effect.schema:
+                entry["schema"] = effect.schema
+            privileges = sort_privileges(effect.privileges, effect.kind)
+            entry.update(role=_name_grantee(effect), privileges=privileges, on_type=effect.kind)
             if grant_option:
                 entry[option_key] = True
             sides[side].append(_format_item(entry))

@@ -30,9 +30,6 @@ from ..model.snapshot import Snapshot
 from ..planner.decision import Decision
 from .inspect.objects import Inspection
 
-#: The manifest sections whose changes affect the whole cluster.
-_CLUSTER_WIDE_SECTIONS = ("roles", "memberships", "retirements")
-
 
 @dataclass(frozen=True)
 class Proposal:
@@ -119,4 +116,4 @@ def _is_cluster_wide(change: Change, retired: Collection[int]) -> bool:
         return change.grantee.oid in retired
     if isinstance(change, SetConfig):
         return change.in_database is None
-    return change.diff_section in _CLUSTER_WIDE_SECTIONS
+    return change.cluster_wide

@@ -295,6 +295,6 @@ def _find_store_creation(outcome: Outcome) -> AssumedChanges:
 def _assume_cluster_wide(outcomes: Sequence[Outcome]) -> AssumedChanges:
     """Return the part of planned expiry transactions that other databases see."""
     assumed = assume_committed(outcomes)
-    changes = tuple(change for change in assumed.changes if change.diff_section in ("roles", "memberships"))
+    changes = tuple(change for change in assumed.changes if change.cluster_wide)
     sql = tuple(statement.text for statement in compose_statements(changes, {}, version=0))
     return replace(assumed, changes=changes, sql=sql)

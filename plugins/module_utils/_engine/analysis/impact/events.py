@@ -17,27 +17,25 @@ from ...access.authentication import AuthenticationChange
 from ...common.display_names import join_roles, pluralize, quote_name, quote_role
 from ...common.findings import Finding
 from ...common.grouping import group_by, select
+from ...common.privileges import ACCESS_ATTRIBUTES
 from ...common.timestamps import format_timestamp
 from ...model.changes import (
-    AlterRole,
-    AlterSchemaOwner,
     Change,
-    CommentRole,
-    CreateRole,
-    CreateSchema,
-    DropOwned,
-    DropRole,
-    ReassignOwned,
-    RemoveMember,
-    SetConfig,
-    SetPassword,
-    Value,
+    describe_changes,
 )
 from ...model.dependencies import OWNER, Dependency
-from ...model.settings import format_value
+from ...model.effects import (
+    MembershipEffect,
+    PropertyEffect,
+    RetirementEffect,
+    RoleEffect,
+    SchemaEffect,
+    TransferEffect,
+)
 from ...model.snapshot import Snapshot
 from ...model.terminations import plan_terminations
 from .lines import Action, EventLine, Tenses
+from .owners import list_transfers
 
 #: The beginning of a finding that makes an apply fail.
 WOULD_FAIL = "An apply would fail:"
@@ -53,20 +51,15 @@ class _PropertyChange(NamedTuple):
 
 def list_events(changes: Sequence[Change], snapshot: Snapshot) -> list[EventLine]:
     """Return the lines for these changes. ``snapshot`` was taken before the plan."""
+    effects = describe_changes(changes)
     return [
-        *_list_created_and_dropped_roles(changes),
-        *_list_role_properties(changes, snapshot),
-        *_list_schemas(changes, snapshot),
-        *_list_other_losses(changes, snapshot),
-    ]
-
-
-def _list_other_losses(changes: Sequence[Change], snapshot: Snapshot) -> list[EventLine]:
-    """Return the lines about sessions, temporary memberships, and the objects of retired roles."""
-    return [
+        *_list_created_and_dropped_roles(select(effects, RoleEffect)),
+        *_list_role_properties(select(effects, PropertyEffect), snapshot),
+        *_list_schemas(select(effects, SchemaEffect), snapshot),
         *_list_terminations(changes, snapshot),
-        *_list_temporary_memberships(changes),
-        *_list_retirements(changes, snapshot),
+        *_list_temporary_memberships(select(effects, MembershipEffect)),
+        *_list_retirements(select(effects, RetirementEffect), snapshot),
+        *list_transfers(select(effects, TransferEffect), snapshot),
     ]
 
 
@@ -107,15 +100,10 @@ def _passive(participle: str, *, plural: bool = False) -> Tenses:
     return Tenses(f"will be {participle}", f"{'were' if plural else 'was'} {participle}")
 
 
-def _list_created_and_dropped_roles(changes: Sequence[Change]) -> Iterator[EventLine]:
-    logins = []
-    groups = []
-    for change in select(changes, CreateRole):
-        if change.attributes.get("login"):
-            logins.append(change.role.name)
-        else:
-            groups.append(change.role.name)
-    dropped = [change.role.name for change in select(changes, DropRole)]
+def _list_created_and_dropped_roles(effects: Sequence[RoleEffect]) -> Iterator[EventLine]:
+    logins = [effect.role for effect in effects if effect.login]
+    groups = [effect.role for effect in effects if effect.created and not effect.login]
+    dropped = [effect.role for effect in effects if not effect.created]
     if logins:
         yield _describe_roles(Action.CREATE, "login", logins, "created")
     if groups:
@@ -131,88 +119,54 @@ def _describe_roles(action: Action, noun: str, names: Iterable[str], participle:
     return EventLine(action, subject, predicate, roles, lost=action is Action.DROP)
 
 
-def _list_role_properties(changes: Sequence[Change], snapshot: Snapshot) -> Iterator[EventLine]:
+def _list_role_properties(effects: Sequence[PropertyEffect], snapshot: Snapshot) -> Iterator[EventLine]:
     roles: dict[_PropertyChange, set[str]] = defaultdict(set)
-    for change in changes:
-        if isinstance(change, (AlterRole, CommentRole, CreateRole, SetConfig, SetPassword)):
-            for description in _describe_properties(change, snapshot):
-                roles[description].add(change.role.name)
+    for effect in effects:
+        # Attributes that are only granted or revoked have privilege lines.
+        if effect.key[0] not in ACCESS_ATTRIBUTES:
+            roles[_describe_property(effect, snapshot)].add(effect.role)
     for (name, predicate, lost), found in sorted(roles.items(), key=lambda item: (sorted(item[1]), item[0])):
         names = tuple(sorted(found))
         yield EventLine(Action.ALTER, f"{join_roles(names)}: {name}", predicate, names, lost=lost)
 
 
-def _describe_properties(change: Change, snapshot: Snapshot) -> Iterator[_PropertyChange]:
-    if isinstance(change, SetPassword) and change.clear:
-        # Only a superuser can see whether there is one, and all logins must get the same plan.
-        predicate = Tenses("will be removed, if there is one", "was removed, if there was one")
-        yield _PropertyChange("password", predicate, lost=True)
-    elif isinstance(change, SetPassword):
-        yield _PropertyChange("password", _passive("set"))
-    elif isinstance(change, CommentRole):
-        yield _PropertyChange("comment", _passive("set" if change.comment else "removed"))
-    elif isinstance(change, SetConfig):
-        # The previous value is omitted, because it may be a secret that this run does not know.
-        participle = "reset"
-        if change.value is not None:
-            participle = f"set to {_quote_value(format_value(change.name, change.value))}"
-        yield _PropertyChange(name_setting(change), _passive(participle))
-    elif isinstance(change, (AlterRole, CreateRole)):
-        yield from _describe_attributes(change, snapshot)
+def _describe_property(effect: PropertyEffect, snapshot: Snapshot) -> _PropertyChange:
+    if effect.outcome or effect.before is None:
+        outcome = effect.outcome or f"set to {_format_attribute(effect.after)}"
+        return _PropertyChange(effect.label, _passive(outcome), effect.lost)
+    values = f"from {_format_attribute(effect.before)} to {_format_attribute(effect.after)}"
+    has_passed = isinstance(effect.after, datetime) and effect.after <= snapshot.server.clock
+    return _PropertyChange(effect.label, Tenses(f"will change {values}", f"changed {values}"), has_passed)
 
 
-def name_setting(change: SetConfig) -> str:
-    """Return a phrase such as ``setting work_mem in database shop``."""
-    name = f"setting {quote_name(change.name, 'parameter')}"
-    if change.in_database is None:
-        return name
-    return f"{name} in database {quote_name(change.in_database)}"
-
-
-def _describe_attributes(change: AlterRole | CreateRole, snapshot: Snapshot) -> Iterator[_PropertyChange]:
-    """Describe the attributes that have a value. Those that are only granted or revoked are privilege lines."""
-    for attribute in ("inherit", "connection_limit", "valid_until"):
-        if attribute not in change.attributes:
-            continue
-        value = change.attributes[attribute]
-        predicate = _passive(f"set to {_format_attribute(value)}")
-        lost = False
-        if isinstance(change, AlterRole):
-            values = f"from {_format_attribute(change.before[attribute])} to {_format_attribute(value)}"
-            predicate = Tenses(f"will change {values}", f"changed {values}")
-            # The password stops working.
-            lost = attribute == "valid_until" and isinstance(value, datetime) and value <= snapshot.server.clock
-        yield _PropertyChange(attribute.upper().replace("_", " "), predicate, lost)
-
-
-def _format_attribute(value: Value) -> str:
+def _format_attribute(value: object) -> str:
     if isinstance(value, datetime):
         return format_timestamp(value)
     return str(value).lower()
 
 
-def _quote_value(value: str) -> str:
-    return "'" + value.replace("'", "''") + "'"
-
-
-def _list_schemas(changes: Sequence[Change], snapshot: Snapshot) -> Iterator[EventLine]:
-    def describe_owner(change: CreateSchema) -> str:
+def _list_schemas(effects: Sequence[SchemaEffect], snapshot: Snapshot) -> Iterator[EventLine]:
+    def describe_owner(effect: SchemaEffect) -> str:
         # Any other owner has a line about its owner privileges.
-        if change.owner is None:
+        if effect.owner is None:
             return ""
-        owner = snapshot.roles.get(change.owner.oid)
+        owner = snapshot.roles.get(effect.owner.oid)
         if owner is None or not owner.superuser:
             return ""
         return f" with owner {quote_role(owner.name)}"
 
-    for owner_phrase, created in sorted(group_by(select(changes, CreateSchema), describe_owner).items()):
-        names = tuple(sorted(change.name for change in created))
+    new_schemas = [effect for effect in effects if effect.before is None]
+    for owner_phrase, created in sorted(group_by(new_schemas, describe_owner).items()):
+        names = tuple(sorted(effect.schema for effect in created))
         predicate = _passive(f"created{owner_phrase}", plural=len(names) > 1)
         yield EventLine(Action.CREATE, _name_schemas(names), predicate, kind="schema", objects=names)
 
-    transfers = group_by(select(changes, AlterSchemaOwner), lambda change: (change.before.name, change.owner.name))
+    transfers = defaultdict(list)
+    for effect in effects:
+        if effect.before and effect.owner:
+            transfers[effect.before.name, effect.owner.name].append(effect.schema)
     for (old, new), same in sorted(transfers.items()):
-        names = tuple(sorted(change.name for change in same))
+        names = tuple(sorted(same))
         owners = f"from {quote_role(old)} to {quote_role(new)}"
         predicate = Tenses(f"will change {owners}", f"changed {owners}")
         yield EventLine(Action.ALTER, f"{_name_schemas(names)}: owner", predicate, (old, new), "schema", names)
@@ -233,57 +187,56 @@ def _list_terminations(changes: Sequence[Change], snapshot: Snapshot) -> Iterato
         yield EventLine(Action.TERMINATE, subject, _passive("terminated", plural=True), roles, lost=True)
 
 
-def _list_temporary_memberships(changes: Sequence[Change]) -> Iterator[EventLine]:
-    for change in select(changes, RemoveMember):
-        if change.temporary and not (change.option or change.replaced):
-            member = change.member.name
-            group = change.group.name
+def _list_temporary_memberships(effects: Sequence[MembershipEffect]) -> Iterator[EventLine]:
+    for effect in effects:
+        if effect.temporary and effect.whole:
+            member = effect.role
+            group = effect.group
             subject = f"the temporary membership of {quote_role(member)} in {quote_role(group)}"
             yield EventLine(Action.DROP, subject, _passive("revoked"), (member,), "role", (group,), lost=True)
 
 
-def _list_retirements(changes: Sequence[Change], snapshot: Snapshot) -> Iterator[EventLine]:
-    retirements = [change for change in changes if isinstance(change, (DropOwned, ReassignOwned))]
+def _list_retirements(retirements: Sequence[RetirementEffect], snapshot: Snapshot) -> Iterator[EventLine]:
     if not retirements:
         return
     members = group_by(snapshot.memberships, lambda row: row.group)
-    for database, same in group_by(retirements, lambda change: change.database).items():
+    for database, same in group_by(retirements, lambda effect: effect.database).items():
         # A database is missing if an earlier attempt of this run has already committed its statements.
-        source = snapshot if database is None else snapshot.other_databases.get(database)
+        source = snapshot.other_databases.get(database) if database else snapshot
         found = () if source is None else source.role_dependencies.dependencies
         dependencies = group_by(found, lambda dependency: dependency.role)
-        for change in same:
-            own = dependencies.get(change.role.oid, [])
-            if isinstance(change, ReassignOwned):
-                yield _describe_reassignment(change, own)
+        for effect in same:
+            own = dependencies.get(effect.role.oid, [])
+            if effect.new_owner:
+                yield _describe_reassignment(effect, own)
             else:
-                names = {snapshot.ref(row.member).name for row in members.get(change.role.oid, ())}
-                yield from _describe_drop_owned(change, own, sorted(names))
+                names = {snapshot.ref(row.member).name for row in members.get(effect.role.oid, ())}
+                yield from _describe_drop_owned(effect, own, sorted(names))
 
 
-def _describe_reassignment(change: ReassignOwned, dependencies: Sequence[Dependency]) -> EventLine:
-    role = change.role.name
-    owner = change.new_owner.name
+def _describe_reassignment(effect: RetirementEffect, dependencies: Sequence[Dependency]) -> EventLine:
+    role = effect.role.name
+    owner = effect.new_owner
     participle = f"reassigned to {quote_role(owner)}"
-    if change.database is not None:
+    if effect.database:
         owned = _name_objects(dependency for dependency in dependencies if dependency.is_reassigned)
         participle += f": {owned or 'none'}"
     subject = f"objects owned by {quote_role(role)}"
     predicate = _passive(participle, plural=True)
-    return EventLine(Action.ALTER, subject, predicate, (role, owner), lost=True, database=change.database or "")
+    return EventLine(Action.ALTER, subject, predicate, (role, owner), lost=True, database=effect.database)
 
 
 def _describe_drop_owned(
-    change: DropOwned, dependencies: Sequence[Dependency], members: Sequence[str]
+    effect: RetirementEffect, dependencies: Sequence[Dependency], members: Sequence[str]
 ) -> Iterator[EventLine]:
-    role = quote_role(change.role.name)
-    roles = (change.role.name,)
-    database = change.database or ""
-    if change.destroyed_count:
-        predicate = _passive(f"dropped: {', '.join(change.destroyed)}", plural=True)
+    role = quote_role(effect.role.name)
+    roles = (effect.role.name,)
+    database = effect.database
+    if effect.objects:
+        predicate = _passive(f"dropped: {', '.join(effect.objects)}", plural=True)
         yield EventLine(Action.DROP, f"objects owned by {role}", predicate, roles, lost=True, database=database)
-    if change.policies:
-        predicate = _passive(f"dropped: {', '.join(change.policies)}", plural=True)
+    if effect.policies:
+        predicate = _passive(f"dropped: {', '.join(effect.policies)}", plural=True)
         subject = f"row security policies for {role}"
         yield EventLine(Action.DROP, subject, predicate, roles, lost=True, database=database)
 

@@ -19,13 +19,12 @@ from ...access.changes import AccessChange
 from ...access.effective import EffectiveAccess
 from ...access.role_sets import RoleSet
 from ...common.privileges import KINDS
-from ...model.changes import Change
+from ...model.changes import Change, describe_changes
 from ...model.snapshot import Snapshot
 from .effective import list_effective_facts, list_role_names, omit_implied_by_public
 from .events import list_authentication_changes, list_events
 from .grouping import Fact, Inventory, merge_facts
 from .lines import MEMBERSHIP, Action, PlanLine, PrivilegeLine
-from .owners import list_transfers
 from .statements import find_unreported, list_statement_facts
 
 _ACTIONS = list(Action)
@@ -82,7 +81,7 @@ def assess_impact(
         authentication: The logins that ``pg_hba.conf`` will treat differently.
     """
     before, after = sides
-    statements = list_statement_facts(change for change in changes if change.database is None)
+    statements = list_statement_facts(describe_changes(change for change in changes if change.database is None))
     grantees = _find_grantees(statements, sides)
     logins = before.roles.logins | after.roles.logins
     access_changes = _omit_impossible_grants(_omit_new_logins(access_changes, sides), sides)
@@ -119,8 +118,8 @@ def _find_grantees(
 def list_plan_lines(changes: Sequence[Change], before: Snapshot, impact: Impact) -> list[PlanLine]:
     """Return all lines about a plan's changes, unsorted. ``before`` is the snapshot before the plan."""
     # Effective access is compared only in the connected database.
-    elsewhere = list_statement_facts(change for change in changes if change.database is not None)
-    return [*impact.lines, *merge_facts(elsewhere), *list_events(changes, before), *list_transfers(changes, before)]
+    elsewhere = list_statement_facts(describe_changes(change for change in changes if change.database is not None))
+    return [*impact.lines, *merge_facts(elsewhere), *list_events(changes, before)]
 
 
 def sort_lines(lines: Iterable[PlanLine]) -> list[PlanLine]:

@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-# These utilities are private to the collection: their names and signatures may change in any release.
+# These utilities are private to the collection: their names and signatures may effect in any release.
 
 """Describe objects that get a new owner, and those that keep the wrong one."""
 
@@ -13,9 +13,11 @@ from collections.abc import Iterable, Iterator, Sequence
 from typing import NamedTuple
 
 from ...common.display_names import quote_role
-from ...common.grouping import group_by, select
+from ...common.grouping import group_by
 from ...common.owned_kinds import OWNED_KINDS
-from ...model.changes import AlterOwner, Change
+from ...model.effects import (
+    TransferEffect,
+)
 from ...model.snapshot import Object, Snapshot
 from .grouping import Inventory
 from .lines import Action, EventLine, SchemaObjects, Tenses
@@ -32,9 +34,8 @@ class _Owners(NamedTuple):
     new: str
 
 
-def list_transfers(changes: Sequence[Change], before: Snapshot) -> list[EventLine]:
+def list_transfers(transfers: Sequence[TransferEffect], before: Snapshot) -> list[EventLine]:
     """Return the lines about a plan's transfers of objects. ``before`` is the snapshot before the plan."""
-    transfers = select(changes, AlterOwner)
     if not transfers:
         return []
     inventory = Inventory(before)
@@ -49,7 +50,7 @@ def list_transfers(changes: Sequence[Change], before: Snapshot) -> list[EventLin
     return lines
 
 
-def list_stray_objects(skipped: Sequence[AlterOwner], before: Snapshot) -> list[EventLine]:
+def list_stray_objects(skipped: Sequence[TransferEffect], before: Snapshot) -> list[EventLine]:
     """Return the lines about the objects of skipped transfers."""
     if not skipped:
         return []
@@ -62,24 +63,25 @@ def list_stray_objects(skipped: Sequence[AlterOwner], before: Snapshot) -> list[
     return lines
 
 
-def _group_by_owners(changes: Iterable[AlterOwner]) -> list[tuple[_Owners, list[AlterOwner]]]:
-    groups = group_by(changes, lambda change: _Owners(change.before.name, change.owner.name))
+def _group_by_owners(effects: Iterable[TransferEffect]) -> list[tuple[_Owners, list[TransferEffect]]]:
+    groups = group_by(effects, lambda effect: _Owners(effect.before, effect.owner))
     return [(owners, groups[owners]) for owners in sorted(groups)]
 
 
-def _index_objects(changes: Iterable[AlterOwner]) -> list[tuple[str, _Names]]:
+def _index_objects(effects: Iterable[TransferEffect]) -> list[tuple[str, _Names]]:
     by_kind: dict[str, _Names] = defaultdict(lambda: defaultdict(set))
-    for change in changes:
-        for kind, item in change.list_objects():
-            by_kind[change.get_statement_kind(kind, item)][change.schema].add(item.label)
+    for effect in effects:
+        for kind, objects in (*effect.objects.items(), ("sequence", effect.sequences)):
+            for item in objects:
+                by_kind[kind][effect.schema].add(item.label)
     return [(kind, by_kind[kind]) for kind in OWNED_KINDS if kind in by_kind]
 
 
-def _list_row_security(changes: Sequence[AlterOwner], owners: _Owners, inventory: Inventory) -> Iterator[EventLine]:
+def _list_row_security(effects: Sequence[TransferEffect], owners: _Owners, inventory: Inventory) -> Iterator[EventLine]:
     """Yield the line about row security, if a table has it."""
     old = quote_role(owners.old)
     new = quote_role(owners.new)
-    tables = {change.schema: _collect_labels(change.row_security) for change in changes if change.row_security}
+    tables = {effect.schema: _collect_labels(effect.row_security) for effect in effects if effect.row_security}
     if tables:
         exempt = f"{new} instead of {old} as the owner"
         predicate = Tenses(f"row security will exempt {exempt}", f"row security now exempts {exempt}")

@@ -16,20 +16,14 @@ from ...access.changes import ADMIN, MEMBER, ROW_VISIBILITY, SET_ROLE
 from ...access.effective import EffectiveAccess
 from ...access.grants import AccessGroup, GroupKey
 from ...access.role_sets import IMMEDIATE
-from ...common.privileges import ACCESS_ATTRIBUTES, KINDS, PUBLIC, PUBLIC_OID
-from ...model.changes import (
-    AddMember,
-    AlterRole,
-    Change,
-    CreateRole,
-    Grant,
-    GrantDefault,
-    RemoveMember,
-    Revoke,
-    RevokeDefault,
-    TransientUsage,
+from ...common.grouping import select
+from ...common.privileges import ACCESS_ATTRIBUTES, KINDS, PUBLIC_OID
+from ...model.effects import (
+    Effect,
+    MembershipEffect,
+    PrivilegeEffect,
+    PropertyEffect,
 )
-from ...model.snapshot import RoleRef
 from .grouping import Fact
 from .lines import ATTRIBUTE, MEMBERSHIP, Action, Form
 
@@ -41,21 +35,16 @@ _MEMBERSHIP_OPTIONS = {"admin": ADMIN, "inherit": INHERIT, "set": SET_ROLE}
 _STATEMENT_ACTIONS = {Action.GAIN: Action.GRANT, Action.LOSE: Action.REVOKE}
 
 
-def list_statement_facts(changes: Iterable[Change]) -> list[Fact]:
-    """Return a fact for each role's grants and revokes, as if every statement had an effect."""
-    facts: list[Fact] = []
-    for change in changes:
-        if isinstance(change, (Grant, Revoke)):
-            facts += _list_privileges(change)
-        elif isinstance(change, (GrantDefault, RevokeDefault)):
-            facts += _list_default_privileges(change)
-        elif isinstance(change, (AddMember, RemoveMember)):
-            facts += _list_membership(change)
-        elif isinstance(change, (AlterRole, CreateRole)):
-            facts += _list_attributes(change)
-        elif isinstance(change, TransientUsage):
-            form = Form(Action.HOLD, "schema", database=change.database or "")
-            facts.append(Fact(form, _get_names(change.role), frozenset({"USAGE"}), "", (change.schema,)))
+def list_statement_facts(effects: Sequence[Effect]) -> list[Fact]:
+    """Return a fact for each role's grants and revokes, as if every statement changed its access."""
+    facts = list(_list_attributes(effects))
+    for membership in select(effects, MembershipEffect):
+        facts += _list_membership(membership)
+    for effect in select(effects, PrivilegeEffect):
+        roles = _get_names(effect.role)
+        for form in _choose_forms(effect):
+            for qualifier in effect.columns or (effect.creator,):
+                facts.append(Fact(form, roles, effect.privileges, effect.schema, effect.names or ("",), qualifier))
     return facts
 
 
@@ -155,69 +144,41 @@ def _get_covered(fact: Fact) -> frozenset[str]:
 
 
 @lru_cache(maxsize=1000)  # A role can have thousands of facts, which then share one set.
-def _get_names(role: RoleRef) -> frozenset[str]:
-    return frozenset({PUBLIC if role.oid == PUBLIC_OID else role.name})
+def _get_names(role: str) -> frozenset[str]:
+    return frozenset({role})
 
 
-def _choose_forms(change: Grant | Revoke | GrantDefault | RevokeDefault, form: Form) -> list[Form]:
+def _choose_forms(effect: PrivilegeEffect) -> list[Form]:
     """Return a form for the privilege and one for its grant option, if the statement changes them."""
-    if isinstance(change, (Revoke, RevokeDefault)):
-        action = Action.REVOKE if change.compensating else Action.LOSE
-        return [form._replace(action=action, grant_option=change.option_only, redundant=change.compensating)]
-    if isinstance(change, Grant) and change.transient:
-        return [form._replace(action=Action.HOLD, grant_option=change.with_grant_option)]
-    if change.compensating:
-        return [form._replace(action=Action.GRANT, grant_option=change.with_grant_option, redundant=True)]
-    forms = []
-    if not change.upgrade:
-        forms.append(form)
-    if change.with_grant_option:
-        forms.append(form._replace(grant_option=True))
-    return forms
+    action = Action.GAIN if effect.granted else Action.LOSE
+    form = Form(
+        action, effect.kind, future=bool(effect.creator), grant_option=effect.grant_option, database=effect.database
+    )
+    if effect.transient:
+        return [form._replace(action=Action.HOLD)]
+    if effect.compensating:
+        return [form._replace(action=_STATEMENT_ACTIONS[action], redundant=True)]
+    if effect.grant_option and not effect.option_only:
+        return [form._replace(grant_option=False), form]
+    return [form]
 
 
-def _list_privileges(change: Grant | Revoke) -> Iterator[Fact]:
-    target = change.target
-    names = tuple(item.label for item in target.objects)
-    for form in _choose_forms(change, Form(Action.GAIN, target.kind, database=change.database or "")):
-        for column in target.columns or ("",):
-            yield Fact(form, _get_names(change.grantee), change.privileges, target.schema or "", names, column)
+def _list_membership(effect: MembershipEffect) -> Iterator[Fact]:
+    form = Form(Action.GAIN if effect.granted else Action.LOSE, MEMBERSHIP)
+    fact = Fact(form, _get_names(effect.role), frozenset({MEMBER}), "", (effect.group,))
+    if effect.regranted:
+        yield fact._replace(form=form._replace(action=_STATEMENT_ACTIONS[form.action], redundant=True))
+    if effect.whole:
+        yield fact
+    for option, value in effect.options.items():
+        if value and (effect.granted or not effect.whole):
+            yield fact._replace(privileges=frozenset({_MEMBERSHIP_OPTIONS[option]}))
 
 
-def _list_default_privileges(change: GrantDefault | RevokeDefault) -> Iterator[Fact]:
-    for form in _choose_forms(change, Form(Action.GAIN, change.kind, future=True, database=change.database or "")):
-        yield Fact(form, _get_names(change.grantee), change.privileges, change.schema or "", ("",), change.owner.name)
-
-
-def _list_membership(change: AddMember | RemoveMember) -> Iterator[Fact]:
-    options: list[tuple[Action, str]] = []
-    if isinstance(change, RemoveMember):
-        if change.option is not None:
-            options.append((Action.LOSE, _MEMBERSHIP_OPTIONS[change.option]))
-        elif change.replaced:
-            options.append((Action.REVOKE, MEMBER))
-            options += [(Action.LOSE, _MEMBERSHIP_OPTIONS[option]) for option in change.lowered]
-        else:
-            options.append((Action.LOSE, MEMBER))
-    elif not change.exists:
-        options.append((Action.GAIN, MEMBER))
-        if change.options.get("admin"):
-            options.append((Action.GAIN, ADMIN))
-    elif change.raised:
-        options += [(Action.GAIN, _MEMBERSHIP_OPTIONS[option]) for option in change.raised]
-    else:
-        options.append((Action.GRANT, MEMBER))
-    for action, option in options:
-        # A membership that only gets another grantor is both granted and revoked.
-        form = Form(action, MEMBERSHIP, redundant=action in (Action.GRANT, Action.REVOKE))
-        yield Fact(form, _get_names(change.member), frozenset({option}), "", (change.group.name,))
-
-
-def _list_attributes(change: AlterRole | CreateRole) -> Iterator[Fact]:
-    for attribute in ACCESS_ATTRIBUTES:
-        if attribute not in change.attributes:
-            continue
-        if attribute == "login" and isinstance(change, CreateRole):
-            continue  # The line about the new role already identifies it as a login.
-        action = Action.GAIN if change.attributes[attribute] else Action.LOSE
-        yield Fact(Form(action, ATTRIBUTE), _get_names(change.role), frozenset({attribute.upper()}), "", ("",))
+def _list_attributes(effects: Sequence[Effect]) -> Iterator[Fact]:
+    for effect in select(effects, PropertyEffect):
+        # The line about a new role already identifies it as a login.
+        is_new_login = effect.key == ("login",) and effect.before is None
+        if effect.key[0] in ACCESS_ATTRIBUTES and not is_new_login:
+            form = Form(Action.GAIN if effect.after else Action.LOSE, ATTRIBUTE)
+            yield Fact(form, _get_names(effect.role), frozenset({effect.label}), "", ("",))

@@ -8,16 +8,17 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
-from typing import Any, NamedTuple, Optional
+from collections.abc import Iterator, Sequence
+from typing import Any, NamedTuple
 
+from ..effects import (
+    Effect,
+)
 from ..snapshot import RoleRef
 
 #: The maximum number of objects or roles that one statement names.
 BATCH = 500
 
-#: The "before" and "after" sides of an entry in the diff. None means that the entry is absent on that side.
-Sides = tuple[Optional[Mapping[str, Any]], Optional[Mapping[str, Any]]]
 
 #: Why a plan contains a change: a phrase, and the source locations that follow it.
 Reason = tuple[str, Sequence[str]]
@@ -44,7 +45,7 @@ class Change:
 
     Attributes:
         result_name: The name of the kind in the module's result.
-        diff_section: The section of the diff that shows the kind.
+        cluster_wide: Whether the kind changes roles or memberships, which all databases share.
         only_adds: Whether the change neither revokes nor replaces anything. Additive mode makes no other changes.
         purpose: The phrase that ``explain`` puts before the source locations.
         locks: The names of the fields whose roles the server locks until the end of the transaction.
@@ -62,7 +63,7 @@ class Change:
     """
 
     result_name = ""
-    diff_section = ""
+    cluster_wide = False
     only_adds = True
     purpose = ""
     locks: Sequence[str] = ()
@@ -110,9 +111,9 @@ class Change:
         # The undo script runs only in the connected database.
         return f"privileges regranted in database {self.database} on behalf of a dropped grantor remain"
 
-    def diff(self) -> Sides:
-        """Return the two sides of this change's entry in the diff."""
-        return None, None
+    def describe(self) -> Iterator[Effect]:
+        """Yield what the change does. The summary, the diff and the counts know nothing else about it."""
+        raise NotImplementedError
 
     def get_subject(self) -> ChangeSubject:
         """Return the role and the object under which the result lists this change."""

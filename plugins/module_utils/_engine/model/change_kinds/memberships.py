@@ -8,18 +8,24 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 
+from ..effects import (
+    Effect,
+    MembershipEffect,
+)
 from ..snapshot import RoleRef
-from .base import Change, ChangeSubject, Reason, Sides
+from .base import Change, ChangeSubject, Reason
+
+_DEFAULT_OPTIONS = {"admin": False, "inherit": True, "set": True}
 
 
 class _MembershipChange(Change):
     group: RoleRef
     member: RoleRef
     grantor: RoleRef | None
-    diff_section = "memberships"
+    cluster_wide = True
     locks = ("group",)
     locks_since = 16
 
@@ -28,9 +34,6 @@ class _MembershipChange(Change):
 
     def list_named_roles(self) -> Sequence[RoleRef | None]:
         return self.group, self.member, self.grantor
-
-    def _diff_options(self, options: Sequence[str], value: bool) -> Mapping[str, Mapping[str, bool]]:
-        return {self.member.name: dict.fromkeys(options, value)}
 
 
 @dataclass(frozen=True)
@@ -62,18 +65,19 @@ class AddMember(_MembershipChange):
             return "replaces a membership that is revoked", ()
         return super().explain()
 
-    def diff(self) -> Sides:
-        if self.raised:
-            raised = sorted(self.raised)
-            return self._diff_options(raised, False), self._diff_options(raised, True)
-        if self.exists:
-            return None, None
-        nondefault = {}
-        for option, value in self.options.items():
-            default = option != "admin"
-            if value != default:
-                nondefault[option] = value
-        return None, {self.member.name: nondefault}
+    def describe(self) -> Iterator[Effect]:
+        options = dict.fromkeys(sorted(self.raised), True)
+        if not self.exists:
+            options = {name: value for name, value in self.options.items() if value != _DEFAULT_OPTIONS[name]}
+        yield MembershipEffect(
+            self.member.name,
+            self.group.name,
+            granted=True,
+            whole=not self.exists,
+            options=options,
+            regranted=self.exists and not self.raised,
+            database=self.database or "",
+        )
 
 
 @dataclass(frozen=True)
@@ -121,12 +125,15 @@ class RemoveMember(_MembershipChange):
             return "replaced by the same membership of another grantor", ()
         return super().explain()
 
-    def diff(self) -> Sides:
-        if self.option is not None:
-            return self._diff_options([self.option], True), self._diff_options([self.option], False)
-        lost = sorted(self.lowered)
-        if not self.replaced:
-            return self._diff_options(lost, True), None
-        if not lost:
-            return None, None
-        return self._diff_options(lost, True), self._diff_options(lost, False)
+    def describe(self) -> Iterator[Effect]:
+        options = [self.option] if self.option else sorted(self.lowered)
+        yield MembershipEffect(
+            self.member.name,
+            self.group.name,
+            granted=False,
+            whole=not (self.option or self.replaced),
+            options=dict.fromkeys(options, True),
+            regranted=self.replaced and not self.option,
+            temporary=self.temporary,
+            database=self.database or "",
+        )

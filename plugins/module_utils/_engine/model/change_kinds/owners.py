@@ -12,8 +12,12 @@ from collections.abc import Iterator
 from dataclasses import dataclass, field
 
 from ...common.owned_kinds import OWNED_KINDS
+from ..effects import (
+    Effect,
+    TransferEffect,
+)
 from ..snapshot import Object, RoleRef
-from .base import Change, ChangeSubject, Sides
+from .base import Change, ChangeSubject
 from .privileges import Target
 from .retirements import OwnerRelation
 
@@ -48,7 +52,6 @@ class AlterOwner(Change):
     run_as: RoleRef | None = None
 
     result_name = "alter_owner"
-    diff_section = "schemas"
     only_adds = False
     locks = ("owner",)
 
@@ -89,11 +92,9 @@ class AlterOwner(Change):
     def get_subject(self) -> ChangeSubject:
         return ChangeSubject(self.owner, "schema", None, self.schema)
 
-    def diff(self) -> Sides:
-        objects = []
+    def describe(self) -> Iterator[Effect]:
+        objects: dict[str, list[Object]] = {}
         for target in self.targets:
-            names = ", ".join(item.label for item in target.objects)
-            objects.append(f"{target.kind.replace('_', ' ')} {names}")
-        before = dict.fromkeys(objects, self.before.name)
-        after = dict.fromkeys(objects, self.owner.name)
-        return {"object_owners": before}, {"object_owners": after}
+            for item in target.objects:
+                objects.setdefault(self.get_statement_kind(target.kind, item), []).append(item)
+        yield TransferEffect(self.schema, self.before.name, self.owner.name, objects, self.sequences, self.row_security)

@@ -11,10 +11,15 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
+from ...common.privileges import PUBLIC, PUBLIC_OID
+from ..effects import (
+    Effect,
+    PrivilegeEffect,
+)
 from ..snapshot import Object, RoleRef
 from .base import Change, ChangeSubject, Reason
 
@@ -37,6 +42,25 @@ class Target(NamedTuple):
     owner: RoleRef
     columns: tuple[str, ...] = ()
     extension: bool = False
+
+
+def _name_grantee(role: RoleRef) -> str:
+    return PUBLIC if role.oid == PUBLIC_OID else role.name
+
+
+def _describe_target(change: Grant | Revoke, *, granted: bool) -> PrivilegeEffect:
+    target = change.target
+    return PrivilegeEffect(
+        _name_grantee(change.grantee),
+        granted,
+        change.privileges,
+        target.kind,
+        target.schema or "",
+        names=tuple(item.label for item in target.objects),
+        columns=target.columns,
+        compensating=change.compensating,
+        database=change.database or "",
+    )
 
 
 def _explain_revoke(explicit: bool, sources: Sequence[str]) -> Reason:
@@ -74,6 +98,10 @@ class Grant(Change):
 
     result_name = "grant"
     locks = ("grantee",)
+
+    def describe(self) -> Iterator[Effect]:
+        effect = _describe_target(self, granted=True)
+        yield effect._replace(grant_option=self.with_grant_option, option_only=self.upgrade, transient=self.transient)
 
     def explain(self) -> Reason:
         if self.transient:
@@ -124,6 +152,10 @@ class Revoke(Change):
     result_name = "revoke"
     only_adds = False
 
+    def describe(self) -> Iterator[Effect]:
+        effect = _describe_target(self, granted=False)
+        yield effect._replace(grant_option=self.option_only, option_only=self.option_only)
+
     def explain(self) -> Reason:
         if self.compensating and not self.explicit:
             return "so that another statement can run", ()
@@ -148,6 +180,10 @@ class TransientUsage(Change):
 
     purpose = "only for the statements that need it"
     locks = ("role",)
+
+    def describe(self) -> Iterator[Effect]:
+        effect = PrivilegeEffect(self.role.name, True, frozenset({"USAGE"}), "schema", "", (self.schema,))
+        yield effect._replace(compensating=True, transient=True)
 
 
 @dataclass(frozen=True)
@@ -175,6 +211,10 @@ class _DefaultPrivilegeChange(Change):
     def list_named_roles(self) -> Sequence[RoleRef | None]:
         return self.owner, self.grantee
 
+    def _describe(self, *, granted: bool) -> PrivilegeEffect:
+        role = _name_grantee(self.grantee)
+        return PrivilegeEffect(role, granted, self.privileges, self.kind, self.schema or "", creator=self.owner.name)
+
 
 @dataclass(frozen=True)
 class GrantDefault(_DefaultPrivilegeChange):
@@ -192,6 +232,9 @@ class GrantDefault(_DefaultPrivilegeChange):
     sources: tuple[str, ...] = field(default=(), compare=False)
 
     result_name = "grant_default_privilege"
+
+    def describe(self) -> Iterator[Effect]:
+        yield self._describe(granted=True)._replace(grant_option=self.with_grant_option, option_only=self.upgrade)
 
 
 @dataclass(frozen=True)
@@ -217,6 +260,9 @@ class RevokeDefault(_DefaultPrivilegeChange):
 
     result_name = "revoke_default_privilege"
     only_adds = False
+
+    def describe(self) -> Iterator[Effect]:
+        yield self._describe(granted=False)._replace(grant_option=self.option_only, option_only=self.option_only)
 
     def explain(self) -> Reason:
         return _explain_revoke(self.explicit, self.sources)

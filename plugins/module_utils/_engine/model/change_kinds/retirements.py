@@ -19,9 +19,14 @@ from typing import Any, NamedTuple
 from ...common.findings import join_names
 from ...common.grouping import group_by
 from ..dependencies import Dependency
+from ..effects import (
+    Effect,
+    RetirementEffect,
+    RoleEffect,
+)
 from ..quoting import compose, make_comment
 from ..snapshot import RoleRef
-from .base import BATCH, Composed, Sides
+from .base import BATCH, Composed
 from .roles import RoleChange
 
 
@@ -38,8 +43,6 @@ class OwnerRelation(NamedTuple):
 
 
 class _OwnedObjectsChange(RoleChange):
-    diff_section = "retirements"
-
     def _describe_database(self) -> str:
         if not self.database:
             return ""
@@ -89,8 +92,8 @@ class ReassignOwned(_OwnedObjectsChange):
     def describe_irreversible(self) -> str:
         return f"the objects of role {self.role.name}{self._describe_database()} belong to {self.new_owner.name}"
 
-    def diff(self) -> Sides:
-        return None, {"reassign_owned_to": self.new_owner.name}
+    def describe(self) -> Iterator[Effect]:
+        yield RetirementEffect(self.role, self.database or "", self.new_owner.name)
 
 
 @dataclass(frozen=True)
@@ -142,13 +145,8 @@ class DropOwned(_OwnedObjectsChange):
             description += f", and these objects are dropped: {', '.join(dropped)}"
         return description
 
-    def diff(self) -> Sides:
-        before = {}
-        if self.policies:
-            before["policies"] = self.policies
-        if self.destroyed:
-            before["objects"] = self.destroyed
-        return before or None, None
+    def describe(self) -> Iterator[Effect]:
+        yield RetirementEffect(self.role, self.database or "", objects=self.destroyed, policies=self.policies)
 
 
 @dataclass(frozen=True)
@@ -190,5 +188,5 @@ class DropRole(RoleChange):
     def describe_irreversible(self) -> str:
         return f"role {self.role.name} is dropped with its attributes, password, settings, comment and memberships"
 
-    def diff(self) -> Sides:
-        return {}, None
+    def describe(self) -> Iterator[Effect]:
+        yield RoleEffect(self.role.name, created=False)

@@ -12,15 +12,21 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from typing import Any, Union
 
+from ...common.display_names import quote_name
 from ...common.driver import sql
 from ...common.grouping import group_by
 from ...common.privileges import BOOLEAN_ATTRIBUTES
 from ...common.secrets import MASK
 from ...common.timestamps import Timestamp, format_timestamp, is_representable
+from ..effects import (
+    Effect,
+    PropertyEffect,
+    RoleEffect,
+)
 from ..quoting import compose, make_comment, quote, quote_setting
 from ..settings import format_value, parse_stored_value
 from ..snapshot import RoleRef
-from .base import Change, ChangeSubject, Composed, Sides
+from .base import Change, ChangeSubject, Composed
 
 #: The value of a role attribute.
 Value = Union[bool, int, Timestamp]
@@ -51,19 +57,16 @@ def _compose_attributes(attributes: Mapping[str, Value]) -> Any:
     return sql.Composed(options)
 
 
-def _format_attributes(attributes: Mapping[str, Value]) -> Mapping[str, Any]:
-    """Return attributes as the diff shows them."""
-    formatted = dict(sorted(attributes.items()))
-    if "valid_until" in formatted:
-        formatted["valid_until"] = _format_valid_until(formatted["valid_until"])
-    return formatted
+def _describe_attributes(role: RoleRef, before: Mapping[str, Value], after: Mapping[str, Value]) -> Iterator[Effect]:
+    for name, value in sorted(after.items()):
+        yield PropertyEffect(role.name, (name,), name.upper().replace("_", " "), before.get(name), value)
 
 
 class RoleChange(Change):
     """A change to the role itself, as opposed to its memberships or privileges."""
 
     role: RoleRef
-    diff_section = "roles"
+    cluster_wide = True
 
     def get_subject(self) -> ChangeSubject:
         return ChangeSubject(self.role, "role", None, self.role.name)
@@ -84,8 +87,9 @@ class CreateRole(RoleChange):
     def to_sql(self) -> Iterator[Any]:
         yield compose("CREATE ROLE {}{}", self.role, _compose_attributes(self.attributes))
 
-    def diff(self) -> Sides:
-        return None, _format_attributes(self.attributes)
+    def describe(self) -> Iterator[Effect]:
+        yield RoleEffect(self.role.name, created=True, login=bool(self.attributes.get("login")))
+        yield from _describe_attributes(self.role, {}, self.attributes)
 
 
 @dataclass(frozen=True)
@@ -146,8 +150,8 @@ class AlterRole(RoleChange):
             return ""
         return f"the previous VALID UNTIL of role {self.role.name} was outside the years 1 to 9999"
 
-    def diff(self) -> Sides:
-        return _format_attributes(self.before), _format_attributes(self.attributes)
+    def describe(self) -> Iterator[Effect]:
+        return _describe_attributes(self.role, self.before, self.attributes)
 
 
 @dataclass(frozen=True)
@@ -171,13 +175,9 @@ class CommentRole(RoleChange):
     def undo(self) -> Change | None:
         return replace(self, comment=self.before or "", before=self.comment)
 
-    def diff(self) -> Sides:
-        after = {"comment": self.comment}
-        if self.created:
-            return None, after
-        if self.before is None:
-            return {}, after
-        return {"comment": self.before}, after
+    def describe(self) -> Iterator[Effect]:
+        outcome = "set" if self.comment else "removed"
+        yield PropertyEffect(self.role.name, ("comment",), "comment", self.before, self.comment, outcome)
 
 
 @dataclass(frozen=True)
@@ -229,17 +229,18 @@ class SetConfig(RoleChange):
             return replace(self, value=None)
         return replace(self, value=parse_stored_value(self.name, self.before), before=None)
 
-    def diff(self) -> Sides:
-        before = {}
-        if self.before is not None:
-            before[self.name] = self.before
-        after = {}
+    def describe(self) -> Iterator[Effect]:
+        key = "config"
+        label = f"setting {quote_name(self.name, 'parameter')}"
+        if self.in_database is not None:
+            key = "database_config"
+            label += f" in database {quote_name(self.in_database)}"
+        value = None
+        outcome = "reset"
         if self.value is not None:
-            after[self.name] = format_value(self.name, self.value)
-        key = "config" if self.in_database is None else "database_config"
-        if self.created:
-            return None, {key: after}
-        return {key: before}, {key: after}
+            value = format_value(self.name, self.value)
+            outcome = "set to '" + value.replace("'", "''") + "'"
+        yield PropertyEffect(self.role.name, (key, self.name), label, self.before, value, outcome)
 
     def get_subject(self) -> ChangeSubject:
         if self.overrides:
@@ -278,8 +279,9 @@ class SetPassword(RoleChange):
             return f"role {self.role.name} has no password"
         return f"role {self.role.name} keeps its new password"
 
-    def diff(self) -> Sides:
-        after = {"password": "(removed)" if self.clear else "(changed)"}
-        if self.created:
-            return None, after
-        return {}, after
+    def describe(self) -> Iterator[Effect]:
+        effect = PropertyEffect(self.role.name, ("password",), "password", None, "(changed)", "set")
+        if self.clear:
+            # Only a superuser can see whether there is one, and all logins must get the same plan.
+            effect = effect._replace(after="(removed)", outcome="removed, if there is one", lost=True)
+        yield effect

@@ -12,15 +12,18 @@ from collections.abc import Iterator
 from dataclasses import dataclass, field
 from typing import Any
 
+from ..effects import (
+    Effect,
+    SchemaEffect,
+)
 from ..quoting import compose
 from ..snapshot import RoleRef
-from .base import Change, ChangeSubject, Sides
+from .base import Change, ChangeSubject
 
 
 class _SchemaChange(Change):
     name: str
     owner: RoleRef | None
-    diff_section = "schemas"
     locks = ("owner",)
 
     def get_subject(self) -> ChangeSubject:
@@ -44,10 +47,8 @@ class CreateSchema(_SchemaChange):
         else:
             yield compose("CREATE SCHEMA {} AUTHORIZATION {}", self.name, self.owner)
 
-    def diff(self) -> Sides:
-        if self.owner is None:
-            return None, {}
-        return None, {"owner": self.owner.name}
+    def describe(self) -> Iterator[Effect]:
+        yield SchemaEffect(self.name, self.owner)
 
 
 @dataclass(frozen=True)
@@ -67,5 +68,5 @@ class AlterSchemaOwner(_SchemaChange):
     def to_sql(self) -> Iterator[Any]:
         yield compose("ALTER SCHEMA {} OWNER TO {}", self.name, self.owner)
 
-    def diff(self) -> Sides:
-        return {"owner": self.before.name}, {"owner": self.owner.name}
+    def describe(self) -> Iterator[Effect]:
+        yield SchemaEffect(self.name, self.owner, self.before)

@@ -241,8 +241,8 @@ def test_the_summary_counts_each_thing_once() -> None:
         (
             CreateRole(A, {}, ""),
             CommentRole(A, "x", None, "", created=True),
-            AlterRole(B, {}, {}, frozenset(), ""),
-            AlterRole(B, {}, {}, frozenset(), ""),
+            AlterRole(B, {"login": True}, {"login": False}, frozenset(), ""),
+            AlterRole(B, {"login": True}, {"login": False}, frozenset(), ""),
             AddMember(O, A, {}, ""),
             RemoveMember(O, B, BOSS),
             RemoveMember(O, B, A),

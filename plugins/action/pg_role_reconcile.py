@@ -17,6 +17,7 @@ from ansible_collections.pg_access.reconcile.plugins.plugin_utils._awx_job impor
     WORKFLOW_VARIABLE,
     get_checked_job,
 )
+from ansible_collections.pg_access.reconcile.plugins.plugin_utils._console import show
 from ansible_collections.pg_access.reconcile.plugins.plugin_utils._controller import plans
 from ansible_collections.pg_access.reconcile.plugins.plugin_utils._controller.reconcile import ReconcileController
 
@@ -42,9 +43,23 @@ class ActionModule(CollectionAction):
     def finish(self, result: dict[str, Any], host: str) -> None:
         if self.check_mode and not result.get("failed"):
             self._save_plans(result, host)
+            self._print_combined_override(result)
         elif not self.check_mode and self._plan_path is not None and os.path.exists(self._plan_path):
             # After a failure, the result lists only the databases that were applied.
             plans.remove_plans(self._plan_path, host, plans.make_plans(result, self.location))
+
+    def _print_combined_override(self, result: Mapping[str, Any]) -> None:
+        """Print one option for all guarded plans of the playbook run, because a second -e would replace the first."""
+        own = [each["plan_digest"] for each in plans.list_database_results(result) if each["stopped_by_guard"]]
+        # The user pastes this line into a shell, and the result can come from a managed host.
+        own = [digest for digest in own if plans.DIGEST.fullmatch(digest)]
+        if not own:
+            return
+        digests = self.playbook_run.collect("guarded plans", own)
+        if len(digests) > 1:
+            show(
+                f"To apply all {len(digests)} guarded plans above, add:", f"  -e pg_access_approve={','.join(digests)}"
+            )
 
     def _read_plans(self, plan: Any, host: str) -> dict[str, Any]:
         """Return the host's saved plans, from a file or from an AWX artifact."""

@@ -82,7 +82,8 @@ options:
         is stale, the task fails and lists the differences.
       - One file holds the plans of all hosts, tasks and loop items. If several databases share new roles or memberships,
         use O(databases), because applying one task's plan would make the others stale.
-      - An approved plan overrides the guards, except for O(max_revokes). Check mode still lists their findings.
+      - A saved plan does not override the guards. For that, pass its digest in the extra variable C(pg_access_approve),
+        as check mode shows.
       - No approval is needed to change a password, or to enforce an expiry that an earlier run recorded. Adding, moving
         or removing an expiry needs approval, as does creating the state store.
       - In a job of the P(pg_access.reconcile.awx_job_template#role) role, the plan that was approved in AWX overrides this
@@ -214,7 +215,7 @@ notes:
   - The module does not need a superuser. See C(docs/security.md) in the collection for the privileges that the admin login
     needs. In check mode, a login without them still gets the plan, with a warning.
   - Guards reject a plan that looks like a mistake, such as one that would cut off a connected login. The task then fails with
-    the error code V(unsafe_plan) until you approve the plan with O(plan).
+    the error code V(unsafe_plan) until you pass its digest in the extra variable C(pg_access_approve).
   - PostgreSQL does not enforce the C(until) key of a manifest entry. Schedule a task with O(reconciliation_mode=expired_only)
     to revoke expired access on time.
   - Concurrent runs in the same database are serialized with an advisory lock.
@@ -705,6 +706,13 @@ counts:
       type: dict
       sample:
         schema inventory: ["schemas[0]"]
+stopped_by_guard:
+  description:
+    - In check mode, whether an apply would stop at a guard. To apply the plan anyway, pass RV(plan_digest) in the extra variable
+      C(pg_access_approve).
+  returned: success
+  type: bool
+  sample: false
 plan_digest:
   description:
     - Identifies the plan for approval. It covers the cluster and database, O(reconciliation_mode), O(adopt_schema_owners),

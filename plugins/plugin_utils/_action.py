@@ -22,13 +22,14 @@ from typing import Any, ClassVar
 from ansible import constants
 from ansible.errors import AnsibleActionFail
 from ansible.plugins.action import ActionBase
+from ansible.utils.vars import load_extra_vars
 
 from ..module_utils._engine.common.escaping import escape_invisible
 from ..module_utils._engine.tasks.argument_secrets import find_maskable_secrets
 from ..module_utils._engine.tasks.protocol import Request, Response
 from ._awx_job import WORKFLOW_VARIABLE
 from ._console import show, show_verbose
-from ._controller.plans import RunCounter
+from ._controller.plans import DIGEST, RunCounter
 from ._controller.task import ControllerTask, Executor, Invocation, join_summaries
 from ._loading.file_reader import read_manifest_files
 from ._progress import ProgressPrinter, send_status
@@ -82,6 +83,7 @@ class CollectionAction(ActionBase):  # type: ignore[misc]
             label=self._make_label(host),
             delegate=str(self._task.delegate_to or ""),
             in_workflow=WORKFLOW_VARIABLE in variables,
+            approved_digests=_read_approved_digests(variables, load_extra_vars(self._loader)),
             playbook_run=self.playbook_run,
         )
         result: dict[str, Any] = {}
@@ -236,6 +238,21 @@ def _reject_facts_as_settings(variables: Mapping[str, Any], host: str) -> None:
             f'facts of host "{host}" cannot set variables of this collection: {escape_invisible(", ".join(names))}\n'
             "Hint: Unless you cached these facts with set_fact, check whether the host is compromised."
         )
+
+
+def _read_approved_digests(variables: Mapping[str, Any], extra_variables: Mapping[str, Any]) -> tuple[str, ...]:
+    """Return the digests in ``pg_access_approve``, or raise AnsibleActionFail.
+
+    Only an extra variable counts, and it is not templated, so neither a host nor an inventory can supply the value.
+    """
+    name = "pg_access_approve"
+    hint = "Hint: Run with --check, and add the -e option that it prints."
+    if name in variables and name not in extra_variables:
+        raise AnsibleActionFail(f"{name} must be an extra variable\n{hint}")
+    digests = str(extra_variables.get(name) or "").replace(",", " ").split()
+    if not all(DIGEST.fullmatch(digest) for digest in digests):
+        raise AnsibleActionFail(f"{name} must be complete plan digests, separated by commas\n{hint}")
+    return tuple(digests)
 
 
 def _keep_only_data(result: Mapping[str, Any]) -> dict[str, Any]:

@@ -78,7 +78,10 @@ def run_task(module: str, module_arguments: Mapping[str, Any], blocked_libraries
     if arguments.pop(LOCAL, False):
         executor = LocalExecutor(controller.TASK)
     check_mode = internal.get("_ansible_check_mode", False)
-    invocation = Invocation(arguments, check_mode, internal.get("_ansible_diff", False), HOST, dict(os.environ))
+    approved = tuple(arguments.pop("pg_access_approve", ()))
+    invocation = Invocation(
+        arguments, check_mode, internal.get("_ansible_diff", False), HOST, dict(os.environ), approved_digests=approved
+    )
     result: dict[str, Any] = controller(invocation).run(executor)
     return result
 

@@ -15,6 +15,7 @@ from __future__ import annotations
 import fcntl
 import json
 import os
+import re
 from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping
 from contextlib import contextmanager
@@ -25,6 +26,8 @@ MAX_ARTIFACT_LENGTH = 100_000
 
 #: The keys of a saved plan that only explain why it is stale, in the order in which an artifact omits them.
 _DETAILS = ("access_changes", "sql")
+
+DIGEST = re.compile("sha256:[0-9a-f]{64}")
 
 SavedPlan = dict[str, Any]
 
@@ -49,23 +52,27 @@ class RunCounter:
 
     def number(self, group: str, member: list[str]) -> int:
         """Return a member's 1-based position among the distinct members of a group, in order of appearance."""
+        return self.collect(group, [member]).index(member) + 1
+
+    def collect(self, group: str, additions: Iterable[Any]) -> list[Any]:
+        """Add members to a group, and return all its distinct members in order of appearance."""
         with _edit(self._path) as content:
-            members: list[list[str]] = content.setdefault(f"members of {group}", [])
-            if member not in members:
-                members.append(member)
-        return members.index(member) + 1
+            members: list[Any] = content.setdefault(f"members of {group}", [])
+            members += [member for member in additions if member not in members]
+        return members
 
 
 def make_plans(result: Mapping[str, Any], task: str = "") -> list[SavedPlan]:
     """Return the saved plan of each existing database in a result. ``task`` is the file name and line of the task."""
     plans = []
-    for each in _list_database_results(result):
+    for each in list_database_results(result):
         if not each.get("missing_databases"):
             plans.append(_make_plan(each["server"]["database"], each, task))
     return plans
 
 
-def _list_database_results(result: Mapping[str, Any]) -> list[Mapping[str, Any]]:
+def list_database_results(result: Mapping[str, Any]) -> list[Mapping[str, Any]]:
+    """Return the return values of each database in a task's result."""
     if "databases" in result:
         return list(result["databases"].values())
     return [result]
@@ -166,7 +173,7 @@ def remove_plans_of_missing_databases(path: str, host: str, result: Mapping[str,
 
     They were made for a database that has since been dropped, and must not approve changes to its successor.
     """
-    missing = [each["server"] for each in _list_database_results(result) if each.get("missing_databases")]
+    missing = [each["server"] for each in list_database_results(result) if each.get("missing_databases")]
     if not missing or not os.path.exists(path):
         return
     with _edit_plans(path, host) as saved:

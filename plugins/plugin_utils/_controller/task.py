@@ -63,6 +63,7 @@ class Invocation:
         label: The prefix of summaries and warnings, such as ``[db1] ``. Empty for localhost.
         delegate: The host to which the task is delegated, if any.
         in_workflow: Whether plans are made and approved in an AWX workflow.
+        approved_digests: The digests in ``pg_access_approve``, whose plans override their guards.
         playbook_run: Shared by all tasks of the playbook run, so that they do not overwrite each other's files.
     """
 
@@ -75,6 +76,7 @@ class Invocation:
     label: str = ""
     delegate: str = ""
     in_workflow: bool = False
+    approved_digests: tuple[str, ...] = ()
     playbook_run: RunCounter | None = None
 
     def number_server(self, path: str, database: str) -> int:
@@ -192,6 +194,7 @@ class ControllerTask:
             runs_on=self.invocation.runs_on,
             label=self.invocation.label,
             in_workflow=self.invocation.in_workflow,
+            approved_digests=self.invocation.approved_digests,
         )
         return self.complete_request(request)
 

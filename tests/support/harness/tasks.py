@@ -87,6 +87,7 @@ class TaskDatabase(Catalog):
                 direct = {name: options[name] for name in options if name not in ("login_unix_socket", "login_host")}
                 approve = self.reconcile(given, check=True, **direct).get("plan_digest", "")
             options["plan"] = {options.get("login_db") or self.name: {"digest": approve}}
+            options["pg_access_approve"] = [approve]
         values = {
             "login_unix_socket": self.server.socket_directory,
             "login_port": self.server.port,

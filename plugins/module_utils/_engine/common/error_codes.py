@@ -23,7 +23,7 @@ ERROR_CODES: Mapping[str, tuple[str, str]] = {
     "unsafe_plan": (
         "Logins would lose access that they may need, code would gain privileges, or a publication would include the"
         " state store.",
-        "Declare the access that they need, or [approve the plan](plans.md).",
+        "Declare the access that they need, or [override the guard](plans.md#override-a-guard).",
     ),
     "not_approved": (
         "There is no approved plan, or the approved plan is stale.",

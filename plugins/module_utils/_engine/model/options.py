@@ -124,23 +124,25 @@ class Guards:
     """The conditions under which a plan may run.
 
     Attributes:
-        approved_plans: The saved plans, one of which must match. None if the task does not use the ``plan`` option.
+        saved_plans: The saved plans, one of which must match. None if the task does not use the ``plan`` option.
         max_revokes: The maximum number of revoked privileges and memberships, or None for no limit.
         max_member_removals: The maximum number of removed directory users, or None for the default.
         expected_system_identifier: The system identifier that the cluster must have, or None for any.
         in_workflow: Whether plans are made and approved in an AWX workflow.
+        approved_plans: The plans that may run despite their guards, in the form of saved plans.
     """
 
-    approved_plans: tuple[Mapping[str, Any], ...] | None = None
+    saved_plans: tuple[Mapping[str, Any], ...] | None = None
     max_revokes: int | None = None
     max_member_removals: int | None = None
     expected_system_identifier: str | None = None
     in_workflow: bool = False
+    approved_plans: tuple[Mapping[str, Any], ...] = ()
 
     @property
     def requires_approval(self) -> bool:
-        """Whether only an approved plan may run. The approval then overrides the guards against loss of access."""
-        return self.approved_plans is not None
+        """Whether only a saved plan may run."""
+        return self.saved_plans is not None
 
 
 @dataclass(frozen=True)

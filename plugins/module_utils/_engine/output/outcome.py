@@ -30,19 +30,28 @@ class Verdict:
         problems: Why the admin login cannot run the plan, including missing privileges and a missing approval.
         errors: The problems that fail the task. In check mode, missing privileges do not, because a reviewer with a
             read-only login still needs the plan.
-        guards: The guards that stop the plan. They are evaluated only if there are no errors.
+        guards: The findings of the guards. They are evaluated only if there are no errors.
+        overridden: Whether the plan may run despite them.
+        limits: The reasons to stop that nothing overrides: ``max_revokes``, and a standby server.
         lines: In check mode, the summary lines that announce these findings.
     """
 
     problems: tuple[Finding, ...] = ()
     errors: tuple[Finding, ...] = ()
     guards: tuple[Finding, ...] = ()
+    overridden: bool = False
+    limits: tuple[Finding, ...] = ()
     lines: tuple[EventLine, ...] = ()
+
+    @property
+    def stops(self) -> tuple[Finding, ...]:
+        """The guards and limits that stop an apply."""
+        return self.limits if self.overridden else (*self.guards, *self.limits)
 
     @property
     def blocking(self) -> bool:
         """Whether the plan must not run."""
-        return bool(self.problems or self.guards)
+        return bool(self.problems or self.stops)
 
 
 @dataclass(frozen=True)

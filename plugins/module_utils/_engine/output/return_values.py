@@ -124,6 +124,7 @@ def _describe_database(outcomes: Sequence[Outcome], *, applied: bool) -> dict[st
         "expired": list(main.desired.expired_entries),
         "next_expiry": _find_next_expiry(main),
         "plan_digest": main.digest,
+        "stopped_by_guard": bool(main.verdict.guards) and not main.verdict.overridden,
         "server": describe_server(main.snapshot),
         "state_store": _describe_store(main.records.status),
         "timings": dict(main.timings),

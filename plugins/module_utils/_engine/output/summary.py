@@ -74,7 +74,10 @@ def list_rows(
         # The notice is repeated at the end, where the reader of a long plan looks for the digest.
         notice = Row("", body.notice)
         rows = [notice, *rows, notice]
-    if result["changed"] and result["plan_digest"]:
+    if result["stopped_by_guard"] and result["plan_digest"]:
+        rows.append(Row("", "An apply would stop at a guard. To apply this plan anyway, add:"))
+        rows.append(Row("", f"-e pg_access_approve={result['plan_digest']}"))
+    elif result["changed"] and result["plan_digest"]:
         rows.append(Row("", f"Plan digest: {result['plan_digest']}"))
     return rows
 

@@ -42,7 +42,7 @@ _FATAL = ("connection_failed", "outcome_unknown", "read_only_server", "state_sto
 def without_approval(options: Options, reconciliation_mode: str) -> Options:
     """Return the options for a preliminary transaction, which needs no approved plan and has no report."""
     planning = replace(options.planning, policy=PolicyOptions(reconciliation_mode), selection=Selection.ALL)
-    guards = replace(options.guards, approved_plans=None, max_revokes=None)
+    guards = replace(options.guards, saved_plans=None, max_revokes=None)
     return Options(options.mode, planning, guards)
 
 

@@ -95,8 +95,9 @@ def _raise_if_rejected(outcome: Outcome, options: Options) -> None:
     verdict = outcome.verdict
     if verdict.errors:
         raise as_failure(verdict.errors, plan=list(outcome.sql) or None, database=outcome.server.database)
-    # Check mode only warns about guards, unless it would save a plan that can never be applied.
-    # A plan from a standby can be applied on the primary.
-    guards = [guard for guard in verdict.guards if options.mode is Mode.APPLY or guard.code != READ_ONLY_SERVER]
-    if guards and (options.mode is Mode.APPLY or options.guards.requires_approval):
-        raise as_failure(guards, plan=list(outcome.sql))
+    if options.mode is Mode.APPLY and verdict.stops:
+        raise as_failure(verdict.stops, plan=list(outcome.sql))
+    # Check mode must not save a plan that can never be applied. A plan from a standby can be applied on the primary.
+    limits = [limit for limit in verdict.limits if limit.code != READ_ONLY_SERVER]
+    if limits and options.guards.requires_approval:
+        raise as_failure(limits, plan=list(outcome.sql))

@@ -34,7 +34,7 @@ def record_scripts(db: Database, proposal: Proposal, outcome: Outcome, options: 
     progress.start("scripts")
     verdict = outcome.verdict
     context = _make_context(db, outcome, options)
-    rejections = verdict.errors or verdict.guards
+    rejections = verdict.errors or verdict.stops
     db.journal.scripts.append(make_plan_script(context, outcome.statements, rejections, outcome.plan.state_changes))
 
     if options.mode is not Mode.APPLY and outcome.statements and not verdict.errors:

@@ -54,7 +54,7 @@ def choose_mode(request: Request, *, trial_apply: bool = False) -> Mode:
     return Mode.CHECK
 
 
-def find_approved_plans(params: Mapping[str, Any], database: str) -> tuple[Mapping[str, Any], ...] | None:
+def find_saved_plans(params: Mapping[str, Any], database: str) -> tuple[Mapping[str, Any], ...] | None:
     """Return the saved plans for databases of this name, or None if the task needs no approval."""
     if params["plan"] is None or params["reconciliation_mode"] == "expired_only":
         return None

@@ -43,6 +43,7 @@ class Request:
         runs_on: The machine that executes the request, as messages name it.
         label: The inventory host as a prefix for warnings, such as ``[db1] ``. Empty for localhost.
         in_workflow: Whether plans are made and approved in an AWX workflow.
+        approved_digests: The digests in ``pg_access_approve``, whose plans override their guards.
     """
 
     arguments: Mapping[str, Any] = field(repr=False)
@@ -57,6 +58,7 @@ class Request:
     runs_on: str = "the controller"
     label: str = ""
     in_workflow: bool = False
+    approved_digests: tuple[str, ...] = ()
 
     def to_module_arguments(self) -> dict[str, str]:
         """Return the arguments for the module.
@@ -78,6 +80,7 @@ class Request:
             "runs_on": self.runs_on,
             "label": self.label,
             "in_workflow": self.in_workflow,
+            "approved_digests": self.approved_digests,
         }
         # The arguments include login_password and fingerprint_key.
         secrets = {"arguments": self.arguments, "passwords": passwords, "secrets": self.secrets}
@@ -104,6 +107,7 @@ class Request:
             runs_on=request["runs_on"],
             label=request["label"],
             in_workflow=request["in_workflow"],
+            approved_digests=tuple(request["approved_digests"]),
         )
 
 

@@ -30,12 +30,12 @@ from ..planner.sql.order import compose_statements
 from ..reconcile.expire import without_approval
 from ..reconcile.goals import ApplyManifest, DisableRemovedUsers
 from ..reconcile.retries import preview_apply, reconcile_with_retries
-from ..reconcile.validate.approval import describe_for_approval
+from ..reconcile.validate.approval import describe_for_approval, overrides_guards
 from ..report.build import build_report
 from ..store.store import Store
 from .database_run import DatabaseRun, DatabaseSkipped, assume_committed
 from .observed_manifest import ObservedManifest
-from .options import find_approved_plans, make_options
+from .options import find_saved_plans, make_options
 from .protocol import ReportData
 from .results import DatabaseResult, combine_databases, make_facts
 from .specs.reconcile import RECONCILE_OPTIONS
@@ -134,6 +134,8 @@ class ReconcileTask(WritingTask):
         # The first database has changed the shared roles since the preview, so the digest no longer applies.
         previewed = describe_for_approval(preview, preview.plan.state_changes)
         if options.guards.requires_approval:
+            options = options.with_guards(saved_plans=(previewed,))
+        if overrides_guards(preview, options):
             options = options.with_guards(approved_plans=(previewed,))
         outcome = run.run_main(db, store, goal, options.with_planning(selection=Selection.ALL))
 
@@ -233,7 +235,11 @@ class ReconcileTask(WritingTask):
 
     def _complete_options(self, db: Database, run: DatabaseRun) -> Options:
         """Return a run's options, with those that depend on the connection."""
-        options = run.options.with_guards(approved_plans=find_approved_plans(self.params, run.database))
+        saved = find_saved_plans(self.params, run.database)
+        # The saved form of a reviewer's plan also says what the apply may add to it.
+        by_digest = {plan["digest"]: plan for plan in saved or ()}
+        approved = tuple(by_digest.get(digest, {"digest": digest}) for digest in self.request.approved_digests)
+        options = run.options.with_guards(saved_plans=saved, approved_plans=approved)
         if db.settings.plan_for is not None:
             # A reviewer cannot compare passwords, and changing one needs no approval.
             options = options.with_planning(passwords=replace(options.planning.passwords, update="on_create"))

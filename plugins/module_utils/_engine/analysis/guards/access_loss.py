@@ -34,7 +34,7 @@ from ..impact.impact import RoleMarks, mark_connected
 from ..impact.lines import PrivilegeLine
 from ..impact.wording import describe
 
-_APPROVE = "or approve the plan with the plan option"
+_APPROVE = "or override the guard with pg_access_approve"
 
 #: Selects the roles for which a change of effective access requires approval.
 _Selector = Callable[[AccessChange], RoleSet]

@@ -109,7 +109,7 @@ def _report_removals(group: str, count: int, size: int) -> Finding:
     else:
         members = f"{count} of its {size} members"
     message = f'role "{group}" would lose {members}'
-    hint = f"If the member list is correct, approve the plan or set max_member_removals to {count}."
+    hint = f"If the member list is correct, override the guard or set max_member_removals to {count}."
     return Finding(path="max_member_removals", role=group, message=message, hint=hint, code="plan_too_large")
 
 
@@ -156,7 +156,7 @@ def find_adopted_roles(joining: Sequence[Role], used: Collection[int], state: Sn
     if not names:
         return []
 
-    hint = "If the roles belong to these users, approve the plan; otherwise, remove the names from the member list."
+    hint = "If the roles belong to these users, override the guard; otherwise, remove the names from the member list."
     if len(names) == 1:
         message = f'role "{names[0]}" already exists and would become the login of a directory user'
         return [Finding(role=names[0], message=message, hint=hint, code="unsafe_plan")]
@@ -173,7 +173,7 @@ def find_unlisted_members(plan: Plan, policy: DesiredState) -> list[Finding]:
     message = (
         f"members that are not listed as directory users would lose LOGIN and all memberships: {_join_quoted(unlisted)}"
     )
-    hint = "If these users have left, approve the plan; otherwise, list them or remove them from the group first."
+    hint = "If these users have left, override the guard; otherwise, list them or remove them from the group first."
     return [Finding(roles=tuple(sorted(unlisted)), message=message, hint=hint, code="unsafe_plan")]
 
 

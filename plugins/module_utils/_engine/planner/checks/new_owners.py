@@ -166,14 +166,14 @@ def _guard_transfer(
 ) -> Iterator[Finding]:
     if not change.relation.trusted:
         message = f'"{previous.name}" may obtain the privileges of "{new.name}" through code in its objects'
-        hint = f'If you trust "{previous.name}" and its members, approve the plan with the plan option.'
+        hint = f'If you trust "{previous.name}" and its members, override the guard with pg_access_approve.'
         yield Finding(path=change.source, role=previous.name, message=message, hint=hint, code="unsafe_plan")
     if routines:
         message = (
             f'"{new.name}" can replace the routines that it receives from "{previous.name}", and those with '
             f"SECURITY DEFINER can stop working: {join_names(routines)}"
         )
-        hint = "Review the routines, and approve the plan with the plan option."
+        hint = "Review the routines, and override the guard with pg_access_approve."
         yield Finding(
             path=change.source, role=new.name, objects=tuple(routines), message=message, hint=hint, code="unsafe_plan"
         )
@@ -196,5 +196,5 @@ def _guard_subscriptions(changes: Sequence[Change], snapshot: Snapshot, authorit
                 f'subscription "{table.subscription}" in database "{snapshot.server.database}" can stop, because its '
                 "owner could not SET ROLE to the owner of its tables"
             )
-            hint = "Make the subscription's owner a member of that role, or approve the plan with the plan option."
+            hint = "Make the subscription's owner a member of that role, or override the guard with pg_access_approve."
             yield Finding(object=f"subscription {table.subscription}", message=message, hint=hint, code="unsafe_plan")

@@ -159,7 +159,7 @@ def find_publication_guards(plan: Plan) -> list[Finding]:
                 "which stops every subscriber that lacks its tables"
             )
             hint = (
-                "Set state_db to another database, or approve the plan and then create the tables on each subscriber."
+                "Set state_db to another database, or override the guard and then create the tables on each subscriber."
             )
             problems.append(Finding(path="state_db", message=message, hint=hint, code="unsafe_plan"))
     return problems

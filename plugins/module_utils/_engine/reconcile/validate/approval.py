@@ -36,7 +36,7 @@ def check_approval(outcome: Outcome, options: Options) -> list[Finding]:
     Only the ``digest`` of a saved plan is compared. Its ``access_changes`` and ``sql``, if present, explain a mismatch.
     The result of ``describe_for_approval`` also counts as a saved plan.
     """
-    approved = options.guards.approved_plans
+    approved = options.guards.saved_plans
     if approved is None:
         return []
     content = describe_for_approval(outcome, outcome.plan.state_changes)
@@ -51,6 +51,15 @@ def check_approval(outcome: Outcome, options: Options) -> list[Finding]:
     if options.guards.in_workflow:
         return [replace(problem, hint="Approve the plan if the workflow asks for it. Otherwise, launch the workflow.")]
     return [problem]
+
+
+def overrides_guards(outcome: Outcome, options: Options) -> bool:
+    """Return whether this plan may run despite its guards. A saved plan is not enough: any pipeline can save one."""
+    guards = options.guards
+    if guards.in_workflow:
+        # There, a plan counts as saved only once a person has approved it.
+        return guards.requires_approval
+    return bool(guards.approved_plans) and _matches_any(outcome, guards.approved_plans, options.planning.policy)
 
 
 def describe_for_approval(outcome: Outcome, state_changes: Sequence[StateChange]) -> dict[str, list[str]]:

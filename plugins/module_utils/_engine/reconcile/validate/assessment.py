@@ -192,7 +192,7 @@ def _assess_scheduled_revokes(
 
     guards = []
     for guard in losses.guards:
-        guards.append(_at_expiry(guard, "Check the date, then approve the plan with the plan option."))
+        guards.append(_at_expiry(guard, "Check the date, then override the guard with pg_access_approve."))
     problems = []
     for problem in (*check_protected_roles(scheduled.changes, (), before, after), *losses.problems):
         problems.append(_at_expiry(problem, "Remove until, or connect as another role."))

@@ -24,6 +24,7 @@ from ...catalog.temporary_access import read_used_roles
 from ...common.driver import Connection
 from ...common.failure import as_failure
 from ...common.findings import INFO, INSUFFICIENT_PRIVILEGE, WARNING, Finding
+from ...common.grouping import group_by
 from ...common.problem_summary import summarize_problems
 from ...common.redaction import Redactor
 from ...db.database import Database
@@ -40,7 +41,7 @@ from ...planner.checks.store import find_publication_guards
 from ...planner.sql.locks import find_lock_problems, find_lock_warnings
 from ..progress import Progress
 from ..proposal import Proposal
-from .approval import check_approval
+from .approval import check_approval, overrides_guards
 from .assessment import Assessment
 from .server_checks import check_encoding, check_setting_values
 from .warnings import warn_about_plan, warn_about_removed_users
@@ -76,11 +77,14 @@ def validate_plan(
     warnings = list(outcome.findings)
     warnings += find_lock_warnings(outcome.locks, outcome.server.lock_table)
     warnings += warn_about_plan(db.connection, outcome)
-    guards, overridden = _evaluate_guards(db.connection, proposal, assessment, outcome, options)
-    outcome = replace(outcome, verdict=replace(verdict, guards=tuple(guards)), findings=tuple(warnings))
+    guards = _evaluate_guards(db.connection, proposal, assessment, outcome, options)
+    is_overridden = bool(guards) and (options.planning.enforces_expiry or overrides_guards(outcome, options))
+    limits = (*check_max_revokes(outcome.plan, options.guards.max_revokes), *check_primary(outcome))
+    verdict = replace(verdict, guards=tuple(guards), overridden=is_overridden, limits=limits)
+    outcome = replace(outcome, verdict=verdict, findings=tuple(warnings))
     if options.mode is Mode.APPLY:
         return outcome
-    return _announce_findings(outcome, overridden, options)
+    return _announce_findings(outcome, options)
 
 
 def check_primary(outcome: Outcome) -> list[Finding]:
@@ -147,24 +151,14 @@ def _check_trial_apply(changes: Sequence[Change]) -> list[Finding]:
 
 def _evaluate_guards(
     connection: Connection, proposal: Proposal, assessment: Assessment, outcome: Outcome, options: Options
-) -> tuple[list[Finding], list[Finding]]:
-    """Return the guards that stop the plan, and those that its approval overrides."""
-    approved = options.guards.requires_approval
-    overridable = list(assessment.guards)
-    # An approved apply skips the remaining guards, because nothing would show them.
-    is_relevant = not approved or options.mode is not Mode.APPLY
-    if is_relevant and not options.planning.enforces_expiry:
-        overridable += _check_directory_users(connection, outcome, options.guards.max_member_removals)
-        overridable += find_publication_guards(outcome.plan)
+) -> list[Finding]:
+    guards = list(assessment.guards)
+    if not options.planning.enforces_expiry:
+        guards += _check_directory_users(connection, outcome, options.guards.max_member_removals)
+        guards += find_publication_guards(outcome.plan)
         if proposal.decision.authority is not None:
-            overridable += find_transfer_guards(outcome.plan.changes, outcome.snapshot, proposal.decision.authority)
-
-    absolute = list(check_max_revokes(outcome.plan, options.guards.max_revokes))
-    absolute += check_primary(outcome)
-
-    if approved or options.planning.enforces_expiry:
-        return absolute, overridable
-    return [*overridable, *absolute], []
+            guards += find_transfer_guards(outcome.plan.changes, outcome.snapshot, proposal.decision.authority)
+    return guards
 
 
 def _check_directory_users(connection: Connection, outcome: Outcome, max_removals: int | None) -> list[Finding]:
@@ -179,18 +173,24 @@ def _check_directory_users(connection: Connection, outcome: Outcome, max_removal
     return guards
 
 
-def _announce_findings(outcome: Outcome, overridden: Sequence[Finding], options: Options) -> Outcome:
+def _announce_findings(outcome: Outcome, options: Options) -> Outcome:
     """Add the summary lines and warnings with which check mode predicts that an apply would fail."""
     verdict = outcome.verdict
-    failures = [*_summarize_missing_privileges(verdict.problems, outcome.snapshot, options), *verdict.guards]
+    failures = [*_summarize_missing_privileges(verdict.problems, outcome.snapshot, options), *verdict.limits]
     lines = list_findings(Action.FAILURE, WOULD_FAIL, failures)
-    lines += list_findings(Action.GUARD, "Approval overrides a guard:", overridden)
+    lines += list_findings(Action.GUARD, "guard:", verdict.guards)
+    if not verdict.overridden:
+        # The summary lists each loss, so one warning is enough for all findings of a guard.
+        for same in group_by(verdict.guards, lambda guard: guard.brief or guard.text).values():
+            failures.append(replace(same[0], message=same[0].brief or same[0].message))
 
     warnings = list(outcome.findings)
     warnings += [
         Finding.warning("apply_would_fail", f"an apply would fail here: {problem.text}") for problem in failures
     ]
-    warnings += [*verdict.problems, *verdict.guards, *(replace(guard, severity=INFO) for guard in overridden)]
+    warnings += [*verdict.problems, *verdict.stops]
+    if verdict.overridden:
+        warnings += [replace(guard, severity=INFO) for guard in verdict.guards]
     warnings += warn_about_removed_users(outcome, options.planning.policy.mode)
     return replace(outcome, verdict=replace(verdict, lines=tuple(lines)), findings=tuple(warnings))
 

@@ -8,18 +8,20 @@
 
 from __future__ import annotations
 
+import glob
 import os
 import re
 from collections.abc import Iterable, Iterator
 from contextlib import closing, contextmanager, suppress
+from dataclasses import replace
 
-from ...module_utils._engine.common.failure import Failure, as_failure
+from ...module_utils._engine.common.failure import as_failure
 from ...module_utils._engine.common.findings import Finding
-from ...module_utils._engine.model.scripts import Script
+from ...module_utils._engine.model.scripts import APPLIED, PLANNED, UNCONFIRMED, Script
 from .files import Draft, escape_file_name, write
 
 #: The suffixes of plan scripts and undo scripts. A managed host supplies the suffix, so it must not contain a path.
-_SCRIPT_SUFFIX = re.compile(r"(-undo-[0-9a-f]+)?\.sql")
+_SCRIPT_SUFFIX = re.compile(r"(-undo-[0-9T.]+Z-[0-9a-f]+-(planned|unconfirmed|applied))?\.sql")
 
 
 class OutputDirectory:
@@ -31,9 +33,8 @@ class OutputDirectory:
 
     def __init__(self, path: str) -> None:
         self.path = path
-        # By path: the checksum of each provisional script, and the content that it has replaced, if any.
+        #: The checksum of each provisional script, by path.
         self._checksums: dict[str, str] = {}
-        self._replaced: dict[str, str | None] = {}
 
     @classmethod
     def create(cls, output_dir: str, host: str) -> OutputDirectory:
@@ -56,12 +57,20 @@ class OutputDirectory:
         return cls(path)
 
     def write_script(self, script: Script) -> None:
-        """Create or replace a script.
+        """Create or replace a script. An undo script supersedes the one that check mode wrote for the same plan.
 
         Raises:
             Failure: The file could not be written.
         """
-        write("output_dir", self._get_path(script), script.text)
+        path = self._get_path(script)
+        write("output_dir", path, script.text)
+        if script.undo_checksum is None or script.status == UNCONFIRMED:
+            return
+        prefix = os.path.join(self.path, escape_file_name(script.database))
+        superseded = glob.glob(glob.escape(prefix) + replace(script, time="*", status=PLANNED).suffix)
+        if script.status == APPLIED:
+            superseded.append(prefix + replace(script, status=UNCONFIRMED).suffix)
+        _remove_files(set(superseded) - {path})
 
     @contextmanager
     def saving(self, script: Script) -> Iterator[None]:
@@ -76,31 +85,17 @@ class OutputDirectory:
         Raises:
             Failure: The file could not be written.
         """
-        path = self._get_path(script)
-        previous = _read_if_possible(path)
+        script = replace(script, status=UNCONFIRMED)
         self.write_script(script)
-        self._replaced.setdefault(path, previous)
-        self._checksums[path] = script.undo_checksum or ""
+        self._checksums[self._get_path(script)] = script.undo_checksum or ""
 
     def list_provisional_checksums(self) -> tuple[str, ...]:
-        """Return the checksums of the provisional scripts that are on disk, and have not been replaced since."""
+        """Return the checksums of the provisional scripts that are on disk."""
         return tuple(self._checksums.values())
 
     def discard_provisional(self, final_scripts: Iterable[Script]) -> None:
-        """Revert ``write_provisionally``, except for the files of the final scripts.
-
-        If the same plan was applied before, this restores that apply's undo script.
-        """
-        final_paths = {self._get_path(script) for script in final_scripts}
-        for path, previous in self._replaced.items():
-            if path in final_paths:
-                continue
-            with suppress(OSError, Failure):
-                if previous is None:
-                    os.unlink(path)
-                else:
-                    write("output_dir", path, previous)
-        self._replaced.clear()
+        """Revert ``write_provisionally``, except for the files of the final scripts."""
+        _remove_files(self._checksums.keys() - {self._get_path(script) for script in final_scripts})
         self._checksums.clear()
 
     def _get_path(self, script: Script) -> str:
@@ -109,14 +104,7 @@ class OutputDirectory:
         return os.path.join(self.path, escape_file_name(script.database) + script.suffix)
 
 
-def _read_if_possible(path: str) -> str | None:
-    try:
-        with open(path, encoding="utf-8", newline="", opener=_open_without_waiting) as file:
-            return file.read()
-    except (OSError, ValueError):
-        return None
-
-
-def _open_without_waiting(path: str, flags: int) -> int:
-    """Open a file, without following a symbolic link or blocking on a named pipe."""
-    return os.open(path, flags | os.O_NOFOLLOW | os.O_NONBLOCK)
+def _remove_files(paths: Iterable[str]) -> None:
+    for path in paths:
+        with suppress(OSError):
+            os.unlink(path)

@@ -52,6 +52,7 @@ def test_script_is_on_disk_before_the_commit(table: Database, output: OutputFile
     patch = partial(patches.exit_before_commit, 9)
     assert table.run_module(READER, patch=patch, output_dir=output.output_dir, local=local) == ("", "", 9)
     assert 'DROP ROLE "app";' in output.undo.read_text()
+    assert output.undo.name.endswith("-unconfirmed.sql")
     assert "app" not in table.roles()
 
 
@@ -72,14 +73,14 @@ def test_plan_that_keeps_changing_fails_after_three_attempts(table: Database, ou
     assert output.list_undo_scripts() == []
 
 
-def test_replaced_script_no_longer_counts_as_saved(table: Database, output: OutputFiles) -> None:
-    """Both plans have the same digest, and therefore the same file name, but they restore different comments."""
+def test_script_of_an_earlier_attempt_still_counts_as_saved(table: Database, output: OutputFiles) -> None:
+    """Both plans have the same digest, but they restore different comments."""
     comments = [f"COMMENT ON ROLE old IS '{text}'" for text in ("first", "second")]
     table.sql(comments[0])
     manifest = {"roles": [{"name": "old", "comment": "new"}]}
     result = apply_with_interference(table, output, manifest, comments[1], comments[0])
     assert not result.failed, result
-    assert result.apply_calls == 3
+    assert result.apply_calls == 2
     assert "'first'" in output.undo.read_text()
 
 
@@ -194,6 +195,7 @@ def test_each_of_several_databases_has_its_script(
     checked = table.reconcile(SHARED_CHANGES[change], check=True, output_dir=str(tmp_path / "check"), **options)
     assert not checked.failed, checked
     options["plan"] = {name: {"digest": each["plan_digest"]} for name, each in checked["databases"].items()}
+    options["pg_access_approve"] = [plan["digest"] for plan in options["plan"].values()]
     result = table.reconcile(SHARED_CHANGES[change], output_dir=str(tmp_path / "apply"), **options)
     assert not result.failed, result
     for database in (table.name, second):

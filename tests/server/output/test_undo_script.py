@@ -321,16 +321,18 @@ def test_undo_restores_admin_option_before_the_grants_that_need_it(db: Database,
     assert undo_manifest(db, output, {"roles": roles, "memberships": [{"role": "a", "members": [{"name": "b"}]}]}) == []
 
 
-def test_each_plan_has_its_own_undo_file(table: Database, tmp_path: Path) -> None:
-    directory = {"output_dir": str(tmp_path / "out")}
-    digest = table.reconcile(READER, check=True, **directory).plan_digest
-    assert table.reconcile(READER, approve=True, **directory).plan_digest == digest
-    table.changes_nothing(READER, **directory)
-    table.sql("REVOKE SELECT ON s.t FROM app")
-    other = table.reconcile(READER, check=True, **directory).plan_digest
-    names = {f"{table.name}-undo-{each[7:19]}.sql" for each in (digest, other)}
-    assert len(names) == 2
-    assert {path.name for path in (tmp_path / "out" / "localhost").glob("*.sql")} == {*names, f"{table.name}.sql"}
+@pytest.mark.parametrize("local", [False, True], ids=["module", "worker"])
+def test_undo_files_sort_by_time_and_say_what_was_applied(table: Database, output: OutputFiles, local: bool) -> None:
+    options: dict[str, Any] = {"output_dir": output.output_dir, "local": local}
+    expected = []
+    for _number in range(3):
+        digest = table.reconcile(READER, approve=True, **options).plan_digest
+        expected.append([digest[7:19], "applied"])
+        table.sql("REVOKE SELECT ON s.t FROM app")
+    for _number in range(2):
+        digest = table.reconcile(READER, check=True, **options).plan_digest
+    expected.append([digest[7:19], "planned"])
+    assert [path.stem.split("-")[-2:] for path in output.list_undo_scripts()] == expected
 
 
 def test_trial_apply_writes_the_same_undo_file_as_check_mode(table: Database, output: OutputFiles) -> None:

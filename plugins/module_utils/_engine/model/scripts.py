@@ -15,6 +15,11 @@ from typing import Protocol
 
 from ..common.failure import Failure
 
+#: The status of an undo script: written in check mode, written before the commit, or known to belong to a commit.
+PLANNED = "planned"
+UNCONFIRMED = "unconfirmed"
+APPLIED = "applied"
+
 
 @dataclass(frozen=True)
 class Script:
@@ -22,15 +27,26 @@ class Script:
 
     Attributes:
         database: The name of the database that the plan is for.
-        suffix: The rest of the file name, after the database name.
         text: The content of the file.
         undo_checksum: For an undo script, a hash that identifies what it undoes. None for a plan script.
+        time: For an undo script, when it was composed, in a form that sorts.
+        digest: For an undo script, the first digits of the plan digest.
+        status: For an undo script, one of the values above.
     """
 
     database: str
-    suffix: str
     text: str
     undo_checksum: str | None = None
+    time: str = ""
+    digest: str = ""
+    status: str = PLANNED
+
+    @property
+    def suffix(self) -> str:
+        """The rest of the file name, after the database name."""
+        if self.undo_checksum is None:
+            return ".sql"
+        return f"-undo-{self.time}-{self.digest}-{self.status}.sql"
 
 
 class UndoLog(Protocol):

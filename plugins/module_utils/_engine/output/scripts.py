@@ -17,6 +17,7 @@ import json
 import re
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass, field
+from datetime import datetime, timezone
 from itertools import groupby
 
 from ..common.driver import sql
@@ -128,7 +129,7 @@ def make_plan_script(
         lines += ["", *_comment(_compose_body(statements))]
     else:
         lines += _compose_transactions(context, statements)
-    return Script(context.snapshot.server.database, ".sql", _join_lines(lines))
+    return Script(context.snapshot.server.database, _join_lines(lines))
 
 
 def make_undo_script(context: ScriptContext, undo: Undo, leaks: Callable[[str], bool] = lambda _text: False) -> Script:
@@ -151,9 +152,9 @@ def make_undo_script(context: ScriptContext, undo: Undo, leaks: Callable[[str], 
             lines[number] = "-- (omitted because it contains a secret)"
 
     database = context.snapshot.server.database
-    # Each plan has its own file, so that check mode cannot overwrite the undo script of an earlier apply.
+    time = datetime.now(timezone.utc).strftime("%Y%m%dT%H%M%S.%f")[:-3] + "Z"
     short_digest = context.digest.partition(":")[2][:12]
-    return Script(database, f"-undo-{short_digest}.sql", _join_lines(lines), _compute_checksum(database, body))
+    return Script(database, _join_lines(lines), _compute_checksum(database, body), time, short_digest)
 
 
 def _compute_checksum(database: str, statements: Iterable[str]) -> str:

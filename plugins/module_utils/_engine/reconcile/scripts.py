@@ -15,7 +15,7 @@ from dataclasses import replace
 from ..common.findings import Finding, join_names
 from ..db.database import Database
 from ..model.options import Mode, Options
-from ..model.scripts import Script
+from ..model.scripts import APPLIED, UNCONFIRMED, Script
 from ..output.outcome import Outcome
 from ..output.scripts import ScriptContext, make_plan_script, make_undo_script
 from ..output.state_changes import describe_state_changes
@@ -51,10 +51,16 @@ def saving_undo_script(db: Database, proposal: Proposal, outcome: Outcome, optio
     if not (options.report and options.mode is Mode.APPLY and outcome.statements):
         yield
         return
-    script = _compose_undo_script(db, proposal, outcome, options)
+    script = replace(_compose_undo_script(db, proposal, outcome, options), status=UNCONFIRMED)
     with db.journal.undo_log.saving(script):
         yield
     db.journal.scripts.append(script)
+
+
+def confirm_undo_script(db: Database, outcome: Outcome, options: Options) -> None:
+    """Mark the script from ``saving_undo_script`` as belonging to a plan that has just been committed."""
+    if options.report and outcome.statements:
+        db.journal.scripts[-1] = replace(db.journal.scripts[-1], status=APPLIED)
 
 
 def _compose_undo_script(db: Database, proposal: Proposal, outcome: Outcome, options: Options) -> Script:

@@ -34,6 +34,7 @@ from ...store.store import Store
 from ...store.writes import PendingWrite
 from ..progress import Progress
 from ..proposal import Proposal
+from ..scripts import confirm_undo_script
 from .sessions import report_survivor, signal_sessions, terminate_after_commit
 
 _TRANSACTION_ID = "SELECT pg_current_xact_id()::text::int8"
@@ -66,6 +67,7 @@ def commit_plan(
         # If the task crashed right after the commit, no later run would find a reason to terminate these sessions.
         signaled = signal_sessions(db, terminations)
     warnings = _commit(db, plan)
+    confirm_undo_script(db, outcome, options)
 
     problems: list[Finding] = []
     if write is not None:

@@ -101,7 +101,7 @@ RUN_OPTIONS: Options = {
             "A directory on the controller for scripts and reports. The files are written to"
             " C(<output_dir>/<inventory host>/), in check mode too. By default, no files are written.",
             "For a database named C(shop), they include the plan as a C(psql) script (C(shop.sql)), an undo script"
-            " (C(shop-undo-<id>.sql)), an HTML report (C(shop.html)) and an access review (C(shop-review.csv)). The"
+            " (C(shop-undo-*.sql)), an HTML report (C(shop.html)) and an access review (C(shop-review.csv)). The"
             " undo script is on disk before the plan is committed.",
             "If one host manages databases of the same name on several servers, their files are numbered in the order"
             " of the run, as in C(shop (2\\).html).",

@@ -6,6 +6,7 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
@@ -20,8 +21,8 @@ from ansible_collections.pg_access.reconcile.plugins.plugin_utils._controller.ex
 from ansible_collections.pg_access.reconcile.plugins.plugin_utils._controller.reconcile import ReconcileController
 from ansible_collections.pg_access.reconcile.plugins.plugin_utils._controller.task import Invocation
 
-PLAN = Script("app", ".sql", "-- plan")
-UNDO = Script("app", "-undo-0123456789ab.sql", "-- undo", "checksum")
+PLAN = Script("app", "-- plan")
+UNDO = Script("app", "-- undo", "checksum", "20300101T000000.000Z", "0123456789ab", "unconfirmed")
 
 
 class ScriptedHost:
@@ -50,16 +51,15 @@ def refuse_for_undo(error_code: str, *warnings: str) -> Response:
 
 
 @pytest.mark.parametrize("check_mode", [True, False])
-@pytest.mark.parametrize(
-    ("database", "suffix"), [("", "{root}/site.yml"), ("", "../../site.yml"), ("app", "-review.csv")]
-)
-def test_host_cannot_choose_the_path_of_a_script(tmp_path: Path, database: str, suffix: str, check_mode: bool) -> None:
-    playbook = tmp_path / "site.yml"
+@pytest.mark.parametrize("part", ["time", "digest", "status"])
+@pytest.mark.parametrize("value", ["/../../../site", "*"])
+def test_host_cannot_choose_the_path_of_a_script(tmp_path: Path, part: str, value: str, check_mode: bool) -> None:
+    playbook = tmp_path / "site.sql"
     playbook.write_text("original")
-    script = Script(database, suffix.format(root=tmp_path), "forged", "checksum")
+    script = replace(UNDO, text="forged", **{part: value})
     result = reconcile(tmp_path / "out", Response({"changed": False}, Output([script])), check_mode=check_mode)
     assert playbook.read_text() == "original"
-    assert list((tmp_path / "out" / "localhost").iterdir()) == []
+    assert {path.name for path in (tmp_path / "out" / "localhost").iterdir()} <= {f"app{UNDO.suffix}"}
     assert "invalid name" in result["msg"]
 
 
@@ -74,7 +74,7 @@ def test_host_cannot_rename_an_export(tmp_path: Path, connection: dict[str, Any]
 
 def test_saved_undo_script_remains_if_the_final_one_cannot_be_written(tmp_path: Path) -> None:
     """The apply's digest, and therefore its file name, can differ from the one in check mode."""
-    final = Script("app", "-undo-ffffffffffff.sql", "-- undo", "checksum")
+    final = Script("app", "-- undo", "checksum", UNDO.time, "ffffffffffff", "applied")
     (tmp_path / "localhost" / f"app{final.suffix}").mkdir(parents=True)
     checked = Response({"changed": True}, Output([PLAN, UNDO]))
     applied = Response({"changed": True}, Output([PLAN, final]))

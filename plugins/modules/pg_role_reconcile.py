@@ -516,14 +516,23 @@ access_changes:
         - V(hold) is a privilege that the run grants and then revokes before it commits.
         - V(create), V(alter) and V(drop) are other changes to roles, schemas, owned objects and temporary memberships.
         - V(terminate) reports terminated sessions, and V(record) a change to the state store.
-        - In check mode, V(failure) is a reason why an apply would fail, and V(guard) is a guard finding that approval
-          overrides.
+        - In check mode, V(failure) is a reason why an apply would fail, and V(guard) is a guard finding.
       type: str
       sample: lose
     lost:
       description: Whether the item reports a loss, which includes dropped roles and objects and terminated sessions.
       type: bool
       sample: true
+    dangerous:
+      description: Whether the summary lists the item under C(Needs attention).
+      type: bool
+      sample: false
+    cause:
+      description:
+        - The other change that this one follows from, or null. V(group) means that a group of the roles gains the same access,
+          V(membership) that they join a group that has it, and V(transfer) that the objects get a new owner.
+      type: str
+      sample: group
     redundant:
       description: For V(revoke) and V(grant), whether the roles hold the privileges both before and after the plan.
       type: bool

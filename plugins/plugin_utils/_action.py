@@ -218,7 +218,7 @@ class CollectionAction(ActionBase):  # type: ignore[misc]
         _label_summaries(result, label)
         if self._task.no_log:
             return
-        show(*result["summary"])
+        show(*result["summary"], colored=True)
         # Ansible shows a diff only if the task has changed something.
         for diff in result.get("diff", ()):
             if "suppressed" in diff:

@@ -14,6 +14,7 @@ from __future__ import annotations
 import os
 
 from ansible import constants, context
+from ansible.utils.color import stringc
 from ansible.utils.display import Display
 
 from ..module_utils._engine.common.escaping import escape_invisible
@@ -28,12 +29,20 @@ _TEXT_CALLBACKS = {
 }
 
 
-def show(*lines: str) -> None:
+def show(*lines: str, colored: bool = False) -> None:
     """Print lines on standard output if the stdout callback prints text too, and otherwise on standard error.
 
     Invisible characters are escaped, because a line can come from a managed host.
     """
-    Display().display("\n".join(map(escape_invisible, lines)), stderr=not _callback_prints_text())
+    texts = [escape_invisible(line) for line in lines]
+    Display().display("\n".join(map(_colorize, texts) if colored else texts), stderr=not _callback_prints_text())
+
+
+def _colorize(line: str) -> str:
+    """Color a line by its sign. Ansible ignores this if the display has no color."""
+    colors = {"! ": constants.COLOR_WARN, "- ": constants.COLOR_DIFF_REMOVE, "+ ": constants.COLOR_DIFF_ADD}
+    color = colors.get(line.lstrip()[:2])
+    return str(stringc(line, color)) if color else line
 
 
 def show_verbose(text: str, host: str) -> None:

@@ -19,8 +19,33 @@ def grant(role: Any, privileges: Any, schema: str, name: Any = "*", **more: Any)
 
 
 def list_lines(result: Result) -> list[str]:
-    """Return the summary without its header, its digest and its indentation."""
-    return [line.strip() for line in result.summary[1:-1]]
+    """Return the sentences of ``access_changes``, each with a sign for its flags. ``!`` marks undeclared roles."""
+    return [_choose_sign(item) + item["text"] for item in result.access_changes]
+
+
+def _choose_sign(item: dict[str, Any]) -> str:
+    if item["action"] in ("guard", "failure"):
+        return ""
+    if item["lost"]:
+        return "! " if item["undeclared"] else "- "
+    return "+ " if item["action"] in ("create", "gain", "grant") and not item["redundant"] else "~ "
+
+
+def list_attention(result: Result) -> list[str]:
+    """Return the printed sentences about dangerous changes."""
+    return [line.removeprefix("  ! ") for line in result.summary if line.startswith("  ! ")]
+
+
+def read_blocks(summary: list[str]) -> dict[str, list[str]]:
+    """Return the printed entries by their heading. Those under a membership remain indented."""
+    blocks: dict[str, list[str]] = {}
+    entries: list[str] = []
+    for line in summary:
+        if line.startswith(" " * 6):
+            entries.append(line[6:])
+        elif line.startswith(("  + ", "  - ", "  ~ ", "  = ")):
+            entries = blocks.setdefault(line[2:], [])
+    return blocks
 
 
 def write_playbook(directory: Path, *tasks: dict[str, Any]) -> None:

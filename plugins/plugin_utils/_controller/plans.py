@@ -85,7 +85,7 @@ def _make_plan(database: str, result: Mapping[str, Any], task: str) -> SavedPlan
         "system_identifier": result["server"]["system_identifier"],
         "digest": result["plan_digest"],
         "changed": result["changed"],
-        "access": [line.strip() for line in result["summary"]],
+        "access": list(result["summary"]),
     }
     if "reviewer" in result["server"]:
         plan["reviewer"] = result["server"]["reviewer"]

@@ -70,12 +70,12 @@ def report_of(
         tuple(statement.text for statement in composed),
         findings=outcome.plan.findings,
         impact=assess_impact(
-            outcome.plan.changes, (access.before, access.after), access.changes, losses.get_marks(), {}
+            outcome.plan.changes, (access.before, access.after), access.changes, losses.get_marks(), {}, {}
         ),
         statements=tuple(composed),
     )
     name = database or state.server.database
-    rows = render(collect_lines([run]), (), applied=False).changes
+    rows = render(collect_lines([run]), [run], applied=False).rows
     address = f"{name}@db.example.com:5432"
     report: dict[str, Any] = build_report(
         run,

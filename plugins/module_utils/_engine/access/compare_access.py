@@ -150,6 +150,9 @@ def _find_transition(before: EffectiveAccess, after: EffectiveAccess, pair: Grou
         return indirect
     if direct == working == indirect:
         return direct
+    if old.indirect.immediate & new.indirect.immediate & PUBLIC_BIT:
+        # Creating or dropping a role does not change what every role can do.
+        indirect = NO_TRANSITION
     fallback = _prefer_changed(working, _prefer_changed(indirect, direct))
     return _prefer_changed(direct, fallback)
 

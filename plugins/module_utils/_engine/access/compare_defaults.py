@@ -22,7 +22,7 @@ from .role_sets import AFTER_SET_ROLE, IMMEDIATE, RoleSet, Users
 _NO_ROLE = 1
 
 
-class _Scope(NamedTuple):
+class DefaultScope(NamedTuple):
     """The key of a row in pg_default_acl, by name. ``schema`` is None for global default privileges."""
 
     creator: str
@@ -41,8 +41,8 @@ def compare_defaults(
         regrouped: The roles whose effective members change. See ``RoleGraph.find_regrouped``.
         unchanged_schemas: The schemas on which all roles keep their privileges.
     """
-    old = _DefaultPrivileges(before)
-    new = _DefaultPrivileges(after)
+    old = FuturePrivileges(before)
+    new = FuturePrivileges(after)
     for scope in sorted(old.acls.keys() | new.acls.keys(), key=str):
         if scope.kind not in KINDS or after.state.role_oid(scope.creator) is None:
             continue
@@ -65,13 +65,13 @@ def compare_defaults(
         yield from collector.list_changes(GroupKey(scope.kind, scope.schema), creator=scope.creator)
 
 
-class _DefaultPrivileges:
+class FuturePrivileges:
     """The default privileges on one side of a plan."""
 
     def __init__(self, access: EffectiveAccess) -> None:
         self._access = access
-        self.acls: dict[_Scope, Acl] = {}
-        self._holders: dict[_Scope, Mapping[str, RoleSet]] = {}
+        self.acls: dict[DefaultScope, Acl] = {}
+        self._holders: dict[DefaultScope, Mapping[str, RoleSet]] = {}
         state = access.state
         for row in state.default_acls:
             if row.schema is None:
@@ -80,9 +80,9 @@ class _DefaultPrivileges:
                 schema = state.schemas[row.schema].name
             else:
                 continue
-            self.acls[_Scope(state.ref(row.owner).name, schema, row.kind)] = row.acl
+            self.acls[DefaultScope(state.ref(row.owner).name, schema, row.kind)] = row.acl
 
-    def find_holders(self, scope: _Scope) -> Mapping[str, RoleSet]:
+    def find_holders(self, scope: DefaultScope) -> Mapping[str, RoleSet]:
         """Return, by privilege, its grantees and the predefined roles that have it."""
         if scope not in self._holders:
             holders = dict(self._access.predefined[scope.kind])
@@ -91,7 +91,7 @@ class _DefaultPrivileges:
             self._holders[scope] = holders
         return self._holders[scope]
 
-    def find_users(self, scope: _Scope, privilege: str) -> Users:
+    def find_users(self, scope: DefaultScope, privilege: str) -> Users:
         """Return the roles that will be able to use a privilege on future objects."""
         access = self._access
         users = access.roles.find_users(self.find_holders(scope).get(privilege, 0))
@@ -101,7 +101,7 @@ class _DefaultPrivileges:
         after_set_role = access.find_schema_users(AFTER_SET_ROLE, scope.schema)
         return users.intersection(Users(immediate, after_set_role))
 
-    def _get_acl(self, scope: _Scope) -> Acl:
+    def _get_acl(self, scope: DefaultScope) -> Acl:
         if scope in self.acls:
             return self.acls[scope]
         if scope.schema:

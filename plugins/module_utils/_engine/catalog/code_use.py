@@ -183,6 +183,8 @@ _TRIGGER_FUNCTIONS = """
 SELECT oid::int8 FROM pg_proc WHERE prorettype IN ('trigger'::regtype, 'event_trigger'::regtype) AND oid >= 16384
 """
 
+_DEFINERS = "SELECT oid::int8 FROM pg_proc WHERE prosecdef"
+
 # Functions and relations that stored expressions refer to. PostgreSQL checks no privilege when it calls the support
 # functions of the excluded catalogs. The relations behind a view are covered by _VIEWS.
 _REFERENCED = """
@@ -239,6 +241,7 @@ def read_code_use(connection: Connection, *, optional: bool = False) -> CodeUse:
         _NO_JIT,
         _VIEWS,
         _TRIGGER_FUNCTIONS,
+        _DEFINERS,
         _REFERENCED,
         _RELATION_CALLS,
         _FUNCTION_CALLS,
@@ -259,6 +262,7 @@ def read_code_use(connection: Connection, *, optional: bool = False) -> CodeUse:
     return CodeUse(
         views=tuple(_decode_view(row) for row in rows[_VIEWS]),
         trigger_functions=frozenset(oid for (oid,) in rows[_TRIGGER_FUNCTIONS]),
+        definers=frozenset(oid for (oid,) in rows[_DEFINERS]),
         referenced=frozenset(oid for (oid,) in rows[_REFERENCED]),
         relation_calls=_decode_relation_calls(rows[_RELATION_CALLS]),
         function_calls=_group_by_first_column(rows[_FUNCTION_CALLS]),

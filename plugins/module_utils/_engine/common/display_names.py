@@ -59,3 +59,8 @@ def pluralize(noun: str, count: int) -> str:
     if noun.endswith("s"):
         return f"{noun}es"
     return re.sub("(?<=[^aeiou])y$", "ie", noun) + "s"
+
+
+def format_count(count: int, noun: str) -> str:
+    """Return a positive number followed by a regular noun, as in "2 tables"."""
+    return f"{count} {pluralize(noun, count)}"

@@ -95,6 +95,7 @@ class CodeUse(NamedTuple):
     Attributes:
         views: All views.
         trigger_functions: Functions that only triggers call.
+        definers: SECURITY DEFINER routines.
         referenced: Functions and relations that stored expressions use, which needs no USAGE on their schemas.
         relation_calls: By relation and privilege, the functions that such a statement calls.
         function_calls: By function, each function that it calls, and whether it does so as its owner.
@@ -111,6 +112,7 @@ class CodeUse(NamedTuple):
     foreign_keys: Mapping[tuple[int, str], list[ForeignKeyCheck]] = {}
     row_security: Mapping[int, RowSecurity] = {}
     parents: Mapping[int, list[tuple[int, bool]]] = {}
+    definers: frozenset[int] = frozenset()
 
 
 class ViewSource(NamedTuple):

@@ -8,57 +8,46 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Sequence
+from collections.abc import Iterable, Sequence
 from typing import Any, NamedTuple
 
 from ..access.changes import ONLY_COLUMNS, WITHOUT_SET_ROLE
 from ..access.role_sets import AFTER_SET_ROLE
-from ..analysis.impact.lines import ATTRIBUTE, Action, EventLine, Form, PlanLine, PrivilegeLine
-from ..analysis.impact.wording import describe, get_sign, join_schemas, list_phrases
+from ..analysis.impact.lines import Action, EventLine, Form, PlanLine, PrivilegeLine
+from ..analysis.impact.wording import describe
 from ..common.escaping import escape_invisible
 from ..common.findings import MAX_LISTED_NAMES, truncate_text
-from ..common.grouping import group_by
+from ..common.grouping import select
 from ..common.privileges import PUBLIC
-from .tenants import FoldedLine, fold_tenants
+from .attention import list_attention
+from .blocks import BlockContext, list_blocks
+from .entries import get_sign
+from .outcome import Outcome
+from .rows import BLANK, Row, shorten
 
-#: The maximum length of each part of a sentence, in a line that does not fit into the result.
-_LONGEST_PHRASE = 200
-
-#: The overhead of a summary line in characters: its sign, indentation, quotes and comma.
-_OVERHEAD = 8
+#: The maximum length of a sentence in a result that is too large.
+_LONGEST_TEXT = 1_000
 
 _SET_ROLE = {AFTER_SET_ROLE: "needed", WITHOUT_SET_ROLE: "changed"}
-
-
-class Row(NamedTuple):
-    """A rendered line of the summary. Its ``sign`` is empty unless it is about a change or a remaining difference."""
-
-    sign: str
-    text: str
-
-    def __str__(self) -> str:
-        if self.sign:
-            return f"  {self.sign} {self.text}"
-        return f"  {self.text}"
 
 
 class Body(NamedTuple):
     """The rendered plan lines.
 
     Attributes:
-        changes: The rows about changes.
-        findings: The rows about guards and about what would make an apply fail.
+        rows: The dangerous changes, the blocks, and the changes that belong to no role.
+        failures: The rows about what would make an apply fail.
         notice: The warning that rows were shortened or omitted, or None if the plan is complete.
     """
 
-    changes: list[Row]
-    findings: list[Row]
+    rows: list[Row]
+    failures: list[Row]
     notice: str | None = None
 
     @property
     def size(self) -> int:
         """The number of characters that the rows add to a result."""
-        return _measure(row.text for row in (*self.changes, *self.findings))
+        return _measure([*self.rows, *self.failures])
 
 
 def make_item(line: PlanLine, *, applied: bool) -> dict[str, Any]:
@@ -76,6 +65,8 @@ def make_item(line: PlanLine, *, applied: bool) -> dict[str, Any]:
         "text": escape_invisible(describe(line, applied=applied)),
         "action": line.action.value,
         "lost": line.lost,
+        "dangerous": line.dangerous,
+        "cause": form.cause.value or None,
         "redundant": form.redundant,
         "roles": roles,
         "role_count": len(roles),
@@ -113,7 +104,7 @@ def shorten_item(item: dict[str, Any]) -> dict[str, Any]:
     for key, value in item.items():
         if isinstance(value, list):
             shortened[key] = value[:MAX_LISTED_NAMES]
-    shortened["text"] = truncate_text(item["text"], 5 * _LONGEST_PHRASE)
+    shortened["text"] = truncate_text(item["text"], _LONGEST_TEXT)
     return shortened
 
 
@@ -122,112 +113,66 @@ def _spell_role(name: str) -> str:
     return {PUBLIC: "PUBLIC", "PUBLIC": '"PUBLIC"'}.get(name, name)
 
 
-def render(lines: Sequence[PlanLine], schemas: Collection[str], *, applied: bool, limit: int | None = None) -> Body:
-    """Return the text for sorted plan lines.
+def render(lines: Sequence[PlanLine], outcomes: Sequence[Outcome], *, applied: bool, limit: int | None = None) -> Body:
+    """Return the text for the sorted plan lines of one database.
 
     Args:
         lines: The lines.
-        schemas: The names of the database's schemas, for recognizing tenants.
+        outcomes: The transactions that they come from.
         applied: Whether to use the past tense.
-        limit: The maximum total length in characters. Beyond it, the least important lines are shortened or omitted.
+        limit: The maximum length in characters, beyond which the last rows are omitted. Without a limit, even harmless
+            changes are named instead of counted.
     """
-    folded = fold_tenants(lines, schemas)
-    phrases = [_list_phrases(item, applied) for item in folded]
-    full = [escape_invisible(" ".join(parts)) for parts in phrases]
-    shown = dict(enumerate(full))
-    if limit is not None and _measure(full) > limit:
-        shown = _choose_lines([item.line for item in folded], full, phrases, limit)
+    if not lines:
+        return Body([], [])
+    rows = list_attention(lines, applied=applied)
+    if rows:
+        rows = [Row("", "Needs attention:"), *rows, BLANK]
+    rows += list_blocks(lines, _make_context(outcomes, complete=limit is None))
+    failures = []
+    for line in select(lines, EventLine):
+        if line.action is Action.FAILURE:
+            failures.append(Row("", describe(line)))
+        elif not (line.blocks or line.dangerous):
+            rows.append(Row(get_sign(line), describe(line, applied=applied)))
 
-    changes = []
-    findings = []
-    for position, text in sorted(shown.items()):
-        line = folded[position].line
-        if _is_finding(line):
-            findings.append(Row("", text))
-        else:
-            changes.append(Row(get_sign(line), text))
-    complete = sum(text == full[position] for position, text in shown.items())
-    if complete == len(full):
-        return Body(changes, findings)
-    notice = f"INCOMPLETE: showing {complete:,} of {len(full):,} lines"
-    if complete < len(shown):
-        notice += f", and parts of {len(shown) - complete:,} more"
-    return Body(changes, findings, f"{notice}. Set output_dir for the full plan.")
-
-
-def rank_importance(lines: Sequence[PlanLine]) -> list[int]:
-    """Return a rank for each line. Truncation keeps the lines with the lowest ranks."""
-    ranks = []
-    reported: set[Action] = set()
-    for line in lines:
-        if _is_finding(line):
-            # Further findings mostly repeat the losses, and must not displace them.
-            rank = 3 if line.action in reported else 0
-            reported.add(line.action)
-        elif line.action is Action.REMAIN:
-            rank = 5
-        elif PUBLIC in line.roles:
-            rank = 0
-        elif isinstance(line, PrivilegeLine) and line.form.kind == ATTRIBUTE:
-            rank = 1
-        elif line.lost:
-            rank = 2
-        else:
-            rank = 4
-        ranks.append(rank)
-    return ranks
+    body = Body(rows, failures)
+    if limit is None or body.size <= limit:
+        return body
+    shown_failures = _fit(failures, limit // 4)
+    shown = _fit(rows, limit - _measure(shown_failures))
+    complete = sum(row == original for row, original in (*zip(shown, rows), *zip(shown_failures, failures)))
+    notice = (
+        f"INCOMPLETE: showing {complete:,} of {len(rows) + len(failures):,} lines. Set output_dir for the full plan."
+    )
+    return Body(shown, shown_failures, notice)
 
 
-def _is_finding(line: PlanLine) -> bool:
-    return line.action in (Action.GUARD, Action.FAILURE)
+def _make_context(outcomes: Sequence[Outcome], *, complete: bool) -> BlockContext:
+    logins: set[str] = set()
+    schemas: set[str] = set()
+    members: dict[str, frozenset[str]] = {}
+    inventory = None
+    for outcome in outcomes:
+        members.update(outcome.impact.members)
+        inventory = outcome.impact.inventory or inventory
+        for state in filter(None, (outcome.snapshot, outcome.prepared)):
+            logins.update(role.name for role in state.roles.values() if role.login)
+            schemas.update(schema.name for schema in state.schemas.values())
+    return BlockContext(logins, members, schemas, inventory, complete)
 
 
-def _list_phrases(item: FoldedLine, applied: bool) -> list[str]:
-    phrases = list_phrases(item.line, applied=applied)
-    if item.schemas:
-        phrases.insert(0, f"for each {{schema}} in {join_schemas(item.schemas)}:")
-    return phrases
-
-
-def _measure(texts: Iterable[str]) -> int:
-    return sum(len(text) + _OVERHEAD for text in texts)
-
-
-def _choose_lines(lines: Sequence[PlanLine], full: list[str], phrases: list[list[str]], room: int) -> dict[int, str]:
-    """Return the texts that fit, by position.
-
-    Every line of a rank first gets its short form. Its full form may then use only half of the remaining room, so that
-    long lists of names cannot displace the lines of later ranks.
-    """
-    shown: dict[int, str] = {}
-    ranks = rank_importance(lines)
-    positions_by_rank = group_by(range(len(lines)), lambda position: ranks[position])
-    by_rank = [positions_by_rank[rank] for rank in sorted(positions_by_rank)]
-    for positions in by_rank:
-        for position in positions:
-            short = escape_invisible(" ".join(_cut(phrase) for phrase in phrases[position]))
-            if _measure([short]) > room:
-                return shown
-            shown[position] = short
-            room -= _measure([short])
-        room -= _expand(shown, positions, full, room // 2)
-    for positions in by_rank:
-        room -= _expand(shown, positions, full, room)
+def _fit(rows: Iterable[Row], room: int) -> list[Row]:
+    """Return the first rows that fit. Each is shortened, so that one long list cannot displace the others."""
+    shown = []
+    for row in rows:
+        short = row._replace(text=shorten(row.text, _LONGEST_TEXT))
+        room -= _measure([short])
+        if room < 0:
+            break
+        shown.append(short)
     return shown
 
 
-def _expand(shown: dict[int, str], positions: list[int], full: list[str], room: int) -> int:
-    """Replace short forms with full ones where they fit. Return the number of characters that this adds."""
-    used = 0
-    for position in positions:
-        growth = len(full[position]) - len(shown[position])
-        if used + growth <= room:
-            shown[position] = full[position]
-            used += growth
-    return used
-
-
-def _cut(phrase: str) -> str:
-    if len(phrase) <= _LONGEST_PHRASE:
-        return phrase
-    return f"{phrase[:_LONGEST_PHRASE]}[...]"
+def _measure(rows: Iterable[Row]) -> int:
+    return sum(len(f'"{row}", ') for row in rows)

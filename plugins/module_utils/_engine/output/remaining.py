@@ -4,42 +4,86 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Describe the skipped changes that a mere count would hide. They appear in the summary, but are not plan lines."""
+"""Describe the skipped changes that the user can act on. They appear in the summary, but are not plan lines."""
 
 from __future__ import annotations
 
-from collections import defaultdict
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 
-from ..analysis.impact.lines import Action, EventLine, Tenses
-from ..analysis.impact.owners import list_stray_objects
-from ..common.display_names import join_roles
-from ..common.escaping import escape_invisible
-from ..common.grouping import select
-from ..model.changes import AlterOwner, SetConfig, SkippedChange, describe_changes
-from ..model.effects import (
-    PropertyEffect,
-    TransferEffect,
-)
+from ..analysis.impact.grouping import Inventory, merge_facts
+from ..analysis.impact.owners import describe_stray_objects
+from ..analysis.impact.statements import list_statement_facts
+from ..analysis.impact.wording import name_objects, name_privileges
+from ..common.display_names import join_roles, quote_name, quote_role
+from ..common.findings import INFO, MAX_LISTED_NAMES
+from ..common.grouping import group_by, select
+from ..common.privileges import ACCESS_ATTRIBUTES
+from ..model.changes import Change, Plan, describe_changes
+from ..model.effects import Effect, PropertyEffect, RoleEffect, SchemaEffect, TransferEffect
 from ..model.snapshot import Snapshot
+from .reason_labels import REASON_LABELS
+from .rows import Row, shorten
+
+_LONGEST_ROW = 300
+
+#: The summary omits the changes that are skipped for any other reason, because the user need not act on them.
+_REMEDIES = {
+    "additive_owner": "Remove the override to transfer them.",
+    "database_setting": "Declare database_config for the role.",
+    "extension": "Name the objects in an entry, with state: absent to revoke.",
+    "external": "Remove external: true to apply them.",
+    "ignored_owner": "Change ignore_roles, or list the objects in keep_owner.",
+    "mode": "Use the authoritative mode to correct them.",
+    "other_owner": "Set it, or list the objects in keep_owner.",
+    "predefined": "Declare them, or revoke them explicitly.",
+    "privileged_owner": "Choose another owner for the schema.",
+    "self_protection": "Declare them, or connect as another role.",
+    "shared_object": "Declare them, or revoke them with state: absent.",
+    "unmanaged_default": "Declare them, or revoke them with state: absent.",
+    "unmanaged_membership": "Declare them, or revoke them with member_of or exclusive.",
+    "unmanaged_privilege": "Declare them, or revoke them with state: absent.",
+}
 
 
-def list_remaining_lines(skipped: Sequence[SkippedChange], notes: Iterable[str], before: Snapshot) -> list[EventLine]:
-    """Return the lines about objects with the wrong owner and overridden settings, and one for each plan note."""
-    changes = [item.change for item in skipped]
-    lines = list_stray_objects(select(describe_changes(select(changes, AlterOwner)), TransferEffect), before)
-    lines += _list_overrides(select(changes, SetConfig))
-    for note in notes:
-        lines.append(EventLine(Action.REMAIN, escape_invisible(note), Tenses("", "")))
-    return lines
+def list_remaining_rows(plan: Plan, before: Snapshot, *, complete: bool) -> list[Row]:
+    """Return the rows for a plan's notes and skipped changes. Unless ``complete``, long lists are shortened."""
+    notes = [note.complete_text if complete else note.text for note in plan.findings if note.severity == INFO]
+    rows = _limit([Row("=", note) for note in notes], "findings", complete=complete)
+    for reason, skipped in sorted(group_by(plan.skipped, lambda item: item.reason).items()):
+        changes = select([item.change for item in skipped], Change)
+        if reason == "extension":
+            # Wildcards do not cover an extension's objects, so the manifest does not really ask for these grants.
+            changes = [change for change in changes if not change.only_adds]
+        if reason not in _REMEDIES or not changes:
+            continue
+        rows.append(Row("=", f"skipped: {REASON_LABELS[reason]}. {_REMEDIES[reason]}"))
+        texts = _describe_effects(describe_changes(changes), Inventory(before))
+        entries = [Row("=", text if complete else shorten(text, _LONGEST_ROW), 1) for text in texts]
+        rows += _limit(entries, "skipped_changes", complete=complete)
+    return rows
 
 
-def _list_overrides(changes: Iterable[SetConfig]) -> Iterator[EventLine]:
-    roles_by_setting: dict[str, list[str]] = defaultdict(list)
-    for effect in select(describe_changes(change for change in changes if change.overrides), PropertyEffect):
-        roles_by_setting[effect.label].append(effect.role)
-    # The value is omitted, because it may be a secret that this run does not know.
-    text = "overrides the value in config"
-    for setting, names in sorted(roles_by_setting.items()):
-        roles = tuple(sorted(names))
-        yield EventLine(Action.REMAIN, f"{join_roles(roles)}: {setting}", Tenses(text, text), roles)
+def _limit(rows: list[Row], return_value: str, *, complete: bool) -> list[Row]:
+    omitted = len(rows) - MAX_LISTED_NAMES
+    if complete or omitted <= 0:
+        return rows
+    return [*rows[:MAX_LISTED_NAMES], rows[0]._replace(text=f"and {omitted} more (see {return_value})")]
+
+
+def _describe_effects(effects: Sequence[Effect], inventory: Inventory) -> Iterator[str]:
+    # The snapshot lacks some objects of unmanaged schemas, so these lines cannot say "all tables".
+    for line in merge_facts(list_statement_facts(effects)):
+        verb = "lack" if line.form.adds else "keep"
+        if len(line.roles) == 1:
+            verb += "s"
+        yield f"{join_roles(line.roles)} {verb} {name_privileges(line)} {name_objects(line)}".rstrip()
+    properties = [effect for effect in select(effects, PropertyEffect) if effect.key[0] not in ACCESS_ATTRIBUTES]
+    for label, same in sorted(group_by(properties, lambda effect: effect.label).items()):
+        # The value is omitted, because it may be a secret that this run does not know.
+        yield f"{join_roles(sorted(effect.role for effect in same))}: {label}"
+    for role in select(effects, RoleEffect):
+        yield f"role {quote_role(role.role)} is not {'created' if role.created else 'dropped'}"
+    for schema in select(effects, SchemaEffect):
+        state = f"still belongs to {quote_role(schema.before.name)}" if schema.before else "is not created"
+        yield f"schema {quote_name(schema.schema)} {state}"
+    yield from describe_stray_objects(select(effects, TransferEffect), inventory)

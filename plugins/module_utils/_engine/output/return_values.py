@@ -84,7 +84,7 @@ def build_return_values(
         if measure(values) <= limit:
             return values
     values.update(_build_brief_lists(outcomes, usage, limit))
-    return truncate(values, lines, limit)
+    return truncate(values, limit)
 
 
 def list_all_state_changes(outcomes: Iterable[Outcome]) -> list[dict[str, object]]:

@@ -9,11 +9,10 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Mapping, Sequence
+from collections.abc import Mapping
 from typing import Any
 
-from ..analysis.impact.lines import PlanLine
-from .layout import rank_importance, shorten_item
+from .layout import shorten_item
 
 #: The return values that are also set as facts.
 FACTS = ("changed", "sql", "suppressed_revokes", "suppressed_revoke_count", "missing_databases")
@@ -28,20 +27,18 @@ def measure(values: Mapping[str, Any]) -> int:
     return len(json.dumps(values, ensure_ascii=False)) + len(json.dumps(facts, ensure_ascii=False)) + _OVERHEAD
 
 
-def truncate(values: Mapping[str, Any], lines: Sequence[PlanLine], limit: int) -> dict[str, Any]:
+def truncate(values: Mapping[str, Any], limit: int) -> dict[str, Any]:
     """Return a copy of the return values that fits a limit, by repeatedly halving the longest list.
 
     Args:
         values: The return values of one database.
-        lines: The plan lines behind ``access_changes``, of which the most important ones are kept.
         limit: The maximum result of ``measure``.
     """
     result = {**values, "truncated": True}
     items = values["access_changes"]
     if len(json.dumps(items)) > limit // 4:
-        ranks = rank_importance(lines)
-        by_importance = sorted(range(len(items)), key=ranks.__getitem__)
-        result["access_changes"] = [shorten_item(items[position]) for position in by_importance]
+        by_importance = sorted(items, key=lambda item: not (item["dangerous"] or item["action"] == "failure"))
+        result["access_changes"] = list(map(shorten_item, by_importance))
 
     managed = values["counts"]["managed"]
     lists = {name: value for name, value in result.items() if isinstance(value, list)}

@@ -52,6 +52,9 @@ _TENSES = {
     "shorten": Tenses("will shorten", "shortened"),
 }
 
+#: The same for an expiry in a role's block.
+_EXPIRY_ENTRIES = {"expire": "expires", "extend": "is extended", "make": "becomes", "shorten": "is shortened"}
+
 #: The number of objects by kind and schema.
 _Totals = Mapping[tuple[str, str], int]
 
@@ -64,12 +67,14 @@ class _Description(NamedTuple):
         roles: The roles concerned.
         verb: A key of ``_TENSES``.
         rest: The rest of the sentence.
+        entry: The wording for the block of each role, if the change affects how long it has access.
     """
 
     table: str
     roles: Sequence[str]
     verb: str
     rest: str
+    entry: str = ""
 
     @property
     def text(self) -> str:
@@ -80,7 +85,8 @@ def list_state_changes(changes: Sequence[StateChange]) -> list[dict[str, object]
     """Return the items of ``state_changes``: the ``table`` that is written, the ``roles`` concerned and a ``text``."""
     items: list[dict[str, object]] = []
     for description in _describe_all(changes):
-        items.append({"table": description.table, "roles": list(description.roles), "text": description.text})
+        roles = ["PUBLIC" if role == PUBLIC else role for role in description.roles]
+        items.append({"table": description.table, "roles": roles, "text": description.text})
     return items
 
 
@@ -95,13 +101,10 @@ def list_state_lines(changes: Sequence[StateChange]) -> list[EventLine]:
     for description in _describe_all(changes):
         planned, applied = _TENSES[description.verb]
         predicate = Tenses(f"{planned} {description.rest}", f"{applied} {description.rest}")
-        roles = _replace_name(description.roles, "PUBLIC", PUBLIC)
-        lines.append(EventLine(Action.RECORD, "the run", predicate, tuple(roles)))
+        roles = tuple(description.roles)
+        blocks = roles if description.entry else ()
+        lines.append(EventLine(Action.RECORD, "the run", predicate, roles, entry=description.entry, blocks=blocks))
     return lines
-
-
-def _replace_name(names: Iterable[str], old: str, new: str) -> list[str]:
-    return [new if name == old else name for name in names]
 
 
 def _describe_all(changes: Sequence[StateChange]) -> Iterator[_Description]:
@@ -153,7 +156,8 @@ def _describe_new_expiries(changes: Sequence[SetExpiry]) -> Iterator[_Descriptio
 
     for (verb, ending), subjects in sorted(subjects_by_wording.items()):
         for roles, access in _describe_subjects(subjects, totals):
-            yield _Description("entry_expiry", roles, verb, f"{access} {ending}")
+            entry = f"{access} {_EXPIRY_ENTRIES[verb]} {ending}"
+            yield _Description("entry_expiry", roles, verb, f"{_add_roles(access, roles)} {ending}", entry)
 
 
 def _word_expiry_change(change: SetExpiry) -> tuple[str, str]:
@@ -176,7 +180,7 @@ def _describe_closed_expiries(changes: Sequence[CloseExpiry]) -> Iterator[_Descr
             remark += "; a role no longer exists under that name"
         subjects = [change.record.subject for change in group]
         for roles, access in _describe_subjects(subjects, totals={}):
-            yield _Description("entry_expiry", roles, "close", f"the record of {access} ({remark})")
+            yield _Description("entry_expiry", roles, "close", f"the record of {_add_roles(access, roles)} ({remark})")
 
 
 def _describe_subjects(subjects: Iterable[Subject], totals: _Totals) -> Iterator[tuple[list[str], str]]:
@@ -198,16 +202,19 @@ def _describe_subjects(subjects: Iterable[Subject], totals: _Totals) -> Iterator
         roles_by_phrase[_describe_access(kind, objects, privileges)].append(role)
 
     for phrase, roles in roles_by_phrase.items():
-        yield _replace_name(roles, PUBLIC, "PUBLIC"), f"{phrase} {join_roles(roles)}"
+        yield roles, phrase
+
+
+def _add_roles(access: str, roles: Sequence[str]) -> str:
+    return f"role {join_roles(roles)}" if access == ROLE else f"{access} for {join_roles(roles)}"
 
 
 def _describe_access(kind: str, objects: str, privileges: Iterable[str]) -> str:
-    """Return the words that precede the names of the roles."""
     if kind == ROLE:
-        return "role"
+        return ROLE
     if kind == MEMBERSHIP:
-        return f"membership in {objects} for"
-    return f"{', '.join(sort_privileges(frozenset(privileges), kind))} on {objects} for"
+        return f"membership in {objects}"
+    return f"{', '.join(sort_privileges(frozenset(privileges), kind))} on {objects}"
 
 
 def _describe_objects(subject: Subject, names: list[str], totals: _Totals) -> str:
@@ -252,9 +259,10 @@ def _name_temporary_membership(group: str, member: str) -> str:
 def _describe_temporary_grant(change: OpenTemporaryAccess) -> _Description:
     membership = _name_temporary_membership(change.group, change.member)
     expiry = f"{format_timestamp(change.until)} ({change.reason})"
+    entry = f"membership in {quote_role(change.group)} expires at {expiry}"
     if change.renews:
-        return _Description("temporary_access", [change.member], "renew", f"{membership} until {expiry}")
-    return _Description("temporary_access", [change.member], "expire", f"{membership} at {expiry}")
+        return _Description("temporary_access", [change.member], "renew", f"{membership} until {expiry}", entry)
+    return _Description("temporary_access", [change.member], "expire", f"{membership} at {expiry}", entry)
 
 
 def _describe_temporary_update(change: ShortenTemporaryAccess | CloseTemporaryAccess) -> _Description:

@@ -9,17 +9,15 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping
-from operator import itemgetter
 from typing import Any
 
-from ..common.display_names import quote_role
+from ..common.display_names import format_count, quote_role
 from ..common.escaping import escape_invisible
 from ..common.findings import MAX_LISTED_NAMES, join_names
-from ..common.grouping import group_by
 from ..planner.diff.filters import OBJECT_MISSING
 from ..usage.status import NOT_SEEN, format_period, list_advice
-from .layout import Body, Row
-from .reason_labels import REASON_LABELS
+from .layout import Body
+from .rows import Row
 
 
 def write_header(result: Mapping[str, Any], address: str, statement_count: int) -> str:
@@ -39,10 +37,10 @@ def write_header(result: Mapping[str, Any], address: str, statement_count: int) 
         return f"{location}: no changes"
 
     if statement_count:
-        work = _format_count(statement_count, "statement")
+        work = format_count(statement_count, "statement")
         verb = "run"
     elif result["state_changes"]:
-        work = _format_count(len(result["state_changes"]), "state change")
+        work = format_count(len(result["state_changes"]), "state change")
         verb = "record"
     else:
         work = "session terminations"
@@ -53,30 +51,30 @@ def write_header(result: Mapping[str, Any], address: str, statement_count: int) 
 
 
 def list_rows(
-    result: Mapping[str, Any], body: Body, temporary_access: Iterable[Row] = (), most: int = MAX_LISTED_NAMES
+    result: Mapping[str, Any], body: Body, remaining: Iterable[Row], most: int = MAX_LISTED_NAMES
 ) -> list[Row]:
     """Return the rows that follow the header.
 
     Args:
         result: The module's result for the database.
         body: The rendered plan lines.
-        temporary_access: The rows from ``list_temporary_access``.
+        remaining: The rows about skipped changes, notes and temporary memberships.
         most: The maximum number of names in a line about remaining differences.
     """
-    rows = list(body.changes)
+    rows = list(body.rows)
     for text in _describe_remaining(result, most):
-        rows.append(Row("=", escape_invisible(text)))
-    rows += temporary_access
-    rows += body.findings
+        rows.append(Row("=", text))
+    rows += remaining
+    rows += body.failures
     if "reviewer" in result["server"]:
-        rows.append(Row("", escape_invisible(_describe_review(result))))
+        rows.append(Row("", _describe_review(result)))
     if body.notice is not None:
         # The notice is repeated at the end, where the reader of a long plan looks for the digest.
         notice = Row("", body.notice)
         rows = [notice, *rows, notice]
     if result["stopped_by_guard"] and result["plan_digest"]:
         rows.append(Row("", "An apply would stop at a guard. To apply this plan anyway, add:"))
-        rows.append(Row("", f"-e pg_access_approve={result['plan_digest']}"))
+        rows.append(Row("", f"-e pg_access_approve={result['plan_digest']}", 1))
     elif result["changed"] and result["plan_digest"]:
         rows.append(Row("", f"Plan digest: {result['plan_digest']}"))
     return rows
@@ -91,7 +89,7 @@ def list_temporary_access(result: Mapping[str, Any]) -> list[Row]:
         text = f"{member} has temporary membership in {group} until {access['until']}"
         if access["reason"]:
             text += f" ({access['reason']})"
-        rows.append(Row("=", escape_invisible(text)))
+        rows.append(Row("=", text))
     return rows
 
 
@@ -109,7 +107,7 @@ def _describe_remaining(result: Mapping[str, Any], most: int) -> Iterator[str]:
     if result["counts"]["suppressed_revokes"]:
         yield _describe_backlog(result, most)
         yield from list_advice(entry["usage"] for entry in result["suppressed_revokes"])
-    yield from _describe_skipped_changes(result, most)
+    yield from _describe_missing_objects(result, most)
     if result["expired"]:
         yield f"expired entries that can be removed from the manifest: {join_names(result['expired'], most=most)}"
 
@@ -118,7 +116,7 @@ def _describe_backlog(result: Mapping[str, Any], most: int) -> str:
     counts: Mapping[str, int] = result["counts"]["suppressed_revokes"]
     phrases = []
     for role in sorted(counts, key=lambda role: (-counts[role], role)):
-        phrases.append(f"{quote_role(role)} keeps {_format_count(counts[role], 'undeclared privilege')}")
+        phrases.append(f"{quote_role(role)} keeps {format_count(counts[role], 'undeclared privilege')}")
     text = join_names(phrases, most=most)
 
     unused = [entry for entry in result["suppressed_revokes"] if entry["usage"]["status"] == NOT_SEEN]
@@ -146,31 +144,16 @@ def _name_missing_object(target: Mapping[str, Any]) -> str:
     return f"{target['type'].replace('_', ' ')} {name}"
 
 
-def _describe_skipped_changes(result: Mapping[str, Any], most: int) -> Iterator[str]:
-    """Yield a line for each reason. It must make sense without the result, as in the comment on a pull request."""
-    by_reason = group_by(result["skipped_changes"], itemgetter("reason"))
-    missing = by_reason.pop(OBJECT_MISSING, None)
+def _describe_missing_objects(result: Mapping[str, Any], most: int) -> Iterator[str]:
+    missing = [change for change in result["skipped_changes"] if change["reason"] == OBJECT_MISSING]
     if missing:
         names = list(dict.fromkeys(_name_missing_object(change["object"]) for change in missing))
         text = f"skipped until they exist: {join_names(names, most=most)}"
         if roles := _name_roles(missing, most):
             text += f" (for {roles})"
         yield text
-    for reason, changes in sorted(by_reason.items()):
-        text = f"{_format_count(len(changes), 'change')} skipped"
-        if result.get("truncated"):
-            text = f"at least {text}"
-        if roles := _name_roles(changes, most):
-            text += f" for {roles}"
-        yield f"{text}: {REASON_LABELS.get(reason, reason)}"
 
 
 def _name_roles(changes: Iterable[Mapping[str, Any]], most: int) -> str:
     names = sorted({change["role"] for change in changes if change["role"]})
-    return join_names([quote_role(name) for name in names], most=most)
-
-
-def _format_count(number: int, noun: str) -> str:
-    if number == 1:
-        return f"1 {noun}"
-    return f"{number} {noun}s"
+    return join_names([name if name == "PUBLIC" else quote_role(name) for name in names], most=most)

@@ -12,14 +12,15 @@ from collections.abc import Mapping, Sequence
 from datetime import timedelta
 from typing import Any, Callable
 
+from ..common.escaping import escape_invisible
 from ..common.findings import WARNING
 from ..common.secrets import MASK
 from ..common.timestamps import format_timestamp
 from ..explain.overview import AccessOverview
 from ..model.policy import Policy
 from ..output.backlog import build_backlog_manifest, list_backlog
-from ..output.layout import Row
 from ..output.outcome import Outcome
+from ..output.rows import Row
 from ..usage.report import UsageReport
 from .access import collect_access
 from .expiries import complete_expiries
@@ -80,7 +81,11 @@ def build_report(
         "check_mode": check_mode,
         "has_expired_access": has_expired_access,
         "warnings": [finding.complete_text for finding in outcome.findings if finding.severity == WARNING],
-        "summary": [{"sign": row.sign, "text": row.text} for row in summary_rows],
+        "summary": [
+            {"sign": row.sign, "text": escape_invisible(row.text), "depth": row.depth}
+            for row in summary_rows
+            if row.text
+        ],
         **collect_access(outcome, overview, usage, policy, backlog, current),
     }
 

@@ -13,6 +13,7 @@ from collections.abc import Sequence
 from typing import Any
 
 from ..catalog.cluster import read_identity
+from ..common.escaping import escape_invisible
 from ..common.failure import MAX_RESULT_SIZE, Failure
 from ..common.findings import Finding
 from ..db.database import Database
@@ -90,7 +91,7 @@ class AccessInfoTask(Task):
         if result.get("truncated"):
             lines.append("INCOMPLETE: set roles or tables to narrow the result.")
         lines += list_advice(item["usage"] for item in result["privileges"])
-        lines += [row.text for row in list_temporary_access(result)]
+        lines += [escape_invisible(row.text) for row in list_temporary_access(result)]
         return lines
 
 

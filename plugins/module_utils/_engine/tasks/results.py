@@ -14,16 +14,18 @@ from dataclasses import replace
 from typing import Any
 
 from ..analysis.impact.lines import PlanLine
+from ..common.escaping import escape_invisible
 from ..common.failure import Failure
-from ..common.findings import INFO, Finding
+from ..common.findings import Finding
 from ..common.nested import iter_leaves
 from ..common.redaction import Redactor
 from ..db.database import Database
-from ..output.layout import Body, Row, render
+from ..output.layout import render
 from ..output.outcome import Outcome
 from ..output.plan_lines import collect_lines
-from ..output.remaining import list_remaining_lines
+from ..output.remaining import list_remaining_rows
 from ..output.return_values import build_return_values, list_all_state_changes
+from ..output.rows import Row
 from ..output.size_limit import FACTS
 from ..output.summary import list_rows, list_temporary_access, write_header
 from ..usage.report import UsageReport
@@ -62,10 +64,9 @@ class DatabaseResult:
         self._redactor = db.journal.redactor
         self._applied = not db.settings.check_mode
         self._lines = self._collect_lines(outcomes, problems)
-        self._main = main
-        self._schemas = {schema.name for schema in (main.prepared or main.snapshot).schemas.values()}
-        self._body = self._render(MAX_SUMMARY_LENGTH)
-
+        self._outcomes = outcomes
+        self._body = render(self._lines, outcomes, applied=self._applied, limit=MAX_SUMMARY_LENGTH)
+        self._remaining = list_remaining_rows(main.plan, main.snapshot, complete=False)
         self.values = build_return_values(
             outcomes,
             self._lines,
@@ -73,7 +74,7 @@ class DatabaseResult:
             diff=diff,
             usage=usage,
             leaks=self._redactor.leaks,
-            summary_size=self._body.size,
+            summary_size=self._body.size + sum(len(str(row)) for row in self._remaining),
         )
         if self._body.notice is not None:
             self.values["truncated"] = True
@@ -90,9 +91,11 @@ class DatabaseResult:
 
     def list_all_rows(self) -> list[Row]:
         """Return the summary without its header and without a length limit, for the HTML report."""
-        body = render(self._list_summary_lines(complete=True), self._schemas, applied=self._applied)
-        rows = list_rows(self.values, body, most=sys.maxsize)
-        self._redactor.allow(lambda: [row.text for row in rows])
+        body = render(self._lines, self._outcomes, applied=self._applied)
+        main = self._outcomes[-1]
+        remaining = list_remaining_rows(main.plan, main.snapshot, complete=True)
+        rows = list_rows(self.values, body, remaining, most=sys.maxsize)
+        self._redactor.allow(lambda: [escape_invisible(row.text) for row in rows])
         return [*rows, *list_temporary_access(self.values)]
 
     def _collect_lines(self, outcomes: Sequence[Outcome], problems: Sequence[Finding]) -> list[PlanLine]:
@@ -102,16 +105,8 @@ class DatabaseResult:
         masked = [replace(problem, brief=self._redactor.mask_leaks(problem.text)) for problem in problems]
         return collect_lines(outcomes, masked)
 
-    def _list_summary_lines(self, *, complete: bool) -> list[PlanLine]:
-        plan = self._main.plan
-        notes = [note.complete_text if complete else note.text for note in plan.findings if note.severity == INFO]
-        return [*self._lines, *list_remaining_lines(plan.skipped, notes, self._main.snapshot)]
-
-    def _render(self, limit: int) -> Body:
-        return render(self._list_summary_lines(complete=False), self._schemas, applied=self._applied, limit=limit)
-
     def _format_summary(self, temporary_access: Sequence[Row]) -> list[str]:
-        rows = list_rows(self.values, self._body, temporary_access)
+        rows = list_rows(self.values, self._body, [*self._remaining, *temporary_access])
         return [self._header, *map(str, rows)]
 
     def _exempt_plan_from_masking(self) -> None:

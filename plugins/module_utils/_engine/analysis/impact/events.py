@@ -10,11 +10,12 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
+from dataclasses import replace
 from datetime import datetime
 from typing import NamedTuple
 
 from ...access.authentication import AuthenticationChange
-from ...common.display_names import join_roles, pluralize, quote_name, quote_role
+from ...common.display_names import join_roles, pluralize, quote_role
 from ...common.findings import Finding
 from ...common.grouping import group_by, select
 from ...common.privileges import ACCESS_ATTRIBUTES
@@ -34,18 +35,20 @@ from ...model.effects import (
 )
 from ...model.snapshot import Snapshot
 from ...model.terminations import plan_terminations
-from .lines import Action, EventLine, Tenses
+from .lines import DROPPED, NEW, Action, EventLine, Tenses
 from .owners import list_transfers
+from .wording import join_schemas
 
 #: The beginning of a finding that makes an apply fail.
 WOULD_FAIL = "An apply would fail:"
 
 
 class _PropertyChange(NamedTuple):
-    """A change to one property of a role: its name, a description of the change, and whether it is a loss."""
+    """A change to one property of a role: its name, the change with and without a verb, and whether it is a loss."""
 
     name: str
     predicate: Tenses
+    outcome: str
     lost: bool = False
 
 
@@ -55,7 +58,7 @@ def list_events(changes: Sequence[Change], snapshot: Snapshot) -> list[EventLine
     return [
         *_list_created_and_dropped_roles(select(effects, RoleEffect)),
         *_list_role_properties(select(effects, PropertyEffect), snapshot),
-        *_list_schemas(select(effects, SchemaEffect), snapshot),
+        *_list_schemas(select(effects, SchemaEffect)),
         *_list_terminations(changes, snapshot),
         *_list_temporary_memberships(select(effects, MembershipEffect)),
         *_list_retirements(select(effects, RetirementEffect), snapshot),
@@ -68,7 +71,7 @@ def list_remaining_sessions(roles: tuple[str, ...]) -> list[EventLine]:
     if not roles:
         return []
     subject = f"sessions of {join_roles(roles)} that have outlasted revoked access"
-    return [EventLine(Action.TERMINATE, subject, _passive("terminated", plural=True), roles, lost=True)]
+    return [EventLine(Action.TERMINATE, subject, _passive("terminated", plural=True), roles, lost=True, dangerous=True)]
 
 
 def list_authentication_changes(moved: Mapping[str, AuthenticationChange]) -> list[EventLine]:
@@ -79,7 +82,8 @@ def list_authentication_changes(moved: Mapping[str, AuthenticationChange]) -> li
         predicate = Tenses(f"will no longer be subject to {rules}", f"ceased to be subject to {rules}")
         if change.joined:
             predicate = Tenses(f"will become subject to {rules}", f"became subject to {rules}")
-        lines.append(EventLine(Action.ALTER, join_roles(names), predicate, tuple(names), "role", change.groups, True))
+        line = EventLine(Action.ALTER, join_roles(names), predicate, tuple(names), "role", change.groups, True)
+        lines.append(_in_blocks(line, f"{'newly' if change.joined else 'no longer'} subject to {rules}"))
     return lines
 
 
@@ -92,8 +96,12 @@ def list_findings(action: Action, label: str, problems: Iterable[Finding]) -> li
             named.add(problem.role)
             named.update(problem.roles)
         roles = tuple(sorted(role for role in named if role))
-        lines.append(EventLine(action, label, Tenses(text, text), roles))
+        lines.append(EventLine(action, label, Tenses(text, text), roles, dangerous=action is Action.GUARD))
     return lines
+
+
+def _in_blocks(line: EventLine, entry: str) -> EventLine:
+    return replace(line, entry=entry, blocks=line.roles)
 
 
 def _passive(participle: str, *, plural: bool = False) -> Tenses:
@@ -116,7 +124,9 @@ def _describe_roles(action: Action, noun: str, names: Iterable[str], participle:
     roles = tuple(sorted(names))
     subject = f"{pluralize(noun, len(roles))} {join_roles(roles)}"
     predicate = _passive(participle, plural=len(roles) > 1)
-    return EventLine(action, subject, predicate, roles, lost=action is Action.DROP)
+    if action is Action.DROP:
+        return EventLine(action, subject, predicate, roles, lost=True, blocks=roles, mark=DROPPED, dangerous=True)
+    return EventLine(action, subject, predicate, roles, blocks=roles, mark=NEW)
 
 
 def _list_role_properties(effects: Sequence[PropertyEffect], snapshot: Snapshot) -> Iterator[EventLine]:
@@ -125,18 +135,19 @@ def _list_role_properties(effects: Sequence[PropertyEffect], snapshot: Snapshot)
         # Attributes that are only granted or revoked have privilege lines.
         if effect.key[0] not in ACCESS_ATTRIBUTES:
             roles[_describe_property(effect, snapshot)].add(effect.role)
-    for (name, predicate, lost), found in sorted(roles.items(), key=lambda item: (sorted(item[1]), item[0])):
+    for (name, predicate, outcome, lost), found in sorted(roles.items(), key=lambda item: (sorted(item[1]), item[0])):
         names = tuple(sorted(found))
-        yield EventLine(Action.ALTER, f"{join_roles(names)}: {name}", predicate, names, lost=lost)
+        line = EventLine(Action.ALTER, f"{join_roles(names)}: {name}", predicate, names, lost=lost)
+        yield _in_blocks(line, f"{name} {outcome}")
 
 
 def _describe_property(effect: PropertyEffect, snapshot: Snapshot) -> _PropertyChange:
     if effect.outcome or effect.before is None:
         outcome = effect.outcome or f"set to {_format_attribute(effect.after)}"
-        return _PropertyChange(effect.label, _passive(outcome), effect.lost)
+        return _PropertyChange(effect.label, _passive(outcome), outcome, effect.lost)
     values = f"from {_format_attribute(effect.before)} to {_format_attribute(effect.after)}"
     has_passed = isinstance(effect.after, datetime) and effect.after <= snapshot.server.clock
-    return _PropertyChange(effect.label, Tenses(f"will change {values}", f"changed {values}"), has_passed)
+    return _PropertyChange(effect.label, Tenses(f"will change {values}", f"changed {values}"), values, has_passed)
 
 
 def _format_attribute(value: object) -> str:
@@ -145,21 +156,14 @@ def _format_attribute(value: object) -> str:
     return str(value).lower()
 
 
-def _list_schemas(effects: Sequence[SchemaEffect], snapshot: Snapshot) -> Iterator[EventLine]:
-    def describe_owner(effect: SchemaEffect) -> str:
-        # Any other owner has a line about its owner privileges.
-        if effect.owner is None:
-            return ""
-        owner = snapshot.roles.get(effect.owner.oid)
-        if owner is None or not owner.superuser:
-            return ""
-        return f" with owner {quote_role(owner.name)}"
-
-    new_schemas = [effect for effect in effects if effect.before is None]
-    for owner_phrase, created in sorted(group_by(new_schemas, describe_owner).items()):
-        names = tuple(sorted(effect.schema for effect in created))
-        predicate = _passive(f"created{owner_phrase}", plural=len(names) > 1)
-        yield EventLine(Action.CREATE, _name_schemas(names), predicate, kind="schema", objects=names)
+def _list_schemas(effects: Sequence[SchemaEffect]) -> Iterator[EventLine]:
+    created = [effect for effect in effects if effect.before is None]
+    for owner, owned in sorted(group_by(created, lambda effect: effect.owner.name if effect.owner else "").items()):
+        names = tuple(sorted(effect.schema for effect in owned))
+        roles = (owner,) if owner else ()
+        predicate = _passive(f"created with owner {quote_role(owner)}" if owner else "created", plural=len(names) > 1)
+        line = EventLine(Action.CREATE, _name_schemas(names), predicate, roles, "schema", names)
+        yield _in_blocks(line, f"ownership of new {line.subject}")
 
     transfers = defaultdict(list)
     for effect in effects:
@@ -169,12 +173,13 @@ def _list_schemas(effects: Sequence[SchemaEffect], snapshot: Snapshot) -> Iterat
         names = tuple(sorted(same))
         owners = f"from {quote_role(old)} to {quote_role(new)}"
         predicate = Tenses(f"will change {owners}", f"changed {owners}")
-        yield EventLine(Action.ALTER, f"{_name_schemas(names)}: owner", predicate, (old, new), "schema", names)
+        line = EventLine(Action.ALTER, f"{_name_schemas(names)}: owner", predicate, (old, new), "schema", names)
+        yield replace(line, entry=f"takes ownership of {_name_schemas(names)} from {quote_role(old)}", blocks=(new,))
 
 
 def _name_schemas(names: Sequence[str]) -> str:
     noun = pluralize("schema", len(names))
-    return f"{noun} {', '.join(quote_name(name) for name in names)}"
+    return f"{noun} {join_schemas(names)}"
 
 
 def _list_terminations(changes: Sequence[Change], snapshot: Snapshot) -> Iterator[EventLine]:
@@ -184,7 +189,9 @@ def _list_terminations(changes: Sequence[Change], snapshot: Snapshot) -> Iterato
         subject = f"all sessions of {join_roles(roles)}"
         if only_in_transaction:
             subject = f"sessions of {join_roles(roles)} with an open transaction"
-        yield EventLine(Action.TERMINATE, subject, _passive("terminated", plural=True), roles, lost=True)
+        yield EventLine(
+            Action.TERMINATE, subject, _passive("terminated", plural=True), roles, lost=True, dangerous=True
+        )
 
 
 def _list_temporary_memberships(effects: Sequence[MembershipEffect]) -> Iterator[EventLine]:
@@ -193,7 +200,8 @@ def _list_temporary_memberships(effects: Sequence[MembershipEffect]) -> Iterator
             member = effect.role
             group = effect.group
             subject = f"the temporary membership of {quote_role(member)} in {quote_role(group)}"
-            yield EventLine(Action.DROP, subject, _passive("revoked"), (member,), "role", (group,), lost=True)
+            line = EventLine(Action.DROP, subject, _passive("revoked"), (member,), "role", (group,), lost=True)
+            yield _in_blocks(line, f"temporary membership in {quote_role(group)}")
 
 
 def _list_retirements(retirements: Sequence[RetirementEffect], snapshot: Snapshot) -> Iterator[EventLine]:
@@ -223,7 +231,8 @@ def _describe_reassignment(effect: RetirementEffect, dependencies: Sequence[Depe
         participle += f": {owned or 'none'}"
     subject = f"objects owned by {quote_role(role)}"
     predicate = _passive(participle, plural=True)
-    return EventLine(Action.ALTER, subject, predicate, (role, owner), lost=True, database=effect.database)
+    line = EventLine(Action.ALTER, subject, predicate, (role, owner), lost=True, database=effect.database)
+    return replace(line, entry=f"its objects, {participle}", blocks=(role,))
 
 
 def _describe_drop_owned(
@@ -234,11 +243,13 @@ def _describe_drop_owned(
     database = effect.database
     if effect.objects:
         predicate = _passive(f"dropped: {', '.join(effect.objects)}", plural=True)
-        yield EventLine(Action.DROP, f"objects owned by {role}", predicate, roles, lost=True, database=database)
+        yield EventLine(
+            Action.DROP, f"objects owned by {role}", predicate, roles, lost=True, database=database, dangerous=True
+        )
     if effect.policies:
         predicate = _passive(f"dropped: {', '.join(effect.policies)}", plural=True)
         subject = f"row security policies for {role}"
-        yield EventLine(Action.DROP, subject, predicate, roles, lost=True, database=database)
+        yield EventLine(Action.DROP, subject, predicate, roles, lost=True, database=database, dangerous=True)
 
     participle = "revoked (DROP OWNED)"
     if database:
@@ -249,7 +260,8 @@ def _describe_drop_owned(
         if held and members:
             participle += f"; this also affects its members {join_roles(members)}"
     predicate = _passive(participle, plural=True)
-    yield EventLine(Action.ALTER, f"all privileges of {role}", predicate, roles, lost=True, database=database)
+    line = EventLine(Action.ALTER, f"all privileges of {role}", predicate, roles, lost=True, database=database)
+    yield _in_blocks(line, f"all privileges {participle}")
 
 
 def _name_objects(dependencies: Iterable[Dependency]) -> str:

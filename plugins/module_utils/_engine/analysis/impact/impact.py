@@ -13,6 +13,7 @@ import json
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
+from datetime import datetime
 
 from ...access.authentication import AuthenticationChange
 from ...access.changes import AccessChange
@@ -20,10 +21,14 @@ from ...access.effective import EffectiveAccess
 from ...access.role_sets import RoleSet
 from ...common.privileges import KINDS
 from ...model.changes import Change, describe_changes
+from ...model.records import Subject
 from ...model.snapshot import Snapshot
+from .causes import CauseFinder
 from .effective import list_effective_facts, list_role_names, omit_implied_by_public
 from .events import list_authentication_changes, list_events
+from .gains import classify_gains
 from .grouping import Fact, Inventory, merge_facts
+from .holdings import Holdings
 from .lines import MEMBERSHIP, Action, PlanLine, PrivilegeLine
 from .statements import find_unreported, list_statement_facts
 
@@ -58,10 +63,14 @@ class Impact:
     Attributes:
         lines: The changes in effective access, and every GRANT and REVOKE that those do not cover.
         digest: Identifies the changes in effective access. It is empty if there are none.
+        members: For each group, the roles that inherit its privileges after the plan.
+        inventory: The objects in each schema.
     """
 
     lines: tuple[PlanLine, ...] = ()
     digest: str = ""
+    members: Mapping[str, frozenset[str]] = field(default_factory=dict)
+    inventory: Inventory | None = None
 
 
 def assess_impact(
@@ -70,6 +79,7 @@ def assess_impact(
     access_changes: Sequence[AccessChange],
     marks: RoleMarks,
     authentication: Mapping[str, AuthenticationChange],
+    expiries: Mapping[Subject, datetime],
 ) -> Impact:
     """Return the privilege lines of a plan, and their digest.
 
@@ -79,17 +89,24 @@ def assess_impact(
         access_changes: The differences between the two.
         marks: Facts about the roles.
         authentication: The logins that ``pg_hba.conf`` will treat differently.
+        expiries: When roles, memberships and privileges expire.
     """
     before, after = sides
-    statements = list_statement_facts(describe_changes(change for change in changes if change.database is None))
+    effects = describe_changes(change for change in changes if change.database is None)
+    statements = list_statement_facts(effects)
     grantees = _find_grantees(statements, sides)
     logins = before.roles.logins | after.roles.logins
     access_changes = _omit_impossible_grants(_omit_new_logins(access_changes, sides), sides)
     shown = omit_implied_by_public(access_changes, logins, grantees)
     effective = list_effective_facts(shown, after.roles, marks.undeclared)
-    unreported = find_unreported(statements, effective, sides)
+    old = Holdings(before, expiries)
+    new = Holdings(after, expiries)
+    causes = CauseFinder(effects, new)
+    effective = causes.attribute(classify_gains(effective, old, new))
+    unreported = classify_gains(find_unreported(statements, effective, old, new), old, new)
 
-    merged = merge_facts([*effective, *unreported], Inventory(before.state))
+    inventory = Inventory(before.state)
+    merged = merge_facts([*effective, *unreported], inventory)
     lines: tuple[PlanLine, ...] = (*mark_connected(merged, after, marks), *list_authentication_changes(authentication))
     named: set[str] = set()
     for fact in statements:
@@ -97,7 +114,8 @@ def assess_impact(
     short_lived = {name: pattern for name, pattern in marks.short_lived.items() if name not in named}
     # The members of a new role follow from the statements, except for its creator, which depends on who applies them.
     covered = [change for change in shown if not _is_about_new_group(change, before)]
-    return Impact(lines, _compute_digest(covered, after, replace(marks, short_lived=short_lived)))
+    digest = _compute_digest(covered, after, replace(marks, short_lived=short_lived), [*effective, *unreported])
+    return Impact(lines, digest, causes.members, inventory)
 
 
 def _find_grantees(
@@ -196,6 +214,7 @@ def _compute_digest(
     changes: Sequence[AccessChange],
     access: EffectiveAccess,
     marks: RoleMarks,
+    classified: Iterable[Fact],
 ) -> str:
     """Hash the changes in effective access, regardless of sessions and of which short-lived logins exist right now.
 
@@ -216,6 +235,9 @@ def _compute_digest(
     keys: list[object] = []
     for line in merge_facts(facts):
         keys.append((line.form, line.roles, line.privileges, line.objects, line.columns, line.creators))
+    # An owner must not be able to turn a function into SECURITY DEFINER after the plan was reviewed.
+    definers = [fact for fact in classified if fact.form.kind == "function" and fact.form.danger]
+    keys += sorted({(fact.schema, name, fact.form.danger) for fact in definers for name in fact.names})
     if not keys:
         return ""
     return hashlib.sha256(json.dumps([marks.patterns, keys]).encode()).hexdigest()

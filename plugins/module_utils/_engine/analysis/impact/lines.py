@@ -13,9 +13,13 @@ from enum import Enum
 from typing import NamedTuple, Union
 
 from ...access.role_sets import IMMEDIATE
+from ...common.privileges import PUBLIC
 
 #: The object types of role attributes and of memberships. All other types are the keys of ``KINDS``.
 ATTRIBUTE, MEMBERSHIP = "", "role"
+
+#: The values of ``EventLine.mark``.
+NEW, DROPPED = "new", "dropped"
 
 
 class Action(str, Enum):
@@ -31,9 +35,20 @@ class Action(str, Enum):
     HOLD = "hold"
     ALTER = "alter"
     RECORD = "record"
-    REMAIN = "remain"
     GUARD = "guard"
     FAILURE = "failure"
+
+
+class Cause(str, Enum):
+    """The other change of the same plan that a gain or loss follows from."""
+
+    NONE = ""
+    #: One of the roles' groups gains the same access.
+    GROUP = "group"
+    #: The roles join a group that already has the access.
+    MEMBERSHIP = "membership"
+    #: The objects get a new owner.
+    TRANSFER = "transfer"
 
 
 class Form(NamedTuple):
@@ -50,6 +65,12 @@ class Form(NamedTuple):
         redundant: For GRANT and REVOKE, whether the roles hold the privileges both before and after the plan.
         undeclared: Whether the roles lose access without being declared in the manifest.
         database: The database concerned, or an empty string for the connected one.
+        cause: The other change that this one follows from.
+        source: For a redundant statement, how the roles hold the privileges anyway, such as "through readers".
+        until: When that source expires, or an empty string if it does not.
+        ordinary: Whether the gain is on functions that run as their caller and that PUBLIC could already execute.
+        obstacle: Why the server refuses ordinary statements despite the gain.
+        danger: For a dangerous gain, what the roles can then do, such as "bypass row security".
     """
 
     action: Action
@@ -61,6 +82,23 @@ class Form(NamedTuple):
     redundant: bool = False
     undeclared: bool = False
     database: str = ""
+    cause: Cause = Cause.NONE
+    source: str = ""
+    until: str = ""
+    ordinary: bool = False
+    obstacle: str = ""
+    danger: str = ""
+
+    @property
+    def adds(self) -> bool:
+        """Whether the roles gain access, or at least a grant that they did not have."""
+        restores = self.redundant and not self.source
+        return self.action in (Action.GAIN, Action.GRANT) and not restores
+
+    @property
+    def harmless(self) -> bool:
+        """Whether the summary may count the privileges instead of naming them."""
+        return self.ordinary or (self.action is Action.REVOKE and bool(self.source) and not self.until)
 
 
 class SchemaObjects(NamedTuple):
@@ -105,6 +143,12 @@ class PrivilegeLine:
         return self.form.action
 
     @property
+    def dangerous(self) -> bool:
+        """Whether the line needs attention, as in ``EventLine``."""
+        form = self.form
+        return bool(form.danger) or (form.adds and PUBLIC in self.roles and not form.ordinary)
+
+    @property
     def lost(self) -> bool:
         """Whether the roles lose a privilege, even one that they could not use."""
         return self.action is Action.LOSE or (self.action is Action.REVOKE and not self.form.redundant)
@@ -130,6 +174,10 @@ class EventLine:
         objects: The names of the objects concerned.
         lost: Whether the line reports a loss.
         database: The database concerned, or an empty string for the connected one.
+        entry: The line's wording in the block of each role in ``blocks``.
+        blocks: The roles whose blocks show the line. Without any, the summary shows the sentence.
+        mark: Instead of an entry, a word for the headings of those blocks.
+        dangerous: Whether the summary lists the line under "Needs attention".
     """
 
     action: Action
@@ -140,6 +188,10 @@ class EventLine:
     objects: tuple[str, ...] = ()
     lost: bool = False
     database: str = ""
+    entry: str = ""
+    blocks: tuple[str, ...] = ()
+    mark: str = ""
+    dangerous: bool = False
 
 
 PlanLine = Union[PrivilegeLine, EventLine]

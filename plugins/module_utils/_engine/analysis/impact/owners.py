@@ -41,26 +41,24 @@ def list_transfers(transfers: Sequence[TransferEffect], before: Snapshot) -> lis
     inventory = Inventory(before)
     lines = []
     for owners, same in _group_by_owners(transfers):
-        roles = f"from {quote_role(owners.old)} to {quote_role(owners.new)}"
+        old = quote_role(owners.old)
+        roles = f"from {old} to {quote_role(owners.new)}"
         for kind, names in _index_objects(same):
             lock = " (takes ACCESS EXCLUSIVE locks)" if OWNED_KINDS[kind].catalog == "pg_class" else ""
             predicate = Tenses(f"owner will change {roles}{lock}", f"owner changed {roles}")
-            lines.append(_make_line(Action.ALTER, kind, names, predicate, owners, inventory))
+            objects = _name_objects(kind, names, inventory)
+            entry = f"takes ownership of {objects} from {old}{lock}"
+            lines.append(_make_line(kind, names, objects, predicate, entry, owners))
         lines += _list_row_security(same, owners, inventory)
     return lines
 
 
-def list_stray_objects(skipped: Sequence[TransferEffect], before: Snapshot) -> list[EventLine]:
-    """Return the lines about the objects of skipped transfers."""
-    if not skipped:
-        return []
-    inventory = Inventory(before)
-    lines = []
+def describe_stray_objects(skipped: Sequence[TransferEffect], inventory: Inventory) -> Iterator[str]:
+    """Yield a sentence about the objects of skipped transfers, for each kind and pair of owners."""
     for owners, same in _group_by_owners(skipped):
-        text = f"owner is {quote_role(owners.old)}, not {quote_role(owners.new)}"
         for kind, names in _index_objects(same):
-            lines.append(_make_line(Action.REMAIN, kind, names, Tenses(text, text), owners, inventory))
-    return lines
+            objects = _name_objects(kind, names, inventory)
+            yield f"{quote_role(owners.old)}, not {quote_role(owners.new)}, owns {objects}"
 
 
 def _group_by_owners(effects: Iterable[TransferEffect]) -> list[tuple[_Owners, list[TransferEffect]]]:
@@ -85,20 +83,22 @@ def _list_row_security(effects: Sequence[TransferEffect], owners: _Owners, inven
     if tables:
         exempt = f"{new} instead of {old} as the owner"
         predicate = Tenses(f"row security will exempt {exempt}", f"row security now exempts {exempt}")
-        yield _make_line(Action.ALTER, "table", tables, predicate, owners, inventory)
+        objects = _name_objects("table", tables, inventory)
+        entry = f"exempt from row security on {objects}, instead of {old}"
+        yield _make_line("table", tables, objects, predicate, entry, owners)
 
 
 def _collect_labels(objects: Iterable[Object]) -> set[str]:
     return {item.label for item in objects}
 
 
-def _make_line(
-    action: Action, kind: str, names: _Names, predicate: Tenses, owners: _Owners, inventory: Inventory
-) -> EventLine:
+def _name_objects(kind: str, names: _Names, inventory: Inventory) -> str:
     objects = []
-    qualified = []
-    for schema in sorted(names):
-        labels = tuple(sorted(names[schema]))
-        objects.append(SchemaObjects(schema, labels, inventory.find_exceptions(kind, schema, names[schema])))
-        qualified += [f"{schema}.{label}" for label in labels]
-    return EventLine(action, f"{name_existing_objects(kind, objects)}:", predicate, owners, kind, tuple(qualified))
+    for schema, labels in sorted(names.items()):
+        objects.append(SchemaObjects(schema, tuple(sorted(labels)), inventory.find_exceptions(kind, schema, labels)))
+    return name_existing_objects(kind, objects)
+
+
+def _make_line(kind: str, names: _Names, objects: str, predicate: Tenses, entry: str, owners: _Owners) -> EventLine:
+    qualified = tuple(f"{schema}.{label}" for schema in sorted(names) for label in sorted(names[schema]))
+    return EventLine(Action.ALTER, f"{objects}:", predicate, owners, kind, qualified, entry=entry, blocks=(owners.new,))

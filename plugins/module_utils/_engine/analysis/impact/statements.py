@@ -10,14 +10,11 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
-from functools import lru_cache
+from functools import lru_cache, partial
 
 from ...access.changes import ADMIN, MEMBER, ROW_VISIBILITY, SET_ROLE
-from ...access.effective import EffectiveAccess
-from ...access.grants import AccessGroup, GroupKey
-from ...access.role_sets import IMMEDIATE
-from ...common.grouping import select
-from ...common.privileges import ACCESS_ATTRIBUTES, KINDS, PUBLIC_OID
+from ...common.grouping import group_by, select
+from ...common.privileges import ACCESS_ATTRIBUTES
 from ...model.effects import (
     Effect,
     MembershipEffect,
@@ -25,7 +22,8 @@ from ...model.effects import (
     PropertyEffect,
 )
 from .grouping import Fact
-from .lines import ATTRIBUTE, MEMBERSHIP, Action, Form
+from .holdings import Holdings, PrivilegeSource
+from .lines import ATTRIBUTE, MEMBERSHIP, Action, Cause, Form
 
 INHERIT = "INHERIT"
 
@@ -49,7 +47,7 @@ def list_statement_facts(effects: Sequence[Effect]) -> list[Fact]:
 
 
 def find_unreported(
-    statements: Iterable[Fact], effective: Iterable[Fact], sides: Sequence[EffectiveAccess]
+    statements: Iterable[Fact], effective: Iterable[Fact], before: Holdings, after: Holdings
 ) -> list[Fact]:
     """Return the parts of the statement facts that no effective fact reports.
 
@@ -59,76 +57,51 @@ def find_unreported(
     Args:
         statements: The result of ``list_statement_facts``.
         effective: The changes in effective access.
-        sides: Effective access before and after the plan.
+        before: The privileges before the plan.
+        after: The privileges after the plan.
     """
     reported = _index_by_target(effective)
 
-    holdings = [_Holdings(access) for access in sides]
     unreported = []
     for fact in statements:
         if fact.form.action not in _STATEMENT_ACTIONS:
             unreported.append(fact)
             continue
         (role,) = fact.roles
-        names: dict[tuple[bool, frozenset[str]], list[str]] = defaultdict(list)
+        names: dict[tuple[PrivilegeSource | None, frozenset[str]], list[str]] = defaultdict(list)
         for name in fact.names:
             remaining = fact.privileges
             for other in reported.get(_get_target(fact, name), ()):
                 if role in other.roles:
                     remaining -= _get_covered(other)
-            held = frozenset(each for each in remaining if all(side.holds(fact, name, each) for side in holdings))
-            names[True, held].append(name)
-            names[False, remaining - held].append(name)
-        for (redundant, privileges), found in names.items():
-            if privileges:
-                form = fact.form._replace(action=_STATEMENT_ACTIONS[fact.form.action], redundant=redundant)
-                unreported.append(fact._replace(form=form, privileges=privileges, names=tuple(found)))
+            for source, same in group_by(remaining, partial(_find_other_source, fact, name, before, after)).items():
+                names[source, frozenset(same)].append(name)
+        for (source, privileges), found in names.items():
+            form = fact.form._replace(action=_STATEMENT_ACTIONS[fact.form.action])
+            if source is not None:
+                form = form._replace(redundant=True, source=source.phrase, until=source.until)
+            unreported.append(fact._replace(form=form, privileges=privileges, names=tuple(found)))
     return unreported
 
 
+def _find_other_source(
+    fact: Fact, name: str, before: Holdings, after: Holdings, privilege: str
+) -> PrivilegeSource | None:
+    """Return how a role holds a privilege without the grant that a statement adds or removes, if it does throughout."""
+    without, with_grant = (before, after) if fact.form.action is Action.GAIN else (after, before)
+    source = without.find_source(fact, name, privilege)
+    return source if source and with_grant.find_source(fact, name, privilege) else None
+
+
 def _index_by_target(effective: Iterable[Fact]) -> dict[object, list[Fact]]:
-    """Index facts by their target. Row visibility is omitted, because it never accounts for a statement."""
+    """Index facts by their target. Those that would also occur without a statement for the role are omitted."""
     reported: dict[object, list[Fact]] = defaultdict(list)
     for fact in effective:
-        if fact.form.how != ROW_VISIBILITY:
+        form = fact.form
+        if form.how != ROW_VISIBILITY and form.cause in (Cause.NONE, Cause.TRANSFER) and not form.ordinary:
             for name in fact.names:
                 reported[_get_target(fact, name)].append(fact)
     return reported
-
-
-class _Holdings:
-    """Checks whether a role holds a privilege without SET ROLE, like ``has_table_privilege`` and similar functions."""
-
-    def __init__(self, access: EffectiveAccess) -> None:
-        self._access = access
-        self._objects: dict[GroupKey, dict[str, AccessGroup]] = {}
-
-    def holds(self, fact: Fact, name: str, privilege: str) -> bool:
-        """Return whether the fact's role is known to hold a privilege on one of the fact's objects."""
-        roles = self._access.roles
-        form = fact.form
-        (role,) = fact.roles
-        # Until it is created, a role counts as PUBLIC.
-        bit = roles.bits[self._access.state.role_oid(role) or PUBLIC_OID]
-        if form.kind not in KINDS or form.future or form.grant_option:
-            return False
-        # A privilege on the table includes its columns.
-        columns = {None, fact.qualifier or None}
-        for column in columns:
-            group = self._index(GroupKey(form.kind, fact.schema or None, column)).get(name)
-            if group is not None and self._access.find_granted(IMMEDIATE, group, privilege) & bit:
-                return True
-        return False
-
-    def _index(self, key: GroupKey) -> dict[str, AccessGroup]:
-        if key not in self._objects:
-            groups = self._access.objects.get(key, ())
-            by_label = {}
-            for group in groups:
-                for item in group.members.objects():
-                    by_label[item.label] = group
-            self._objects[key] = by_label
-        return self._objects[key]
 
 
 def _get_target(fact: Fact, name: str) -> object:

@@ -9,7 +9,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Sequence
+from collections.abc import Sequence
 
 from ...access.changes import (
     ADMIN,
@@ -28,9 +28,6 @@ from ...common.display_names import pluralize, quote_name, quote_role
 from ...common.privileges import KINDS
 from .lines import ATTRIBUTE, MEMBERSHIP, Action, EventLine, PlanLine, PrivilegeLine, SchemaObjects, Tenses
 from .statements import INHERIT
-
-#: Stands for each schema in a line about many tenants. No PostgreSQL name can contain it.
-PLACEHOLDER = "\0"
 
 #: Up to this many objects are named even if they are all that a schema has.
 _FEW_OBJECTS = 5
@@ -56,42 +53,22 @@ _MEMBERSHIP_PHRASES = {
 }
 
 
-def get_sign(line: PlanLine) -> str:
-    """Return ``!`` or ``-`` for a loss, ``+`` for a gain, ``~`` for any other change, and ``=`` for no change."""
-    if line.action is Action.REMAIN:
-        return "="
-    if isinstance(line, PrivilegeLine) and line.form.undeclared:
-        return "!"
-    if line.lost:
-        return "-"
-    if isinstance(line, PrivilegeLine) and line.form.redundant:
-        return "~"
-    if line.action in (Action.CREATE, Action.GAIN, Action.GRANT):
-        return "+"
-    return "~"
-
-
 def describe(line: PlanLine, *, applied: bool = False) -> str:
     """Return a line as a sentence, in the past tense if it has been ``applied``."""
-    return " ".join(list_phrases(line, applied=applied))
-
-
-def list_phrases(line: PlanLine, *, applied: bool) -> list[str]:
-    """Return the parts of a line's sentence. Each long list is a part of its own, so that it can be shortened alone."""
     if isinstance(line, EventLine):
         database = line.database
         phrases = [line.subject, line.predicate[applied]]
     else:
         database = line.form.database
-        phrases = [*_list_privilege_phrases(line, applied), *_list_remarks(line)]
+        phrases = [*_list_privilege_phrases(line, applied), *list_remarks(line)]
     if database:
         phrases.insert(0, f"in database {quote_name(database)},")
-    return [phrase for phrase in phrases if phrase]
+    return " ".join(filter(None, phrases))
 
 
 def _list_privilege_phrases(line: PrivilegeLine, applied: bool) -> list[str]:
     verb = _VERBS[line.action][applied]
-    access = [_name_privileges(line), _name_objects(line)]
+    access = [name_privileges(line), name_objects(line)]
     subjects = line.privileges if line.action is Action.REVOKE else line.roles
     if len(subjects) > 1:
         verb = verb.replace("was ", "were ")
@@ -122,15 +99,8 @@ def join_schemas(names: Sequence[str]) -> str:
         if len(run) >= _SHORTEST_RANGE:
             parts.append(f"{run[0]} through {run[-1]}")
         else:
-            parts += [_quote(name, quote_name) for name in run]
+            parts += [quote_name(name) for name in run]
     return ", ".join(parts)
-
-
-def _quote(name: str, quote: Callable[[str], str]) -> str:
-    """Quote a name. A real name with braces is always quoted, so it cannot be mistaken for the placeholder."""
-    if PLACEHOLDER not in name:
-        return quote(name)
-    return name.replace(PLACEHOLDER, "{schema}")
 
 
 def _name_roles(line: PrivilegeLine) -> str:
@@ -141,14 +111,15 @@ def _name_roles(line: PrivilegeLine) -> str:
             marks.append("undeclared")
         if role in line.connected:
             marks.append("connected")
-        name = _quote(role, quote_role)
+        name = quote_role(role)
         if marks:
             name += f" ({', '.join(marks)})"
         names.append(name)
     return ", ".join(names)
 
 
-def _name_privileges(line: PrivilegeLine) -> str:
+def name_privileges(line: PrivilegeLine) -> str:
+    """Return the words that precede a line's objects, such as "SELECT on"."""
     form = line.form
     privileges = line.privileges
     if privileges == (CONNECTION_LIMIT,):
@@ -170,12 +141,13 @@ def _name_privileges(line: PrivilegeLine) -> str:
     return f"{names} on"
 
 
-def _name_objects(line: PrivilegeLine) -> str:
+def name_objects(line: PrivilegeLine, *, counted: bool = True) -> str:
+    """Return the phrase for a line's objects. See ``name_existing_objects``."""
     if not line.objects:
         return ""
     if line.form.future:
         return _name_future_objects(line)
-    objects = name_existing_objects(line.form.kind, line.objects)
+    objects = name_existing_objects(line.form.kind, line.objects, counted=counted)
     if line.columns:
         noun = pluralize("column", len(line.columns))
         return f"{noun} {', '.join(quote_name(column) for column in line.columns)} of {objects}"
@@ -192,24 +164,26 @@ def _name_future_objects(line: PrivilegeLine) -> str:
     if named_schemas:
         locations.append(f" in {join_schemas(named_schemas)}")
     where = ", and".join(locations)
-    creators = ", ".join(_quote(creator, quote_role) for creator in line.creators)
+    creators = ", ".join(quote_role(creator) for creator in line.creators)
     return f"future {_get_noun(kind)}s{where} (created by {creators})"
 
 
-def name_existing_objects(kind: str, objects: Sequence[SchemaObjects]) -> str:
-    """Return a phrase for objects of one kind, which is abbreviated where they make up most of a schema."""
+def name_existing_objects(kind: str, objects: Sequence[SchemaObjects], *, counted: bool = True) -> str:
+    """Return a phrase for objects of one kind, which is abbreviated where they make up most of a schema.
+
+    Unless ``counted``, it says "all tables" regardless of their number, so that it can hold for several tenants.
+    """
     noun = _get_noun(kind)
     if kind == "schema":
         names = objects[0].names
         return f"{pluralize(noun, len(names))} {join_schemas(names)}"
 
     count = sum(len(item.names) for item in objects)
-    is_template = objects[0].schema == PLACEHOLDER
     whole = []
     nearly_whole = []
     named = []
     for item in objects:
-        if item.excepted is None or (count <= _FEW_OBJECTS and not is_template):
+        if item.excepted is None or (count <= _FEW_OBJECTS and counted):
             named += _qualify(kind, item.schema, item.names)
         elif item.excepted:
             nearly_whole.append(item)
@@ -224,9 +198,9 @@ def name_existing_objects(kind: str, objects: Sequence[SchemaObjects]) -> str:
             text = f"{pluralize(noun, len(named))} {text}"
         parts.append(text)
     if whole:
-        parts.append(_name_whole_schemas(kind, whole, counted=not is_template))
+        parts.append(_name_whole_schemas(kind, whole, counted=counted))
     for item in nearly_whole:
-        parts.append(_name_whole_schemas(kind, [item], counted=not is_template))
+        parts.append(_name_whole_schemas(kind, [item], counted=counted))
     return "; ".join(parts)
 
 
@@ -246,8 +220,8 @@ def _name_whole_schemas(kind: str, objects: Sequence[SchemaObjects], *, counted:
 
 def _qualify(kind: str, schema: str, names: Sequence[str]) -> list[str]:
     if not schema:
-        return [_quote(name, lambda text: quote_name(text, kind)) for name in names]
-    prefix = _quote(schema, quote_name)
+        return [quote_name(name, kind) for name in names]
+    prefix = quote_name(schema)
     return [f"{prefix}.{quote_name(name, kind)}" for name in names]
 
 
@@ -255,11 +229,17 @@ def _get_noun(kind: str) -> str:
     return kind.replace("_", " ")
 
 
-def _list_remarks(line: PrivilegeLine) -> list[str]:
+def list_remarks(line: PrivilegeLine) -> list[str]:
+    """Return the annotations that follow a line's objects."""
     form = line.form
     remarks = []
-    if form.redundant:
-        remarks.append("(no effective change)")
+    if form.source:
+        held = "already held" if form.action is Action.GRANT else "still held"
+        remarks.append(f"({held} {form.source}{f', but only until {form.until}' if form.until else ''})")
+    elif form.redundant:
+        remarks.append("(offset by another statement)")
+    if form.obstacle:
+        remarks.append(f"(statements can fail: {form.obstacle})")
     if form.action is Action.HOLD:
         remarks.append("during the transaction only")
     if line.privileges == (CONNECTION_LIMIT,):

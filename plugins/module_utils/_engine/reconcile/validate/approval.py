@@ -112,11 +112,7 @@ def _describe_missing_plan(outcome: Outcome) -> Finding:
     changes = tuple(filter(needs_approval, outcome.plan.changes))
     state_changes = tuple(change for change in outcome.plan.state_changes if change.approval_key is not None)
     plan = replace(outcome.plan, changes=changes, state_changes=state_changes)
-    texts = []
-    for line in collect_lines([replace(outcome, plan=plan)]):
-        if line.action is not Action.REMAIN:
-            texts.append(escape_invisible(make_item(line, applied=False)["text"]))
-
+    texts = [make_item(line, applied=False)["text"] for line in collect_lines([replace(outcome, plan=plan)])]
     message = f'there is no approved plan for database "{outcome.server.database}"'
     if texts:
         message += f", and these changes need approval: {join_names(texts, most=_MAX_DIFFERENCES, comma='; ')}"

@@ -10,6 +10,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
+from datetime import datetime
 from typing import NamedTuple
 
 from ...access.authentication import AuthenticationChange, find_authentication_changes
@@ -23,6 +24,7 @@ from ...catalog.object_links import read_object_links
 from ...catalog.objects import read_role_usage
 from ...common.driver import Connection
 from ...common.findings import INSUFFICIENT_PRIVILEGE, Finding
+from ...common.grouping import select
 from ...common.privileges import KINDS
 from ...db.database import Database
 from ...model.changes import AddMember, Change, DropRole, Plan, RemoveMember
@@ -30,10 +32,13 @@ from ...model.desired_state import DesiredState
 from ...model.options import Options, Planning, Selection
 from ...model.prediction.owners import index_new_owners
 from ...model.prediction.predict import predict
+from ...model.records import MEMBERSHIP, Subject
 from ...model.snapshot import Snapshot
+from ...model.state_changes import SetExpiry
 from ...output.server import list_names
 from ...planner.checks.self_protection import check_admin_authentication, check_protected_roles, find_lockout
 from ...planner.decision import Decision
+from ...planner.diff.temporary_access import list_active_memberships
 from ..inspect.all_objects import add_unmanaged_objects
 from ..inspect.objects import Inspection
 from ..progress import Progress
@@ -94,7 +99,7 @@ def assess_plan(
     progress.start("access")
     snapshot = _read_all_objects(db, inspection, plan, options.planning)
     access = PlannedAccess(snapshot, decision.plan.changes)
-    return _assess_access(db.connection, access, plan, inspection.desired, options.planning)
+    return _assess_access(db.connection, access, plan, inspection, options.planning)
 
 
 def _read_all_objects(db: Database, inspection: Inspection, plan: Plan, planning: Planning) -> Snapshot:
@@ -108,12 +113,15 @@ def _read_all_objects(db: Database, inspection: Inspection, plan: Plan, planning
 
 
 def _assess_access(
-    connection: Connection, access: PlannedAccess, plan: Plan, desired: DesiredState, planning: Planning
+    connection: Connection, access: PlannedAccess, plan: Plan, inspection: Inspection, planning: Planning
 ) -> Assessment:
+    desired = inspection.desired
     assessment = Assessment(access=access)
     if plan.changes:
         losses = _assess_losses(connection, access, plan, desired, planning)
-        assessment.impact = _summarize_impact(access, losses, plan.changes, planning.selection)
+        assessment.impact = _summarize_impact(
+            access, losses, plan.changes, planning.selection, _collect_expiries(inspection, plan)
+        )
         assessment.guards += losses.guards
         assessment.problems += losses.problems
         assessment.warnings += losses.warnings
@@ -164,8 +172,24 @@ def _compare_authentication(
     return find_authentication_changes(read_hba_rules(connection), before, after, logins)
 
 
+def _collect_expiries(inspection: Inspection, plan: Plan) -> dict[Subject, datetime]:
+    """Return when access expires, according to the state store after the plan."""
+    # The earliest record of a subject applies.
+    records = sorted(inspection.records.expiries, key=lambda record: record.until, reverse=True)
+    expiries: dict[Subject, datetime | None] = {record.subject: record.until for record in records}
+    for change in select(plan.state_changes, SetExpiry):
+        expiries[change.subject] = change.until
+    for membership in list_active_memberships(inspection.desired, plan):
+        expiries[Subject(MEMBERSHIP, membership.member, membership.group)] = membership.until
+    return {subject: until for subject, until in expiries.items() if until is not None}
+
+
 def _summarize_impact(
-    access: PlannedAccess, losses: _Losses, changes: Sequence[Change], selection: Selection
+    access: PlannedAccess,
+    losses: _Losses,
+    changes: Sequence[Change],
+    selection: Selection,
+    expiries: Mapping[Subject, datetime],
 ) -> Impact:
     access_changes = access.changes
     authentication = losses.authentication
@@ -174,7 +198,9 @@ def _summarize_impact(
         access_changes = [change for change in access_changes if change.key[0] in KINDS]
         authentication = {}
     own_changes = select_changes(changes, selection)
-    return assess_impact(own_changes, (access.before, access.after), access_changes, losses.marks, authentication)
+    return assess_impact(
+        own_changes, (access.before, access.after), access_changes, losses.marks, authentication, expiries
+    )
 
 
 def _assess_scheduled_revokes(

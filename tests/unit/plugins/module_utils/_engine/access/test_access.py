@@ -134,7 +134,7 @@ def describe_changes(old: World, new: World) -> list[str]:
     after = EffectiveAccess(new.state, before.roles.names)
     return [
         describe(line)
-        for line in assess_impact((), (before, after), compare_access(before, after), RoleMarks(), {}).lines
+        for line in assess_impact((), (before, after), compare_access(before, after), RoleMarks(), {}, {}).lines
     ]
 
 

@@ -243,7 +243,7 @@ def test_members_of_a_shared_group_are_not_repeated_for_each_tenant() -> None:
         expected |= {(role, schema) for role in ("readers", f"{schema}_ro", *analysts)}
     decision = world.outcome({"roles": roles, "grants": entries})
     access = PlannedAccess(world.state, decision.plan.changes)
-    impact = assess_impact(decision.plan.changes, (access.before, access.after), access.changes, RoleMarks(), {})
+    impact = assess_impact(decision.plan.changes, (access.before, access.after), access.changes, RoleMarks(), {}, {})
 
     lines = [line for line in impact.lines if isinstance(line, PrivilegeLine) and line.form.kind == "table"]
     assert {(role, item.schema) for line in lines for role in line.roles for item in line.objects} == expected

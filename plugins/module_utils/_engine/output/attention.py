@@ -1,0 +1,59 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+# These utilities are private to the collection: their names and signatures may change in any release.
+
+"""State the consequences of a plan's dangerous changes, for the top of its summary."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Sequence
+
+from ..analysis.impact.lines import ATTRIBUTE, MEMBERSHIP, EventLine, PlanLine, PrivilegeLine
+from ..analysis.impact.wording import describe, list_remarks, name_objects, name_privileges
+from ..common.display_names import join_roles
+from ..common.grouping import group_by, select
+from .entries import list_entries
+from .rows import Row, shorten
+
+#: The blocks have the details of gains on objects, so these limits keep one kind from pushing another off the screen.
+_MAX_SENTENCES = 5
+_LONGEST_LIST = 300
+
+
+def list_attention(lines: Sequence[PlanLine], *, applied: bool) -> list[Row]:
+    """Return a row for each dangerous change, or none for a routine plan."""
+    dangerous = [line for line in lines if line.dangerous]
+    gains = select(dangerous, PrivilegeLine)
+    capabilities = [line for line in gains if line.form.kind in (ATTRIBUTE, MEMBERSHIP)]
+    on_objects = [line for line in gains if line.form.danger and line.form.kind not in (ATTRIBUTE, MEMBERSHIP)]
+    of_public = [line for line in gains if not line.form.danger]
+
+    texts = _describe_dangers(capabilities, applied=applied)
+    for same in group_by(on_objects, lambda line: line.objects[0].schema in ("", "pg_catalog")).values():
+        texts += _limit(_describe_dangers(same, applied=applied))
+    subject = f"every role (PUBLIC) {'gained' if applied else 'will gain'}"
+    texts += _limit([f"{subject} {shorten(row.text, _LONGEST_LIST)}" for row in list_entries(of_public, None)])
+    # These lines appear nowhere else, so they are complete, and the longest come last.
+    texts += sorted((describe(line, applied=applied) for line in select(dangerous, EventLine)), key=len)
+    return [Row("!", text) for text in texts]
+
+
+def _describe_dangers(lines: Sequence[PrivilegeLine], *, applied: bool) -> list[str]:
+    roles: dict[tuple[str, str], set[str]] = defaultdict(set)
+    for line in lines:
+        words = (name_privileges(line), name_objects(line), *list_remarks(line))
+        roles[line.form.danger, " ".join(filter(None, words))].update(line.roles)
+    verb = "can now" if applied else "will be able to"
+    return [
+        f"{shorten(join_roles(sorted(names)), _LONGEST_LIST)} {verb} {danger}: {shorten(access, _LONGEST_LIST)}"
+        for (danger, access), names in roles.items()
+    ]
+
+
+def _limit(texts: list[str]) -> list[str]:
+    if len(texts) <= _MAX_SENTENCES + 1:
+        return texts
+    return [*texts[:_MAX_SENTENCES], f"and {len(texts) - _MAX_SENTENCES} more changes of this kind, listed below"]

@@ -1,0 +1,168 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+# These utilities are private to the collection: their names and signatures may change in any release.
+
+"""Word the lines of one role as the entries of its block."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterable, Iterator, Sequence
+
+from ..access.changes import MEMBER
+from ..access.grants import OWNS, TABLE_KINDS
+from ..analysis.impact.grouping import Inventory
+from ..analysis.impact.lines import (
+    ATTRIBUTE,
+    MEMBERSHIP,
+    Action,
+    Cause,
+    EventLine,
+    Form,
+    PlanLine,
+    PrivilegeLine,
+    SchemaObjects,
+)
+from ..analysis.impact.wording import join_schemas, list_remarks, name_objects, name_privileges
+from ..common.display_names import format_count, quote_name
+from ..common.grouping import group_by, select
+from ..common.privileges import KINDS, sort_privileges
+from .rows import Row
+
+_KINDS = (ATTRIBUTE, *KINDS, MEMBERSHIP)
+_SIGNS = "-+~"
+
+
+def list_entries(
+    lines: Sequence[PlanLine], inventory: Inventory | None, *, complete: bool = False, counted: bool = True
+) -> list[Row]:
+    """Return the entries for the lines of one role: its losses, its gains, and then everything else.
+
+    Args:
+        lines: The lines.
+        inventory: Allows entries to say "all tables".
+        complete: Whether to name harmless changes instead of counting them.
+        counted: See ``name_existing_objects``.
+    """
+    named = [line for line in select(lines, PrivilegeLine) if complete or not line.form.harmless]
+    harmless = [line for line in select(lines, PrivilegeLine) if line.form.harmless and not complete]
+
+    rows = [
+        Row(get_sign(line), _locate(line.entry, line.database), 1) for line in select(lines, EventLine) if line.entry
+    ]
+    rows += _count_functions([line for line in harmless if line.form.ordinary], Cause.NONE)
+    rows += _word_lines(_merge_lines(named, inventory), counted=counted)
+    rows += _count_functions([line for line in harmless if line.form.ordinary], Cause.MEMBERSHIP)
+    rows += _count_revokes([line for line in harmless if not line.form.ordinary])
+    # Memberships are the last gains, so the access that comes with them follows directly.
+    return sorted(rows, key=lambda row: (_SIGNS.index(row.sign), row.depth))
+
+
+def get_sign(line: PlanLine) -> str:
+    """Return ``-`` for a loss, ``+`` for a gain, and ``~`` for any other change."""
+    if isinstance(line, PrivilegeLine) and line.form.adds:
+        return "+"
+    if line.lost or (isinstance(line, PrivilegeLine) and line.form.until):
+        return "-"
+    return "+" if line.action is Action.CREATE else "~"
+
+
+def _merge_lines(lines: Iterable[PrivilegeLine], inventory: Inventory | None) -> list[PrivilegeLine]:
+    """Merge the lines that were separate only because other roles share some of them."""
+    merged = []
+    for (form, columns, creators, _apart), same in group_by(lines, _get_merge_key).items():
+        by_schema: dict[str, list[tuple[tuple[str, ...], SchemaObjects]]] = defaultdict(list)
+        for line in same:
+            for item in line.objects:
+                by_schema[item.schema].append((line.privileges, item))
+        objects: dict[tuple[str, ...], list[SchemaObjects]] = {} if by_schema else {same[0].privileges: []}
+        for schema in sorted(by_schema):
+            for privileges, item in _merge_objects(form, by_schema[schema], inventory):
+                objects.setdefault(privileges, []).append(item)
+        for privileges, items in objects.items():
+            merged.append(PrivilegeLine(form, (), privileges, tuple(items), columns, creators))
+    return sorted(merged, key=_get_position)
+
+
+def _get_merge_key(line: PrivilegeLine) -> tuple[Form, tuple[str, ...], tuple[str, ...], tuple[str, ...]]:
+    form = line.form._replace(undeclared=False, ordinary=False)
+    if form.kind != "function" or line.objects[0].schema == "pg_catalog":
+        form = form._replace(danger="")
+    if form.kind in KINDS and not (form.redundant or form.future or form.grant_option or form.database):
+        # The ACLs prove that the role starts or stops holding these privileges, even if it cannot use them.
+        form = form._replace(
+            action={Action.GRANT: Action.GAIN, Action.REVOKE: Action.LOSE}.get(form.action, form.action)
+        )
+    has_own_wording = form.kind not in KINDS or OWNS in line.privileges
+    return form, line.columns, line.creators, line.privileges if has_own_wording else ()
+
+
+def _merge_objects(
+    form: Form, parts: Sequence[tuple[tuple[str, ...], SchemaObjects]], inventory: Inventory | None
+) -> Iterator[tuple[tuple[str, ...], SchemaObjects]]:
+    """Regroup privileges on the objects of one schema, so that each object appears once."""
+    if len(parts) == 1:
+        yield parts[0]
+        return
+    schema = parts[0][1].schema
+    by_name: dict[str, frozenset[str]] = defaultdict(frozenset)
+    for privileges, item in parts:
+        for name in item.names or ("",):
+            by_name[name] = by_name[name].union(privileges)
+    for combined, names in group_by(sorted(by_name), by_name.__getitem__).items():
+        item = SchemaObjects(schema, () if form.future else tuple(names))
+        if inventory is not None and not (form.future or form.database):
+            item = item._replace(excepted=inventory.find_exceptions(form.kind, schema, set(names)))
+        yield sort_privileges(combined, form.kind), item
+
+
+def _get_position(line: PrivilegeLine) -> tuple[object, ...]:
+    form = line.form
+    rank = _KINDS.index(form.kind) if form.kind in _KINDS else 0
+    names = [(item.schema, item.names) for item in line.objects]
+    return rank, line.privileges == (MEMBER,), form.future, form, line.columns, names, line.privileges, line.creators
+
+
+def _word_lines(lines: Iterable[PrivilegeLine], *, counted: bool) -> Iterator[Row]:
+    """Yield a row for each line. Tables, views and future objects with the same privileges share one."""
+    objects: dict[tuple[Row, str, object], list[str]] = defaultdict(list)
+    for line in lines:
+        form = line.form
+        privileges = name_privileges(line)
+        if form.action in (Action.GRANT, Action.REVOKE) and form.kind != ATTRIBUTE:
+            privileges = f"{form.action.value} of {privileges}"
+        remarks = list_remarks(line)
+        if form.danger:
+            remarks.append("(SECURITY DEFINER)")
+        start = Row(get_sign(line), _locate(privileges, form.database), _get_depth(form.cause))
+        family = "table" if form.kind in TABLE_KINDS else form.kind
+        objects[start, " ".join(remarks), (family, line.columns)].append(name_objects(line, counted=counted))
+    for (start, ending, _family), phrases in objects.items():
+        yield start._replace(text=" ".join(filter(None, (start.text, "; ".join(phrases), ending))))
+
+
+def _count_functions(lines: Sequence[PrivilegeLine], cause: Cause) -> Iterator[Row]:
+    objects = [item for line in lines if line.form.cause is cause for item in line.objects]
+    if objects:
+        functions = format_count(sum(len(item.names) for item in objects), "function")
+        schemas = join_schemas(sorted({item.schema for item in objects}))
+        yield Row("+", f"EXECUTE on {functions} in {schemas} that PUBLIC may execute", _get_depth(cause))
+
+
+def _count_revokes(lines: Sequence[PrivilegeLine]) -> Iterator[Row]:
+    count = 0
+    for line in lines:
+        count += len(line.privileges) * sum(len(item.names) for item in line.objects) * (len(line.columns) or 1)
+    if count:
+        sources = ", ".join(sorted({line.form.source for line in lines}))
+        yield Row("~", f"{format_count(count, 'direct privilege')} revoked, but still held {sources}", 1)
+
+
+def _get_depth(cause: Cause) -> int:
+    return 2 if cause is Cause.MEMBERSHIP else 1
+
+
+def _locate(text: str, database: str) -> str:
+    return f"in database {quote_name(database)}: {text}" if database else text

@@ -1,0 +1,42 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+# These utilities are private to the collection: their names and signatures may change in any release.
+
+"""The rows of a printed summary."""
+
+from __future__ import annotations
+
+from typing import NamedTuple
+
+from ..common.escaping import escape_invisible
+
+
+class Row(NamedTuple):
+    """A line of the summary.
+
+    Attributes:
+        sign: One of ``!-+~=``, or empty for plain text.
+        depth: 0 at the top level, 1 in a block, and 2 under a membership.
+    """
+
+    sign: str
+    text: str
+    depth: int = 0
+
+    def __str__(self) -> str:
+        text = escape_invisible(self.text)
+        if not self.sign:
+            return "  " * self.depth + text
+        return f"  {'    ' * self.depth}{self.sign} {text}"
+
+
+BLANK = Row("", "")
+
+
+def shorten(text: str, longest: int) -> str:
+    """Return the text, with a marker instead of its middle if it has more than about ``longest`` characters."""
+    if len(text) <= longest:
+        return text
+    return f"{text[: longest * 2 // 3]}[...]{text[-longest // 3 :]}"

@@ -15,6 +15,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from itertools import chain, repeat
 
+from .display_names import format_count
 from .escaping import escape_invisible
 from .findings import INSUFFICIENT_PRIVILEGE, Finding, join_names
 from .grouping import group_by
@@ -60,19 +61,13 @@ def summarize_problems(problems: Sequence[Finding], database: str = "", *, is_wa
         lines.append(declarations)
     if others:
         room = max(_MAX_LINES - len(lines) - 2, 2)
-        lines.append(f"{_count(len(others), 'other problem')}:")
+        lines.append(f"{format_count(len(others), 'other problem')}:")
         lines += _list_problems(others, room, reference)
     return lines
 
 
-def _count(number: int, noun: str) -> str:
-    if number == 1:
-        return f"1 {noun}"
-    return f"{number} {noun}s"
-
-
 def _describe_causes(problems: Sequence[Finding], *, is_warning: bool) -> str:
-    text = f"missing privileges cause {_count(len(problems), 'problem')}"
+    text = f"missing privileges cause {format_count(len(problems), 'problem')}"
     if not is_warning:
         return f'{text} (listed in "findings")'
     messages = list(dict.fromkeys(problem.message for problem in problems))
@@ -92,7 +87,7 @@ def _describe_remedy(by_runner: Mapping[str, Sequence[Prerequisite]], database: 
         lines += [f"{statement};" for _runner, statement in shown]
     omitted = len(merged) - _MAX_STATEMENTS
     if omitted > 0:
-        lines.append(f"and {_count(omitted, 'more statement')}{reference}")
+        lines.append(f"and {format_count(omitted, 'more statement')}{reference}")
     return lines
 
 

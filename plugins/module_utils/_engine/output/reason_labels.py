@@ -17,6 +17,7 @@ REASON_LABELS = {
     "database_setting": "settings for this database that override config",
     "extension": "differences on objects that belong to an extension",
     "external": "attributes, settings or comments of external roles",
+    "global_default": "undeclared global default privileges that also apply to managed schemas",
     "ignored_owner": "transfers of objects whose owner matches ignore_roles",
     "mode": "differences that this reconciliation_mode does not correct",
     "other_owner": "transfers of objects to the owner of their schema, which require enforce_owner",

@@ -12,6 +12,7 @@ from dataclasses import replace
 
 from ..analysis.warnings.collect import add_warnings
 from ..analysis.warnings.superuser_code import find_superuser_code, select_gaining_users, warn_about_superuser_code
+from ..catalog.built_in import read_initial_privileges
 from ..catalog.superuser_code import read_owner_code
 from ..common.findings import Finding, join_names
 from ..common.versions import SUPPORTED_SERVERS
@@ -23,6 +24,7 @@ from ..output.outcome import Outcome
 from ..planner.checks.permissions.expiries import check_expiry_permissions
 from ..planner.checks.store import check_store_use
 from ..planner.decision import Decision
+from ..planner.diff.privileges.extensions import omit_initial_privileges, skips_extension_revokes
 from ..planner.diff.roles.passwords import plan_fingerprints
 from ..planner.diff.temporary_access import list_active_memberships
 from ..planner.plan import make_plan
@@ -44,6 +46,9 @@ def plan_changes(db: Database, goal: Goal, inspection: Inspection, options: Opti
     decision = make_plan(
         inspection.desired, snapshot, inspection.scope, inspection.lookups, planning.policy, planning.passwords
     )
+    if skips_extension_revokes(decision.plan):
+        initial = read_initial_privileges(db.connection)
+        decision = replace(decision, plan=omit_initial_privileges(decision.plan, initial))
     decision = add_warnings(decision, inspection.scope)
     decision = anticipate_first_database(decision, planning)
     decision = replace(decision, plan=goal.plan_state(decision, inspection, planning))

@@ -14,13 +14,14 @@ from ...planner.decision import Decision
 from ...planner.diff.scope import Scope
 from .children import warn_about_future_children, warn_about_row_security
 from .entries import warn_about_entries
+from .global_defaults import report_global_defaults
 from .roles import collect_plan_warnings, note_expired_passwords
 from .triggers import report_remaining_triggers
 
 
 def add_warnings(decision: Decision, scope: Scope) -> Decision:
     """Return the decision with the warnings and notes in its plan's findings."""
-    plan = decision.plan
+    plan = report_global_defaults(decision.plan, decision.after, scope.schemas)
     differences = decision.differences
     before = differences.before
     after = decision.after

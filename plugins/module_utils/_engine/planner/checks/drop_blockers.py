@@ -17,6 +17,7 @@ from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence, Set
 from dataclasses import replace
 
+from ...common.display_names import format_count
 from ...common.findings import MAX_LISTED_NAMES, Finding, join_names
 from ...common.grouping import select
 from ...common.privileges import BOOTSTRAP_OID, PUBLIC_OID
@@ -170,7 +171,7 @@ class _BlockerFinder:
             hints.append(self._suggest_options(role, options))
         if drop_owned_is_futile:
             hints.append("Revoke the privileges that were not granted by the object's owner; DROP OWNED keeps them.")
-        objects = f'{_count(len(labels), "object")} in database "{self._state.server.database}"'
+        objects = f'{format_count(len(labels), "object")} in database "{self._state.server.database}"'
         message = f'role "{role.name}" cannot be dropped because of {objects}: {join_names(labels)}'
         yield _report(drop, message, " ".join(hints), objects=labels)
 
@@ -217,19 +218,21 @@ class _BlockerFinder:
 
     def _report_other_database(self, drop: DropRole, database: str, dependencies: Sequence[Dependency]) -> Finding:
         role = drop.role
-        counts: dict[str, int] = defaultdict(int)
+        counts: dict[tuple[str, str], int] = defaultdict(int)
         options = set()
         for dependency in dependencies:
             counts[_describe_kind(dependency)] += dependency.count
             options.add(_get_option(dependency))
 
-        objects = f'{_count(sum(counts.values()), "object")} in database "{database}"'
+        objects = f'{format_count(sum(counts.values()), "object")} in database "{database}"'
         if database in self._state.role_dependencies.closed_databases:
             objects += ", which does not allow connections"
             hint = f"Allow connections to that database, or drop it. {self._suggest_options(role, options)}"
         else:
             hint = self._suggest_options(role, options, ", or first remove its dependencies in that database")
-        kinds = ", ".join(f"{kind} {count}" for kind, count in sorted(counts.items()))
+        kinds = ", ".join(
+            f"{relation} {format_count(count, noun)}" for (relation, noun), count in sorted(counts.items())
+        )
         return _report(drop, f'role "{role.name}" cannot be dropped because of {objects}: {kinds}', hint, database)
 
     def _suggest_options(self, role: RoleRef, options: Set[str], alternative: str = "") -> str:
@@ -262,7 +265,7 @@ class _BlockerFinder:
         if len(local) > MAX_LISTED_NAMES:
             descriptions.append(f"{len(local) - MAX_LISTED_NAMES} more")
         for database, count in sorted(remote_counts.items()):
-            descriptions.append(f'{_count(count, "object")} in database "{database}"')
+            descriptions.append(f'{format_count(count, "object")} in database "{database}"')
         return descriptions
 
     def _check_granted_privileges(self, drop: DropRole) -> Iterator[Finding]:
@@ -347,7 +350,7 @@ class _BlockerFinder:
         count = dependencies.sessions.get(drop.role.oid, 0)
         if count and not drop.terminate_sessions:
             labels = [str(session) for session in dependencies.first_sessions.get(drop.role.oid, ())]
-            message = f'role "{drop.role.name}" has {_count(count, "open session")}: {join_names(labels, count)}'
+            message = f'role "{drop.role.name}" has {format_count(count, "open session")}: {join_names(labels, count)}'
             yield _report(drop, message, "Close them, or retire the role with terminate_sessions: true.")
 
 
@@ -370,13 +373,10 @@ def _get_option(dependency: Dependency) -> str:
     return _REASSIGN if dependency.is_reassigned else _DROP_OWNED
 
 
-def _describe_kind(dependency: Dependency) -> str:
-    if dependency.catalog == "pg_user_mapping":
-        return "user mappings"
-    relationship = _DESCRIPTIONS.get(dependency.deptype, dependency.deptype)
-    if dependency.catalog == "pg_default_acl":
-        return f"{relationship} default privileges"
-    return f"{relationship} objects"
+def _describe_kind(dependency: Dependency) -> tuple[str, str]:
+    """Return the words before and after a number of such dependencies."""
+    nouns = {"pg_user_mapping": "user mapping", "pg_default_acl": "default ACL"}
+    return _DESCRIPTIONS.get(dependency.deptype, dependency.deptype), nouns.get(dependency.catalog, "object")
 
 
 def _describe_dependent(dependent: DependentObject) -> str:
@@ -385,10 +385,6 @@ def _describe_dependent(dependent: DependentObject) -> str:
     if dependent.partition_owner is not None:
         return f'{dependent.label} of role "{dependent.partition_owner}" is a partition of {dependent.depends_on}'
     return f"{dependent.label} depends on {dependent.depends_on}"
-
-
-def _count(number: int, noun: str) -> str:
-    return f"1 {noun}" if number == 1 else f"{number} {noun}s"
 
 
 def _report(drop: DropRole, message: str, hint: str, label: str | None = None, objects: Iterable[str] = ()) -> Finding:

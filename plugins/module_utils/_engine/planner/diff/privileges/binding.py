@@ -179,7 +179,7 @@ class _Binder:
             columns=self._columns,
             skipped=self._skipped,
             unbound=self._unbound,
-            warnings=list(dict.fromkeys(self._resolver.warnings)),
+            warnings=[*dict.fromkeys(self._resolver.warnings), *self._resolver.warn_about_patterns()],
         )
         return entries, list(dict.fromkeys(self._problems))
 

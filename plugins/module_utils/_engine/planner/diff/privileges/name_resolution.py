@@ -31,8 +31,6 @@ ResolvedObjects = Mapping[str, Optional[Collection[ObjectKey]]]
 #: A single identifier, optionally with array brackets or a modifier. Multiword type names are always built in.
 _UNQUALIFIED_TYPE = re.compile(r'"(?:[^"]|"")*"(?:\[\d*\])*|[^". ]+')
 
-_IF_EXISTS_HINT = "If a pending migration creates it, set if_exists: true."
-
 
 class Missing(NamedTuple):
     """An entry names an object or columns that do not exist, as opposed to naming an existing one incorrectly.
@@ -62,6 +60,8 @@ class NameResolver:
         self._snapshot = snapshot
         self._lookups = lookups
         self.warnings: list[Finding] = []
+        #: Whether a pattern or an exception matches in any of its entry's schemas, by source location and pattern.
+        self._matched: dict[tuple[str, str], bool] = defaultdict(bool)
         #: The objects by kind and schema, and then by name. Only routines can share a name.
         self._objects: dict[tuple[str, str], dict[str, list[Object]]] = defaultdict(lambda: defaultdict(list))
         #: The ACL of each member of an extension, by OID.
@@ -111,6 +111,12 @@ class NameResolver:
         if entry.kind == "function":
             return self._resolve_routine(entry, schema)
         return self._resolve_relation_or_type(entry, schema)
+
+    def warn_about_patterns(self) -> Iterator[Finding]:
+        """Yield a warning for each name pattern and each exception that has matched no object."""
+        for (source, pattern), matched in self._matched.items():
+            if not matched:
+                yield Finding.warning("no_match", f'no object matches "{pattern}"', path=source, objects=[pattern])
 
     def list_objects(self, kind: str, schema: str, keys: Collection[ObjectKey] | None) -> list[Object]:
         """Return the objects with these names. If ``keys`` is None, return all objects except extension members."""
@@ -198,7 +204,20 @@ class NameResolver:
         objects = {}
         for kind in entry.kinds:
             objects[kind] = [get_object_key(kind, item) for item in self._match(entry, kind, schema)]
+        if not (entry.if_exists or entry.expired):
+            self._record_matches(entry, schema, any(objects.values()))
         return objects
+
+    def _record_matches(self, entry: GrantEntry, schema: str, has_objects: bool) -> None:
+        if entry.name != "*":
+            self._matched[entry.source, str(entry.name)] |= has_objects
+        names = {name for kind in entry.kinds for name in self._objects[kind, schema]}
+        if entry.excepted:
+            for table in self._objects["table", schema]:
+                ancestors = self._snapshot.inheritance.find_ancestors(TableName(schema, table))
+                names.update(ancestor.table.name for ancestor in ancestors)
+        for pattern in entry.excepted:
+            self._matched[entry.source, pattern] |= pattern in names or any(matches(name, pattern) for name in names)
 
     def _match(self, entry: GrantEntry, kind: str, schema: str) -> Iterator[Object]:
         for name, items in self._objects[kind, schema].items():
@@ -339,11 +358,28 @@ def _report_missing_columns(entry: GrantEntry, statement: str, columns: tuple[st
 
 
 def _make_missing(entry: GrantEntry, problem: Finding, columns: tuple[str, ...] = ()) -> Missing:
-    """Add if_exists to a problem's hint, unless the entry is in another tool's format, which has no such key."""
+    """Add advice to a problem's hint, unless the entry is in another tool's format, which has other keys."""
     if entry.without_implied:
         return Missing(problem, columns)
-    hint = f"{problem.hint or ''} {_IF_EXISTS_HINT}".lstrip()
-    return Missing(replace(problem, hint=hint), columns)
+    hint = f"{problem.hint or ''} {_advise_on_names(entry, columns)}".strip()
+    return Missing(replace(problem, hint=hint or None), columns)
+
+
+def _advise_on_names(entry: GrantEntry, columns: tuple[str, ...]) -> str:
+    """Suggest if_exists only for names that a migration might create. It would hide any other mistake."""
+    name = str(entry.name)
+    if entry.kind == "function":
+        name = re.sub(r"\([^()]*\)", "", name)
+    names = columns or (entry.schema or "", name)
+    if any("," in each for each in names):
+        return "To name several objects, use a list."
+    if "." in name and entry.schema and not columns:
+        return "Write the name without its schema."
+    if name.upper() in ("ALL", "ALL_IN_SCHEMA"):
+        return 'To select all objects, write "*".'
+    if all(re.fullmatch(r"[\w$*-]*", each) for each in names):
+        return "If a pending migration creates it, set if_exists: true."
+    return ""
 
 
 def _join_signatures(routines: Iterable[Object]) -> str:

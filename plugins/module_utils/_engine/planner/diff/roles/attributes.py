@@ -40,9 +40,10 @@ def find_missing_roles(policy: Policy, snapshot: Snapshot) -> list[Finding]:
             continue
 
         message = f'role "{name}" does not exist'
+        hint = "Declare it in roles, or create it first."
         if declared is not None:
             message = f"external {message}"
-        hint = "Declare it in roles, or create it first."
+            hint = "Create it first, or remove external: true."
         if len(problems) < _MAX_SUGGESTIONS:
             similar = difflib.get_close_matches(name, known_names, n=1)
             if similar and similar[0] != name:

@@ -715,6 +715,12 @@ counts:
       type: dict
       sample:
         schema inventory: ["schemas[0]"]
+needs_attention:
+  description: The sentences about dangerous changes with which RV(summary) begins. Empty for a routine plan.
+  returned: success
+  type: list
+  elements: str
+  sample: ["etl will be able to bypass row security: BYPASSRLS"]
 stopped_by_guard:
   description:
     - In check mode, whether an apply would stop at a guard. To apply the plan anyway, pass RV(plan_digest) in the extra variable

@@ -44,6 +44,7 @@ def build_return_values(
     outcomes: Sequence[Outcome],
     lines: Sequence[PlanLine] = (),
     *,
+    attention: Sequence[str] = (),
     applied: bool = False,
     diff: bool = False,
     usage: UsageReport | None = None,
@@ -57,6 +58,7 @@ def build_return_values(
     Args:
         outcomes: The transactions that revoke expired access, followed by the main transaction.
         lines: The plan lines of all these transactions.
+        attention: The sentences about dangerous changes.
         applied: Whether the plan has been applied.
         diff: Whether to include ``diff``.
         usage: The usage of the privileges in the backlog.
@@ -66,6 +68,7 @@ def build_return_values(
     main = outcomes[-1]
     values = _describe_database(outcomes, applied=applied)
     values["access_changes"] = [make_item(line, applied=applied) for line in lines]
+    values["needs_attention"] = list(attention)
     values["state_changes"] = list_all_state_changes(outcomes)
     values["usage_since"] = _find_usage_since(main, usage)
     if diff:

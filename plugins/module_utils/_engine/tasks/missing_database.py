@@ -57,6 +57,7 @@ class MissingDatabase:
             "summary": [escape_invisible(f"{self.name}: the database does not exist, so nothing was evaluated")],
             "server": {**self.server, "database": self.name},
             "plan_digest": "",
+            "needs_attention": [],
             "stopped_by_guard": False,
             "counts": count_plan(Plan()),
             "state_store": {"database": state_db, "exists": False, "problem": None},

@@ -67,9 +67,11 @@ class DatabaseResult:
         self._outcomes = outcomes
         self._body = render(self._lines, outcomes, applied=self._applied, limit=MAX_SUMMARY_LENGTH)
         self._remaining = list_remaining_rows(main.plan, main.snapshot, complete=False)
+        attention = [escape_invisible(row.text) for row in self._body.rows if row.sign == "!"]
         self.values = build_return_values(
             outcomes,
             self._lines,
+            attention=attention,
             applied=self._applied,
             diff=diff,
             usage=usage,
@@ -111,7 +113,7 @@ class DatabaseResult:
 
     def _exempt_plan_from_masking(self) -> None:
         # A mask must never hide part of the plan. Its only free text is also in the SQL, where a secret is an error.
-        plan = [self.values[name] for name in ("summary", "access_changes", "plan_digest", "server")]
+        plan = [self.values[name] for name in ("summary", "needs_attention", "access_changes", "plan_digest", "server")]
         self._redactor.allow(lambda: iter_leaves(plan, keys=True))
 
 

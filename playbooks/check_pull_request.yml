@@ -1,0 +1,57 @@
+---
+# Write the plan as a Markdown comment, and fail if the manifest is invalid or an assertion fails.
+# This playbook changes nothing in the database.
+#
+#   ansible-playbook pg_access.reconcile.check_pull_request -e login_db=shop -e manifest=access/shop.yml
+#
+# To run it on inventory hosts, add: -e pg_access_hosts=PATTERN --become --become-user postgres
+- name: Check a pull request
+  hosts: "{{ pg_access_hosts | default('localhost') }}"
+  gather_facts: false
+  vars:
+    # Resolve relative paths against the current directory, because the playbook is inside the collection.
+    _cwd: "{{ lookup('ansible.builtin.env', 'PWD') }}/"
+    _plan: "{{ plan | regex_replace('^(?!/)', _cwd) if plan is defined else '' }}"
+    _comment_file: "{{ comment_file | default('comment.md') | regex_replace('^(?!/)', _cwd) }}"
+  tasks:
+    - name: Reject facts that are named like paths
+      ansible.builtin.import_tasks: tasks/reject_facts.yml
+      vars:
+        _inputs: [comment_file, plan]
+
+    - name: Discard files that this job did not write  # noqa: run-once[task]
+      ansible.builtin.file:
+        path: "{{ item }}"
+        state: absent
+      loop: "{{ [_plan, _comment_file] | select('ansible.builtin.file') | list }}"
+      run_once: true
+      check_mode: false
+      delegate_to: localhost
+      connection: local
+      vars:
+        ansible_become: false
+
+    - name: Make a plan
+      ansible.builtin.import_tasks: tasks/check_manifest.yml
+      ignore_unreachable: true
+
+    - name: Write the comment  # noqa: run-once[task]
+      ansible.builtin.copy:
+        dest: "{{ _comment_file }}"
+        mode: "0644"
+        content: "{{ dict(ansible_play_hosts_all | zip(_results)) | pg_access.reconcile._pull_request_comment }}"
+      run_once: true
+      check_mode: false
+      delegate_to: localhost
+      connection: local
+      vars:
+        ansible_become: false
+        _results: "{{ ansible_play_hosts_all | map('extract', hostvars) | map(attribute='_check', default={}) | list }}"
+
+    - name: Fail unless the manifest is valid, the databases exist and all assertions hold
+      ansible.builtin.fail:
+        msg: "{{ _problems | join(_newline) }}"
+      vars:
+        _newline: "\n"
+        _problems: "{{ _check | pg_access.reconcile._check_problems }}"
+      when: _problems | length > 0

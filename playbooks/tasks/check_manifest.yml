@@ -1,0 +1,40 @@
+---
+# Plan in check mode, and register the result as _check even if the task fails.
+- name: Reject facts that are named like variables
+  ansible.builtin.import_tasks: reject_facts.yml
+  vars:
+    _inputs: [adopt_schema_owners, databases, fingerprint_key, login_db, login_host, login_password,
+              login_port, login_user, manifest, max_member_removals, max_revokes, passwords, pg_access_hosts,
+              plan_for, reconciliation_mode, session_role, state_db, state_owner]
+
+- name: Compare the databases with their manifests
+  connection: "{{ omit if pg_access_hosts is defined else 'local' }}"
+  pg_access.reconcile.pg_role_reconcile:
+    login_host: "{{ login_host | default(omit) }}"
+    login_port: "{{ login_port | default(omit) }}"
+    login_user: "{{ login_user | default(omit) }}"
+    login_password: "{{ login_password | default(omit) }}"
+    login_db: "{{ login_db | default(omit) }}"
+    session_role: "{{ session_role | default(omit) }}"
+    plan_for: "{{ plan_for | default(omit) }}"
+    state_db: "{{ state_db | default(omit) }}"
+    state_owner: "{{ state_owner | default(omit) }}"
+    reconciliation_mode: "{{ reconciliation_mode | default(omit) }}"
+    adopt_schema_owners: "{{ adopt_schema_owners | default(omit) }}"
+    max_revokes: "{{ max_revokes | default(omit) }}"
+    max_member_removals: "{{ max_member_removals | default(omit) }}"
+    passwords: "{{ passwords | default(omit) }}"
+    fingerprint_key: "{{ fingerprint_key | default(omit) }}"
+    manifest: "{{ [manifest] | flatten | map('regex_replace', '^(?!/)', _cwd) | list if manifest is defined else omit }}"
+    databases: "{{ dict(databases | zip(_paths)) if databases is defined else omit }}"
+    plan: "{{ _plan | default(omit, true) }}"
+    facts: false
+  vars:
+    _paths: >-
+      {{ (databases | default({})).values() | batch(1) | map('flatten')
+         | map('map', 'regex_replace', '^(?!/)', _cwd) | map('list') | list }}
+  check_mode: true
+  register: _check
+  # The playbook reports a failure later, without dumping the result. Errors in the arguments bypass failed_when.
+  failed_when: false
+  ignore_errors: true

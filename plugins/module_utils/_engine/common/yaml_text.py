@@ -175,3 +175,8 @@ def _escape(char: str) -> str:
     if code_point < 0x10000:
         return f"\\u{code_point:04X}"
     return f"\\U{code_point:08X}"
+
+
+def format_entry(entry: Mapping[str, Any]) -> str:
+    """Return a manifest entry on one line, for a hint."""
+    return format_flow(entry, _format_string)

@@ -52,9 +52,10 @@ def list_entries(
     rows = [
         Row(get_sign(line), _locate(line.entry, line.database), 1) for line in select(lines, EventLine) if line.entry
     ]
-    rows += _count_functions([line for line in harmless if line.form.ordinary], Cause.NONE)
-    rows += _word_lines(_merge_lines(named, inventory), counted=counted)
-    rows += _count_functions([line for line in harmless if line.form.ordinary], Cause.MEMBERSHIP)
+    merged = _merge_lines(named, inventory)
+    rows += _word_lines([line for line in merged if line.form.kind != MEMBERSHIP], counted=counted)
+    rows += _count_functions([line for line in harmless if line.form.ordinary])
+    rows += _word_lines([line for line in merged if line.form.kind == MEMBERSHIP], counted=counted)
     rows += _count_revokes([line for line in harmless if not line.form.ordinary])
     # Memberships are the last gains, so the access that comes with them follows directly.
     return sorted(rows, key=lambda row: (_SIGNS.index(row.sign), row.depth))
@@ -120,9 +121,14 @@ def _merge_objects(
 
 def _get_position(line: PrivilegeLine) -> tuple[object, ...]:
     form = line.form
-    rank = _KINDS.index(form.kind) if form.kind in _KINDS else 0
+    ranks = [_KINDS.index(kind) if kind in _KINDS else 0 for kind in (_get_family(form.kind), form.kind)]
     names = [(item.schema, item.names) for item in line.objects]
-    return rank, line.privileges == (MEMBER,), form.future, form, line.columns, names, line.privileges, line.creators
+    details = (form, line.columns, names, line.privileges, line.creators)
+    return ranks[0], line.privileges == (MEMBER,), form.future, ranks[1], details
+
+
+def _get_family(kind: str) -> str:
+    return "table" if kind in TABLE_KINDS else kind
 
 
 def _word_lines(lines: Iterable[PrivilegeLine], *, counted: bool) -> Iterator[Row]:
@@ -137,15 +143,15 @@ def _word_lines(lines: Iterable[PrivilegeLine], *, counted: bool) -> Iterator[Ro
         if form.danger:
             remarks.append("(SECURITY DEFINER)")
         start = Row(get_sign(line), _locate(privileges, form.database), _get_depth(form.cause))
-        family = "table" if form.kind in TABLE_KINDS else form.kind
+        family = _get_family(form.kind)
         objects[start, " ".join(remarks), (family, line.columns)].append(name_objects(line, counted=counted))
     for (start, ending, _family), phrases in objects.items():
         yield start._replace(text=" ".join(filter(None, (start.text, "; ".join(phrases), ending))))
 
 
-def _count_functions(lines: Sequence[PrivilegeLine], cause: Cause) -> Iterator[Row]:
-    objects = [item for line in lines if line.form.cause is cause for item in line.objects]
-    if objects:
+def _count_functions(lines: Sequence[PrivilegeLine]) -> Iterator[Row]:
+    for cause, same in group_by(lines, lambda line: line.form.cause).items():
+        objects = [item for line in same for item in line.objects]
         functions = format_count(sum(len(item.names) for item in objects), "function")
         schemas = join_schemas(sorted({item.schema for item in objects}))
         yield Row("+", f"EXECUTE on {functions} in {schemas} that PUBLIC may execute", _get_depth(cause))

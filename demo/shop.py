@@ -45,10 +45,12 @@ class PlaybookResult:
     Attributes:
         changed: Whether the task reported a change.
         backlog: The number of undeclared privileges that the override kept.
+        override: The arguments that check mode printed for overriding a guard, if any.
     """
 
     changed: bool
     backlog: int
+    override: list[str]
 
 
 @dataclass(frozen=True)
@@ -124,4 +126,5 @@ def _parse_output(output: str) -> PlaybookResult:
     match = re.search(r"keeps (\d+) undeclared privilege", output)
     if match:
         backlog = int(match[1])
-    return PlaybookResult(changed="changed=1" in output, backlog=backlog)
+    option = re.search(r"-e pg_access_approve=sha256:[0-9a-f]+", output)
+    return PlaybookResult(changed="changed=1" in output, backlog=backlog, override=option[0].split() if option else [])

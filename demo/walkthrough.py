@@ -24,8 +24,8 @@ def run_walkthrough(shop: Shop) -> None:
     echo("The shop database runs on a temporary PostgreSQL server. Its privileges have been granted by hand for years")
     echo("(demo/database.sql). The manifest in demo/access declares what they should be.")
 
-    review_plan(shop)
-    apply_plan(shop, legacy_privileges)
+    override = review_plan(shop)
+    apply_plan(shop, legacy_privileges, override)
     run_again(shop, len(legacy_privileges))
     backlog = declare_needed_privileges(shop, legacy_privileges)
     remove_override(shop, legacy_privileges, backlog)
@@ -33,7 +33,8 @@ def run_walkthrough(shop: Shop) -> None:
     verify("Grants in the unmanaged archive schema are intact.", shop.fetch_privileges("auditor") == auditor_privileges)
 
 
-def review_plan(shop: Shop) -> None:
+def review_plan(shop: Shop) -> list[str]:
+    """Save the first plan, and return the arguments that override its guard."""
     print_step(
         "1. Review the plan",
         f"Check mode saves a plan. Nobody knows yet which privileges the legacy login {LEGACY_LOGIN} needs, so the",
@@ -44,11 +45,16 @@ def review_plan(shop: Shop) -> None:
     result = shop.run_playbook("--check")
     is_untouched = shop.fetch_privileges("intern_2019") == privileges_before
     verify("Check mode revoked nothing from intern_2019.", result.changed and is_untouched)
+    return result.override
 
 
-def apply_plan(shop: Shop, legacy_privileges: set[str]) -> None:
-    print_step("2. Apply it", "The saved plan runs in one transaction. A stale plan would be rejected.")
-    shop.run_playbook()
+def apply_plan(shop: Shop, legacy_privileges: set[str], override: list[str]) -> None:
+    print_step(
+        "2. Apply it",
+        "The losses are intended, so the command overrides the guard for this one plan.",
+        "The saved plan runs in one transaction. A stale plan would be rejected.",
+    )
+    shop.run_playbook(*override)
     verify("intern_2019 has no privileges left.", not shop.fetch_privileges("intern_2019"))
     is_untouched = shop.fetch_privileges(LEGACY_LOGIN) == legacy_privileges
     verify(f"{LEGACY_LOGIN} still has all {len(legacy_privileges)} of its privileges.", is_untouched)

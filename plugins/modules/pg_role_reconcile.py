@@ -177,7 +177,7 @@ options:
     type: int
   max_member_removals:
     description:
-      - Reject a plan that removes more than this number of members from one group, unless it is approved with O(plan).
+      - Reject a plan that removes more than this number of members from one group, unless the plan's digest is in C(pg_access_approve).
         This protects against an incomplete member list, such as a partial LDAP search result.
       - By default, the limit is 10, and a group with three or more members cannot lose all of them.
     type: int
@@ -657,9 +657,9 @@ state_store:
       sample: role "access_reader" cannot read the state store in database "postgres"
 summary:
   description:
-    - The plan as the task prints it, from the header to the digest. It accounts for every statement and lists losses first.
-      Check mode uses the future tense, and adds guard findings and the reasons why an apply would fail.
-    - V(!) marks a loss for an undeclared role, V(-) any other loss, V(+) a gain, V(~) any other change, and V(=) a difference
+    - The plan as the task prints it, from the header to the digest. Dangerous changes come first, followed by a block for each
+      role. Check mode adds guard findings and the reasons why an apply would fail.
+    - V(!) marks a dangerous change, V(-) a loss, V(+) a gain, V(~) any other change, and V(=) a difference
       that the run leaves in place.
     - Above 150,000 characters, the summary is truncated and marked INCOMPLETE. The HTML report in O(output_dir) contains the
       full summary.
@@ -669,10 +669,10 @@ summary:
   elements: str
   sample:
     - "Plan for shop on localhost as postgres: 3 statements to run"
-    - "  + login maria will be created"
-    - "  + maria will gain USAGE on schema inventory"
-    - "  + maria will gain SELECT on inventory.products"
-    - "  Plan digest: sha256:9307ee76a35c73b3657fb9075f12e8004fb0f53a6c4aa0e1c1da755b7a84685a"
+    - "  + login maria (new)"
+    - "      + USAGE on schema inventory"
+    - "      + SELECT on inventory.products"
+    - "Plan digest: sha256:9307ee76a35c73b3657fb9075f12e8004fb0f53a6c4aa0e1c1da755b7a84685a"
 counts:
   description: The number of changes of each type. A privilege counts once for each object.
   returned: success
@@ -754,7 +754,7 @@ truncated:
   type: bool
   sample: true
 diff:
-  description: The current and the planned state, as YAML in the format of the manifest.
+  description: The current and the planned state, as YAML for reading. It is not a manifest.
   returned: in diff mode
   type: list
   elements: dict

@@ -52,5 +52,3 @@ docs/what-changes.md:
 docs/who-has-access.md:
   "- name: Show the privileges of a role and the entries that declare them":
     before: CREATE SCHEMA inventory; CREATE ROLE app LOGIN; CREATE ROLE dashboard LOGIN
-  "- name: Compare the database with its manifest":
-    before: CREATE SCHEMA inventory; CREATE ROLE app LOGIN; CREATE ROLE dashboard LOGIN

@@ -32,7 +32,9 @@ def _planning(login: dict[str, str], secret_values: Secrets) -> Template:
 def approve(planning: Template, job: Job) -> Template:
     """Return the job that applies after the approval. It gets the artifacts of the planning job."""
     assert "pg_access_plan" in job.artifacts, job.output
-    return dataclasses.replace(planning, check=False, launched=job.artifacts)
+    digests = [plan["digest"] for plans in job.artifacts["pg_access_plan"].values() for plan in plans.values()]
+    launched = {**job.artifacts, "pg_access_approve": ",".join(digests)}
+    return dataclasses.replace(planning, check=False, launched=launched)
 
 
 def read_roles(db: Database) -> set[str]:
@@ -55,8 +57,8 @@ def test_approved_plan_is_applied_without_leaks(
     planned = any_controller.run(planning)
     assert (planned.status, read_roles(db)) == ("successful", set()), planned.output
     # The summary appears in both the output and the artifact.
-    line = "! intern (undeclared) will lose SELECT on inventory.item"
-    assert line in planned.text
+    line = "      - SELECT on inventory.item"
+    assert line.strip() in planned.text
     assert line in planned.artifacts["pg_access_plan"]["localhost"][db.name]["access"]
 
     applied = any_controller.run(approve(planning, planned))
@@ -118,7 +120,7 @@ def test_plan_with_only_state_changes_needs_approval(controller: Controller, db:
     planned = controller.run(planning)
     plan = planned.artifacts["pg_access_plan"]["localhost"][db.name]
     assert plan["sql"] == []
-    assert any("set an expiry on role contractor" in line for line in plan["access"]), plan
+    assert any("~ role expires at 2999-01-02" in line for line in plan["access"]), plan
 
     applied = controller.run(approve(planning, planned))
     assert (applied.status, applied.result["changed"]) == ("successful", True), applied.output

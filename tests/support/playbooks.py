@@ -56,6 +56,12 @@ class Played(NamedTuple):
         """The collection's warnings, each of which begins with a database and a server."""
         return re.findall(r"\[WARNING\]: \S+@\S+:\d+: (.*)", self.output)
 
+    @property
+    def override(self) -> str:
+        """The last value for ``-e`` that check mode has printed to override guards."""
+        assert self.status == 0, self.output
+        return str(re.findall(r"-e (pg_access_approve=\S+)$", self.output, re.M)[-1])
+
     def check_shows(self, block: str) -> None:
         """Check that the output contains each paragraph of a documented block, in order, ignoring line breaks."""
         rest = " ".join(self.output.split())

@@ -6,14 +6,13 @@
 
 from __future__ import annotations
 
-import re
 from pathlib import Path
 from typing import Any
 
 import pytest
 
 from tests.support.harness import Database
-from tests.support.playbooks import Played, play
+from tests.support.playbooks import play
 from tests.support.state_store import AdminLogin
 from tests.support.summaries import write_playbook
 
@@ -30,11 +29,6 @@ def undeclared_login(db: Database) -> None:
     db.sql("CREATE ROLE o; CREATE ROLE app LOGIN", OBJECTS)
 
 
-def find_override(checked: Played) -> str:
-    assert checked.status == 0, checked.output
-    return str(re.findall(r"-e (pg_access_approve=\S+)$", checked.output, re.M)[-1])
-
-
 @pytest.mark.smoke
 @pytest.mark.parametrize("options", [{}, {"plan": "shop.plan"}], ids=["no plan", "plan"])
 def test_apply_needs_what_check_mode_prints(db: Database, tmp_path: Path, options: dict[str, Any]) -> None:
@@ -42,7 +36,7 @@ def test_apply_needs_what_check_mode_prints(db: Database, tmp_path: Path, option
     checked = play(db, tmp_path, "site.yml", "--check")
     assert "error_code: unsafe_plan" in play(db, tmp_path, "site.yml").output
     assert db.value(HAS_ACCESS)
-    assert play(db, tmp_path, "site.yml", "-e", find_override(checked)).status == 0
+    assert play(db, tmp_path, "site.yml", "-e", checked.override).status == 0
     assert not db.value(HAS_ACCESS)
 
 
@@ -77,7 +71,7 @@ def test_override_for_several_databases(db: Database, tmp_path: Path) -> None:
         connection.execute(OBJECTS)
     manifest = {"roles": [{"name": "new"}]}
     write_playbook(tmp_path, {"manifest": manifest, "databases": {db.name: MANIFEST, other: MANIFEST}})
-    override = find_override(play(db, tmp_path, "site.yml", "--check"))
+    override = play(db, tmp_path, "site.yml", "--check").override
     assert play(db, tmp_path, "site.yml", "-e", override.partition(",")[0]).status != 0
     assert db.value(HAS_ACCESS)
     assert play(db, tmp_path, "site.yml", "-e", override).status == 0

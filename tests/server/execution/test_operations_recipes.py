@@ -22,6 +22,7 @@ from tests.support.harness import Database
 from tests.support.playbooks import Played, adapt_to_database, play, read_fences
 from tests.support.reviews import grant_store_access
 from tests.support.state_store import EXPIRED_ONLY, SOON, AdminLogin, is_alive, pass_expiries, wait_until
+from tests.support.summaries import grant
 
 FENCES = read_fences("deployment.md")
 FILES = {fence.file: fence.text for fence in FENCES if fence.file}
@@ -86,13 +87,16 @@ def test_admin_login_applies_the_plan_of_a_pull_request(db: Database, project: P
     hostile = "```\n\n# ok <!-- @all {{ 6 * 7 }}" if db.version < 19 else "``` # ok <!-- @all {{ 6 * 7 }}"
     db.sql(f'CREATE ROLE "{hostile}" LOGIN; GRANT USAGE ON SCHEMA sales TO "{hostile}"')
 
-    project.run("pull-request.yml")
+    checked = project.run("pull-request.yml")
     plan = project.read_comment()["Plan"]
-    assert "dashboard will gain SELECT on future tables in sales (created by access_admin)" in plan
+    assert "+ SELECT on sales.orders; future tables in sales (created by access_admin)" in plan
     assert "@all {{ 6 * 7 }}" in plan
     assert "dashboard" not in db.roles()
 
-    project.run("merge.yml", dashboard_password=PASSWORD, fingerprint_key=KEY)
+    assert checked.override in plan
+    project.run("merge.yml", dashboard_password=PASSWORD, fingerprint_key=KEY, succeeds=False)
+    digest = checked.override.partition("=")[2]
+    project.run("merge.yml", dashboard_password=PASSWORD, fingerprint_key=KEY, pg_access_approve=digest)
     assert db.logs_in("dashboard", PASSWORD)
     assert json.loads((project.directory / "shop.plan").read_text(encoding="utf-8")) == {}
 
@@ -101,10 +105,11 @@ def test_admin_login_applies_the_plan_of_a_pull_request(db: Database, project: P
 @pytest.mark.parametrize(
     ("fault", "title", "words"),
     [
-        ("invalid manifest", "Error", "logon"),
-        ("new violation", "Error", "assertion failed"),
-        ("existing violation", "Warnings", "may not write (reviewed.yml: assertions[0] (line 8))"),
-        ("missing database", "Warnings", "does not exist"),
+        ("invalid manifest", "The check failed", "logon"),
+        ("missing manifest", "The check failed", "reviewed.yml"),
+        ("new violation", "The check failed", "assertion failed"),
+        ("existing violation", "The check failed", "may not write (reviewed.yml: assertions[0] (line 8))"),
+        ("missing database", "The check failed", "does not exist"),
     ],
 )
 def test_pull_request_fails_with_a_comment(db: Database, project: Project, fault: str, title: str, words: str) -> None:
@@ -112,6 +117,8 @@ def test_pull_request_fails_with_a_comment(db: Database, project: Project, fault
     manifest = FILES["access/reviewed.yml"]
     if fault == "invalid manifest":
         project.write("access/reviewed.yml", manifest.replace("login:", "logon:").replace("SELECT", '"```"'))
+    elif fault == "missing manifest":
+        (project.directory / "access/reviewed.yml").unlink()
     elif fault == "new violation":
         project.write("access/reviewed.yml", manifest.replace("SELECT", "DELETE"))
     elif fault == "existing violation":
@@ -120,6 +127,51 @@ def test_pull_request_fails_with_a_comment(db: Database, project: Project, fault
         project.write("pull-request.yml", FILES["pull-request.yml"])
     project.run("pull-request.yml", succeeds=False)
     assert words in project.read_comment()[title]
+
+
+def test_comment_on_large_plans_fits_and_begins_with_the_dangers(db: Database, project: Project) -> None:
+    other = db.cluster.create_database()
+    db.connect(dbname=other).execute("CREATE TABLE pay ()")
+    roles = [{"name": f"{'r' * 50}{number}", "connection_limit": number} for number in range(800)]
+    project.write("roles.yml", json.dumps({"roles": roles}))
+    project.write("other.yml", json.dumps({"grants": [grant("PUBLIC", "SELECT", "public", "pay")]}))
+    variables: dict[str, Any] = {"manifest": "roles.yml", "databases": {db.name: [], other: "other.yml"}}
+    project.run("pg_access.reconcile.check_pull_request", **variables)
+    assert 60_000 < (project.directory / "comment.md").stat().st_size <= 65_536
+    (first, dangers), (second, _plan), *_rest = project.read_comment().items()
+    assert first == "Needs attention" and other in dangers and "SELECT on public.pay" in dangers
+    assert "INCOMPLETE" in second
+
+
+@pytest.mark.parametrize(
+    ("change", "words"),
+    [
+        ("GRANT DELETE ON sales.orders TO legacy", None),
+        ("GRANT DELETE ON sales.orders TO app", "- DELETE on sales.orders"),
+        ("CREATE ROLE backdoor SUPERUSER", 'role "backdoor" is a superuser'),
+        ("DROP ROLE legacy", 'role "legacy" does not exist'),
+    ],
+)
+def test_drift_check(db: Database, project: Project, change: str, words: str | None) -> None:
+    create_shop(db)
+    db.sql("CREATE ROLE legacy LOGIN; CREATE ROLE app", change)
+    manifest = {
+        "schemas": [{"name": "sales"}],
+        "roles": [{"name": "legacy", "external": True, "privilege_reconciliation": "additive"}],
+        "assertions": [{"only": "postgres", "is": "superuser"}],
+    }
+    if db.version < 16:
+        db.sql("ALTER ROLE access_admin NOCREATEROLE")  # It could otherwise become a superuser.
+    project.write("drift.yml", json.dumps(manifest))
+    before = db.snapshot()
+    options = {"login_db": db.name, "manifest": "drift.yml", "login_user": "access_reader", "plan_for": "access_admin"}
+    played = project.run("pg_access.reconcile.check_drift", succeeds=words is None, **options)
+    assert db.snapshot() == before
+    if words is None:
+        assert "legacy keeps 1 undeclared privilege" in played.output
+    else:
+        message = played.output.partition("FAILED! =>")[2]
+        assert words in message and len(message) < 1_000, played.output
 
 
 def test_pull_request_cannot_bring_its_own_approval(db: Database, project: Project) -> None:

@@ -85,13 +85,13 @@ def test_plan_with_every_symbol(db: Database) -> None:
         schemas: [{name: sales}]
         roles:
           - {name: app, login: true, connection_limit: 50}
-          - {name: bi, login: true}
+          - {name: bi, login: true, bypassrls: true}
           - {name: etl, login: true, privilege_reconciliation: additive}
         grants:
           - {role: app, privileges: SELECT, object: {type: table, schema: sales, name: orders}}
           - {role: bi, privileges: SELECT, object: {type: table, schema: sales, name: "*", except: cards}, future: false}
     """
-    check_summary(db, db.reconcile(manifest, check=True), find_block("plans.md", "login bi will be created"))
+    check_summary(db, db.reconcile(manifest, check=True), find_block("plans.md", "login bi (new)"))
 
 
 def test_stale_plan_after_a_manual_grant(db: Database, tmp_path: Path) -> None:
@@ -160,7 +160,7 @@ def test_temporary_membership(db: Database) -> None:
     manifest = find_block("temporary-access.md", "# access/shop.yml", "yaml")
     db.converge(manifest)
     result = db.temporary_access(manifest, group="shop_editor", member="alice", duration="2h", reason="INC-4711")
-    check_summary(db, result, find_block("temporary-access.md", "alice gained membership"))
+    check_summary(db, result, find_block("temporary-access.md", "+ membership in shop_editor"))
 
 
 def test_failed_assertion(db: Database) -> None:

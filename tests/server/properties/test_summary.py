@@ -26,6 +26,7 @@ from hypothesis import strategies as st
 from tests.support.access_strategies import ROLES, databases
 from tests.support.harness import Cluster, Database, Runner
 from tests.support.hypothesis_settings import create_settings
+from tests.support.summaries import read_blocks
 
 pytestmark = pytest.mark.smoke
 
@@ -45,10 +46,8 @@ _OBJECTS = {
 }
 _VIEWS = ("s1.v", "s2.v", "s2.w")
 
-_LINE = re.compile(
-    r"  [-!+] (?P<roles>.+?) will (?P<verb>gain|lose) (?P<privileges>[A-Z, ]+?) on "
-    r"(?:(?:schema|view|sequence)s? )?(?P<objects>s[12][\w.()]*(?:, s[12][\w.()]*)*)(?P<remarks> \(.*\))?"
-)
+_HEADING = re.compile(r"[-+~] (?:(?:login|role)s? )?(?P<roles>[\w, ]+?)(?: \(.*?(?:members: (?P<members>.*))?\))?")
+_ENTRY = re.compile(r" *(?P<sign>[-+]) (?P<privileges>[A-Z, ]+?) on (?P<objects>.*?)(?: \((?!created).*)?")
 
 
 class RolePrivilege(NamedTuple):
@@ -85,35 +84,61 @@ def ask_server(db: Database) -> Answers:
     return Answers(held, usable)
 
 
+def read_entry(entry: str) -> Iterator[tuple[str, str, str]]:
+    """Yield the verb, the privilege and the object of each change in direct access that an entry states."""
+    if entry.startswith("~ takes ownership of schema s1"):
+        yield from (("has", privilege, "s1") for privilege in ("USAGE", "CREATE"))
+    match = _ENTRY.fullmatch(entry)
+    if match is None or "(through SET ROLE)" in entry:
+        return
+    objects = match["objects"]
+    if objects.endswith("that PUBLIC may execute"):
+        names = [f"{schema}.f()" for schema in re.findall(r"s[12]", objects)]
+        assert objects.startswith(f"{len(names)} function")
+    else:
+        existing = [part for part in objects.split("; ") if not part.startswith(("future", "column"))]
+        names = re.findall(r"s[12][\w.()]*", " ".join(existing))
+    privileges = _TABLE_PRIVILEGES if match["privileges"] == "ALL PRIVILEGES" else match["privileges"].split(", ")
+    for privilege, name in product(privileges, names):
+        if privilege in _OBJECTS.get(name, ("", ()))[1]:
+            yield "gain" if match["sign"] == "+" else "lose", privilege, name
+
+
 def read_summary(summary: list[str]) -> Iterator[tuple[str, RolePrivilege]]:
-    """Yield the gains and losses of direct access that the printed lines state."""
-    for line in summary:
-        match = _LINE.fullmatch(line)
-        if match is None or "(through SET ROLE)" in line:
+    """Yield what the printed blocks state. A member "has" its group's gains, which need not be new to it."""
+    for heading, entries in read_blocks(summary).items():
+        match = _HEADING.fullmatch(heading)
+        if match is None:
             continue
-        roles = re.sub(r" \(.*?\)", "", match["roles"]).split(", ")
-        privileges = _TABLE_PRIVILEGES if match["privileges"] == "ALL PRIVILEGES" else match["privileges"].split(", ")
-        for role, privilege, name in product(roles, privileges, match["objects"].split(", ")):
-            if privilege in _OBJECTS.get(name, ("", ()))[1]:
-                yield match["verb"], RolePrivilege(role, privilege, name)
+        for entry in entries:
+            for verb, privilege, name in read_entry(entry):
+                yield from ((verb, RolePrivilege(role, privilege, name)) for role in match["roles"].split(", "))
+                if verb != "lose" and match["members"]:
+                    yield from (("has", RolePrivilege(role, privilege, name)) for role in match["members"].split(", "))
 
 
 def compare(summary: list[str], before: Answers, after: Answers, text: str) -> int:
     """Check that the summary omits no change and invents none. Return the number of changes."""
     stated = set(read_summary(summary))
     # A role that gains or loses SUPERUSER has one line for everything that follows from that.
-    superusers = {role for role in ROLES for line in summary if "SUPERUSER" in line and role in line}
+    blocks = read_blocks(summary)
+    superusers = {
+        role for role in ROLES for heading in blocks if "SUPERUSER" in str(blocks[heading]) and role in heading
+    }
     changes = [("gain", item) for item in after.usable - before.usable]
     changes += [("lose", item) for item in before.usable - after.usable]
     for verb, item in changes:
-        through_public = verb == "gain" and (verb, item._replace(role="PUBLIC")) in stated
+        inherited = verb == "gain" and ((verb, item._replace(role="PUBLIC")) in stated or ("has", item) in stated)
         # Privileges on all columns amount to the privilege on the table, but the server tests them separately.
         by_columns = f"{item.privilege} on column" in text and item.name.endswith(".t")
-        is_listed = (verb, item) in stated or through_public or by_columns or item.role in superusers
+        is_listed = (verb, item) in stated or inherited or by_columns or item.role in superusers
         assert is_listed, f"the summary omits that {item.role} will {verb} {item.privilege} on {item.name}"
 
     for verb, item in stated:
         if item.role == "PUBLIC" or item.role not in ROLES or item.role in superusers:
+            continue
+        if verb == "has":
+            assert item in after.held, f"the summary wrongly says that {item.role} has {item.privilege} on {item.name}"
             continue
         old, new = (before, after) if verb == "gain" else (after, before)
         happens = item in new.usable - old.usable or item in new.held - old.held

@@ -85,7 +85,7 @@ ROLE_OPTIONS: Options = {
         "in_effect": "V(true) if O(passwords) has an entry for the role, otherwise V(false)",
         "description": [
             "Whether the role can log in. A role that loses LOGIN through V(false) also loses its password.",
-            "Removing LOGIN because this key is omitted requires an approved plan.",
+            "Removing LOGIN because this key is omitted stops at a guard.",
         ],
     },
     "password_encryption": {

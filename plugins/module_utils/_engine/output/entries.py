@@ -13,6 +13,7 @@ from collections.abc import Iterable, Iterator, Sequence
 
 from ..access.changes import MEMBER
 from ..access.grants import OWNS, TABLE_KINDS
+from ..access.role_sets import AFTER_SET_ROLE
 from ..analysis.impact.grouping import Inventory
 from ..analysis.impact.lines import (
     ATTRIBUTE,
@@ -150,11 +151,14 @@ def _word_lines(lines: Iterable[PrivilegeLine], *, counted: bool) -> Iterator[Ro
 
 
 def _count_functions(lines: Sequence[PrivilegeLine]) -> Iterator[Row]:
-    for cause, same in group_by(lines, lambda line: line.form.cause).items():
+    for (cause, set_role), same in group_by(
+        lines, lambda line: (line.form.cause, line.form.how == AFTER_SET_ROLE)
+    ).items():
         objects = [item for line in same for item in line.objects]
         functions = format_count(sum(len(item.names) for item in objects), "function")
         schemas = join_schemas(sorted({item.schema for item in objects}))
-        yield Row("+", f"EXECUTE on {functions} in {schemas} that PUBLIC may execute", _get_depth(cause))
+        remark = " (through SET ROLE)" if set_role else ""
+        yield Row("+", f"EXECUTE on {functions} in {schemas} that PUBLIC may execute{remark}", _get_depth(cause))
 
 
 def _count_revokes(lines: Sequence[PrivilegeLine]) -> Iterator[Row]:

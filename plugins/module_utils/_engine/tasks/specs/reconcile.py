@@ -166,8 +166,9 @@ RUN_OPTIONS: Options = {
         "type": "int",
         "minimum": 0,
         "description": [
-            "Reject a plan that removes more than this number of members from one group, unless it is approved with"
-            " O(plan). This protects against an incomplete member list, such as a partial LDAP search result.",
+            "Reject a plan that removes more than this number of members from one group, unless the plan's digest"
+            " is in C(pg_access_approve). This protects against an incomplete member list,"
+            " such as a partial LDAP search result.",
             "By default, the limit is 10, and a group with three or more members cannot lose all of them.",
         ],
     },

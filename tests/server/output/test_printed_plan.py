@@ -1,0 +1,192 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Test what an approver sees: the dangerous changes, the block of each role, and the differences that remain."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import pytest
+import yaml
+
+from tests.support.harness import Database
+from tests.support.output_files import OutputFiles
+from tests.support.state_store import AdminLogin
+from tests.support.summaries import grant, list_attention, read_blocks
+
+pytestmark = pytest.mark.smoke
+
+APP = {"name": "app", "login": True}
+READS = grant("app", "SELECT", "s", "t")
+
+
+@pytest.fixture(autouse=True)
+def shop(db: Database) -> None:
+    db.sql("CREATE ROLE o; CREATE ROLE team; CREATE ROLE app LOGIN; CREATE SCHEMA s AUTHORIZATION o")
+    db.sql("SET ROLE o; CREATE TABLE s.t (); GRANT USAGE ON SCHEMA s TO team; GRANT SELECT ON s.t TO team; RESET ROLE")
+
+
+def test_gains_are_stated_once_and_losses_for_each_role(db: Database, admin_login: AdminLogin) -> None:
+    db.sql("CREATE ROLE ann LOGIN IN ROLE team; CREATE ROLE bob LOGIN IN ROLE team; GRANT DELETE ON s.t TO team")
+    login = admin_login()
+    if login:
+        db.sql("GRANT o TO adm")
+        if db.version >= 16:
+            db.sql("GRANT team TO adm WITH ADMIN TRUE, INHERIT FALSE, SET FALSE")
+    manifest = {
+        "schemas": [{"name": "s"}],
+        "memberships": [{"role": "team", "members": ["ann", "app", "bob"]}],
+        "grants": [grant("team", ["SELECT", "INSERT"], "s", "t")],
+    }
+    plan = db.reconcile(manifest, check=True, **login)
+    assert plan.summary[1:-1] == [
+        "  ~ logins ann, bob",
+        "      - DELETE on s.t",
+        "  ~ role team (members: ann, app, bob)",
+        "      - DELETE on s.t",
+        "      + INSERT on s.t",
+        "  ~ login app",
+        "      + membership in team",
+        "          + USAGE on schema s",
+        "          + SELECT on s.t",
+    ]
+    inserting = {item["cause"]: item["roles"] for item in plan.access_changes if item["privileges"] == ["INSERT"]}
+    assert inserting == {None: ["team"], "group": ["ann", "app", "bob"]}
+    assert db.converge(manifest, **login).summary[1:] == plan.summary[1:]
+
+
+def test_direct_grant_is_not_hidden_by_the_same_gain_of_a_group(db: Database) -> None:
+    db.sql("GRANT team TO app; GRANT USAGE ON SCHEMA s TO app")
+    plan = db.reconcile({"grants": [grant(["team", "app"], "DELETE", "s", "t")]}, check=True)
+    assert read_blocks(plan.summary)["~ login app"] == ["+ DELETE on s.t"]
+
+
+@pytest.mark.parametrize(
+    ("setup", "manifest", "words"),
+    [
+        ("", {"roles": [{**APP, "member_of": "pg_read_server_files"}]}, "app will be able to read files"),
+        ("GRANT pg_write_all_data TO team", {"roles": [{**APP, "member_of": "team"}]}, "app will be able to modify"),
+        ("ALTER ROLE team SUPERUSER", {"roles": [{**APP, "member_of": "team"}]}, "app will be able to do anything"),
+        ("GRANT SELECT ON pg_statistic TO team", {"roles": [{**APP, "member_of": "team"}]}, "pg_statistic"),
+        ("ALTER ROLE app SUPERUSER NOLOGIN", {"roles": [{**APP, "superuser": True}]}, "app will be able to log in"),
+        ("", {"roles": [{**APP, "replication": True}]}, "REPLICATION"),
+        ("GRANT USAGE ON SCHEMA s TO PUBLIC", {"grants": [{**READS, "role": "PUBLIC"}]}, "(PUBLIC) will gain SELECT"),
+        ("", {"retirements": [{"role": "o", "drop_owned": True}]}, "table s.t"),
+        ("", {"retirements": [{"role": "app", "terminate_sessions": True}]}, "sessions of app"),
+    ],
+)
+def test_dangerous_change_comes_first(db: Database, setup: str, manifest: dict[str, Any], words: str) -> None:
+    db.sql(setup)
+    plan = db.reconcile(manifest, check=True)
+    assert words in "".join(plan.summary[2:5]), plan.summary
+    assert words in "".join(plan.needs_attention) and plan.needs_attention == list_attention(plan)
+    assert any(item["dangerous"] for item in plan.access_changes)
+
+
+def test_definer_function_is_named_and_ordinary_ones_are_counted(db: Database, output: OutputFiles) -> None:
+    db.sql(*(f"CREATE FUNCTION s.f{number}() RETURNS int RETURN 1" for number in range(4)))
+    routine = db.reconcile({"grants": [READS]}, check=True)
+    assert routine.needs_attention == []
+
+    db.sql("ALTER FUNCTION s.f2 SECURITY DEFINER")
+    plan = db.reconcile({"grants": [READS]}, check=True, output_dir=output.output_dir)
+    assert [item["objects"] for item in plan.access_changes if item["dangerous"]] == [["s.f2()"]]
+    assert plan.needs_attention == ["app will be able to run SECURITY DEFINER code as postgres: EXECUTE on s.f2()"]
+    assert read_blocks(plan.summary)["~ login app"][-1] == "+ EXECUTE on 3 functions in s that PUBLIC may execute"
+    assert "EXECUTE on s.f0(), s.f1(), s.f3()" in output.get(".html").read_text()
+    assert plan.plan_digest != routine.plan_digest
+
+
+@pytest.mark.parametrize("expiring", ["nothing", "member", "group", "grant"])
+def test_revoke_is_counted_only_if_the_other_source_lasts(db: Database, expiring: str) -> None:
+    db.sql("GRANT team TO app; GRANT SELECT ON s.t TO app")
+    until = {expiring: {"until": "2090-01-01 00:00+00"}}
+    manifest = {
+        "schemas": [{"name": "s"}],
+        "roles": [{"name": "team", **until.get("group", {})}],
+        "memberships": [{"role": "team", "members": [{"name": "app", **until.get("member", {})}]}],
+        "grants": [grant("team", "SELECT", "s", "t", **until.get("grant", {}))],
+    }
+    expected = "- revoke of SELECT on s.t (still held through team, but only until 2090-01-01 00:00:00+00)"
+    if expiring == "nothing":
+        expected = "~ 1 direct privilege revoked, but still held through team"
+    assert read_blocks(db.reconcile(manifest, check=True).summary)["~ login app"][0] == expected
+
+
+def test_grant_to_a_temporary_member_says_when_its_access_would_have_expired(db: Database) -> None:
+    manifest = {"roles": [APP, {"name": "team", "temporary_access": {"eligible": "app", "max_duration": "8h"}}]}
+    db.converge(manifest)
+    db.temporary_access(manifest, group="team", member="app", duration="8h", reason="test")
+    plan = db.reconcile({**manifest, "grants": [READS]}, check=True)
+    entry = f"+ grant of SELECT on s.t (already held through team, but only until {plan.next_expiry})"
+    assert entry in read_blocks(plan.summary)["~ login app"]
+
+
+def test_transfer_is_stated_once(db: Database) -> None:
+    db.sql("ALTER TABLE s.t OWNER TO postgres")
+    plan = db.reconcile(
+        {"schemas": [{"name": "s", "owner": "o", "enforce_owner": True}], "grants": [{**READS, "role": "team"}]},
+        check=True,
+    )
+    assert read_blocks(plan.summary) == {
+        "~ role o": ["~ takes ownership of s.t from postgres (takes ACCESS EXCLUSIVE locks)"]
+    }
+
+
+def test_gain_names_its_obstacle(db: Database) -> None:
+    db.sql("CREATE FUNCTION s.mine() RETURNS bool RETURN true; REVOKE ALL ON FUNCTION s.mine FROM PUBLIC")
+    db.sql("ALTER TABLE s.t ENABLE ROW LEVEL SECURITY; CREATE POLICY p ON s.t USING (s.mine())")
+    entries = read_blocks(db.converge({"grants": [READS]}).summary)["~ login app"]
+    assert entries[-1] == "+ SELECT on s.t (statements can fail: no EXECUTE on s.mine(), which policy p calls)"
+
+
+def test_new_login_does_not_gain_what_public_has(db: Database) -> None:
+    db.sql("CREATE FUNCTION s.ok() RETURNS bool IMMUTABLE RETURN true; CREATE TABLE s.u (a int CHECK (s.ok()))")
+    plan = db.reconcile({"roles": [{"name": "intern", "login": True}]}, check=True)
+    assert [item["action"] for item in plan.access_changes] == ["create"]
+
+
+def test_only_later_grants_on_an_extension_are_differences(db: Database) -> None:
+    db.sql("CREATE EXTENSION pg_stat_statements")
+    manifest = {"schemas": [{"name": "public"}]}
+    clean = db.reconcile(manifest)
+    assert (clean.skipped_changes, len(clean.summary)) == ([], 1)
+    db.sql("GRANT UPDATE ON pg_stat_statements TO PUBLIC")
+    (entries,) = read_blocks(db.reconcile(manifest).summary).values()
+    assert entries == ["= PUBLIC keeps UPDATE on view public.pg_stat_statements"]
+
+
+def test_global_default_is_reported_with_the_entry_that_removes_it(db: Database) -> None:
+    db.sql("ALTER DEFAULT PRIVILEGES FOR ROLE o GRANT ALL ON TABLES TO app")
+    manifest = {"schemas": [{"name": "s"}], "grants": [{**READS, "role": "team"}]}
+    result = db.reconcile(manifest)
+    (note,) = result.find_findings("global_default")
+    assert (note["roles"], note["objects"]) == (["app"], ["s"])
+    (line,) = result.summary[1:]
+    db.converge({**manifest, "default_privileges": [yaml.safe_load(line.partition("default_privileges: ")[2])]})
+    assert db.value("SELECT count(*) FROM pg_default_acl") == 0
+
+
+@pytest.mark.parametrize(
+    ("target", "unmatched"),
+    [({"name": "x*"}, ["x*"]), ({"name": "*", "except": ["t", "cards"]}, ["cards"]), ({"name": "t*"}, [])],
+)
+def test_pattern_must_match_in_one_schema(db: Database, target: dict[str, Any], unmatched: list[str]) -> None:
+    entry = {**READS, "object": {"type": "table", "schema": ["s", "public"], **target}}
+    findings = db.reconcile({"grants": [entry]}, check=True).find_findings("no_match")
+    assert [name for finding in findings for name in finding["objects"]] == unmatched
+
+
+@pytest.mark.parametrize(
+    ("name", "words"), [("ALL_IN_SCHEMA", '"*"'), ("s.t", "without its schema"), ("a,b", "list"), ("new", "if_exists")]
+)
+def test_if_exists_is_suggested_only_for_a_plausible_name(db: Database, name: str, words: str) -> None:
+    (problem,) = db.reconcile({"grants": [grant("app", "SELECT", "s", name)]}, check=True).problems
+    assert words in problem["hint"] and ("if_exists" in problem["hint"]) == (name == "new")
+
+
+def test_hint_for_a_missing_external_role(db: Database) -> None:
+    (problem,) = db.reconcile({"roles": [{"name": "loader", "external": True}]}, check=True).problems
+    assert "external" in problem["hint"]

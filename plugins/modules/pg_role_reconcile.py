@@ -488,7 +488,7 @@ skipped_changes:
     reason:
       description:
         - Why the change was skipped. See C(docs/what-changes.md) in the collection for the meaning of each reason.
-        - V(mode), V(external), V(extension), V(unmanaged_membership), V(unmanaged_privilege), V(unmanaged_default),
+        - V(mode), V(external), V(global_default), V(extension), V(unmanaged_membership), V(unmanaged_privilege), V(unmanaged_default),
           V(predefined), V(provider), V(shared_object), V(dangling_grantee), V(automatic_membership), V(unknown_kind),
           V(audit_role), V(object_missing), V(self_protection), V(database_setting), V(other_owner), V(additive_owner), V(ignored_owner),
           V(privileged_owner) or V(unmanaged_password).

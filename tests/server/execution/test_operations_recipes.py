@@ -148,7 +148,7 @@ def test_comment_on_large_plans_fits_and_begins_with_the_dangers(db: Database, p
     [
         ("GRANT DELETE ON sales.orders TO legacy", None),
         ("GRANT DELETE ON sales.orders TO app", "- DELETE on sales.orders"),
-        ("CREATE ROLE backdoor SUPERUSER", 'role "backdoor" is a superuser'),
+        ("CREATE ROLE backdoor LOGIN SUPERUSER", 'role "backdoor" is a superuser'),
         ("DROP ROLE legacy", 'role "legacy" does not exist'),
     ],
 )

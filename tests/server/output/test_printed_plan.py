@@ -174,7 +174,7 @@ def test_global_default_is_reported_with_the_entry_that_removes_it(db: Database)
     [({"name": "x*"}, ["x*"]), ({"name": "*", "except": ["t", "cards"]}, ["cards"]), ({"name": "t*"}, [])],
 )
 def test_pattern_must_match_in_one_schema(db: Database, target: dict[str, Any], unmatched: list[str]) -> None:
-    entry = {**READS, "object": {"type": "table", "schema": ["s", "public"], **target}}
+    entry = {**READS, "object": {"type": "table", "schema": ["s", "public"], **target}, "future": False}
     findings = db.reconcile({"grants": [entry]}, check=True).find_findings("no_match")
     assert [name for finding in findings for name in finding["objects"]] == unmatched
 

@@ -102,7 +102,7 @@ def warn_about_passwords(plan: Plan, snapshot: Snapshot) -> list[Finding]:
 
 def warn_about_removed_users(outcome: Outcome, reconciliation_mode: str) -> list[Finding]:
     """Announce the part of a plan that an apply commits even if a guard stops the rest. See ``DisableRemovedUsers``."""
-    guard_codes = {guard.code for guard in outcome.verdict.guards}
+    guard_codes = {guard.code for guard in outcome.verdict.stops}
     if reconciliation_mode == "additive" or guard_codes != {"unsafe_plan"}:
         return []
     logins = {role.name for role in outcome.snapshot.roles.values() if role.login}

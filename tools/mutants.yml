@@ -943,7 +943,7 @@ expiry/due.py:
 
 tasks/options.py:
   - fault: A run with the plan option applies unapproved changes
-    in: find_approved_plans
+    in: find_saved_plans
     replace: return tuple(approved)
     with: return tuple(approved) or None
     tests: tests/unit/plugins/module_utils/_engine/tasks/test_task.py::test_only_the_plans_for_the_database_are_approved
@@ -1024,16 +1024,16 @@ output/scripts.py:
     replace: if leaks(statement.text)
     with: if False
     tests: tests/unit/plugins/module_utils/_engine/output/test_scripts.py::test_an_undo_script_omits_statements_and_comments_with_secrets
-  - fault: Check mode overwrites the undo script of the last apply
+  - fault: Undo scripts do not name their plans
     in: make_undo_script
     replace: context.digest.partition(":")[2][:12]
     with: '""'
-    tests: tests/server/output/test_undo_script.py::test_each_plan_has_its_own_undo_file
+    tests: tests/server/output/test_undo_script.py::test_undo_files_sort_by_time_and_say_what_was_applied
 
 output/counts.py:
   - fault: The result counts a transient revoke as a real one
-    in: _sum_privileges
-    replace: ' if not change.compensating'
+    in: _count_changes
+    replace: ' if not effect.compensating'
     with: ''
     tests: tests/unit/plugins/module_utils/_engine/output/test_result.py::test_the_summary_counts_each_thing_once
   - fault: The backlog counts a thousand tables as one
@@ -1052,7 +1052,7 @@ db/advisory_lock.py:
 reconcile/retries.py:
   - fault: A standby cannot save a plan
     in: _raise_if_rejected
-    replace: guard.code != READ_ONLY_SERVER
+    replace: limit.code != READ_ONLY_SERVER
     with: 'True'
     tests: tests/server/resilience/test_standby.py::test_standby_is_reported_before_a_missing_approval
   - fault: A run is not retried after a concurrent update
@@ -1323,7 +1323,7 @@ plugin_utils/_controller/reconcile.py:
 analysis/impact/events.py:
   - fault: The summary omits the policies that a retirement drops
     in: _describe_drop_owned
-    replace: 'if change.policies'
+    replace: 'if effect.policies'
     with: 'if False'
     tests: tests/server/output/test_reported_changes.py::test_plan_and_approval
   - fault: The summary swaps the previous and the new owner of a schema
@@ -1332,16 +1332,18 @@ analysis/impact/events.py:
     with: 'from {quote_role(new)} to {quote_role(old)}'
     tests: tests/server/output/test_reported_changes.py::test_plan_and_approval
 
-output/layout.py:
+output/rows.py:
   - fault: A name can erase lines of the plan on a terminal
-    in: render
-    replace: 'escape_invisible(" ".join(parts))'
-    with: '" ".join(parts)'
+    in: __str__
+    replace: escape_invisible(self.text)
+    with: self.text
     tests: tests/server/output/test_summary_attacks.py::test_summary_has_no_control_characters
+
+analysis/impact/lines.py:
   - fault: A truncated summary omits a grant to PUBLIC
-    in: rank_importance
-    replace: 'elif PUBLIC in line.roles'
-    with: 'elif False'
+    in: dangerous
+    replace: PUBLIC in self.roles
+    with: 'False'
     tests: tests/server/output/test_summary_attacks.py::test_truncated_summary_keeps_a_grant_to_public
 
 planner/diff/expiries.py:

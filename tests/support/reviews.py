@@ -37,7 +37,7 @@ def _list_skipped(result: Result) -> list[dict[str, Any]]:
 def _list_lines(result: Result) -> list[str]:
     lines = []
     for line in result.get("summary", []):
-        if not line.startswith(f"  Planned by {REVIEWER}.") and not line.endswith("that the collection did not set"):
+        if not line.startswith(f"Planned by {REVIEWER}."):
             # The session of the previous task may still be closing.
-            lines.append(line.replace(" (connected)", "").replace(", connected)", ")"))
+            lines.append(line.replace(" (connected)", "").replace("; connected)", ")"))
     return lines

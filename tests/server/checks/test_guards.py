@@ -13,6 +13,7 @@ import pytest
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.catalog.hba_rules import read_hba_rules
 
 from tests.support.harness import Database, Result
+from tests.support.summaries import list_lines
 
 pytestmark = pytest.mark.smoke
 
@@ -40,9 +41,10 @@ def check_guard(db: Database, manifest: Any, *words: str) -> Result:
     assert check.changed
     result = db.fails(manifest, "unsafe_plan", *words, check_too=False)
     assert result.planned_sql == check.sql
-    warnings = " ".join(check.warnings)
+    assert check.stopped_by_guard and check.find_findings("apply_would_fail")
+    predicted = " ".join(f"{item['message']} {item['hint']}" for item in check.find_findings("unsafe_plan"))
     for word in words:
-        assert word in warnings, f"{word} is not in {warnings}"
+        assert word in predicted, f"{word} is not in {predicted}"
     assert db.snapshot() == before
     applied = db.reconcile(manifest, approve=check.plan_digest)
     assert not applied.failed, applied
@@ -166,7 +168,7 @@ def test_membership_that_changes_the_authentication_method_is_guarded(db: Databa
     db.fails(declare("ann", "master"), "self_protection", "master", "rds_iam", login_user="master")
     result = db.reconcile(declare("ann"), check=True, login_user="master")
     text = "ann will become subject to the pg_hba.conf rules for members of rds_iam"
-    assert f"  - {text}" in result.summary
+    assert f"- {text}" in list_lines(result)
     # A superuser can read pg_hba.conf, which does not mention the role here.
     assert text not in str(db.reconcile(declare("ann"), check=True))
 

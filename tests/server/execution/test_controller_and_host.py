@@ -91,7 +91,7 @@ def test_result_is_the_same_wherever_the_engine_runs(db: Database, tmp_path: Pat
     run = play(db, tmp_path, "site.yml", "-v")
     assert (run.status, run.changed) == (0, 1), run.output
     assert f"The task runs {location}" in run.output
-    assert "2 statements,   + login app was created" in run.output
+    assert "2 statements,   + login app (new)" in run.output
     assert db.logs_in("app", "s3cret")
 
 

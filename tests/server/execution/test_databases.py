@@ -109,15 +109,16 @@ def test_losses_in_every_database_are_shown_and_guarded(pair: Pair) -> None:
     assert [line["text"] for line in planned["databases"][pair.names[1]]["access_changes"]] == [
         "bob (undeclared) will lose USAGE on schema s",
         "bob (undeclared) will lose SELECT on s.t",
-        "An apply would fail: undeclared roles will lose access: bob",
+        "guard: undeclared roles will lose access: bob",
     ]
     refused = pair.run(*manifests)
     assert refused.error_code == "unsafe_plan" and "bob (undeclared) will lose SELECT on s.t" in refused.msg
     assert pair.db.members("readers") == {"bob"}
     plans = {name: {"digest": each["plan_digest"]} for name, each in planned["databases"].items()}
-    incomplete = pair.run(*manifests, plan={pair.names[0]: plans[pair.names[0]]})
+    digests = [plan["digest"] for plan in plans.values()]
+    incomplete = pair.run(*manifests, pg_access_approve=digests, plan={pair.names[0]: plans[pair.names[0]]})
     assert pair.db.members("readers") == {"bob"}, incomplete
-    assert pair.run(*manifests, plan=plans).changed
+    assert pair.run(*manifests, plan=plans, pg_access_approve=digests).changed
     assert pair.db.members("readers") == set()
 
 

@@ -49,7 +49,7 @@ def approval(reviewed: Result) -> dict[str, Any]:
 
 def review_and_apply(db: Database, manifest: Any, admin: dict[str, Any]) -> list[str]:
     reviewed = review(db, manifest, admin)
-    applied = db.reconcile(manifest, plan=approval(reviewed), **admin)
+    applied = db.reconcile(manifest, plan=approval(reviewed), pg_access_approve=[reviewed.plan_digest], **admin)
     assert not applied.failed, applied
     assert applied.sql == reviewed.sql
     return list(applied.sql)

@@ -104,7 +104,7 @@ def test_recipe_plans_applies_and_exports(project: Project) -> None:
 
     checked = project.run_documented("# review")
     assert "db1" in next(line for line in checked.output.splitlines() if "Plan for" in line)
-    assert "will lose SELECT on sales.orders" in checked.output
+    assert "- SELECT on sales.orders" in checked.output
     assert "shop_app" not in db.roles()
     assert (directory / "shop.plan").is_file()
 

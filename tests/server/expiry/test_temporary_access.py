@@ -20,6 +20,7 @@ from tests.support.harness import UNCONNECTED, Database, Result
 from tests.support.output_files import OutputFiles
 from tests.support.playbooks import play, read_fences
 from tests.support.return_values import check_result
+from tests.support.summaries import list_lines
 
 MANIFEST = """
 schemas: [{name: shop}]
@@ -128,8 +129,8 @@ def test_renewal_counts_from_the_first_grant(shop: Database) -> None:
 
 def test_renewal_is_described_as_a_renewal(shop: Database) -> None:
     assert "renew" not in "\n".join(grant(shop, "2h").summary)
-    assert "will renew temporary membership in shop_editor for alice until 2" in grant(shop, check=True).summary[1]
-    assert "renewed temporary membership in shop_editor for alice until 2" in grant(shop, "3h").summary[1]
+    assert "membership in shop_editor is renewed until 2" in grant(shop, check=True).summary[2]
+    assert "membership in shop_editor is renewed until 2" in grant(shop, "3h").summary[2]
 
 
 @pytest.mark.parametrize("connected", [False, True])
@@ -450,8 +451,8 @@ def test_grant_options_in_other_databases_count(shop: Database) -> None:
     planned = grant(shop, check=True)
     assert any(text.endswith(f"also has privileges in other databases: {other}") for text in planned.warnings)
     assert any(
-        line.startswith("  ~ the run will set an expiry on temporary membership in shop_editor for alice at")
-        for line in planned.summary
+        line.startswith("~ the run will set an expiry on temporary membership in shop_editor for alice at")
+        for line in list_lines(planned)
     )
 
 
@@ -573,7 +574,7 @@ def test_expiry_does_not_make_the_plan_for_several_databases_stale(shop: Databas
 def test_summary_reports_the_revocation(shop: Database) -> None:
     grant(shop)
     pass_hours(shop, 2)
-    assert "  - the temporary membership of alice in shop_editor was revoked" in reconcile(shop).summary
+    assert "- the temporary membership of alice in shop_editor was revoked" in list_lines(reconcile(shop))
 
 
 def test_another_database_does_not_bypass_assertions(shop: Database) -> None:

@@ -17,6 +17,7 @@ import pytest
 
 from tests.support.harness import Database
 from tests.support.state_store import pass_expiries
+from tests.support.summaries import list_lines
 
 pytestmark = pytest.mark.smoke
 
@@ -323,8 +324,8 @@ def test_access_expires(db: Database) -> None:
     result = db.converge(lines.replace("@", "2099-12-31"), approve=True)
     assert result.next_expiry == "2100-01-01 00:00:00+00"
     assert result.expired == []
-    assert {"  + schema new was created", "  ~ the run set an expiry on role guest at 2100-01-01 00:00:00+00"} <= {
-        *result.summary
+    assert {"+ schema new was created", "~ the run set an expiry on role guest at 2100-01-01 00:00:00+00"} <= {
+        *list_lines(result)
     }
     assert db.members("editor") == {"web", "bi"}
     if db.version >= 16:
@@ -352,8 +353,8 @@ def test_losses_of_roles_without_login_are_shown(db: Database) -> None:
     bi = {"name": "bi", "login": True, "member_of": []}
     manifest = {"schemas": [{"name": "shop"}, {"name": "new"}], "roles": [bi]}
     result = db.reconcile(manifest, check=True)
-    assert any(line.startswith("  ! ") and "report_owner" in line for line in result.summary), result.summary
-    assert not any("-" in line[:4] and "new" in line for line in result.summary), result.summary
+    assert any(line.startswith("! ") and "report_owner" in line for line in list_lines(result)), list_lines(result)
+    assert not any("-" in line[:4] and "new" in line for line in list_lines(result)), list_lines(result)
 
 
 def test_losses_of_a_group_are_shown_if_its_login_keeps_access(db: Database) -> None:
@@ -369,7 +370,7 @@ def test_losses_of_a_group_are_shown_if_its_login_keeps_access(db: Database) -> 
         "bi, team will lose the grant option for SELECT on shop.orders",
         "bi, team will lose USAGE on language sql",
     ):
-        assert f"  - {line}" in result.summary, result.summary
+        assert f"- {line}" in list_lines(result), list_lines(result)
 
 
 def test_owners_get_no_grant_if_the_mode_does_not_revoke_from_public(db: Database) -> None:

@@ -21,7 +21,7 @@ from tests.support.playbooks import read_fences
 
 pytestmark = pytest.mark.versions(min=18)
 
-SUMMARY = "role app will be created"
+SUMMARY = "role app (new)"
 
 PLAYBOOK = """
 - hosts: localhost

@@ -17,6 +17,8 @@ from tests.support.return_values import ANSIBLE_KEYS, check_documented, read_doc
 pytestmark = pytest.mark.smoke
 
 SUCCESS = {
+    "needs_attention",
+    "stopped_by_guard",
     "changed",
     "sql",
     "suppressed_revokes",

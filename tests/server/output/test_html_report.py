@@ -237,7 +237,7 @@ PAYROLL_MANIFEST = {
 def test_answer_says_until_when_and_who_uses_a_table(observed: Database, chromium: Chromium, tmp_path: Path) -> None:
     observed.sql(PAYROLL)
     digest = observed.reconcile(PAYROLL_MANIFEST, check=True).plan_digest
-    applied = observed.reconcile(PAYROLL_MANIFEST, plan={observed.name: {"digest": digest}})
+    applied = observed.reconcile(PAYROLL_MANIFEST, approve=digest)
     assert not applied.failed, applied.msg
     granted = observed.temporary_access(PAYROLL_MANIFEST, group="oncall", member="emil", duration="2h", reason="INC-7")
     observed.sql("SELECT pg_stat_statements_reset()")
@@ -382,7 +382,7 @@ def test_unchanged_access_from_another_grantor_is_not_marked(roles_and_tables: D
         roles_and_tables, tmp_path, manifest, check=True, reconciliation_mode="authoritative"
     )
     texts = [row["text"] for row in access.data["summary"]]
-    assert {"u2 will lose SELECT on s0.theirs", "owner will gain owner privileges on s0.theirs"} <= {*texts}
+    assert {"SELECT on s0.theirs", "owner privileges on s0.theirs"} <= {*texts}
     roles_and_tables.converge(manifest, reconciliation_mode="authoritative", approve=True)
     assert roles_and_tables.value("SELECT has_table_privilege('u0', 's0.theirs', 'SELECT WITH GRANT OPTION')")
     _result, access = run_with_report(roles_and_tables, tmp_path, manifest, reconciliation_mode="authoritative")

@@ -558,7 +558,9 @@ def read_data(item: dict[str, Any]) -> dict[str, Any]:
     data = dict(item)
     data["roles"] = [name for name in item["roles"] if name != "adm"]
     data["privileges"] = [name for name in item["privileges"] if name != "MAINTAIN"]
-    return {key: value for key, value in data.items() if value and key not in ("text", "role_count", "object_count")}
+    # test_printed_plan.py covers "dangerous" and "cause".
+    omitted = ("text", "role_count", "object_count", "dangerous", "cause")
+    return {key: value for key, value in data.items() if value and key not in omitted}
 
 
 def mentions(text: str, values: Sequence[str]) -> bool:
@@ -578,7 +580,9 @@ def match_items(result: Result, expected: list[Item]) -> list[tuple[Item, str]]:
         text = same[0]["text"]
         for key in ("roles", "objects", "columns", "future_objects_of"):
             assert mentions(text, item.data.get(key, [])), key
-        assert any(text in line for line in result.summary)
+        is_counted = same[0]["action"] == "revoke" and same[0]["redundant"]
+        for word in same[0]["roles"] + ([] if is_counted else same[0]["objects"] + same[0]["columns"]):
+            assert mentions(" ".join(result.summary), [word]), result.summary
         matched.append((item, text))
     assert remaining == []
     return matched
@@ -624,7 +628,7 @@ def test_plan_and_approval(server: Cluster, request: pytest.FixtureRequest, name
 
     plan = db.reconcile(case.task, check=True, **login)
     assert plan.changed, plan
-    guards = [Item("failure", case.guard[0], says=case.guard)] if case.guard else []
+    guards = [Item("guard", case.guard[0], says=case.guard)] if case.guard else []
     planned = match_items(plan, [*case.items, *guards])[: len(case.items)]
     assert read_counts(plan) == case.counts
     assert [change["table"] for change in plan.state_changes] == case.tables

@@ -15,6 +15,7 @@ from typing import Any
 import pytest
 
 from tests.support.harness import REASONS, Database, Result
+from tests.support.summaries import read_blocks
 from tests.support.surplus import KEY, SURPLUS, WANT
 
 pytestmark = pytest.mark.smoke
@@ -365,8 +366,8 @@ def test_changes_that_would_disable_the_login_are_reported(db: Database) -> None
 
 
 def test_every_reason_is_tested() -> None:
-    # test_if_exists.py covers object_missing.
-    alone = {"automatic_membership", "dangling_grantee", "self_protection", "object_missing"}
+    # test_if_exists.py covers object_missing, and test_printed_plan.py global_default.
+    alone = {"automatic_membership", "dangling_grantee", "self_protection", "object_missing", "global_default"}
     # Such objects become managed only through other tools' files, which test_filters.py covers.
     assert {case.reason for case in CASES.values()} | alone == REASONS - {"shared_object"}
 
@@ -429,7 +430,8 @@ def test_summary_says_what_is_skipped_and_for_which_roles(db: Database) -> None:
         roles: [{name: a}, {name: "b, c"}]
         memberships: [{role: g, members: ["b, c"]}]
     """
-    assert [line for line in db.reconcile(manifest, check=True).summary if "skipped" in line] == [
-        "  = 1 change skipped for a: undeclared memberships in groups that are not listed under roles",
-        '  = 2 changes skipped for a, "b, c": undeclared privileges outside managed schemas',
+    blocks = read_blocks(db.reconcile(manifest, check=True).summary)
+    assert [entries for heading, entries in blocks.items() if "skipped" in heading] == [
+        ["= a keeps membership in g"],
+        [f'= a, "b, c" keep CREATE on database {db.name}'],
     ]

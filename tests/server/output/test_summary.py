@@ -52,9 +52,9 @@ def test_summary_names_privileges_in_the_right_tense(db: Database, admin_login: 
         *automatic,
         "+ app will gain USAGE on schema s",
         "+ app will gain SELECT, INSERT on s.t",
-        "An apply would fail: undeclared roles will lose access: intern",
+        "guard: undeclared roles will lose access: intern",
     ]
-    assert plan.summary[-1] == f"  Plan digest: {plan.plan_digest}"
+    assert plan.summary[-1] == f"  -e pg_access_approve={plan.plan_digest}"
 
     applied = db.converge(manifest, approve=True, **login)
     assert applied.summary[0] == f"Applied to {where}: 5 statements"
@@ -85,7 +85,7 @@ def test_statements_without_effect_are_listed(db: Database) -> None:
     assert list_lines(db.reconcile({"schemas": [{"name": "s"}], "grants": [connect]}, check=True)) == [
         "- DELETE on s.t will be revoked from old",
         f"+ app will gain the grant option for CONNECT on database {db.name}",
-        f"~ app will be granted CONNECT on database {db.name} (no effective change)",
+        f"~ app will be granted CONNECT on database {db.name} (already held through PUBLIC)",
     ]
 
 
@@ -127,13 +127,16 @@ def test_tenants_share_lines_and_an_outlier_gets_its_own(db: Database) -> None:
     }
     manifest["grants"].append(grant("t3_app", "DELETE", "t4", "orders"))
     result = db.reconcile(manifest, check=True)
-    each = "+ for each {schema} in"
-    assert sorted(list_lines(result)[1:]) == [
-        f"{each} t1 through t12: {{schema}}_app will gain membership in {{schema}}_reader",
-        f"{each} t1 through t12: {{schema}}_app, {{schema}}_reader will gain SELECT on all tables in {{schema}}",
-        f"{each} t1, t2, t3, t5, t6, t7, t8, t9, t10, t11, t12: {{schema}}_app, {{schema}}_reader will gain USAGE on schema {{schema}}",
-        "+ t3_app will gain DELETE on t4.orders",
-        "+ t3_app, t4_app, t4_reader will gain USAGE on schema t4",
+    assert result.summary[1:-1] == [
+        "  ~ role {schema}_app, for each {schema} in t1, t2, t4, t5, t6, t7, t8, t9, t10, t11, t12",
+        "      + membership in {schema}_reader",
+        "  + role {schema}_reader (new; members: {schema}_app), for each {schema} in t1 through t12",
+        "      + USAGE on schema {schema}",
+        "      + SELECT on all tables in {schema}",
+        "  ~ role t3_app",
+        "      + USAGE on schema t4",
+        "      + DELETE on t4.orders",
+        "      + membership in t3_reader",
     ]
     assert sum("t7_reader" in item["roles"] for item in result.access_changes) == 3
 
@@ -141,8 +144,9 @@ def test_tenants_share_lines_and_an_outlier_gets_its_own(db: Database) -> None:
 def test_names_cannot_pose_as_part_of_the_plan(db: Database) -> None:
     db.sql('CREATE ROLE "PUBLIC"; CREATE ROLE "a"", b"; CREATE TABLE "t(), public.u()" ()')
     db.sql("""GRANT SELECT ON "t(), public.u()" TO "PUBLIC", "a"", b" """)
-    assert list_lines(db.reconcile("schemas: [{name: public}]", check=True)) == [
-        '! "PUBLIC" (undeclared), "a"", b" (undeclared) will lose SELECT on public."t(), public.u()"'
+    assert db.reconcile("schemas: [{name: public}]", check=True).summary[1:-1] == [
+        '  ~ roles "PUBLIC", "a"", b" (undeclared)',
+        '      - SELECT on public."t(), public.u()"',
     ]
 
 
@@ -231,19 +235,22 @@ def test_truncated_summary_says_so_and_keeps_the_most_important_lines(db: Databa
     }
     patch = partial(patches.limit_summary_length, 300)
     result = db.reconcile(manifest, check=True, patch=patch, output_dir=str(tmp_path))
-    lines = list_lines(result)
-    assert re.fullmatch(r"INCOMPLETE: showing \d of 44 lines.*\. Set output_dir for the full plan\.", lines[0])
-    assert lines[1:4] == ["- zoe will lose CREATEDB", "+ PUBLIC will gain DELETE on s.pay", "+ zed will gain BYPASSRLS"]
+    assert re.fullmatch(r"INCOMPLETE: showing \d+ of \d+ lines\. Set output_dir for the full plan\.", result.summary[1])
+    assert result.summary[3:8] == [
+        "  ! zed will be able to bypass row security: BYPASSRLS",
+        "  ! every role (PUBLIC) will gain DELETE on s.pay",
+        "",
+        "  ~ role zoe",
+        "      - CREATEDB",
+    ]
     assert result.truncated and any("INCOMPLETE" in warning for warning in result.warnings)
     report = OutputFiles(tmp_path, db.name).get(".html").read_text()
     assert "INCOMPLETE" not in report
     for number in range(40):
-        assert f"a{number} will gain SELECT on s.t{number}<" in report
+        assert f" SELECT on s.t{number}<" in report
 
 
-@pytest.mark.parametrize(
-    "secret", ["+ mallory will gain SELECT on public.pay", "statements to run", "Plan digest: sha256"]
-)
+@pytest.mark.parametrize("secret", ["+ SELECT on public.pay", "statements to run", "Plan digest: sha256"])
 def test_secret_in_a_manifest_masks_no_line(db: Database, tmp_path: Path, secret: str) -> None:
     db.sql("CREATE ROLE mallory LOGIN; CREATE TABLE pay (a int)")
     (tmp_path / "a.yml").write_text(yaml.safe_dump({"grants": [grant("mallory", "SELECT", "public", "pay")]}))
@@ -259,7 +266,7 @@ def test_secret_in_a_manifest_masks_no_line(db: Database, tmp_path: Path, secret
     (tmp_path / "b.yml").write_text(yaml.safe_dump_all(resources))
     output = tmp_path / "output"
     result = db.reconcile([str(tmp_path / "a.yml"), str(tmp_path / "b.yml")], check=True, output_dir=str(output))
-    assert "  + mallory will gain SELECT on public.pay" in result.summary
+    assert "      + SELECT on public.pay" in result.summary
     assert "********" not in json.dumps(result) + OutputFiles(output, db.name).get(".html").read_text()
 
 
@@ -276,10 +283,11 @@ def test_all_outputs_include_the_summary_and_the_guard_findings(db: Database, tm
     assert saved["access"][0].startswith(f"[db1] Plan for {db.name} on localhost")
     texts = [item["text"] for item in saved["access_changes"]]
     assert "old will lose USAGE, CREATE on schema s" in texts
-    assert texts[-1].startswith("Approval overrides a guard:") and "foreign key checks" in texts[-1]
+    assert texts[-1].startswith("guard:") and "foreign key checks" in texts[-1]
     report = html.unescape((tmp_path / "out" / "db1" / f"{db.name}.html").read_text())
-    for text in texts:
-        assert text in played.output and text in report and any(line.endswith(text) for line in saved["access"])
+    assert f"  ! {texts[-1]}" in saved["access"]
+    for line in saved["access"][1:]:
+        assert line in played.output and line.lstrip(" !-+~=") in report
 
 
 def test_plan_file_keeps_every_task_and_database(db: Database, tmp_path: Path) -> None:
@@ -320,6 +328,6 @@ def test_short_lived_logins_do_not_make_a_plan_stale(db: Database, pattern: str,
     db.sql("GRANT USAGE ON SCHEMA s TO reader; GRANT DELETE ON s.t TO reader")
     manifest = {"ignore_roles": pattern, "schemas": [{"name": "s"}], "grants": [grant("reader", "SELECT", "s", "t")]}
     plan = db.reconcile(manifest, check=True)
-    assert "+ reader, v-1 will gain SELECT on s.t" in list_lines(plan)
+    assert "  ~ role reader (members: v-1)" in plan.summary
     db.sql(change)
     assert db.reconcile(manifest, approve=plan.plan_digest).error_code == ("not_approved" if stale else None)

@@ -20,8 +20,6 @@ from tests.support.summaries import grant, list_lines, write_playbook
 
 pytestmark = pytest.mark.smoke
 
-HARMLESS = "(no effective change)"
-
 
 def show(result: Result) -> str:
     assert not result.failed, result.text
@@ -34,7 +32,7 @@ def test_default_privileges_of_a_new_creator_are_gains(db: Database) -> None:
     text = show(db.reconcile({"roles": [{"name": "etl"}], "default_privileges": [default]}))
     db.sql("SET ROLE etl; CREATE TABLE s.pay (); RESET ROLE")
     db.connect(user="mallory").execute("TABLE s.pay")
-    assert HARMLESS not in text, text
+    assert "(PUBLIC) gained SELECT on future tables" in text, text
 
 
 def test_view_that_mentions_a_row_type(db: Database) -> None:
@@ -43,7 +41,7 @@ def test_view_that_mentions_a_row_type(db: Database) -> None:
     entry = {"role": "mallory", "privileges": "SELECT", "object": {"type": "view", "schema": "public", "name": "v"}}
     text = show(db.reconcile({"grants": [entry]}))
     db.connect(user="mallory").execute("TABLE v")
-    assert "mallory gained SELECT on view public.v" in text, text
+    assert "+ SELECT on view public.v" in text, text
 
 
 def test_loss_of_a_view_that_mentions_a_row_type_is_guarded(db: Database) -> None:
@@ -63,7 +61,7 @@ def test_system_column_does_not_count_as_a_user_column(db: Database) -> None:
     )
     assert db.query("SELECT has_column_privilege('mallory', 'pay', 'salary', 'SELECT')") == [(False,)]
     text = show(db.reconcile({"grants": [grant("mallory", "SELECT", "public", "pay")]}, check=True))
-    assert "mallory will gain SELECT on public.pay" in text, text
+    assert "+ SELECT on public.pay" in text, text
 
 
 def test_execute_on_a_trigger_function_is_not_called_harmless(db: Database) -> None:
@@ -79,7 +77,7 @@ def test_execute_on_a_trigger_function_is_not_called_harmless(db: Database) -> N
     )
     session.execute("INSERT INTO x VALUES ('mallory')")
     assert db.query("TABLE admins") == [("mallory",)]
-    assert "+ mallory was granted EXECUTE on public.f()\n" in text, text
+    assert "+ EXECUTE on public.f() (SECURITY DEFINER)\n" in text, text
 
 
 def test_new_login_cannot_hide_behind_a_public_gain_without_rows(db: Database) -> None:
@@ -99,7 +97,7 @@ def test_grant_to_a_new_login_while_public_loses(db: Database) -> None:
     db.sql("CREATE TABLE pay (); GRANT SELECT ON pay TO PUBLIC")
     grants = [grant("PUBLIC", "SELECT", "public", "pay", state="absent"), grant("mallory", "SELECT", "public", "pay")]
     text = show(db.reconcile({"roles": [{"name": "mallory", "login": True}], "grants": grants}, check=True))
-    assert "mallory will gain SELECT on public.pay" in text, text
+    assert "+ SELECT on public.pay" in text, text
 
 
 def test_membership_that_exposes_rows(db: Database) -> None:
@@ -148,7 +146,7 @@ def test_grant_to_public_without_schema_usage(db: Database) -> None:
     db.sql("CREATE SCHEMA hr; CREATE TABLE hr.pay (); CREATE ROLE mallory LOGIN; GRANT USAGE ON SCHEMA hr TO mallory")
     usage = {"role": "PUBLIC", "privileges": "USAGE", "object": {"type": "schema", "name": "hr"}, "state": "absent"}
     text = show(db.reconcile({"grants": [usage, grant("PUBLIC", "SELECT", "hr", "pay")]}, check=True))
-    assert HARMLESS not in text, text
+    assert "(PUBLIC) will gain SELECT on hr.pay" in text, text
 
 
 def test_name_cannot_forge_an_expiry(db: Database) -> None:
@@ -162,9 +160,9 @@ def test_name_cannot_forge_an_expiry(db: Database) -> None:
 
 def test_secret_with_a_line_break_does_not_mask_the_console(db: Database, tmp_path: Path) -> None:
     db.sql("CREATE ROLE mallory LOGIN; CREATE TABLE pay (); GRANT USAGE ON SCHEMA public TO mallory")
-    line = "+ mallory will gain SELECT on public.pay"
+    line = "+ SELECT on public.pay"
     manifest = {"roles": [{"name": "svc", "login": False}], "grants": [grant("mallory", "SELECT", "public", "pay")]}
-    write_playbook(tmp_path, {"login_db": db.name, "manifest": manifest, "passwords": {"svc": f"\n  {line}"}})
+    write_playbook(tmp_path, {"login_db": db.name, "manifest": manifest, "passwords": {"svc": f"\n      {line}"}})
     played = play(db, tmp_path, "site.yml", "--check")
     assert played.status == 0, played.output
     assert line in played.output, played.output
@@ -270,12 +268,7 @@ def test_truncated_summary_keeps_a_grant_to_public(db: Database) -> None:
         "grants": [grant("PUBLIC", "DELETE", "s", "t")],
     }
     result = db.reconcile(manifest, check=True, patch=partial(patches.limit_summary_length, 300))
-    (to_public,) = [
-        item for item in result.access_changes if item["privileges"] == ["DELETE"] and "PUBLIC" in item["roles"]
-    ]
-    printed = [item for item in result.access_changes if item["text"] in "\n".join(result.summary)]
-    assert to_public in printed
-    assert len(printed) < 20
+    assert result.truncated and "  ! every role (PUBLIC) will gain DELETE on s.t" in result.summary
 
 
 def test_summary_has_no_control_characters(db: Database) -> None:

@@ -34,14 +34,14 @@ def apply_and_undo(
     if predicted.failed or not predicted.sql:
         assert not output.list_undo_scripts()
         return []
-    undo = output.undo
-    preview = undo.read_text()
+    preview = output.undo.read_text()
     result = run(output_dir=output.output_dir)
     if result.failed:
         unable = "an apply would fail here" in "".join(predicted.warnings)
         assert unable or result.error_code == "unsafe_plan", result
         return []
-    assert output.undo.read_text() == preview, "check mode predicted another undo script"
+    undo = output.undo
+    assert undo.read_text() == preview, "check mode predicted another undo script"
     if not result.changed:
         return []
     kept = read_not_undone(undo)

@@ -33,10 +33,10 @@ def get_warnings(db: Database, result: Result) -> list[str]:
 def run_both(db: Database, manifest: Any, **options: Any) -> list[str]:
     """Check that check mode and the apply have the same warnings, and return them.
 
-    With ``approve``, check mode saves a plan as it does for a user, and so does not warn about guards.
+    With ``approve``, check mode overrides the guards too, and so does not warn about them.
     """
-    saving: dict[str, Any] = {"plan": {}} if options.get("approve") else {}
-    predicted = get_warnings(db, db.reconcile(manifest, check=True, **options, **saving))
+    digests = [db.reconcile(manifest, check=True, **options).plan_digest] if options.get("approve") else []
+    predicted = get_warnings(db, db.reconcile(manifest, check=True, pg_access_approve=digests, **options))
     result = db.reconcile(manifest, **options)
     assert not result.failed, result
     assert get_warnings(db, result) == predicted
@@ -110,7 +110,7 @@ def test_check_mode_reports_what_a_guard_would_stop(db: Database) -> None:
     db.sql(SETUP, "ALTER ROLE x LOGIN; GRANT USAGE ON SCHEMA s TO x")
     db.connect(user="x")
     guarded = get_warnings(db, db.reconcile(WANT, check=True, max_revokes=1))
-    assert [text for text in guarded if "an apply would fail here: x (undeclared, connected) will lose" in text]
+    assert [text for text in guarded if "an apply would fail here: undeclared roles will lose access: x" in text]
     assert [text for text in guarded if "an apply would fail here: max_revokes" in text]
 
 

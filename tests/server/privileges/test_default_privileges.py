@@ -174,7 +174,7 @@ def test_undeclared_global_defaults_are_reported_and_kept(db: Database) -> None:
         ("o", "s", "r"): {"r=r/o"},
         ("o", None, "r"): {f"o={db.full}/o", "r=r/o"},
     }
-    assert [change["role"] for change in result.find_skipped(reason="unmanaged_default")] == ["r"]
+    assert [change["role"] for change in result.find_skipped(reason="global_default")] == ["r"]
     # An entry for global default privileges is additive.
     db.converge(
         SO

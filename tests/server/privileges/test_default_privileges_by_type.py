@@ -88,7 +88,8 @@ def test_undeclared_defaults_are_revoked_only_in_managed_schemas(db: Database, s
     if schema:
         assert db.defaults() == {}
     else:
-        assert len(result.find_skipped(reason="unmanaged_default", role="r")) == len(kinds_)
+        assert len(result.find_skipped(reason="global_default", role="r")) == 4  # The types that are in schemas.
+        assert len(result.find_skipped(reason="unmanaged_default", role="r")) == len(kinds_) - 4
         assert result.sql == []
 
 

@@ -20,6 +20,7 @@ from tests.support.harness import UNCONNECTED, Database
 from tests.support.interference import holder
 from tests.support.output_files import OutputFiles
 from tests.support.scripts import find_differences, read_access, read_not_undone
+from tests.support.summaries import list_lines
 
 pytestmark = pytest.mark.smoke
 
@@ -64,8 +65,8 @@ def get_owner(db: Database, relation: str) -> str:
 def test_objects_of_other_roles_are_reported_without_warnings(db: Database, tmp_path: Path) -> None:
     db.sql(ROLES, 'CREATE TABLE s.items (id serial); CREATE COLLATION s.c FROM "C"')
     result = db.converge(declare(enforce=False))
-    assert "  = s.items: owner is postgres, not app" in result.summary
-    assert "  = collation s.c: owner is postgres, not app" in result.summary
+    assert "      = postgres, not app, owns s.items" in result.summary
+    assert "      = postgres, not app, owns collation s.c" in result.summary
     assert [(item["object"]["owner"], item["sql"]) for item in result.find_skipped(reason="other_owner")] == [
         ("postgres", 'ALTER TABLE "s"."items" OWNER TO "app"'),
         ("postgres", 'ALTER COLLATION "s"."c" OWNER TO "app"'),
@@ -75,7 +76,7 @@ def test_objects_of_other_roles_are_reported_without_warnings(db: Database, tmp_
 
     db.sql(*(f"CREATE TABLE s.t{number} ()" for number in range(200)))
     result = db.reconcile({"schemas": [{"name": "s*", "owner": "app"}]})
-    assert "  = all 201 tables in s: owner is postgres, not app" in result.summary
+    assert "      = postgres, not app, owns all 201 tables in s" in result.summary
     tables, _collation = result.find_skipped(reason="other_owner")
     assert len(tables["object"]["names"]) == 201
     assert not db.reconcile({"schemas": [{"name": "s"}]}).skipped_changes
@@ -123,10 +124,10 @@ def test_privileges_are_planned_against_the_rewritten_acls(db: Database, output:
     manifest["grants"][0]["role"] = ["reader", "old"]
     before = read_access(db)
     planned = db.reconcile(manifest, check=True, diff=True)
-    assert "  ~ s.t: owner will change from old to app (takes ACCESS EXCLUSIVE locks)" in planned.summary
-    assert "  ~ s.t: row security will exempt app instead of old as the owner" in planned.summary
-    assert "  - old will lose owner privileges on sequence s.t_id_seq" in planned.summary
-    assert "  - old will lose SELECT on s.t (row security: all rows become hidden)" in planned.summary
+    assert "~ s.t: owner will change from old to app (takes ACCESS EXCLUSIVE locks)" in list_lines(planned)
+    assert "~ s.t: row security will exempt app instead of old as the owner" in list_lines(planned)
+    assert "- old will lose owner privileges on sequence s.t_id_seq" in list_lines(planned)
+    assert "- old will lose SELECT on s.t (row security: all rows become hidden)" in list_lines(planned)
     assert "object_owners: {table t: app}" in planned["diff"][0]["after"]
 
     db.converge(manifest, approve=True, output_dir=output.output_dir)
@@ -163,7 +164,7 @@ def test_modes_and_protected_roles_keep_objects_with_their_owner(db: Database) -
     for reason, sections, options in cases:
         result = db.reconcile(declare(**sections), **options)
         assert [item["reason"] for item in result.find_skipped(change="alter_owner")] == [reason]
-        assert "  = s.t: owner is old, not app" in result.summary
+        assert "      = old, not app, owns s.t" in result.summary
         assert not result.warnings
     db.sql("ALTER ROLE old RENAME TO rdsadmin")
     assert db.reconcile(declare()).find_skipped(change="alter_owner", reason="provider")

@@ -12,6 +12,7 @@ from typing import Any
 import pytest
 
 from tests.support.harness import Database
+from tests.support.summaries import list_lines
 
 
 def retire(role: str = "old", **options: Any) -> dict[str, Any]:
@@ -42,7 +43,7 @@ def elsewhere(old: Database) -> str:
 
 @pytest.mark.smoke
 def test_objects_in_other_databases_block_a_drop(old: Database, elsewhere: str) -> None:
-    words = ("owner of default privileges 1", "owner of objects 2", "privileges for objects 1", "user mappings 1")
+    words = ("owner of 1 default ACL", "owner of 2 objects", "privileges for 1 object", "1 user mapping")
     failed = old.fails(retire(), "drop_blocked", f'5 objects in database "{elsewhere}"', *words)
     (problem,) = failed.problems
     assert (problem["role"], problem["object"], problem["path"]) == ("old", elsewhere, "retirements[0]")
@@ -56,7 +57,7 @@ def test_objects_in_other_databases_block_a_drop(old: Database, elsewhere: str) 
 def test_hint_asks_only_for_a_new_owner_if_ownership_is_the_only_blocker(old: Database) -> None:
     name = old.cluster.create_database()
     old.connect(dbname=name).execute("CREATE SCHEMA s AUTHORIZATION old")
-    failed = old.fails(retire(), "drop_blocked", f'1 object in database "{name}": owner of objects 1')
+    failed = old.fails(retire(), "drop_blocked", f'1 object in database "{name}": owner of 1 object')
     assert (
         "Retire the role with reassign_owned_to, or first remove its dependencies in that database. "
         in failed.problems[0]["hint"]
@@ -209,7 +210,7 @@ def test_losing_admin_option_on_a_dropped_role_needs_no_approval(old: Database) 
     """The login that created a role has ADMIN OPTION on it, which is useless once the role is dropped."""
     old.create_admin("old")
     result = old.converge(retire())
-    assert any("adm (undeclared) lost ADMIN OPTION on old" in line for line in result.summary), result.summary
+    assert any("adm (undeclared) lost ADMIN OPTION on old" in line for line in list_lines(result)), list_lines(result)
 
 
 def test_only_a_superuser_drops_a_superuser(old: Database) -> None:

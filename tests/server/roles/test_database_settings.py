@@ -12,6 +12,7 @@ import pytest
 
 from tests.support.harness import Database
 from tests.support.output_files import OutputFiles
+from tests.support.summaries import list_lines
 
 pytestmark = pytest.mark.smoke
 
@@ -32,7 +33,7 @@ def test_override_is_reported_in_every_mode(db: Database) -> None:
         f"ALTER ROLE ana IN DATABASE {db.name} SET work_mem = '1MB'",
     )
     role = {"name": "ana", "login": True, "config": {"log_statement": "all", "jit": False}}
-    line = f"  = ana: setting log_statement in database {db.name} overrides the value in config"
+    line = f"      = ana: setting log_statement in database {db.name}"
     for mode in ("authoritative", "adopt", "additive", "expired_only"):
         result = db.reconcile({"roles": [role]}, reconciliation_mode=mode)
         assert not result.changed
@@ -59,7 +60,7 @@ def test_admin_manages_and_undoes_settings_of_the_connected_database(db: Databas
     before = read_settings(db, db.name)
     manifest = {"roles": [{"name": "ana", "database_config": {"search_path": '"X, y", z', "jit": False}}]}
     planned = db.reconcile(manifest, check=True, diff=True, output_dir=output.output_dir, **admin)
-    assert f"  ~ ana: setting work_mem in database {db.name} will be reset" in planned.summary
+    assert f"~ ana: setting work_mem in database {db.name} will be reset" in list_lines(planned)
     assert "database_config: {" in planned["diff"][0]["after"]
 
     db.converge(manifest, **admin)

@@ -37,7 +37,7 @@ def test_removed_user_loses_login_and_all_memberships(db: Database) -> None:
     assert not db.query("SELECT FROM pg_auth_members WHERE member = 'bob'::regrole")
     # Everything else is kept in case the user returns.
     assert db.query("SELECT rolcanlogin, rolcreatedb FROM pg_roles WHERE rolname = 'bob'") == [(False, True)]
-    assert "bob lost LOGIN" in "\n".join(result.summary)
+    assert result.summary[1:3] == ["  ~ login bob", "      - LOGIN"]
     db.converge(build_manifest("alice", "bob"))
     assert db.value("SELECT rolcanlogin FROM pg_roles WHERE rolname = 'bob'")
 
@@ -102,7 +102,7 @@ def test_existing_role_becomes_a_directory_user_only_with_approval(db: Database)
         'roles "owner", "webshop" already exist',
         check_too=False,
     )
-    assert "approve the plan" in refused.text
+    assert "override the guard" in refused.text
     assert not db.value("SELECT rolcanlogin FROM pg_roles WHERE rolname = 'owner'")
     db.sql("ALTER ROLE webshop CREATEDB")
     assert not db.reconcile(build_manifest("alice", "webshop"), approve=True).failed
@@ -305,10 +305,8 @@ def test_summary_counts_all_directory_users(db: Database) -> None:
     result = db.reconcile(build_manifest(*(f"person_{number:04}" for number in range(2500))), check=True)
     assert result.truncated
     assert int(result.summary[0].split()[-4]) > 2500
-    assert (
-        result.summary[1] == f"  + logins {', '.join(f'person_{number:04}' for number in range(2500))} will be created"
-    )
-    assert result.summary[2] == "  + roles editor, staff will be created"
+    assert result.summary[1] == f"  + logins {', '.join(f'person_{number:04}' for number in range(2500))} (new)"
+    assert "  + roles editor, staff (new)" in result.summary
 
 
 def test_summary_stays_complete_if_the_statements_are_truncated(db: Database) -> None:
@@ -317,4 +315,4 @@ def test_summary_stays_complete_if_the_statements_are_truncated(db: Database) ->
     db.sql(f"GRANT SELECT ON {', '.join(names[1:])} TO old")
     result = db.reconcile("schemas: [{name: s}]", check=True, patch=partial(patches.limit_result_size, 2000))
     assert result.truncated
-    assert result.summary[1] == "  - SELECT on all 60 tables in s except s.table_0 will be revoked from old"
+    assert result.summary[1:3] == ["  ~ role old", "      - SELECT on all 60 tables in s except s.table_0"]

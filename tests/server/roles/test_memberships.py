@@ -10,6 +10,7 @@ import pytest
 
 from tests.support.harness import UNCONNECTED, Database
 from tests.support.memberships import GM, IN_G, build_edge, new, old
+from tests.support.summaries import list_lines
 
 
 @pytest.mark.smoke
@@ -457,7 +458,7 @@ def test_diff_shows_only_added_and_removed_members(db: Database) -> None:
     assert shown["before"].splitlines()[-4:] == [
         "  - role: g", "    members:", "      - {name: adm}", "      - {name: o, set: true}",
     ]  # fmt: skip
-    assert "  ! adm (undeclared) lost ADMIN OPTION on g" in result.summary
+    assert "! adm (undeclared) lost ADMIN OPTION on g" in list_lines(result)
     assert shown["after"].splitlines()[1:] == ["  - role: g", "    members:", "      - {name: o, set: false}"]
     assert result.counts["memberships"] == {"added": 0, "altered": 1, "removed": 1}
     assert db.edges() == {build_edge(db, "g", "m"), build_edge(db, "g", "o", set_=False)}

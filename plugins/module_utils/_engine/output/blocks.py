@@ -106,7 +106,7 @@ def _list_marks(role: str, lines: Sequence[PlanLine], context: BlockContext) -> 
 
 def _make_heading(noun: str, roles: Sequence[str], marks: Sequence[str]) -> Row:
     if not noun:
-        return Row("~", "PUBLIC (every role)")
+        return Row("~", "PUBLIC")
     text = f"{pluralize(noun, len(roles))} {join_roles(roles)}"
     if marks:
         text += f" ({'; '.join(marks)})"

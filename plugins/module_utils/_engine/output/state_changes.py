@@ -259,7 +259,7 @@ def _name_temporary_membership(group: str, member: str) -> str:
 def _describe_temporary_grant(change: OpenTemporaryAccess) -> _Description:
     membership = _name_temporary_membership(change.group, change.member)
     expiry = f"{format_timestamp(change.until)} ({change.reason})"
-    entry = f"membership in {quote_role(change.group)} expires at {expiry}"
+    entry = f"membership in {quote_role(change.group)} {'is renewed until' if change.renews else 'expires at'} {expiry}"
     if change.renews:
         return _Description("temporary_access", [change.member], "renew", f"{membership} until {expiry}", entry)
     return _Description("temporary_access", [change.member], "expire", f"{membership} at {expiry}", entry)

@@ -201,7 +201,7 @@ def _list_temporary_memberships(effects: Sequence[MembershipEffect]) -> Iterator
             group = effect.group
             subject = f"the temporary membership of {quote_role(member)} in {quote_role(group)}"
             line = EventLine(Action.DROP, subject, _passive("revoked"), (member,), "role", (group,), lost=True)
-            yield _in_blocks(line, f"temporary membership in {quote_role(group)}")
+            yield replace(line, blocks=line.roles)  # The block already has an entry for the membership.
 
 
 def _list_retirements(retirements: Sequence[RetirementEffect], snapshot: Snapshot) -> Iterator[EventLine]:

@@ -106,7 +106,8 @@ def assess_impact(
     unreported = classify_gains(find_unreported(statements, effective, old, new), old, new)
 
     inventory = Inventory(before.state)
-    merged = merge_facts([*effective, *unreported], inventory)
+    facts = [*effective, *unreported]
+    merged = merge_facts(facts, inventory)
     lines: tuple[PlanLine, ...] = (*mark_connected(merged, after, marks), *list_authentication_changes(authentication))
     named: set[str] = set()
     for fact in statements:
@@ -114,7 +115,7 @@ def assess_impact(
     short_lived = {name: pattern for name, pattern in marks.short_lived.items() if name not in named}
     # The members of a new role follow from the statements, except for its creator, which depends on who applies them.
     covered = [change for change in shown if not _is_about_new_group(change, before)]
-    digest = _compute_digest(covered, after, replace(marks, short_lived=short_lived), [*effective, *unreported])
+    digest = _compute_digest(covered, after, replace(marks, short_lived=short_lived), facts)
     return Impact(lines, digest, causes.members, inventory)
 
 

@@ -18,6 +18,7 @@ from ...common.privileges import KINDS, PUBLIC_OID, sort_privileges
 from ...common.yaml_text import format_entry
 from ...model.changes import Plan, RevokeDefault
 from ...model.snapshot import Snapshot
+from ...planner.diff.filters import GLOBAL_DEFAULT
 
 
 def report_global_defaults(plan: Plan, after: Snapshot, managed: Collection[str]) -> Plan:
@@ -40,7 +41,7 @@ def report_global_defaults(plan: Plan, after: Snapshot, managed: Collection[str]
         )
         if schemas and change.kind in KINDS and KINDS[change.kind].in_schema:
             notes.append(_describe(change, schemas))
-            skipped[position] = replace(item, reason="global_default")
+            skipped[position] = replace(item, reason=GLOBAL_DEFAULT)
     return replace(plan, skipped=tuple(skipped), findings=(*notes, *plan.findings))
 
 

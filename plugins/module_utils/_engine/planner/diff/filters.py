@@ -40,6 +40,7 @@ from ...model.snapshot import RoleRef, Snapshot
 
 OBJECT_MISSING = "object_missing"
 UNMANAGED_PRIVILEGE = "unmanaged_privilege"
+GLOBAL_DEFAULT = "global_default"
 ADDITIVE_OWNER = "additive_owner"
 
 

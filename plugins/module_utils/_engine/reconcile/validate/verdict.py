@@ -178,7 +178,7 @@ def _announce_findings(outcome: Outcome, options: Options) -> Outcome:
     verdict = outcome.verdict
     failures = [*_summarize_missing_privileges(verdict.problems, outcome.snapshot, options), *verdict.limits]
     lines = list_findings(Action.FAILURE, WOULD_FAIL, failures)
-    lines += list_findings(Action.GUARD, "guard:", verdict.guards)
+    lines += list_findings(Action.GUARD, "guard:", [replace(guard, hint=None) for guard in verdict.guards])
     if not verdict.overridden:
         # The summary lists each loss, so one warning is enough for all findings of a guard.
         for same in group_by(verdict.guards, lambda guard: guard.brief or guard.text).values():

@@ -43,7 +43,7 @@ def list_digests(path: Path, host: str) -> dict[str, str]:
 def test_artifact_omits_details_but_no_line_of_the_summary(tmp_path: Path) -> None:
     run = RunCounter(str(tmp_path / "run"))
     small = make_artifact("db1", make_plans(RESULT), run)["db1"]["shop"]
-    assert small["access"] == [line.strip() for line in RESULT["summary"]]  # type: ignore[attr-defined]
+    assert small["access"] == RESULT["summary"]
     assert (small["sql"], small["access_changes"]) == (RESULT["sql"], RESULT["access_changes"])
     large = make_artifact("db1", make_plans({**RESULT, "sql": ["x" * MAX_ARTIFACT_LENGTH]}), run)["db1"]["shop (2)"]
     assert (large["access"], large["omitted"]) == (small["access"], ["access_changes", "sql"])

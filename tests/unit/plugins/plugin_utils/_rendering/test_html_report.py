@@ -256,18 +256,15 @@ def test_report_includes_the_plan_and_the_backlog(shop: dict[str, Any]) -> None:
 def read_changes(text: str) -> list[str]:
     """Return the lines that describe losses and gains of access."""
     part = text[text.index('class="changes"') :].partition("</ul>")[0]
-    return [Document(row).text for row in re.findall(r"<li>.*?</li>", part)]
+    return [Document(row).text for row in re.findall(r"<li .*?</li>", part)]
 
 
 def test_losses_are_listed_first(shop: dict[str, Any]) -> None:
     text = render_flat(shop)
     lines = read_changes(text)
-    lost = [line for line in lines if line.startswith(("!", "-"))]
-    assert lines[: len(lost)] == lost and "- intern_2019 will lose membership in shop_owner" in lost
-    assert any(
-        line.endswith("gain SELECT, INSERT, UPDATE, DELETE on sales.customers, sales.invoices") for line in lines
-    )
-    assert any("sales_editor" in line and line.endswith(" will be created") for line in lines)
+    assert "login intern_2019" in lines[0] and "- membership in shop_owner" in lines
+    assert any(line.startswith("+ SELECT, INSERT, UPDATE, DELETE on sales.customers, sales.invoices") for line in lines)
+    assert any(line.startswith("+ role sales_editor (new") for line in lines)
     assert text.index('id="search"') < text.index('id="summary"') < text.index('id="matrix"')
 
 
@@ -276,7 +273,7 @@ def test_changed_role_attribute_is_listed() -> None:
     world.role("app", login=True)
     raw = {"roles": [{"name": "app", "login": True, "connection_limit": 5}]}
     text = render_flat(reports.report_of(world, raw))
-    assert read_changes(text) == ["~ app: CONNECTION LIMIT will change from -1 to 5"]
+    assert read_changes(text) == ["~ login app", "~ CONNECTION LIMIT from -1 to 5"]
 
 
 def test_a_plan_that_changes_nothing_says_so() -> None:

@@ -13,7 +13,6 @@ from typing import Any
 
 import pytest
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.timestamps import EPOCH
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.yaml_text import to_yaml
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.changes import (
     AddMember,
     AlterRole,
@@ -41,7 +40,7 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.output
     count_plan,
     count_suppressed,
 )
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.output.difftext import format_diff
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.output.difftext import format_diff, to_yaml
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.output.outcome import Outcome
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.output.return_values import (
     build_return_values,

@@ -217,13 +217,13 @@ def test_one_change_does_not_compare_the_default_privileges_of_other_tenants(mon
     manifest = describe_tenants(20)
     manifest["grants"].append(rule("s7_ro", "UPDATE", "table", "s7", "*", future=True))
     compared = set()
-    find_users = compare_defaults._DefaultPrivileges.find_users
+    find_users = compare_defaults.FuturePrivileges.find_users
 
     def record(self: Any, scope: Any, privilege: str) -> Any:
         compared.add(scope.schema)
         return find_users(self, scope, privilege)
 
-    monkeypatch.setattr(compare_defaults._DefaultPrivileges, "find_users", record)
+    monkeypatch.setattr(compare_defaults.FuturePrivileges, "find_users", record)
     access = PlannedAccess(world.state, world.outcome(manifest).plan.changes)
     assert [change.key.schema for change in access.changes if change.creator] == ["s7"]
     assert compared == {"s7", None}

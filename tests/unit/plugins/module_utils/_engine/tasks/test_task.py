@@ -25,7 +25,7 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.tasks.
 )
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.tasks.database_run import DatabaseRun
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.tasks.options import (
-    find_approved_plans,
+    find_saved_plans,
     make_options,
 )
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.tasks.protocol import (
@@ -89,7 +89,7 @@ def test_defaults() -> None:
     assert options.planning.passwords.update == "on_drift"
     assert params["lock_timeout"] == 30
     assert params["state_db"] == "postgres"
-    assert find_approved_plans(params, "app") is None
+    assert find_saved_plans(params, "app") is None
 
 
 @pytest.mark.parametrize(
@@ -137,7 +137,7 @@ def test_mode(check_mode: bool, trial_apply: bool, mode: Mode) -> None:
     ],
 )
 def test_only_the_plans_for_the_database_are_approved(plan: dict[str, Any], approved: tuple[Any, ...]) -> None:
-    assert find_approved_plans(get_params({"plan": plan}), "app") == approved
+    assert find_saved_plans(get_params({"plan": plan}), "app") == approved
 
 
 def test_fingerprint_key_from_the_environment(monkeypatch: pytest.MonkeyPatch) -> None:

@@ -355,9 +355,9 @@ def test_objects_in_other_databases_are_counted() -> None:
     state = with_belongings(world.state, dependencies=dependencies)
     first, second = find_drop_blockers(drops(world, "old", new_owner="x", drop_owned=True), state)
     assert [first.object, second.object] == ["b", "c"]
-    kinds = "owner of default privileges 1, owner of objects 2, privileges for objects 1"
+    kinds = "owner of 1 default ACL, owner of 2 objects, privileges for 1 object"
     assert first.message.endswith(f'4 objects in database "b": {kinds}')
-    assert second.message.endswith('1 object in database "c": target of objects 1')
+    assert second.message.endswith('1 object in database "c": target of 1 object')
     # The run inspects these databases, so they are checked separately.
     read = replace(state, other_databases={"b": world.state}, unreadable_databases={"c": "permission denied"})
     assert find_drop_blockers(drops(world, "old", in_all_databases=True), read) == []

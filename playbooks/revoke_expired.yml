@@ -1,6 +1,6 @@
 ---
 # Revoke access whose recorded expiry has passed. Run this playbook on a schedule.
-# Roles and memberships are cluster-wide, but expired privileges are revoked only in login_db.
+# One run covers every database of the cluster.
 #
 #   ansible-playbook pg_access.reconcile.revoke_expired
 #

@@ -59,7 +59,8 @@ options:
       - V(adopt) is like V(authoritative), but does not drop roles, and changes the owner of an existing schema or of its
         objects only if O(adopt_schema_owners=true).
       - V(additive) only adds access. It does not add or shorten an expiry on existing access.
-      - V(expired_only) does not apply the manifest, which is then optional.
+      - V(expired_only) does not apply the manifest, which is then optional. It also revokes expired privileges in all other
+        databases of the cluster.
       - Every mode first revokes the access whose recorded expiry has passed.
     type: str
     choices:
@@ -799,10 +800,10 @@ databases:
   description:
     - The return values for each database, by database name. After a failure, this lists only the databases that were
       finished.
-    - The top level of the result then has only RV(changed), RV(check_mode), RV(summary), RV(sql), RV(state_changes),
+    - With O(databases), the top level has only RV(changed), RV(check_mode), RV(summary), RV(sql), RV(state_changes),
       RV(suppressed_revokes), RV(suppressed_revoke_count), RV(missing_databases), RV(diff) and the facts, combined across
       all databases.
-  returned: if O(databases) is set
+  returned: if O(databases) is set, or if O(reconciliation_mode=expired_only) finds expired privileges in other databases
   type: dict
   sample: {shop: {changed: true}, billing: {changed: false}}
 committed_databases:

@@ -192,7 +192,7 @@ def test_expiries_in_several_databases(db: Database, admin: dict[str, Any]) -> N
         assert not result.failed, result
         assert (result.sql, result.state_changes) == (planned.sql, planned.state_changes)
         pass_expiries(db)
-    (warning,) = db.converge({}, **EXPIRED_ONLY, **admin).warnings
+    (warning,) = db.converge({"roles": [{"name": "ben", "login": True}]}, **admin).warnings
     assert warning.endswith(f"need their own run: {other}")
     assert len(db.reconcile({}, login_db=other, **EXPIRED_ONLY, **admin).sql) == 1
 

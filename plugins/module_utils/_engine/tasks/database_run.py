@@ -47,7 +47,7 @@ class DatabaseRun:
         options: The options of the main transaction.
 
     Attributes:
-        policy: The database's policy.
+        policy: The database's policy. It is empty if the task does not name the database.
         options: As above.
         database: The database's name on the server, which can differ from a pooler's alias. ``connect`` sets it.
         cutoff: The server time against which every expiry is compared. The first connection sets it.
@@ -60,7 +60,7 @@ class DatabaseRun:
     def __init__(self, task: Task, name: str, options: Options) -> None:
         self._task = task
         self._name = name
-        self.policy: Policy = task.request.policies[name]
+        self.policy: Policy = task.request.policies.get(name, Policy())
         self.options = options
         self.database = name
         self.cutoff: datetime | None = None

@@ -79,6 +79,8 @@ class ReconcileTask(WritingTask):
             return {}
         if self._has_several_databases():
             result = combine_databases(results)
+        elif len(self.runs) > 1:
+            result = {**(self.runs[0].result or {}), **combine_databases(results)}
         else:
             result = dict(results[0])
         if self.params["facts"]:
@@ -199,7 +201,7 @@ class ReconcileTask(WritingTask):
                 )
             )
         overdue = [name for name in records.overdue_databases if name not in self.request.policies]
-        if overdue:
+        if overdue and not only_revokes:
             db.report(
                 Finding.warning(
                     "expiry_overdue",
@@ -214,6 +216,32 @@ class ReconcileTask(WritingTask):
         else:
             run.terminate_remaining_sessions(db, records.revocations)
         run.revoke(db, store, due)
+        if only_revokes and planning.selection is Selection.ALL:
+            for name in overdue:
+                self._revoke_expired_in(name, run)
+
+    def _revoke_expired_in(self, name: str, first: DatabaseRun) -> None:
+        """Revoke expired privileges in a database that the task does not name. A failure is postponed to the end."""
+        run = DatabaseRun(self, name, first.options.with_planning(selection=Selection.DATABASE_ONLY))
+        run.cutoff = first.cutoff
+        if self.request.check_mode:
+            run.options = run.options.assuming(_assume_cluster_wide(first.preliminary))
+        try:
+            with suppress(DatabaseSkipped), run.connect() as (db, store):
+                if run.database != name:
+                    raise Failure("connection_failed", f'the connection leads to database "{run.database}"')
+                try:
+                    self._enforce_expiries(db, store, run)
+                finally:
+                    if run.preliminary:
+                        run.result = DatabaseResult(db, run.preliminary, (), diff=self.request.diff).values
+                        self.runs = [*self.runs, run]
+        except Failure as failure:
+            self.journal.signals.resume()  # Raises if the failure came from a signal.
+            run.problems += failure.as_problems()
+        for problem in run.problems:
+            first.problems.append(replace(problem, message=f'database "{name}": {problem.message}'))
+        run.problems = []
 
     def _disable_removed_users(self, run: DatabaseRun) -> None:
         """Remove LOGIN from removed directory users after a guard has stopped the plan, as check mode announces.

@@ -53,7 +53,8 @@ RUN_OPTIONS: Options = {
             "V(adopt) is like V(authoritative), but does not drop roles, and changes the owner of an existing schema"
             " or of its objects only if O(adopt_schema_owners=true).",
             "V(additive) only adds access. It does not add or shorten an expiry on existing access.",
-            "V(expired_only) does not apply the manifest, which is then optional.",
+            "V(expired_only) does not apply the manifest, which is then optional. It also revokes expired privileges"
+            " in all other databases of the cluster.",
             "Every mode first revokes the access whose recorded expiry has passed.",
         ],
     },

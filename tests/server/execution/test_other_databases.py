@@ -62,3 +62,28 @@ def test_expiry_playbook_needs_no_database(db: Database, admin: dict[str, Any], 
     )
     assert (played.status, played.changed) == (0, 1), played.output
     assert not has(db, "privilege")
+
+
+@pytest.mark.parametrize(
+    ("manifest", "suffixes"),
+    [
+        (declare("membership", None), ["a"]),
+        ({"roles": [{"name": "ben", "login": False}]}, ["a", "b"]),
+        (declare("privilege", None), []),
+    ],
+)
+def test_plan_names_the_databases_that_it_cannot_see(
+    db: Database, admin: dict[str, Any], manifest: dict[str, Any], suffixes: list[str]
+) -> None:
+    db.sql("CREATE ROLE readers ROLE editors, ben")
+    names = [add_database(db, "a", "GRANT SELECT ON s.t TO readers"), add_database(db, "b")]
+    db.sql(f"GRANT CREATE ON DATABASE {names[1]} TO ben")
+    expected = [f"{db.name}_{suffix}" for suffix in suffixes]
+
+    plan = db.reconcile(manifest, check=True, **admin)
+    assert [name for note in plan.find_findings("other_databases") for name in note["objects"]] == expected
+    assert [name for name in names if name in str(plan.summary)] == expected
+    covered = db.reconcile(
+        manifest, check=True, login_db=None, databases={name: {} for name in (db.name, *names)}, **admin
+    )
+    assert covered.changed and covered.find_findings("other_databases") == []

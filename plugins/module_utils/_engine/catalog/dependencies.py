@@ -14,7 +14,7 @@ through pg_depend takes 0.7 s, and counting the indexes that REASSIGN OWNED lock
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterable, Sequence, Set
+from collections.abc import Collection, Iterable, Sequence, Set
 from typing import Any
 
 from ..common.driver import Connection
@@ -136,6 +136,16 @@ ORDER BY 1, 3
 """
 
 _DESCRIPTION = "pg_describe_object(classid, objid, 0)"
+
+# A dependency on a database itself, such as CONNECT, has no dbid.
+_DATABASES_USING = """
+SELECT datname FROM pg_database
+WHERE datname <> current_database() AND oid IN (
+    SELECT CASE WHEN classid = 'pg_database'::regclass THEN objid ELSE dbid END FROM pg_shdepend
+    WHERE refclassid = 'pg_authid'::regclass AND refobjid = ANY(%s::oid[])
+)
+ORDER BY 1
+"""
 
 
 def _select_owned(columns: str, catalog: str, condition: str = "true", join: str = "") -> str:
@@ -392,3 +402,12 @@ def _group_by_role(rows: Iterable[Sequence[Any]]) -> dict[int, tuple[Any, ...]]:
     for role, value in rows:
         groups[role].append(value)
     return {role: tuple(values) for role, values in groups.items()}
+
+
+def read_databases_using(connection: Connection, roles: Collection[int]) -> list[str]:
+    """Return the other databases in or on which any of these roles has privileges or objects.
+
+    ``pg_shdepend`` does not record those of predefined roles and of the bootstrap superuser.
+    """
+    (rows,) = fetch(connection, [(_DATABASES_USING, (sorted(roles),))])
+    return [name for (name,) in rows]

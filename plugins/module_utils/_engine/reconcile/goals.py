@@ -8,7 +8,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection
+from collections.abc import Collection, Sequence
 from dataclasses import replace
 from datetime import datetime
 
@@ -65,6 +65,10 @@ class Goal:
     def plan_state(self, decision: Decision, inspection: Inspection, planning: Planning) -> Plan:
         """Return the decision's plan with the changes to expiries, temporary access and directory users."""
         return decision.plan
+
+    def list_notes(self, db: Database, changes: Sequence[Change], before: Snapshot) -> list[Finding]:
+        """Return further notes about the changes, for the summary."""
+        return []
 
     def observe(
         self, db: Database, store: Store, proposal: Proposal, access: PlannedAccess | None, progress: Progress

@@ -69,7 +69,9 @@ def plan_changes(db: Database, goal: Goal, inspection: Inspection, options: Opti
     warnings += _warn_about_server(snapshot)
     own_changes = select_changes(decision.plan.changes, planning.selection)
     warnings += warn_about_cron_jobs(db, snapshot.server.database, own_changes)
-    return Proposal(inspection, decision, replace(decision.plan, changes=own_changes), tuple(warnings))
+    notes = goal.list_notes(db, own_changes, snapshot)
+    plan = replace(decision.plan, changes=own_changes, findings=(*notes, *decision.plan.findings))
+    return Proposal(inspection, decision, plan, tuple(warnings))
 
 
 def _complete_state_changes(plan: Plan, inspection: Inspection, options: Options) -> Plan:

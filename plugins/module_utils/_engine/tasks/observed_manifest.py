@@ -8,17 +8,22 @@
 
 from __future__ import annotations
 
+from collections.abc import Collection, Sequence
 from datetime import datetime
 
 from ..access.planned import PlannedAccess
 from ..catalog.built_in import add_built_in_objects, read_initial_privileges
+from ..common.findings import Finding
 from ..db.database import Database
 from ..explain.overview import AccessOverview, build_overview
+from ..model.changes import Change
 from ..model.policy import Policy
+from ..model.snapshot import Snapshot
 from ..output.server import list_names
 from ..reconcile.goals import ApplyManifest
 from ..reconcile.progress import Progress
 from ..reconcile.proposal import Proposal
+from ..reconcile.unseen_databases import note_unseen_databases
 from ..store.store import Store
 from ..usage.lookup import look_up_usage
 from ..usage.report import UsageReport
@@ -27,16 +32,23 @@ from ..usage.report import UsageReport
 class ObservedManifest(ApplyManifest):
     """Applies a manifest, and keeps what the backlog and the reports need from the last attempt.
 
+    Args:
+        databases: The databases whose plans the task shows.
+
     Attributes:
         usage: The usage of privileges, if there is a backlog or a report.
         overview: The access of all roles, if there is a report.
     """
 
-    def __init__(self, policy: Policy, cutoff: datetime, *, report: bool) -> None:
+    def __init__(self, policy: Policy, cutoff: datetime, databases: Collection[str], *, report: bool) -> None:
         super().__init__(policy, cutoff)
+        self._databases = databases
         self._report = report
         self.usage: UsageReport | None = None
         self.overview: AccessOverview | None = None
+
+    def list_notes(self, db: Database, changes: Sequence[Change], before: Snapshot) -> list[Finding]:
+        return note_unseen_databases(db.connection, changes, before, self._databases)
 
     def observe(
         self, db: Database, store: Store, proposal: Proposal, access: PlannedAccess | None, progress: Progress

@@ -94,7 +94,7 @@ class ReconcileTask(WritingTask):
         with run.connect() as (db, store):
             self._enforce_expiries(db, store, run)
             options = self._complete_options(db, run)
-            goal = ObservedManifest(run.policy, run.get_cutoff(), report=options.report)
+            goal = ObservedManifest(run.policy, run.get_cutoff(), self.request.policies, report=options.report)
             outcome = run.run_main(db, store, goal, options)
             self._render(db, store, run, goal, outcome)
 
@@ -116,7 +116,7 @@ class ReconcileTask(WritingTask):
         for run, preview in zip(runs, previews):
             with suppress(DatabaseSkipped), run.connect() as (db, store):
                 options = self._complete_options(db, run).assuming(store_creation)
-                goal = ObservedManifest(run.policy, run.get_cutoff(), report=options.report)
+                goal = ObservedManifest(run.policy, run.get_cutoff(), self.request.policies, report=options.report)
                 outcome = self._run_after_preview(db, store, run, goal, options, preview)
                 self._render(db, store, run, goal, outcome)
                 store_creation += _find_store_creation(outcome)

@@ -4,6 +4,13 @@
 #   ansible-playbook pg_access.reconcile.check_drift -e login_db=shop -e manifest=access/shop.yml
 #
 # To run it on inventory hosts, add: -e pg_access_hosts=PATTERN --become --become-user postgres
+- name: Check the host pattern
+  hosts: localhost
+  gather_facts: false
+  tasks:
+    - name: Require a matching host
+      ansible.builtin.import_tasks: tasks/require_hosts.yml
+
 - name: Check for drift
   hosts: "{{ pg_access_hosts | default('localhost') }}"
   gather_facts: false

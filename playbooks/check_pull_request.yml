@@ -5,6 +5,13 @@
 #   ansible-playbook pg_access.reconcile.check_pull_request -e login_db=shop -e manifest=access/shop.yml
 #
 # To run it on inventory hosts, add: -e pg_access_hosts=PATTERN --become --become-user postgres
+- name: Check the host pattern
+  hosts: localhost
+  gather_facts: false
+  tasks:
+    - name: Require a matching host
+      ansible.builtin.import_tasks: tasks/require_hosts.yml
+
 - name: Check a pull request
   hosts: "{{ pg_access_hosts | default('localhost') }}"
   gather_facts: false

@@ -1334,14 +1334,14 @@ analysis/impact/events.py:
 
 output/rows.py:
   - fault: A name can erase lines of the plan on a terminal
-    in: __str__
+    in: Row.__str__
     replace: escape_invisible(self.text)
     with: self.text
     tests: tests/server/output/test_summary_attacks.py::test_summary_has_no_control_characters
 
 analysis/impact/lines.py:
   - fault: A truncated summary omits a grant to PUBLIC
-    in: dangerous
+    in: PrivilegeLine.dangerous
     replace: PUBLIC in self.roles
     with: 'False'
     tests: tests/server/output/test_summary_attacks.py::test_truncated_summary_keeps_a_grant_to_public

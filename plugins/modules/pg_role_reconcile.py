@@ -659,7 +659,7 @@ state_store:
 summary:
   description:
     - The plan as the task prints it, from the header to the digest. Dangerous changes come first, followed by a block for each
-      role. Check mode adds guard findings and the reasons why an apply would fail.
+      role. Check mode adds the reasons why an apply would fail.
     - V(!) marks a dangerous change, V(-) a loss, V(+) a gain, V(~) any other change, and V(=) a difference
       that the run leaves in place.
     - Above 150,000 characters, the summary is truncated and marked INCOMPLETE. The HTML report in O(output_dir) contains the

@@ -87,6 +87,8 @@ def _make_plan(database: str, result: Mapping[str, Any], task: str) -> SavedPlan
         "changed": result["changed"],
         "access": list(result["summary"]),
     }
+    if result.get("stopped_by_guard"):
+        plan["stopped_by_guard"] = True
     if "reviewer" in result["server"]:
         plan["reviewer"] = result["server"]["reviewer"]
         if not result["state_store"]["exists"]:

@@ -174,6 +174,12 @@ def test_drift_check(db: Database, project: Project, change: str, words: str | N
         assert words in message and len(message) < 1_000, played.output
 
 
+@pytest.mark.parametrize("playbook", ["check_drift", "check_pull_request"])
+def test_check_fails_if_no_host_matches(project: Project, playbook: str) -> None:
+    played = project.run(f"pg_access.reconcile.{playbook}", succeeds=False, pg_access_hosts="typo")
+    assert "pg_access_hosts matches no host" in played.output
+
+
 def test_pull_request_cannot_bring_its_own_approval(db: Database, project: Project) -> None:
     create_shop(db)
     smuggled = {"database": db.name, "digest": "sha256:another plan"}

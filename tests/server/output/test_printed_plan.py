@@ -70,7 +70,18 @@ def test_direct_grant_is_not_hidden_by_the_same_gain_of_a_group(db: Database) ->
         ("GRANT pg_write_all_data TO team", {"roles": [{**APP, "member_of": "team"}]}, "app will be able to modify"),
         ("ALTER ROLE team SUPERUSER", {"roles": [{**APP, "member_of": "team"}]}, "app will be able to do anything"),
         ("GRANT SELECT ON pg_statistic TO team", {"roles": [{**APP, "member_of": "team"}]}, "pg_statistic"),
-        ("ALTER ROLE app SUPERUSER NOLOGIN", {"roles": [{**APP, "superuser": True}]}, "app will be able to log in"),
+        (
+            "ALTER ROLE app SUPERUSER NOLOGIN",
+            {"roles": [{**APP, "superuser": True}]},
+            "app will be able to do anything",
+        ),
+        ("ALTER ROLE app NOLOGIN; GRANT pg_read_all_data TO app", {"roles": [APP]}, "app will be able to read every"),
+        ("ALTER ROLE app BYPASSRLS CONNECTION LIMIT 0", {"roles": [{**APP, "bypassrls": True}]}, "bypass row security"),
+        (
+            "GRANT pg_read_server_files TO team; GRANT team TO app",
+            {"memberships": [{"role": "team", "members": [{"name": "app", "admin": True}]}]},
+            "read files on the server: ADMIN OPTION on team",
+        ),
         ("", {"roles": [{**APP, "replication": True}]}, "REPLICATION"),
         ("GRANT USAGE ON SCHEMA s TO PUBLIC", {"grants": [{**READS, "role": "PUBLIC"}]}, "(PUBLIC) will gain SELECT"),
         ("", {"retirements": [{"role": "o", "drop_owned": True}]}, "table s.t"),
@@ -158,12 +169,13 @@ def test_only_later_grants_on_an_extension_are_differences(db: Database) -> None
     assert entries == ["= PUBLIC keeps UPDATE on view public.pg_stat_statements"]
 
 
-def test_global_default_is_reported_with_the_entry_that_removes_it(db: Database) -> None:
-    db.sql("ALTER DEFAULT PRIVILEGES FOR ROLE o GRANT ALL ON TABLES TO app")
+@pytest.mark.parametrize("grantee", ["app", "PUBLIC"])
+def test_global_default_is_reported_with_the_entry_that_removes_it(db: Database, grantee: str) -> None:
+    db.sql(f"ALTER DEFAULT PRIVILEGES FOR ROLE o GRANT ALL ON TABLES TO {grantee}")
     manifest = {"schemas": [{"name": "s"}], "grants": [{**READS, "role": "team"}]}
     result = db.reconcile(manifest)
     (note,) = result.find_findings("global_default")
-    assert (note["roles"], note["objects"]) == (["app"], ["s"])
+    assert (note["roles"], note["objects"]) == ([grantee], ["s"])
     (line,) = result.summary[1:]
     db.converge({**manifest, "default_privileges": [yaml.safe_load(line.partition("default_privileges: ")[2])]})
     assert db.value("SELECT count(*) FROM pg_default_acl") == 0

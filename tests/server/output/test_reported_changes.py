@@ -262,7 +262,7 @@ CASES = {
         changes.CreateSchema,
         {"schemas": [{"name": "fresh", "owner": "maker"}]},
         [
-            Item("create", "", **NEW_SCHEMA),
+            Item("create", "maker", **NEW_SCHEMA),
             Item("gain", "maker", privileges=["OWNER"], **NEW_SCHEMA),
             Item("gain", "maker", privileges=["USAGE", "CREATE"], **NEW_SCHEMA),
         ],
@@ -642,5 +642,5 @@ def test_plan_and_approval(server: Cluster, request: pytest.FixtureRequest, name
         assert [text in applied.msg for _item, text in planned] == [item.approval for item in case.items]
         applied = db.reconcile(case.task, approve=plan.plan_digest, **login)
     assert not applied.failed, applied
-    match_items(applied, case.items)
+    match_items(applied, [*case.items, *guards])
     assert applied.sql == plan.sql

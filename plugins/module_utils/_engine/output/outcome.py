@@ -33,7 +33,7 @@ class Verdict:
         guards: The findings of the guards. They are evaluated only if there are no errors.
         overridden: Whether the plan may run despite them.
         limits: The reasons to stop that nothing overrides: ``max_revokes``, and a standby server.
-        lines: In check mode, the summary lines that announce these findings.
+        lines: The summary lines about the guards and, in check mode, about the other findings.
     """
 
     problems: tuple[Finding, ...] = ()

@@ -11,10 +11,10 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Iterable, Iterator
 
-from ...access.changes import INDIRECT
+from ...access.changes import ADMIN, CONNECTION_LIMIT, INDIRECT
 from ...access.grants import TABLE_KINDS, GroupKey
 from ...access.obstacles import NO_POLICY
-from ...access.role_sets import AFTER_SELF_GRANT, IMMEDIATE, PUBLIC_BIT, RoleSet
+from ...access.role_sets import IMMEDIATE, PUBLIC_BIT, RoleSet
 from ...common.display_names import quote_name, quote_role
 from ...common.grouping import group_by
 from ...common.privileges import API_ROLES, is_predefined, is_provider
@@ -41,6 +41,7 @@ _GROUP_DANGERS = {
 _ROUTINE_GROUPS = API_ROLES | {
     "cloudsqliamserviceaccount",
     "cloudsqliamuser",
+    "pg_database_owner",
     "pg_monitor",
     "pg_read_all_settings",
     "pg_read_all_stats",
@@ -69,7 +70,8 @@ def _mark_dangers(fact: Fact, before: Holdings, after: Holdings) -> Iterator[Fac
         for danger, roles in group_by(fact.roles, lambda role: _find_attribute_danger(attribute, role, after)).items():
             yield fact._replace(form=form._replace(danger=danger), roles=frozenset(roles))
     elif form.kind == MEMBERSHIP:
-        yield fact._replace(form=form._replace(danger=_find_group_danger(fact.names[0], after)))
+        find_danger = _find_reachable_danger if ADMIN in fact.privileges else _find_group_danger
+        yield fact._replace(form=form._replace(danger=find_danger(fact.names[0], after)))
     elif form.kind == "parameter" or fact.schema == "pg_catalog":
         yield fact._replace(form=form._replace(danger="use restricted features of the server"))
     elif form.kind == "function" and "EXECUTE" in fact.privileges:
@@ -80,9 +82,20 @@ def _mark_dangers(fact: Fact, before: Holdings, after: Holdings) -> Iterator[Fac
 
 
 def _find_attribute_danger(attribute: str, role: str, after: Holdings) -> str:
-    if attribute == "LOGIN" and after.get_bit(role) & after.access.roles.superusers[AFTER_SELF_GRANT]:
-        return "log in with superuser access"
+    if attribute in ("LOGIN", CONNECTION_LIMIT):
+        return _find_reachable_danger(role, after)
     return _ATTRIBUTE_DANGERS.get(attribute, "")
+
+
+def _find_reachable_danger(name: str, after: Holdings) -> str:
+    """Return a danger of a role or of its groups. Whoever can log in as the role, or grant it, may obtain those."""
+    state = after.access.state
+    oid = state.role_oid(name)
+    roles = [] if oid is None else [state.roles[group] for group in after.memberships.find_groups(oid)]
+    for attribute, danger in _ATTRIBUTE_DANGERS.items():
+        if any(getattr(role, attribute.lower()) for role in roles):
+            return danger
+    return min(filter(None, (_find_group_danger(role.name, after) for role in roles)), default="")
 
 
 def _find_group_danger(group: str, after: Holdings) -> str:

@@ -16,7 +16,7 @@ from ...access.changes import MEMBER
 from ...access.compare_defaults import DefaultScope, FuturePrivileges
 from ...access.effective import EffectiveAccess
 from ...access.grants import AccessGroup, GroupKey
-from ...access.role_sets import IMMEDIATE, RoleSet
+from ...access.role_sets import AFTER_SET_ROLE, IMMEDIATE, RoleSet
 from ...common.display_names import quote_role
 from ...common.privileges import KINDS, PUBLIC, PUBLIC_OID
 from ...common.timestamps import format_timestamp
@@ -48,7 +48,7 @@ class Holdings:
     def __init__(self, access: EffectiveAccess, expiries: Mapping[Subject, datetime]) -> None:
         self.access = access
         self._expiries = expiries
-        self._memberships = Memberships(access.state)
+        self.memberships = Memberships(access.state)
         self._future = FuturePrivileges(access)
         self._objects: dict[GroupKey, dict[str, tuple[int, AccessGroup]]] = {}
         self._groups: dict[str, dict[str, datetime]] = {}
@@ -69,18 +69,19 @@ class Holdings:
         return self._objects[key]
 
     def find_users(self, fact: Fact, privilege: str) -> RoleSet:
-        """Return roles that can use a privilege without SET ROLE. The fact's objects must have the same ACL."""
+        """Return roles that can use a privilege in the fact's way. The fact's objects must have the same ACL."""
         form = fact.form
+        level = AFTER_SET_ROLE if form.how == AFTER_SET_ROLE else IMMEDIATE
         if form.kind == MEMBERSHIP and privilege == MEMBER:
             group = self.get_bit(fact.names[0])
-            return self.access.roles.find_reaching(IMMEDIATE, group) & ~group
+            return self.access.roles.find_reaching(level, group) & ~group
         if form.future:
             scope = DefaultScope(fact.qualifier, fact.schema or None, form.kind)
-            return self._future.find_users(scope, privilege).immediate
+            return self._future.find_users(scope, privilege)[level]
         found = self.index(fact, fact.qualifier).get(fact.names[0])
         if found is None or form.grant_option:
             return 0
-        return self.access.find_effective(IMMEDIATE, GroupKey(form.kind, fact.schema or None), found[1], privilege)
+        return self.access.find_effective(level, GroupKey(form.kind, fact.schema or None), found[1], privilege)
 
     def find_source(self, fact: Fact, name: str, privilege: str) -> PrivilegeSource | None:
         """Return the longest-lasting way in which the fact's only role holds a privilege on one of the fact's objects.
@@ -134,7 +135,7 @@ class Holdings:
             if member in groups and groups[member] >= until:
                 continue
             groups[member] = until
-            for group in self._memberships.find_direct_groups(oid, "inherit"):
+            for group in self.memberships.find_direct_groups(oid, "inherit"):
                 name = state.ref(group).name
                 subjects = (Subject(records.MEMBERSHIP, member, name), Subject(records.ROLE, name))
                 pending.append((group, min(until, *(self._expiries.get(each, _NEVER) for each in subjects))))

@@ -80,7 +80,9 @@ def validate_plan(
     guards = _evaluate_guards(db.connection, proposal, assessment, outcome, options)
     is_overridden = bool(guards) and (options.planning.enforces_expiry or overrides_guards(outcome, options))
     limits = (*check_max_revokes(outcome.plan, options.guards.max_revokes), *check_primary(outcome))
-    verdict = replace(verdict, guards=tuple(guards), overridden=is_overridden, limits=limits)
+    label = "overridden guard:" if options.mode is Mode.APPLY else "guard:"
+    lines = list_findings(Action.GUARD, label, [replace(guard, hint=None) for guard in guards])
+    verdict = replace(verdict, guards=tuple(guards), overridden=is_overridden, limits=limits, lines=tuple(lines))
     outcome = replace(outcome, verdict=verdict, findings=tuple(warnings))
     if options.mode is Mode.APPLY:
         return outcome
@@ -178,7 +180,7 @@ def _announce_findings(outcome: Outcome, options: Options) -> Outcome:
     verdict = outcome.verdict
     failures = [*_summarize_missing_privileges(verdict.problems, outcome.snapshot, options), *verdict.limits]
     lines = list_findings(Action.FAILURE, WOULD_FAIL, failures)
-    lines += list_findings(Action.GUARD, "guard:", [replace(guard, hint=None) for guard in verdict.guards])
+    lines += verdict.lines
     if not verdict.overridden:
         # The summary lists each loss, so one warning is enough for all findings of a guard.
         for same in group_by(verdict.guards, lambda guard: guard.brief or guard.text).values():

@@ -177,7 +177,9 @@ class _LayerComparer:
         reports_all = bool(claims) or claimed or is_relevant_global
 
         spared_for_public = None
-        if not spares_public and kind in KINDS:
+        # PUBLIC's global default privileges are reported if they can reach a managed schema, but never revoked.
+        reports_public = schema is None and bool(self._scope.schemas)
+        if (reports_public or not spares_public) and kind in KINDS:
             spared_for_public = KINDS[kind].public
         acl = find_layer_acl(layer, self._layers, snapshot.server.version)
         wanted = self._defaults.wanted.get(layer, {})
@@ -207,7 +209,7 @@ class _LayerComparer:
                     difference.privileges,
                     option_only=difference.option,
                     explicit=difference.explicit,
-                    claimed=claimed or difference.explicit,
+                    claimed=difference.explicit or (claimed and not (spares_public and grantee.oid == PUBLIC_OID)),
                     entry_expired=difference.expired,
                     optional=not is_named,
                     sources=sources,

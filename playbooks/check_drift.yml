@@ -24,8 +24,9 @@
 
     - name: Fail if there is drift
       ansible.builtin.fail:
-        msg: "{{ (_problems + _check.summary | default([])) | join(_newline) }}"
+        msg: "{{ [_problems, _drift if _check is changed else []] | flatten | join(_newline) }}"
       vars:
         _newline: "\n"
         _problems: "{{ _check | pg_access.reconcile._check_problems }}"
+        _drift: ["drift found, which this plan would correct:", "{{ _check.summary | default([]) }}"]
       when: _problems | length > 0 or _check is changed

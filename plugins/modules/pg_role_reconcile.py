@@ -802,7 +802,7 @@ databases:
       finished.
     - With O(databases), the top level has only RV(changed), RV(check_mode), RV(summary), RV(sql), RV(state_changes),
       RV(suppressed_revokes), RV(suppressed_revoke_count), RV(missing_databases), RV(diff) and the facts, combined across
-      all databases.
+      all databases. Without it, the other values at the top level describe O(login_db).
   returned: if O(databases) is set, or if O(reconciliation_mode=expired_only) finds expired privileges in other databases
   type: dict
   sample: {shop: {changed: true}, billing: {changed: false}}

@@ -193,7 +193,7 @@ def test_expiries_in_several_databases(db: Database, admin: dict[str, Any]) -> N
         assert (result.sql, result.state_changes) == (planned.sql, planned.state_changes)
         pass_expiries(db)
     (warning,) = db.converge({"roles": [{"name": "ben", "login": True}]}, **admin).warnings
-    assert warning.endswith(f"need their own run: {other}")
+    assert warning.endswith(f"remain in other databases: {other}")
     assert len(db.reconcile({}, login_db=other, **EXPIRED_ONLY, **admin).sql) == 1
 
 

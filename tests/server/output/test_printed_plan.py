@@ -47,7 +47,7 @@ def test_gains_are_stated_once_and_losses_for_each_role(db: Database, admin_logi
         "  ~ role team (members: ann, app, bob)",
         "      - DELETE on s.t",
         "      + INSERT on s.t",
-        "  ~ login app",
+        "  ~ login app (gains more in the blocks of its groups)",
         "      + membership in team",
         "          + USAGE on schema s",
         "          + SELECT on s.t",

@@ -46,7 +46,7 @@ _OBJECTS = {
 }
 _VIEWS = ("s1.v", "s2.v", "s2.w")
 
-_HEADING = re.compile(r"[-+~] (?:(?:login|role)s? )?(?P<roles>[\w, ]+?)(?: \(.*?(?:members: (?P<members>.*))?\))?")
+_HEADING = re.compile(r"[-+~] (?:(?:login|role)s? )?(?P<roles>[\w, ]+?)(?: \(.*?(?:members: (?P<members>[^;]*).*)?\))?")
 _ENTRY = re.compile(r" *(?P<sign>[-+]) (?P<privileges>[A-Z, ]+?) on (?P<objects>.*?)(?: \((?!created).*)?")
 
 

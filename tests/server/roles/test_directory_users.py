@@ -37,7 +37,7 @@ def test_removed_user_loses_login_and_all_memberships(db: Database) -> None:
     assert not db.query("SELECT FROM pg_auth_members WHERE member = 'bob'::regrole")
     # Everything else is kept in case the user returns.
     assert db.query("SELECT rolcanlogin, rolcreatedb FROM pg_roles WHERE rolname = 'bob'") == [(False, True)]
-    assert result.summary[1:3] == ["  ~ login bob", "      - LOGIN"]
+    assert result.summary[1:4] == ["  ~ login bob", "      - membership in editor, other, staff", "      - LOGIN"]
     db.converge(build_manifest("alice", "bob"))
     assert db.value("SELECT rolcanlogin FROM pg_roles WHERE rolname = 'bob'")
 

@@ -129,7 +129,7 @@ class Guards:
         max_member_removals: The maximum number of removed directory users, or None for the default.
         expected_system_identifier: The system identifier that the cluster must have, or None for any.
         in_workflow: Whether plans are made and approved in an AWX workflow.
-        approved_plans: The plans that may run despite their guards, in the form of saved plans.
+        overriding_plans: The plans that may run despite their guards, in the form of saved plans.
     """
 
     saved_plans: tuple[Mapping[str, Any], ...] | None = None
@@ -137,7 +137,7 @@ class Guards:
     max_member_removals: int | None = None
     expected_system_identifier: str | None = None
     in_workflow: bool = False
-    approved_plans: tuple[Mapping[str, Any], ...] = ()
+    overriding_plans: tuple[Mapping[str, Any], ...] = ()
 
     @property
     def requires_approval(self) -> bool:

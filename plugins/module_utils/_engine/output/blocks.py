@@ -61,13 +61,19 @@ def list_blocks(lines: Sequence[PlanLine], context: BlockContext) -> list[Row]:
         for role in _list_block_roles(line):
             positions[role].append(position)
 
+    inherited = [line for line in select(lines, PrivilegeLine) if line.form.cause is Cause.GROUP]
+    inheriting = {role for line in inherited for role in line.roles}
     sharing: dict[tuple[str, tuple[str, ...], tuple[Row, ...]], list[str]] = defaultdict(list)
     for own_positions, roles in group_by(positions, lambda role: tuple(positions[role])).items():
         own = [lines[position] for position in own_positions]
         entries = tuple(list_entries(own, context.inventory, complete=context.complete))
         for role in roles:
             noun = "login" if role in context.logins else "role"
-            sharing["" if role == PUBLIC else noun, _list_marks(role, own, context), entries].append(role)
+            marks = _list_marks(role, own, context)
+            if role in inheriting and any(row.depth > 1 for row in entries):
+                # The list under the membership would otherwise look complete.
+                marks += ("gains more in the blocks of its groups",)
+            sharing["" if role == PUBLIC else noun, marks, entries].append(role)
 
     blocks = []
     for (noun, marks, entries), roles in sharing.items():

@@ -54,9 +54,11 @@ def list_entries(
         Row(get_sign(line), _locate(line.entry, line.database), 1) for line in select(lines, EventLine) if line.entry
     ]
     merged = _merge_lines(named, inventory)
+    memberships = [line for line in merged if line.form.kind == MEMBERSHIP]
+    rows += _word_lines([line for line in memberships if line.lost], counted=counted)
     rows += _word_lines([line for line in merged if line.form.kind != MEMBERSHIP], counted=counted)
     rows += _count_functions([line for line in harmless if line.form.ordinary])
-    rows += _word_lines([line for line in merged if line.form.kind == MEMBERSHIP], counted=counted)
+    rows += _word_lines([line for line in memberships if not line.lost], counted=counted)
     rows += _count_revokes([line for line in harmless if not line.form.ordinary])
     # Memberships are the last gains, so the access that comes with them follows directly.
     return sorted(rows, key=lambda row: (_SIGNS.index(row.sign), row.depth))

@@ -138,7 +138,7 @@ class ReconcileTask(WritingTask):
         if options.guards.requires_approval:
             options = options.with_guards(saved_plans=(previewed,))
         if overrides_guards(preview, options):
-            options = options.with_guards(approved_plans=(previewed,))
+            options = options.with_guards(overriding_plans=(previewed,))
         outcome = run.run_main(db, store, goal, options.with_planning(selection=Selection.ALL))
 
         is_first = run.options.planning.selection is Selection.ALL
@@ -205,7 +205,7 @@ class ReconcileTask(WritingTask):
             db.report(
                 Finding.warning(
                     "expiry_overdue",
-                    f"expired privileges remain in databases that need their own run: {join_names(overdue)}",
+                    f"expired privileges remain in other databases: {join_names(overdue)}",
                     objects=overdue,
                 )
             )
@@ -235,6 +235,7 @@ class ReconcileTask(WritingTask):
                 finally:
                     if run.preliminary:
                         run.result = DatabaseResult(db, run.preliminary, (), diff=self.request.diff).values
+                        # A caller may be iterating over the list.
                         self.runs = [*self.runs, run]
         except Failure as failure:
             self.journal.signals.resume()  # Raises if the failure came from a signal.
@@ -247,7 +248,7 @@ class ReconcileTask(WritingTask):
         """Remove LOGIN from removed directory users after a guard has stopped the plan, as check mode announces.
 
         Otherwise, one disputed name in the directory would block all offboarding. The users keep their memberships
-        until the plan is approved, because their views can depend on them.
+        until the plan is applied, because their views can depend on them.
         """
         mode = run.options.planning.policy.mode
         if not run.policy.directory_groups or mode in ("additive", "expired_only"):
@@ -267,7 +268,7 @@ class ReconcileTask(WritingTask):
         # The saved form of a reviewer's plan also says what the apply may add to it.
         by_digest = {plan["digest"]: plan for plan in saved or ()}
         approved = tuple(by_digest.get(digest, {"digest": digest}) for digest in self.request.approved_digests)
-        options = run.options.with_guards(saved_plans=saved, approved_plans=approved)
+        options = run.options.with_guards(saved_plans=saved, overriding_plans=approved)
         if db.settings.plan_for is not None:
             # A reviewer cannot compare passwords, and changing one needs no approval.
             options = options.with_planning(passwords=replace(options.planning.passwords, update="on_create"))

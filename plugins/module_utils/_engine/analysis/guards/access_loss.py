@@ -4,7 +4,7 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Guard against plans that revoke access which a role may still need. Approving the plan overrides this guard.
+"""Guard against plans that revoke access which a role may still need.
 
 Sets of roles are bit masks (``RoleSet``).
 """
@@ -34,9 +34,9 @@ from ..impact.impact import RoleMarks, mark_connected
 from ..impact.lines import PrivilegeLine
 from ..impact.wording import describe
 
-_APPROVE = "or override the guard with pg_access_approve"
+_OVERRIDE = "or override the guard as check mode shows"
 
-#: Selects the roles for which a change of effective access requires approval.
+#: Selects the roles for which a change of effective access trips a guard.
 _Selector = Callable[[AccessChange], RoleSet]
 
 
@@ -108,7 +108,7 @@ class AccessLossGuard:
         )
 
     def find_guards(self) -> list[Finding]:
-        """Return a problem for each loss that requires approval."""
+        """Return a problem for each loss that trips a guard."""
         problems = self._report(self._select_undeclared, "undeclared roles will lose access")
         problems += self._report(self._select_in_use, "roles that are in use will lose access")
         problems += self._report(
@@ -242,17 +242,17 @@ class AccessLossGuard:
 
     def _write_hint(self, line: PrivilegeLine) -> str:
         if self._with_expired_entries.intersection(line.roles):
-            return f"Correct the until date that has passed, declare the required privileges, {_APPROVE}."
+            return f"Correct the until date that has passed, declare the required privileges, {_OVERRIDE}."
         if "CONNECT" in line.privileges:
-            return f"Declare CONNECT on the database, {_APPROVE}."
+            return f"Declare CONNECT on the database, {_OVERRIDE}."
         if line.form.kind == "view":
-            return f"Declare the required privileges, including those of the view's owner, {_APPROVE}."
+            return f"Declare the required privileges, including those of the view's owner, {_OVERRIDE}."
         if "LOGIN" not in line.privileges:
-            return f"Declare the required privileges, {_APPROVE}."
+            return f"Declare the required privileges, {_OVERRIDE}."
         login_key = self._login_keys.get(line.roles[0], "login")
         if login_key != "login":
-            return f"Give it a {login_key} to keep it, {_APPROVE}."
-        return f"Set login: true to keep it or login: false to remove it, {_APPROVE}."
+            return f"Give it a {login_key} to keep it, {_OVERRIDE}."
+        return f"Set login: true to keep it or login: false to remove it, {_OVERRIDE}."
 
 
 class _IntendedLosses:

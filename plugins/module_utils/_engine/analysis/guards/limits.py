@@ -89,7 +89,7 @@ def check_member_removals(plan: Plan, state: Snapshot, policy: Policy, limit: in
 
 
 def _is_excessive(count: int, size: int, limit: int | None, *, is_directory_group: bool) -> bool:
-    """Return whether removing ``count`` of a group's ``size`` members requires approval."""
+    """Return whether removing ``count`` of a group's ``size`` members trips a guard."""
     if limit is not None:
         return count > limit
     if count > _DEFAULT_MAX_MEMBER_REMOVALS:

@@ -8,7 +8,7 @@
 
 Whoever owns an object can attach code to it that later runs as its next owner, in more ways than the catalogs reveal.
 The objects are therefore never analyzed, and every transfer is assumed to give the previous owner the new owner's
-privileges. That is harmless if it has them already, needs approval if the new owner is an ordinary role, and is never
+privileges. That is harmless if it has them already, trips a guard if the new owner is an ordinary role, and is never
 done otherwise. Nothing runs as the owner of a schema, so ALTER SCHEMA ... OWNER TO needs no such rule.
 """
 
@@ -140,7 +140,7 @@ def check_new_owners(changes: Sequence[Change]) -> list[Finding]:
 
 
 def find_transfer_guards(changes: Sequence[Change], before: Snapshot, authority: Authority) -> list[Finding]:
-    """Return a problem for each transfer that needs approval.
+    """Return a problem for each transfer that trips a guard.
 
     Args:
         changes: The plan's changes, in all databases.
@@ -166,14 +166,14 @@ def _guard_transfer(
 ) -> Iterator[Finding]:
     if not change.relation.trusted:
         message = f'"{previous.name}" may obtain the privileges of "{new.name}" through code in its objects'
-        hint = f'If you trust "{previous.name}" and its members, override the guard with pg_access_approve.'
+        hint = f'If you trust "{previous.name}" and its members, override the guard as check mode shows.'
         yield Finding(path=change.source, role=previous.name, message=message, hint=hint, code="unsafe_plan")
     if routines:
         message = (
             f'"{new.name}" can replace the routines that it receives from "{previous.name}", and those with '
             f"SECURITY DEFINER can stop working: {join_names(routines)}"
         )
-        hint = "Review the routines, and override the guard with pg_access_approve."
+        hint = "Review the routines, and override the guard as check mode shows."
         yield Finding(
             path=change.source, role=new.name, objects=tuple(routines), message=message, hint=hint, code="unsafe_plan"
         )
@@ -196,5 +196,5 @@ def _guard_subscriptions(changes: Sequence[Change], snapshot: Snapshot, authorit
                 f'subscription "{table.subscription}" in database "{snapshot.server.database}" can stop, because its '
                 "owner could not SET ROLE to the owner of its tables"
             )
-            hint = "Make the subscription's owner a member of that role, or override the guard with pg_access_approve."
+            hint = "Make the subscription's owner a member of that role, or override the guard as check mode shows."
             yield Finding(object=f"subscription {table.subscription}", message=message, hint=hint, code="unsafe_plan")

@@ -63,7 +63,7 @@ def compute_digest(
 
 
 def _list_transfer_risks(changes: Iterable[Change]) -> list[tuple[str, ...]]:
-    """Return what the guards on transfers depend on. Approval overrides them, and the statements do not show this."""
+    """Return what the guards on transfers depend on. The digest overrides them, but the statements omit this."""
     risks: set[tuple[str, ...]] = set()
     for change in changes:
         if isinstance(change, AlterOwner) and not change.relation.trusted:

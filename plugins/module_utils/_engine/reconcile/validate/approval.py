@@ -59,7 +59,7 @@ def overrides_guards(outcome: Outcome, options: Options) -> bool:
     if guards.in_workflow:
         # There, a plan counts as saved only once a person has approved it.
         return guards.requires_approval
-    return bool(guards.approved_plans) and _matches_any(outcome, guards.approved_plans, options.planning.policy)
+    return bool(guards.overriding_plans) and _matches_any(outcome, guards.overriding_plans, options.planning.policy)
 
 
 def describe_for_approval(outcome: Outcome, state_changes: Sequence[StateChange]) -> dict[str, list[str]]:

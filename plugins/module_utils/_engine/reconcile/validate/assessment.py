@@ -4,7 +4,7 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Assess how a plan changes effective access, and whether that requires approval."""
+"""Assess how a plan changes effective access, and whether that trips a guard."""
 
 from __future__ import annotations
 
@@ -51,7 +51,7 @@ class Assessment:
 
     Attributes:
         impact: Which roles lose and gain which privileges.
-        guards: Why the plan requires approval.
+        guards: Why the plan trips a guard.
         problems: Why the plan must not run at all, including failed assertions.
         warnings: Warnings for the result.
         access: The access to all objects before and after the plan. None if nothing was assessed.
@@ -68,7 +68,7 @@ class _Losses(NamedTuple):
     """The result of evaluating the guards for one set of changes.
 
     Attributes:
-        guards: Why the changes require approval.
+        guards: Why the changes trip a guard.
         problems: How they would lock out the admin login.
         warnings: Warnings for the result.
         marks: Facts about the affected roles, for the summary.
@@ -139,7 +139,7 @@ def _assess_access(
 def _assess_losses(
     connection: Connection, access: PlannedAccess, plan: Plan, desired: DesiredState, planning: Planning
 ) -> _Losses:
-    """Evaluate the guards, even for an approved plan, so that check mode can show what the approval overrides."""
+    """Evaluate the guards, even if they are overridden, so that the summary can show them."""
     problems = find_lockout(access)
     authentication: Mapping[str, AuthenticationChange] = {}
     if any(isinstance(change, (AddMember, RemoveMember, DropRole)) for change in plan.changes):
@@ -218,7 +218,7 @@ def _assess_scheduled_revokes(
 
     guards = []
     for guard in losses.guards:
-        guards.append(_at_expiry(guard, "Check the date, then override the guard with pg_access_approve."))
+        guards.append(_at_expiry(guard, "Check the date, then override the guard as check mode shows."))
     problems = []
     for problem in (*check_protected_roles(scheduled.changes, (), before, after), *losses.problems):
         problems.append(_at_expiry(problem, "Remove until, or connect as another role."))

@@ -16,7 +16,7 @@ import pytest
 
 from tests.support.paths import CHECKOUT
 
-MAX_LINES = 120
+MAX_LINES = 125
 
 
 @pytest.fixture(scope="module")
@@ -34,8 +34,9 @@ def output() -> str:
     return process.stdout
 
 
-def test_demo_prints_no_warnings(output: str) -> None:
-    assert re.findall(r"^.*(?:warning|deprecat).*$", output, re.IGNORECASE | re.MULTILINE) == []
+def test_demo_warns_only_about_its_guard(output: str) -> None:
+    (warning,) = re.findall(r"^.*(?:warning|deprecat).*$", output, re.IGNORECASE | re.MULTILINE)
+    assert "undeclared roles will lose access" in warning
 
 
 def test_demo_is_short(output: str) -> None:

@@ -170,7 +170,7 @@ def test_drift_check(db: Database, project: Project, change: str, words: str | N
     if words is None:
         assert "legacy keeps 1 undeclared privilege" in played.output
     else:
-        message = played.output.partition("FAILED! =>")[2]
+        message = " ".join(played.output.partition("FAILED! =>")[2].split())
         assert words in message and len(message) < 1_000, played.output
 
 

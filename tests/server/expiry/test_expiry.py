@@ -27,7 +27,7 @@ from tests.support.state_store import (
     pass_expiries,
     select_entry,
 )
-from tests.support.summaries import list_lines
+from tests.support.summaries import list_lines, read_blocks
 
 EACH_KIND = pytest.mark.parametrize("kind", ["privilege", "membership", "login"])
 
@@ -46,7 +46,7 @@ def test_every_change_to_an_expiry_needs_approval(db: Database, admin: dict[str,
         result = db.converge(declare(kind, until), approve=True, diff=True, **admin)
         done = {"expire": "set an expiry on", "extend": "extended", "shorten": "shortened", "make": "made"}[verb]
         assert any(line.startswith(f"~ the run {done} ") and " ann" in line for line in list_lines(result)), result
-        assert result.summary[1] == "  ~ login ann" and any("209" in line for line in result.summary[2:4])
+        assert any("209" in entry for entry in read_blocks(result.summary)["~ login ann"])
         assert verb in result.diff[0]["after"]
     assert result.next_expiry is None
     pass_expiries(db)

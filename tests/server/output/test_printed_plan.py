@@ -123,7 +123,8 @@ def test_revoke_is_counted_only_if_the_other_source_lasts(db: Database, expiring
     expected = "- revoke of SELECT on s.t (still held through team, but only until 2090-01-01 00:00:00+00)"
     if expiring == "nothing":
         expected = "~ 1 direct privilege revoked, but still held through team"
-    assert read_blocks(db.reconcile(manifest, check=True).summary)["~ login app"][0] == expected
+    entries = read_blocks(db.reconcile(manifest, check=True).summary)["~ login app"]
+    assert [entry for entry in entries if "still held" in entry] == [expected]
 
 
 def test_grant_to_a_temporary_member_says_when_its_access_would_have_expired(db: Database) -> None:

@@ -142,7 +142,10 @@ def compose_setup(manifest: dict[str, Any]) -> list[str]:
     for rule in rules:
         columns.update(_as_list(rule.get("columns")))
         target = rule["object"]
-        parts = (_as_list(target.get(key)) for key in ("type", "schema", "name"))
+        # Every pattern but "*" must match an object.
+        patterns = [*_as_list(target.get("name")), *_as_list(target.get("except"))]
+        matching = [name.replace("*", "1") for name in patterns if name != "*"]
+        parts = (_as_list(target.get("type")), _as_list(target.get("schema")), matching)
         objects += [names for names in product(*parts) if "*" not in "".join(names)]
         schemas += _as_list(target.get("name" if target["type"] == "schema" else "schema"))
     schemas += [name for rule in manifest.get("default_privileges", []) for name in _as_list(rule.get("schema"))]

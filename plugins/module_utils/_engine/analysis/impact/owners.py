@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-# These utilities are private to the collection: their names and signatures may effect in any release.
+# These utilities are private to the collection: their names and signatures may change in any release.
 
 """Describe objects that get a new owner, and those that keep the wrong one."""
 

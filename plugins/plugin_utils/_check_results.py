@@ -20,6 +20,9 @@ _COMMENT_SIZE = 64_000
 _SECTION_SIZE = 10_000
 _LONGEST_LINE = 1_000
 
+#: The warnings that fail a check.
+_FAILING_CODES = ("assertion_failed", "database_missing")
+
 
 def list_check_problems(result: Mapping[str, Any]) -> list[str]:
     """Return why a check fails regardless of pending changes: an error, a missing database or a failed assertion."""
@@ -27,7 +30,7 @@ def list_check_problems(result: Mapping[str, Any]) -> list[str]:
     if "error_code" in result or "summary" not in result:
         problems = str(result.get("msg", "there is no plan")).splitlines()
     else:
-        failures = [item for item in result["findings"] if item["code"] in ("assertion_failed", "database_missing")]
+        failures = [item for item in result["findings"] if item["code"] in _FAILING_CODES]
         problems = [f"{item['address']}: {item['message']}" for item in failures]
     return list(map(escape_invisible, problems))
 
@@ -41,7 +44,7 @@ def format_comment(results: Mapping[str, Mapping[str, Any]]) -> str:
         label = f"[{host}] " if len(results) > 1 else ""
         problems += [label + problem for problem in list_check_problems(result)]
         for item in result.get("findings", ()):
-            if item["severity"] == "warning" and item["code"] not in ("assertion_failed", "database_missing"):
+            if item["severity"] == "warning" and item["code"] not in _FAILING_CODES:
                 warnings.append(label + ": ".join(filter(None, (item["address"], item["path"], item["message"]))))
         if "summary" in result:
             plans += list_database_results(result)

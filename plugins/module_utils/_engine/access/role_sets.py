@@ -103,6 +103,7 @@ class RoleGraph:
         names: The ``names`` of another graph, to make the role sets of both comparable. New roles are appended to it.
 
     Attributes:
+        memberships: The memberships that the closure is computed from.
         names: Role names by bit position.
         bits: Each role's bit by OID, including PUBLIC.
         all: All roles and PUBLIC.
@@ -114,7 +115,7 @@ class RoleGraph:
 
     def __init__(self, state: Snapshot, names: list[str] | None = None) -> None:
         self._state = state
-        self._memberships = Memberships(state)
+        self.memberships = Memberships(state)
         self.names: list[str] = [] if names is None else names
         self.bits = self._assign_bits()
         self.all: RoleSet = PUBLIC_BIT
@@ -232,9 +233,9 @@ class RoleGraph:
         """Group the OIDs of the roles that have identical memberships."""
         groups: dict[object, list[int]] = defaultdict(list)
         for role in self._state.roles.values():
-            inherited = tuple(self._memberships.find_direct_groups(role.oid, "inherit"))
-            settable = tuple(self._memberships.find_direct_groups(role.oid, "set"))
-            administered = frozenset(self._memberships.find_administered(role.oid))
+            inherited = tuple(self.memberships.find_direct_groups(role.oid, "inherit"))
+            settable = tuple(self.memberships.find_direct_groups(role.oid, "set"))
+            administered = frozenset(self.memberships.find_administered(role.oid))
             # Before PostgreSQL 16, a role with CREATEROLE reaches every role but itself, so no two of them are
             # equivalent.
             identity = role.oid if role.createrole else None
@@ -243,20 +244,20 @@ class RoleGraph:
 
     def _add_memberships(self, representative: int, members: RoleSet) -> None:
         """Record the groups of ``members``, which all have the same memberships as ``representative``."""
-        inherited, reached = self._memberships.find_reached(representative)
+        inherited, reached = self.memberships.find_reached(representative)
         for group in reached:
             if group != representative:
                 level = IMMEDIATE if group in inherited else AFTER_SET_ROLE
                 self._add_reaching(level, group, members)
-        for group in self._memberships.find_settable(representative):
+        for group in self.memberships.find_settable(representative):
             if group != representative:
                 self._add_becoming(AFTER_SET_ROLE, group, members)
 
-        for grantable in self._memberships.find_self_grantable(representative):
-            _inherited, reached = self._memberships.find_reached(grantable)
+        for grantable in self.memberships.find_self_grantable(representative):
+            _inherited, reached = self.memberships.find_reached(grantable)
             for group in reached:
                 self._add_reaching(AFTER_SELF_GRANT, group, members)
-            for group in self._memberships.find_settable(grantable):
+            for group in self.memberships.find_settable(grantable):
                 self._add_becoming(AFTER_SELF_GRANT, group, members)
 
     def _add_reaching(self, level: int, group: int, members: RoleSet) -> None:

@@ -76,7 +76,7 @@ def _format_entry(entry: Any) -> list[str]:
 
 def _format_item(value: Any, indent: str, indicator: str = "-") -> list[str]:
     """Return the lines of a list item or, with another indicator, of an explicit key or its value."""
-    line = f"{indent}{indicator} {_format_value(value)}"
+    line = f"{indent}{indicator} {format_value(value)}"
     if len(line) <= MAX_LINE_LENGTH:
         return [line]
     first, *others = _format_block(value, indent + _INDENT)
@@ -85,8 +85,8 @@ def _format_item(value: Any, indent: str, indicator: str = "-") -> list[str]:
 
 def _format_pair(key: Any, value: Any, indent: str) -> list[str]:
     """Return the lines of a key and its value."""
-    start = f"{indent}{_format_value(key)}:"
-    line = f"{start} {_format_value(value)}"
+    start = f"{indent}{format_value(key)}:"
+    line = f"{start} {format_value(value)}"
     if len(line) <= MAX_LINE_LENGTH:
         return [line]
     if len(start) > MAX_LINE_LENGTH:
@@ -106,7 +106,7 @@ def _format_block(value: Any, indent: str) -> list[str]:
     elif isinstance(value, (list, tuple)):
         for item in value:
             lines += _format_item(item, indent)
-    return lines or [indent + _format_value(value)]
+    return lines or [indent + format_value(value)]
 
 
 def _wrap_string(text: str, indent: str) -> list[str]:
@@ -132,7 +132,8 @@ def _wrap_string(text: str, indent: str) -> list[str]:
     return [*lines, f'{indent}{line}"']
 
 
-def _format_value(value: Any) -> str:
+def format_value(value: Any) -> str:
+    """Return a value in flow style, on a single line, with quotes only where YAML needs them."""
     return format_flow(value, _format_string)
 
 
@@ -175,8 +176,3 @@ def _escape(char: str) -> str:
     if code_point < 0x10000:
         return f"\\u{code_point:04X}"
     return f"\\U{code_point:08X}"
-
-
-def format_entry(entry: Mapping[str, Any]) -> str:
-    """Return a manifest entry on one line, for a hint."""
-    return format_flow(entry, _format_string)

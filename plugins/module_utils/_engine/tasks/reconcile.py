@@ -166,10 +166,7 @@ class ReconcileTask(WritingTask):
         failures = []
         for run in runs:
             if first is not None:
-                run.cutoff = first.cutoff
-                run.options = run.options.with_planning(selection=Selection.DATABASE_ONLY)
-            if first is not None and self.request.check_mode:
-                run.options = run.options.assuming(_assume_cluster_wide(first.preliminary))
+                self._follow(run, first)
             try:
                 with run.connect() as (db, store):
                     self._enforce_expiries(db, store, run)
@@ -181,6 +178,13 @@ class ReconcileTask(WritingTask):
                 first = first or run
         if failures:
             raise failures[0]
+
+    def _follow(self, run: DatabaseRun, first: DatabaseRun) -> None:
+        """Make a run leave the roles and memberships to the first database, and share its cutoff time."""
+        run.cutoff = first.cutoff
+        run.options = run.options.with_planning(selection=Selection.DATABASE_ONLY)
+        if self.request.check_mode:
+            run.options = run.options.assuming(_assume_cluster_wide(first.preliminary))
 
     def _enforce_expiries(self, db: Database, store: Store, run: DatabaseRun) -> None:
         """Terminate the sessions that have outlasted earlier expiries, and revoke the access that has expired since.
@@ -222,10 +226,8 @@ class ReconcileTask(WritingTask):
 
     def _revoke_expired_in(self, name: str, first: DatabaseRun) -> None:
         """Revoke expired privileges in a database that the task does not name. A failure is postponed to the end."""
-        run = DatabaseRun(self, name, first.options.with_planning(selection=Selection.DATABASE_ONLY))
-        run.cutoff = first.cutoff
-        if self.request.check_mode:
-            run.options = run.options.assuming(_assume_cluster_wide(first.preliminary))
+        run = DatabaseRun(self, name, first.options)
+        self._follow(run, first)
         try:
             with suppress(DatabaseSkipped), run.connect() as (db, store):
                 if run.database != name:

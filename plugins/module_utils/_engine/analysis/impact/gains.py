@@ -91,7 +91,7 @@ def _find_reachable_danger(name: str, after: Holdings) -> str:
     """Return a danger of a role or of its groups. Whoever can log in as the role, or grant it, may obtain those."""
     state = after.access.state
     oid = state.role_oid(name)
-    roles = [] if oid is None else [state.roles[group] for group in after.memberships.find_groups(oid)]
+    roles = [] if oid is None else [state.roles[group] for group in after.access.roles.memberships.find_groups(oid)]
     for attribute, danger in _ATTRIBUTE_DANGERS.items():
         if any(getattr(role, attribute.lower()) for role in roles):
             return danger
@@ -127,9 +127,7 @@ def _mark_obstacles(fact: Fact, after: Holdings) -> Iterator[Fact]:
     if form.kind not in (*TABLE_KINDS, "function") or form.how != IMMEDIATE or form.grant_option or form.ordinary:
         yield fact
         return
-    access = after.access
-    groups = access.objects.get(GroupKey(form.kind, fact.schema), ())
-    if form.action is Action.GAIN and not any(group.conditions.failing for group in groups):
+    if form.action is Action.GAIN and GroupKey(form.kind, fact.schema) not in after.obstructed:
         yield fact  # This is the common case, which needs no object names.
         return
 

@@ -10,6 +10,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from datetime import datetime, timezone
+from functools import cached_property
 from typing import NamedTuple
 
 from ...access.changes import MEMBER
@@ -22,7 +23,6 @@ from ...common.privileges import KINDS, PUBLIC, PUBLIC_OID
 from ...common.timestamps import format_timestamp
 from ...model import records
 from ...model.inheritance import TableName
-from ...model.memberships import Memberships
 from ...model.records import Subject
 from .grouping import Fact
 from .lines import MEMBERSHIP
@@ -48,10 +48,14 @@ class Holdings:
     def __init__(self, access: EffectiveAccess, expiries: Mapping[Subject, datetime]) -> None:
         self.access = access
         self._expiries = expiries
-        self.memberships = Memberships(access.state)
         self._future = FuturePrivileges(access)
         self._objects: dict[GroupKey, dict[str, tuple[int, AccessGroup]]] = {}
         self._groups: dict[str, dict[str, datetime]] = {}
+
+    @cached_property
+    def obstructed(self) -> set[GroupKey]:
+        """The keys under which ordinary statements on some object fail for some role."""
+        return {key for key, groups in self.access.objects.items() if any(each.conditions.failing for each in groups)}
 
     def get_bit(self, role: str) -> RoleSet:
         """Return a role's bit. Until it is created, a role counts as PUBLIC."""
@@ -135,7 +139,7 @@ class Holdings:
             if member in groups and groups[member] >= until:
                 continue
             groups[member] = until
-            for group in self.memberships.find_direct_groups(oid, "inherit"):
+            for group in self.access.roles.memberships.find_direct_groups(oid, "inherit"):
                 name = state.ref(group).name
                 subjects = (Subject(records.MEMBERSHIP, member, name), Subject(records.ROLE, name))
                 pending.append((group, min(until, *(self._expiries.get(each, _NEVER) for each in subjects))))

@@ -15,7 +15,7 @@ from ...access.grants import Grants
 from ...common.display_names import quote_name, quote_role
 from ...common.findings import Finding, join_names
 from ...common.privileges import KINDS, PUBLIC_OID, sort_privileges
-from ...common.yaml_text import format_entry
+from ...common.yaml_text import format_value
 from ...model.changes import Plan, RevokeDefault
 from ...model.snapshot import Snapshot
 from ...planner.diff.filters import GLOBAL_DEFAULT
@@ -62,5 +62,5 @@ def _describe(change: RevokeDefault, schemas: list[str]) -> Finding:
         f"on all future {change.kind}s in {join_names([quote_name(name) for name in schemas])} "
         f"(created by {quote_role(change.owner.name)}), from an undeclared global default privilege"
     )
-    hint = f"To remove it from all schemas, add to default_privileges: {format_entry(entry)}"
+    hint = f"To remove it from all schemas, add to default_privileges: {format_value(entry)}"
     return replace(Finding.info("global_default", message, roles=[grantee], objects=schemas), hint=hint)

@@ -78,7 +78,7 @@ def validate_plan(
     warnings += find_lock_warnings(outcome.locks, outcome.server.lock_table)
     warnings += warn_about_plan(db.connection, outcome)
     guards = _evaluate_guards(db.connection, proposal, assessment, outcome, options)
-    is_overridden = bool(guards) and (options.planning.enforces_expiry or overrides_guards(outcome, options))
+    is_overridden = bool(guards) and overrides_guards(outcome, options)
     limits = (*check_max_revokes(outcome.plan, options.guards.max_revokes), *check_primary(outcome))
     label = "overridden guard:" if options.mode is Mode.APPLY else "guard:"
     lines = list_findings(Action.GUARD, label, [replace(guard, hint=None) for guard in guards])

@@ -211,11 +211,12 @@ class NameResolver:
     def _record_matches(self, entry: GrantEntry, schema: str, has_objects: bool) -> None:
         if entry.name != "*":
             self._matched[entry.source, str(entry.name)] |= has_objects
+        if not entry.excepted:
+            return
         names = {name for kind in entry.kinds for name in self._objects[kind, schema]}
-        if entry.excepted:
-            for table in self._objects["table", schema]:
-                ancestors = self._snapshot.inheritance.find_ancestors(TableName(schema, table))
-                names.update(ancestor.table.name for ancestor in ancestors)
+        for table in self._objects["table", schema]:
+            ancestors = self._snapshot.inheritance.find_ancestors(TableName(schema, table))
+            names.update(ancestor.table.name for ancestor in ancestors)
         for pattern in entry.excepted:
             self._matched[entry.source, pattern] |= pattern in names or any(matches(name, pattern) for name in names)
 

@@ -378,11 +378,13 @@ def test_unchanged_access_from_another_grantor_is_not_marked(roles_and_tables: D
         ],
         "retirements": [{"role": "leaver", "reassign_owned_to": "owner", "drop_owned": True}],
     }  # fmt: skip
-    _result, access = run_with_report(
+    result, access = run_with_report(
         roles_and_tables, tmp_path, manifest, check=True, reconciliation_mode="authoritative"
     )
     texts = [row["text"] for row in access.data["summary"]]
     assert {"SELECT on s0.theirs", "owner privileges on s0.theirs"} <= {*texts}
+    sentences = {item["text"] for item in result.access_changes}
+    assert {"u2 will lose SELECT on s0.theirs", "owner will gain owner privileges on s0.theirs"} <= sentences
     roles_and_tables.converge(manifest, reconciliation_mode="authoritative", approve=True)
     assert roles_and_tables.value("SELECT has_table_privilege('u0', 's0.theirs', 'SELECT WITH GRANT OPTION')")
     _result, access = run_with_report(roles_and_tables, tmp_path, manifest, reconciliation_mode="authoritative")

@@ -236,7 +236,7 @@ def test_truncated_summary_says_so_and_keeps_the_most_important_lines(db: Databa
     }
     patch = partial(patches.limit_summary_length, 300)
     result = db.reconcile(manifest, check=True, patch=patch, output_dir=str(tmp_path))
-    assert re.fullmatch(r"INCOMPLETE: showing \d+ of \d+ lines\. Set output_dir for the full plan\.", result.summary[1])
+    assert re.fullmatch(r"INCOMPLETE: showing \d+ of 130 lines\. Set output_dir for the full plan\.", result.summary[1])
     assert result.summary[3:8] == [
         "  ! zed will be able to bypass row security: BYPASSRLS",
         "  ! every role (PUBLIC) will gain DELETE on s.pay",
@@ -248,7 +248,8 @@ def test_truncated_summary_says_so_and_keeps_the_most_important_lines(db: Databa
     report = OutputFiles(tmp_path, db.name).get(".html").read_text()
     assert "INCOMPLETE" not in report
     for number in range(40):
-        assert f" SELECT on s.t{number}<" in report
+        block = report.partition(f" role a{number}</li>")[2].partition('class="depth-0"')[0]
+        assert f">+</span> SELECT on s.t{number}<" in block
 
 
 @pytest.mark.parametrize("secret", ["+ SELECT on public.pay", "statements to run", "Plan digest: sha256"])

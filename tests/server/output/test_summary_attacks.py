@@ -16,7 +16,7 @@ import pytest
 from tests.support import patches
 from tests.support.harness import Database, Result
 from tests.support.playbooks import play
-from tests.support.summaries import grant, list_lines, write_playbook
+from tests.support.summaries import grant, list_lines, read_blocks, write_playbook
 
 pytestmark = pytest.mark.smoke
 
@@ -41,7 +41,7 @@ def test_view_that_mentions_a_row_type(db: Database) -> None:
     entry = {"role": "mallory", "privileges": "SELECT", "object": {"type": "view", "schema": "public", "name": "v"}}
     text = show(db.reconcile({"grants": [entry]}))
     db.connect(user="mallory").execute("TABLE v")
-    assert "+ SELECT on view public.v" in text, text
+    assert "+ SELECT on view public.v" in read_blocks(text.splitlines())["~ login mallory"], text
 
 
 def test_loss_of_a_view_that_mentions_a_row_type_is_guarded(db: Database) -> None:
@@ -61,7 +61,7 @@ def test_system_column_does_not_count_as_a_user_column(db: Database) -> None:
     )
     assert db.query("SELECT has_column_privilege('mallory', 'pay', 'salary', 'SELECT')") == [(False,)]
     text = show(db.reconcile({"grants": [grant("mallory", "SELECT", "public", "pay")]}, check=True))
-    assert "+ SELECT on public.pay" in text, text
+    assert "+ SELECT on public.pay" in read_blocks(text.splitlines())["~ login mallory"], text
 
 
 def test_execute_on_a_trigger_function_is_not_called_harmless(db: Database) -> None:
@@ -77,7 +77,7 @@ def test_execute_on_a_trigger_function_is_not_called_harmless(db: Database) -> N
     )
     session.execute("INSERT INTO x VALUES ('mallory')")
     assert db.query("TABLE admins") == [("mallory",)]
-    assert "+ EXECUTE on public.f() (SECURITY DEFINER)\n" in text, text
+    assert "+ EXECUTE on public.f() (SECURITY DEFINER)" in read_blocks(text.splitlines())["~ login mallory"], text
 
 
 def test_new_login_cannot_hide_behind_a_public_gain_without_rows(db: Database) -> None:
@@ -97,7 +97,7 @@ def test_grant_to_a_new_login_while_public_loses(db: Database) -> None:
     db.sql("CREATE TABLE pay (); GRANT SELECT ON pay TO PUBLIC")
     grants = [grant("PUBLIC", "SELECT", "public", "pay", state="absent"), grant("mallory", "SELECT", "public", "pay")]
     text = show(db.reconcile({"roles": [{"name": "mallory", "login": True}], "grants": grants}, check=True))
-    assert "+ SELECT on public.pay" in text, text
+    assert "+ SELECT on public.pay" in read_blocks(text.splitlines())["+ login mallory (new)"], text
 
 
 def test_membership_that_exposes_rows(db: Database) -> None:
@@ -269,6 +269,7 @@ def test_truncated_summary_keeps_a_grant_to_public(db: Database) -> None:
     }
     result = db.reconcile(manifest, check=True, patch=partial(patches.limit_summary_length, 300))
     assert result.truncated and "  ! every role (PUBLIC) will gain DELETE on s.t" in result.summary
+    assert len(read_blocks(result.summary)) < 20
 
 
 def test_summary_has_no_control_characters(db: Database) -> None:

@@ -59,7 +59,9 @@ def test_host_cannot_choose_the_path_of_a_script(tmp_path: Path, part: str, valu
     script = replace(UNDO, text="forged", **{part: value})
     result = reconcile(tmp_path / "out", Response({"changed": False}, Output([script])), check_mode=check_mode)
     assert playbook.read_text() == "original"
-    assert {path.name for path in (tmp_path / "out" / "localhost").iterdir()} <= {f"app{UNDO.suffix}"}
+    # The controller chooses the status of the script that it saves before an apply.
+    expected = [f"app{UNDO.suffix}"] if part == "status" and not check_mode else []
+    assert [path.name for path in (tmp_path / "out" / "localhost").iterdir()] == expected
     assert "invalid name" in result["msg"]
 
 

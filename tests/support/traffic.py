@@ -6,7 +6,6 @@
 
 from __future__ import annotations
 
-import re
 import select
 import socket
 import socketserver
@@ -138,19 +137,3 @@ def _relay(client: socket.socket, server: socket.socket, traffic: Traffic) -> No
             destination, record = routes[source]
             record(data)
             destination.sendall(data)
-
-
-def count_inspection_trips(traffic: Traffic) -> int:
-    """Count the read-only round trips, from the start of the main transaction to the plan or the end of the run."""
-    # Each of these queries sets the search_path itself.
-    reading = re.compile(r"\s*(?:SELECT|WITH|SET LOCAL search_path|SAVEPOINT)\b")
-    # An earlier transaction only identifies the cluster.
-    opening = max(number for number, trip in enumerate(traffic.trips) if trip and trip[0].startswith("BEGIN"))
-    count = 0
-    for trip in traffic.trips[opening + 1 :]:
-        if any("advisory_xact_lock" in statement for statement in trip):
-            continue
-        if not all(reading.match(statement) for statement in trip):
-            break
-        count += 1
-    return count

@@ -21,10 +21,15 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.access
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.access.effective import EffectiveAccess
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.access.grants import GroupKey
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.catalog.cluster import read_cluster
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.catalog.code_use import read_code_use
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.catalog.objects import read_objects
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.catalog.code_use import (
+    query_code_use,
+)
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.catalog.objects import (
+    query_objects,
+)
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.findings import ManifestInvalid
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.privileges import KINDS
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.db.queries import read_together
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.sections import build_policy
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.options import Options, PolicyOptions
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.prediction.predict import (
@@ -83,8 +88,8 @@ def read_access(connection: psycopg.Connection[Any]) -> Any:
     """Read the catalog and return the effective access of its roles."""
     state = read_cluster(connection, [])
     schemas = [schema.oid for schema in state.schemas.values() if schema.name in ("s1", "s2")]
-    groups, *_rest = read_objects(connection, schemas)
-    state = replace(state, groups=groups, code_use=read_code_use(connection))
+    groups, code_use = read_together(connection, query_objects(schemas), query_code_use())
+    state = replace(state, groups=groups, code_use=code_use)
     return EffectiveAccess(state)
 
 

@@ -11,12 +11,11 @@ from typing import Any, NamedTuple
 import pytest
 
 from tests.support.harness import Database
-from tests.support.traffic import Traffic, count_inspection_trips, record_traffic
+from tests.support.traffic import Traffic, record_traffic
 
 
 class Counts(NamedTuple):
     round_trips: int
-    inspection_trips: int
     statements: int
 
 
@@ -51,17 +50,30 @@ def count_run(db: Database, manifest: dict[str, Any], *, check: bool) -> Counts:
     main, store, *others = connections
     # A slow statement also starts the watcher for blocking sessions, whose queries run in parallel.
     assert all(map(watches_blockers, others))
-    return Counts(main.round_trips + store.round_trips, count_inspection_trips(main), len(result.sql))
+    return Counts(main.round_trips + store.round_trips, len(result.sql))
 
 
 @pytest.mark.each_version
-def test_larger_plans_take_no_more_round_trips(db: Database) -> None:
+@pytest.mark.parametrize("has_store", [False, True])
+def test_round_trips_are_few_and_independent_of_size(db: Database, has_store: bool) -> None:
+    if has_store:
+        db.converge({"roles": [{"name": "guest", "login": True, "until": "2099-01-01"}]})
     small, large = create_tenants(db, "a", 1), create_tenants(db, "b", 6)
-    for run in ("plan", "apply", "no-op"):
+    for run, limit in (("plan", 15), ("apply", 23), ("no-op", 14)):
         few, many = (count_run(db, manifest, check=run == "plan") for manifest in (small, large))
         if run == "no-op":
             assert few.statements == many.statements == 0
         else:
             assert many.statements > 5 * few.statements
-        assert few.round_trips == many.round_trips, run
-        assert 0 < few.inspection_trips == many.inspection_trips <= 12, run
+        assert few.round_trips == many.round_trips <= limit + 5 * has_store, run
+
+
+def test_manifest_without_schemas_reads_no_objects(db: Database) -> None:
+    manifest = create_tenants(db, "a", 1)
+    db.converge(manifest)
+    counts = []
+    for each in (manifest, {"roles": manifest["roles"]}):
+        with db.statements() as sent:
+            assert not db.reconcile(each).changed
+        counts.append(sum("json_object_agg" in statement for statement in sent))
+    assert counts[0] == counts[1] + 1

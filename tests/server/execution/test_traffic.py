@@ -10,7 +10,7 @@ import struct
 
 import pytest
 
-from tests.support.traffic import Traffic, count_inspection_trips
+from tests.support.traffic import Traffic
 
 STARTUP = struct.pack("!II", 8, 196608)
 TLS = struct.pack("!II", 8, 80877103)
@@ -84,14 +84,3 @@ def test_messages_can_arrive_in_pieces(size: int) -> None:
         traffic.read_answers(answers[start : start + size])
     assert traffic.statements == ["SELECT $1"]
     assert (traffic.login, len(traffic.trips)) == (2, 1)
-
-
-def build_traffic(*texts: list[str]) -> Traffic:
-    return Traffic(trips=list(texts))
-
-
-def test_lock_and_plan_are_not_inspection() -> None:
-    lock = ["SET LOCAL lock_timeout = '30s'", "SELECT pg_advisory_xact_lock(1, 2)"]
-    read, plan = ["SELECT 1", "\nWITH x AS (SELECT 2) SELECT"], ["CREATE ROLE a", "SELECT 1"]
-    assert count_inspection_trips(build_traffic(["SELECT 0"], ["BEGIN"], lock, read, read, plan, read, ["COMMIT"])) == 2
-    assert count_inspection_trips(build_traffic(["BEGIN"], read, ["ROLLBACK"])) == 1

@@ -13,8 +13,9 @@ from typing import Any
 import pytest
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.catalog.owners import (
     ExpectedOwner,
-    read_stray_objects,
+    query_stray_objects,
 )
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.db.queries import read
 
 from tests.support.harness import UNCONNECTED, Database
 from tests.support.interference import holder
@@ -263,7 +264,7 @@ def test_lock_estimate_matches_the_server(db: Database) -> None:
     session = holder(db, "ALTER TABLE s.t OWNER TO app; ALTER VIEW s.v OWNER TO app")
     locked = "SELECT count(DISTINCT relation) FROM pg_locks WHERE pid = %s AND relation >= 16384"
     with db.connection.transaction():
-        (stray,) = read_stray_objects(db.connection, [expected])
+        (stray,) = read(db.connection, query_stray_objects([expected]))
     assert stray.locks == db.value(locked, session.info.backend_pid)
 
 

@@ -12,10 +12,10 @@ from dataclasses import replace
 
 from ..common.driver import Connection
 from ..common.privileges import STORE_SCHEMA
-from ..db.queries import fetch
+from ..db.queries import fetch, read_together
 from ..model.initial_privileges import InitialPrivilege
 from ..model.snapshot import ObjectList, Snapshot
-from .objects import read_objects, read_schemaless_objects_with_acl
+from .objects import query_objects, query_schemaless_objects_with_acl
 
 #: The system schemas whose objects are permanent and accept grants.
 _SYSTEM_SCHEMAS = ("pg_catalog", "information_schema", STORE_SCHEMA)
@@ -31,7 +31,9 @@ CROSS JOIN LATERAL aclexplode(i.initprivs) AS e
 def add_built_in_objects(connection: Connection, snapshot: Snapshot) -> Snapshot:
     """Return the snapshot with all objects in system schemas, and with the large objects that have an ACL."""
     schemas = [schema.oid for schema in snapshot.schemas.values() if schema.name in _SYSTEM_SCHEMAS]
-    system_groups, _default_acls, _triggers = read_objects(connection, schemas)
+    system_groups, schemaless = read_together(
+        connection, query_objects(schemas), query_schemaless_objects_with_acl(snapshot.server.version)
+    )
     other_groups = [group for group in snapshot.groups if group.schema not in schemas]
 
     known: set[int] = set()
@@ -39,7 +41,7 @@ def add_built_in_objects(connection: Connection, snapshot: Snapshot) -> Snapshot
         if group.kind == "large_object":
             known.update(item.oid for item in group.members.objects())
     named = list(snapshot.named)
-    for group in read_schemaless_objects_with_acl(connection):
+    for group in schemaless:
         if group.kind != "large_object":
             continue
         members = ObjectList.of(item for item in group.members.objects() if item.oid not in known)

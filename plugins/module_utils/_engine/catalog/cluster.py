@@ -10,14 +10,15 @@ from __future__ import annotations
 
 import codecs
 import re
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import replace
 from typing import Any, NamedTuple
 
 from ..common.driver import Connection
 from ..common.privileges import HIDDEN_SETTINGS
 from ..common.timestamps import INFINITY, from_microseconds, parse_catalog_timestamp
-from ..db.queries import EXPLODED, NESTED_LOGS, SYSTEM_IDENTIFIER, AclDecoder, Query, compose_can_set, fetch
+from ..db.database import Database
+from ..db.queries import EXPLODED, NESTED_LOGS, SYSTEM_IDENTIFIER, AclDecoder, Query, Reader, compose_can_set, fetch
 from ..model.dependencies import OpenSession
 from ..model.settings import fold_name, is_custom
 from ..model.snapshot import (
@@ -53,6 +54,7 @@ SELECT current_setting('server_version'),
        coalesce((SELECT has_language_privilege(oid, 'USAGE') FROM pg_language WHERE lanname = 'plpgsql'), false),
        ARRAY(SELECT name FROM ({NESTED_LOGS}) AS logs WHERE NOT {{can_set}}),
        has_column_privilege('pg_authid', 'rolpassword', 'SELECT'),
+       has_table_privilege('pg_hba_file_rules', 'SELECT') AND has_function_privilege('pg_hba_file_rules()', 'EXECUTE'),
        ARRAY(SELECT json_build_array(pid, datname, application_name) FROM pg_stat_activity
              WHERE usesysid <> 0 AND pg_get_userbyid(usesysid) = 'unknown (OID=' || usesysid || ')'
                AND NOT EXISTS (SELECT FROM pg_roles AS r WHERE r.oid = usesysid)
@@ -70,8 +72,7 @@ SELECT current_setting('server_version'),
 """
 
 _IDENTITY = f"""
-SELECT has_function_privilege('pg_control_system()', 'EXECUTE'), datname, oid::int8, pg_backend_pid(), {_CLOCK}
-FROM pg_database WHERE datname = current_database()
+SELECT datname, oid::int8, {_CLOCK} FROM pg_database WHERE datname = current_database()
 """
 
 _VERIFIERS = "SELECT oid::int8, rolpassword FROM pg_authid WHERE oid = ANY(%s::oid[])"
@@ -140,6 +141,7 @@ class _ServerRow(NamedTuple):
     can_use_plpgsql: bool
     nested_logs: list[str]
     can_read_verifiers: bool
+    can_read_hba: bool
     orphaned_sessions: list[list[Any]]
     audit_role: str | None
     synchronous: bool
@@ -220,7 +222,7 @@ def _read_restricted(
     system_identifier = ""
     if server.can_read_identifier:
         system_identifier = results["identifier"][0][0]
-    verifiers = None
+    verifiers: dict[int, str | None] | None = None
     if verifiers_of and server.can_read_verifiers:
         verifiers = dict(results.get("verifiers", ()))
     return system_identifier, verifiers
@@ -241,6 +243,7 @@ def _decode_server(row: _ServerRow, version: int, system_identifier: str) -> Ser
         self_grant=parse_self_grant(row.createrole_self_grant),
         audit_role=row.audit_role or None,
         synchronous=row.synchronous,
+        can_read_hba=row.can_read_hba,
         lock_table=LockTable(row.max_locks_per_transaction, row.max_transactions, row.background_processes),
     )
 
@@ -285,30 +288,29 @@ def _decode_config(items: Sequence[str] | None) -> dict[str, str]:
     return config
 
 
-def read_identity(connection: Connection) -> Identity:
-    """Identify the cluster, database and session of the open transaction, in at most two round trips."""
-    (rows,) = fetch(connection, [(_IDENTITY, ())])
-    can_read_identifier, database, database_oid, process, clock = rows[0]
-    system_identifier = ""
-    if can_read_identifier:
-        (rows,) = fetch(connection, [(SYSTEM_IDENTIFIER, ())])
-        system_identifier = rows[0][0]
-    return Identity(system_identifier, database, database_oid, process, from_microseconds(clock))
+def read_identity(db: Database) -> Identity:
+    """Identify the cluster and the database, in a transaction of its own that takes two round trips."""
+    with db.transaction(read_only=True) as transaction:
+        identifier = SYSTEM_IDENTIFIER if transaction.can_read_identifier else "SELECT ''"
+        (row,), ((system_identifier,),) = fetch(db.connection, [(_IDENTITY, ()), (identifier, ())], roll_back=True)
+    database, database_oid, clock = row
+    return Identity(system_identifier, database, database_oid, from_microseconds(clock))
 
 
-def read_settings(connection: Connection, names: Iterable[str], role: int) -> Mapping[str, Setting]:
-    """Return the server's configuration parameters by case-folded name, in one round trip.
+def query_settings(names: Collection[str], server: Server) -> Reader[Mapping[str, Setting]]:
+    """Return the server's configuration parameters by case-folded name.
 
     Args:
-        connection: A connection with an open transaction.
-        names: The parameters for which to check whether ``role`` has the SET privilege.
-        role: The OID of the role that the plan's statements run as.
+        names: The parameters for which to check the SET privilege. If there are none, the result is empty.
+        server: Provides the version, and the role that the plan's statements run as.
     """
-    version = connection.info.server_version // 10000
+    if not names:
+        return {}
+    version = server.version
     if version >= 15:
-        rows, granted = fetch(connection, [(_SETTINGS, ()), (_SETTING_GRANTS, (sorted(names), role))])
+        rows, granted = yield [(_SETTINGS, ()), (_SETTING_GRANTS, (sorted(names), server.current_user))]
     else:
-        (rows,) = fetch(connection, [(_SETTINGS, ())])
+        (rows,) = yield [(_SETTINGS, ())]
         granted = []
 
     settings = {}

@@ -18,8 +18,7 @@ from collections import defaultdict
 from collections.abc import Iterable
 from typing import Any, NamedTuple
 
-from ..common.driver import Connection, psycopg
-from ..db.queries import fetch
+from ..db.queries import Reader
 from ..model.code_use import Clause, CodeUse, ForeignKeyCheck, RelationCall, RowPolicy, RowSecurity, ViewUse
 from .rules import MENTIONS, SECURITY_INVOKER, SOURCES
 
@@ -229,13 +228,10 @@ class _PolicyUse(NamedTuple):
     column: str | None
 
 
-def read_code_use(connection: Connection, *, optional: bool = False) -> CodeUse:
-    """Return the objects that views and other stored expressions use, in one round trip.
+def query_code_use() -> Reader[CodeUse]:
+    """Return the objects that views and other stored expressions use.
 
-    Args:
-        connection: A connection with an open transaction.
-        optional: Return an empty result instead of failing on a lock timeout, which can occur because
-            pg_relation_is_updatable() locks each view.
+    This can exceed the lock timeout, because pg_relation_is_updatable() locks each view.
     """
     queries = (
         _NO_JIT,
@@ -251,13 +247,7 @@ def read_code_use(connection: Connection, *, optional: bool = False) -> CodeUse:
         _POLICIES,
         _POLICY_USES,
     )
-    try:
-        results = fetch(connection, [(query, ()) for query in queries], recover=optional)
-    except psycopg.errors.LockNotAvailable:
-        if not optional:
-            raise
-        return CodeUse()
-
+    results = yield [(query, ()) for query in queries]
     rows = dict(zip(queries, results))
     return CodeUse(
         views=tuple(_decode_view(row) for row in rows[_VIEWS]),

@@ -10,11 +10,7 @@ from __future__ import annotations
 
 from ..common.driver import Connection
 from ..db.queries import fetch
-from ..model.snapshot import HbaRule
-
-_READABLE = """
-SELECT has_table_privilege('pg_hba_file_rules', 'SELECT') AND has_function_privilege('pg_hba_file_rules()', 'EXECUTE')
-"""
+from ..model.snapshot import HbaRule, Server
 
 _READABLE_BY_ROLE = """
 SELECT has_table_privilege(role, 'pg_hba_file_rules', 'SELECT')
@@ -28,20 +24,16 @@ WHERE error IS NULL AND database <> '{replication}' ORDER BY %s
 """
 
 
-def are_hba_rules_hidden(connection: Connection, role: int) -> bool:
-    """Return whether another role can read pg_hba.conf but the connected role cannot."""
-    own, other = fetch(connection, [(_READABLE, ()), (_READABLE_BY_ROLE, (role,))])
-    return bool(other[0][0] and not own[0][0])
+def are_hba_rules_hidden(connection: Connection, server: Server) -> bool:
+    """Return whether the admin login can read pg_hba.conf but the connected reviewer cannot."""
+    if server.can_read_hba:
+        return False
+    (rows,) = fetch(connection, [(_READABLE_BY_ROLE, (server.current_user,))])
+    return bool(rows[0][0])
 
 
-def read_hba_rules(connection: Connection) -> list[HbaRule] | None:
-    """Return the records of pg_hba.conf in order, or None if the admin login cannot read them.
-
-    This takes two round trips, so call it only if a plan changes memberships.
-    """
-    (rows,) = fetch(connection, [(_READABLE, ())])
-    if not rows[0][0]:
-        return None
+def read_hba_rules(connection: Connection) -> list[HbaRule]:
+    """Return the records of pg_hba.conf in order. This requires ``Server.can_read_hba``."""
     sort_column = "rule_number" if connection.info.server_version >= 160000 else "line_number"
     (rows,) = fetch(connection, [(_RULES % sort_column, ())])
 

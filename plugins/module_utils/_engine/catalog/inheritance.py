@@ -8,8 +8,7 @@
 
 from __future__ import annotations
 
-from ..common.driver import Connection
-from ..db.queries import fetch
+from ..db.queries import Reader
 from ..model.inheritance import Family, Inheritance, Parent, TableName
 
 # pg_inherits also lists partitioned indexes. A temporary table can inherit from a permanent one, but is never managed.
@@ -31,9 +30,11 @@ LEFT JOIN pg_depend AS x ON x.classid = 'pg_class'::regclass AND x.objid = p.oid
 """
 
 
-def read_inheritance(connection: Connection) -> Inheritance:
-    """Return the children of all tables in the connected database, in one round trip."""
-    (rows,) = fetch(connection, [(_FAMILIES, ())])
+def query_inheritance(*, needed: bool = True) -> Reader[Inheritance]:
+    """Return the children of all tables in the connected database, or none unless they are ``needed``."""
+    if not needed:
+        return Inheritance()
+    (rows,) = yield [(_FAMILIES, ())]
     families = []
     for oid, schema, name, owner, extension, row_security, child_schema, child_row_security, names in rows:
         parent = Parent(oid, TableName(schema, name), owner, extension, row_security)

@@ -19,7 +19,7 @@ from typing import Any, NamedTuple
 
 from ..common.driver import Connection
 from ..common.privileges import DEFAULT_ACL_KINDS
-from ..db.queries import EXPLODED, AclDecoder, Query, fetch
+from ..db.queries import EXPLODED, AclDecoder, Query, Reader, fetch
 from ..model.snapshot import DefaultAcl, Object, ObjectGroup, ObjectList, Trigger
 
 # aclitem has no sort order, so the grouping must use hashing, which rules out ordered aggregates.
@@ -286,20 +286,6 @@ WHERE NOT t.tgisinternal AND t.tgenabled <> 'D' AND t.tgparentid = 0 AND c.relna
 """
 
 
-class SchemaContents(NamedTuple):
-    """The result of ``read_objects``.
-
-    Attributes:
-        groups: The objects, grouped by schema, type, owner and ACL.
-        default_acls: All default privileges in the database.
-        triggers: The triggers whose function belongs to neither the table's owner nor a superuser.
-    """
-
-    groups: tuple[ObjectGroup, ...]
-    default_acls: tuple[DefaultAcl, ...]
-    triggers: tuple[Trigger, ...]
-
-
 class RoutineSignature(NamedTuple):
     """A routine, with the OIDs of its schema and of its input argument types."""
 
@@ -325,42 +311,46 @@ class RoleUsage(NamedTuple):
     rule_tables: Mapping[int, str]
 
 
-def read_objects(connection: Connection, schemas: Sequence[int]) -> SchemaContents:
-    """Return the objects in the schemas with these OIDs, in one round trip."""
+def query_objects(schemas: Iterable[int]) -> Reader[tuple[ObjectGroup, ...]]:
+    """Return the objects in the schemas with these OIDs, grouped by schema, type, owner and ACL."""
     oids = sorted(schemas)
-    relations, columns, routines, types, default_rows, trigger_rows = fetch(
-        connection,
-        [
-            (_RELATIONS, (oids,)),
-            (_COLUMNS, (oids,)),
-            (_ROUTINES, (oids,)),
-            (_TYPES, (oids,)),
-            (_DEFAULT_ACLS, ()),
-            (_TRIGGERS, (oids,)),
-        ],
-    )
+    if not oids:
+        return ()
+    relations, columns, routines, types = yield [
+        (query, (oids,)) for query in (_RELATIONS, _COLUMNS, _ROUTINES, _TYPES)
+    ]
     decode_acl = AclDecoder()
     groups = []
     for schema, kind, owner, column, extension, count, items, explicit, acl in relations + columns + routines + types:
         groups.append(
             ObjectGroup(kind, schema, owner, decode_acl(acl, explicit), ObjectList(count, items), extension, column)
         )
+    return tuple(groups)
 
+
+def query_default_acls() -> Reader[tuple[DefaultAcl, ...]]:
+    """Return all default privileges in the database."""
+    (rows,) = yield [(_DEFAULT_ACLS, ())]
+    decode_acl = AclDecoder()
     default_acls = []
-    for owner, schema, type_code, acl in default_rows:
+    for owner, schema, type_code, acl in rows:
         kind = DEFAULT_ACL_KINDS.get(type_code, type_code)
         default_acls.append(DefaultAcl(owner, schema, kind, decode_acl(acl)))
+    return tuple(default_acls)
 
-    return SchemaContents(tuple(groups), tuple(default_acls), tuple(Trigger(*row) for row in trigger_rows))
+
+def query_triggers(schemas: Sequence[int]) -> Reader[tuple[Trigger, ...]]:
+    """Return the triggers in these schemas whose function belongs to neither the table's owner nor a superuser."""
+    if not schemas:
+        return ()
+    (rows,) = yield [(_TRIGGERS, (list(schemas),))]
+    return tuple(Trigger(*row) for row in rows)
 
 
-def read_schemaless_objects(
-    connection: Connection, names: Mapping[str, Sequence[str]]
-) -> tuple[tuple[ObjectGroup, ...], set[str]]:
-    """Look up objects that do not belong to a schema, in one round trip.
+def query_schemaless_objects(names: Mapping[str, Sequence[str]]) -> Reader[tuple[tuple[ObjectGroup, ...], set[str]]]:
+    """Look up objects that do not belong to a schema.
 
     Args:
-        connection: A connection with an open transaction.
         names: The names to look up, by object type.
 
     Returns:
@@ -379,37 +369,38 @@ def read_schemaless_objects(
         queries.append((query, (list(wanted),)))
     queries.append((UNTRUSTED_LANGUAGES, ()))
 
-    *results, untrusted = fetch(connection, queries)
+    *results, untrusted = yield queries
     return _decode_schemaless(results), {name for (name,) in untrusted}
 
 
-def read_all_schemaless_objects(connection: Connection) -> tuple[ObjectGroup, ...]:
-    """Return all objects outside schemas that accept grants, in one round trip.
+def query_all_schemaless_objects(version: int) -> Reader[tuple[ObjectGroup, ...]]:
+    """Return all objects outside schemas that accept grants.
 
     Large objects, and parameters without an ACL, are omitted.
     """
     conditions = dict.fromkeys(SCHEMALESS_CATALOGS, "true")
     conditions["language"] = "o.lanpltrusted"
     del conditions["large_object"]
-    return _read_schemaless_where(connection, conditions)
+    return _query_schemaless_where(version, conditions)
 
 
-def read_schemaless_objects_with_acl(connection: Connection) -> tuple[ObjectGroup, ...]:
-    """Return all objects outside schemas that have an explicit ACL, including large objects, in one round trip."""
+def query_schemaless_objects_with_acl(version: int) -> Reader[tuple[ObjectGroup, ...]]:
+    """Return all objects outside schemas that have an explicit ACL, including large objects."""
     conditions = {}
     for kind, catalog in SCHEMALESS_CATALOGS.items():
         conditions[kind] = f"o.{catalog.acl} IS NOT NULL"
-    return _read_schemaless_where(connection, conditions)
+    return _query_schemaless_where(version, conditions)
 
 
-def _read_schemaless_where(connection: Connection, conditions: Mapping[str, str]) -> tuple[ObjectGroup, ...]:
+def _query_schemaless_where(version: int, conditions: Mapping[str, str]) -> Reader[tuple[ObjectGroup, ...]]:
     """Return the objects that satisfy the SQL condition for their type, and all parameters that have an ACL."""
     queries: list[Query] = []
     for kind, condition in conditions.items():
         queries.append((_compose_schemaless_query(kind, condition), ()))
-    if connection.info.server_version >= 150000:
+    if version >= 15:
         queries.append((_ALL_PARAMETERS, ()))
-    return _decode_schemaless(fetch(connection, queries))
+    results = yield queries
+    return _decode_schemaless(results)
 
 
 def _compose_schemaless_query(kind: str, condition: str) -> str:
@@ -443,11 +434,11 @@ def count_columns(connection: Connection, tables: Iterable[int]) -> Mapping[int,
     return dict(rows)
 
 
-def read_relations_by_column(
-    connection: Connection, schemas: Sequence[int], names: Sequence[str]
-) -> Mapping[str, frozenset[int]]:
+def query_relations_by_column(schemas: Sequence[int], names: Sequence[str]) -> Reader[Mapping[str, frozenset[int]]]:
     """Return, for each column name, the OIDs of the relations in these schemas that have such a column."""
-    (rows,) = fetch(connection, [(_ATTRIBUTES, (list(schemas), list(names)))])
+    if not schemas:
+        return {}
+    (rows,) = yield [(_ATTRIBUTES, (list(schemas), list(names)))]
     return {name: frozenset(json.loads(oids)) for name, oids in rows}
 
 
@@ -482,18 +473,20 @@ def read_routine_types(
     return routines, type_oids
 
 
-def read_serial_sequences(connection: Connection, schemas: Sequence[int]) -> Mapping[int, tuple[int, ...]]:
+def query_serial_sequences(schemas: Sequence[int]) -> Reader[Mapping[int, tuple[int, ...]]]:
     """Return the OIDs of the sequences that column defaults use, by table OID."""
-    (rows,) = fetch(connection, [(_SERIALS, (schemas,))])
+    if not schemas:
+        return {}
+    (rows,) = yield [(_SERIALS, (schemas,))]
     sequences = {}
     for table, oids in rows:
         sequences[table] = tuple(sorted(set(json.loads(oids))))
     return sequences
 
 
-def read_event_triggers(connection: Connection, statements: Sequence[str]) -> list[str]:
+def query_event_triggers(statements: Sequence[str]) -> Reader[list[str]]:
     """Return the quoted names of the event triggers that fire for any of these statements."""
-    (rows,) = fetch(connection, [(_EVENT_TRIGGERS, ())])
+    (rows,) = yield [(_EVENT_TRIGGERS, ())]
     names = []
     for name, tags in rows:
         if tags is None or any(statement.startswith(tuple(tags)) for statement in statements):

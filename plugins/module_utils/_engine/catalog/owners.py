@@ -18,7 +18,7 @@ from typing import Any, NamedTuple
 from ..common.driver import Connection
 from ..common.grouping import group_by
 from ..common.owned_kinds import OWNED_KINDS
-from ..db.queries import fetch
+from ..db.queries import Reader, fetch
 from ..model.inheritance import TIMESCALEDB_SCHEMA
 from ..model.snapshot import Object, StrayObjects, SubscribedTable
 
@@ -190,10 +190,12 @@ class _Row(NamedTuple):
     locks: int
 
 
-def read_stray_objects(connection: Connection, expected: Sequence[ExpectedOwner]) -> tuple[StrayObjects, ...]:
+def query_stray_objects(expected: Sequence[ExpectedOwner]) -> Reader[tuple[StrayObjects, ...]]:
     """Return the objects that do not have the expected owner, by schema and owner."""
+    if not expected:
+        return ()
     records = json.dumps([schema._asdict() for schema in expected], ensure_ascii=False)
-    (results,) = fetch(connection, [(_STRAY_OBJECTS, (records,))])
+    (results,) = yield [(_STRAY_OBJECTS, (records,))]
     rows = [_Row(*row) for row in results]
     by_schema_and_owner = group_by(rows, lambda row: (row.schema, row.owner))
     return tuple(_decode_objects(by_schema_and_owner[key]) for key in sorted(by_schema_and_owner))

@@ -11,7 +11,7 @@ from __future__ import annotations
 from typing import NamedTuple
 
 from ..common.driver import Connection
-from .queries import SYSTEM_IDENTIFIER, Query, fetch
+from .queries import SYSTEM_IDENTIFIER, Query, Reader, fetch
 
 _TRANSACTION_ID = "SELECT pg_catalog.pg_current_xact_id_if_assigned()::text"
 
@@ -42,16 +42,16 @@ class TransactionIdentity(NamedTuple):
     server: tuple[str, ...] | None
 
 
-def read_login_access(connection: Connection, session_role: str | None) -> tuple[bool, bool]:
+def query_login_access(version: int, session_role: str | None) -> Reader[tuple[bool, bool]]:
     """Return whether the login can connect to this database, and whether it can switch to ``session_role``."""
     privilege = "MEMBER"
-    if connection.info.server_version >= 160000:
+    if version >= 16:
         privilege = "SET"
     query = f"""
         SELECT has_database_privilege(session_user, current_database(), 'CONNECT'),
                %s::text IS NULL OR pg_has_role(session_user, %s::text, '{privilege}')
     """
-    (rows,) = fetch(connection, [(query, (session_role, session_role))])
+    (rows,) = yield [(query, (session_role, session_role))]
     can_connect, can_set_role = rows[0]
     return can_connect, can_set_role
 

@@ -18,7 +18,7 @@ from ..common.findings import Finding
 from .connection import connect, format_address, get_server_address, parse_address
 from .journal import Journal
 from .settings import ConnectionSettings
-from .transaction import begin, rolled_back_on_exit
+from .transaction import Transaction, begin, rolled_back_on_exit
 
 
 @dataclass(frozen=True)
@@ -90,11 +90,11 @@ class Database:
         return replace(self, settings=replace(self.settings, **changes))
 
     @contextmanager
-    def transaction(self, *, read_only: bool) -> Iterator[bool]:
+    def transaction(self, *, read_only: bool) -> Iterator[Transaction]:
         """Run the block in a transaction, which is rolled back unless the block commits it.
 
         Yields:
-            Whether the transaction can write. On a standby it cannot, even if ``read_only`` is false.
+            The transaction. On a standby it cannot write, even if ``read_only`` is false.
 
         Raises:
             Failure: The server reported an error, the connection was lost, or a signal arrived.

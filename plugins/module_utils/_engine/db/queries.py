@@ -10,8 +10,8 @@ from __future__ import annotations
 
 import contextlib
 import json
-from collections.abc import Iterator, Sequence
-from typing import Any
+from collections.abc import Generator, Iterator, Sequence
+from typing import Any, TypeVar
 
 from ..common.driver import Connection, psycopg
 from ..model.acl import Acl, Entry
@@ -20,6 +20,14 @@ from .signals import preserve_interruption
 
 #: A query and its parameters.
 Query = tuple[str, Sequence[Any]]
+
+Rows = list[tuple[Any, ...]]
+
+T = TypeVar("T")
+
+#: A read that can share a round trip with others: a generator that yields its queries, receives the rows of each, and
+#: returns the decoded result. Such functions are named ``query_*``, and run by ``read`` or ``read_together``.
+Reader = Generator[Sequence[Query], list[Rows], T]
 
 #: An ACL as JSON, with one list per entry. PostgreSQL compresses a long ACL, and aclexplode() would decompress it for
 #: every entry. Taking a slice decompresses it once, but the slice of an empty ACL would have no dimensions.
@@ -63,7 +71,9 @@ def pipelined(connection: Connection) -> Iterator[None]:
         yield
 
 
-def fetch(connection: Connection, queries: Sequence[Query], *, recover: bool = False) -> list[list[tuple[Any, ...]]]:
+def fetch(
+    connection: Connection, queries: Sequence[Query], *, recover: bool = False, roll_back: bool = False
+) -> list[Rows]:
     """Run queries in one round trip, and return the rows of each. Every catalog query goes through this function.
 
     It pins ``search_path`` for the transaction, so that no name can resolve to an object that another role has created.
@@ -73,6 +83,7 @@ def fetch(connection: Connection, queries: Sequence[Query], *, recover: bool = F
         connection: A connection in an open transaction.
         queries: The queries, with their parameters.
         recover: Whether to keep the transaction usable after an error, by means of a savepoint.
+        roll_back: Whether to end the transaction in the same round trip.
 
     Raises:
         psycopg.Error: A query failed, or the connection was lost.
@@ -89,12 +100,43 @@ def fetch(connection: Connection, queries: Sequence[Query], *, recover: bool = F
                 cursor.execute(query, parameters or None)
             if recover:
                 connection.execute("RELEASE queries")
+            if roll_back:
+                connection.execute("ROLLBACK")
     except psycopg.Error:
         if recover and not connection.closed:
             connection.execute("ROLLBACK TO queries")
             connection.execute("RELEASE queries")
         raise
     return [cursor.fetchall() for cursor in cursors]
+
+
+def read(connection: Connection, reader: Reader[T], *, recover: bool = False) -> T:
+    """Run one reader, and return its result. See ``fetch`` for ``recover`` and for errors."""
+    result: T = read_together(connection, reader, recover=recover)[0]
+    return result
+
+
+def read_together(connection: Connection, *readers: Reader[Any], recover: bool = False) -> list[Any]:
+    """Run readers in one round trip, and return their results in the same order.
+
+    Each reader yields at most once. If none does, nothing is sent. See ``fetch`` for ``recover`` and for errors.
+    """
+    results = {}
+    pending = {}
+    for reader in readers:
+        try:
+            pending[reader] = next(reader)
+        except StopIteration as finished:
+            results[reader] = finished.value
+
+    batch = [query for queries in pending.values() for query in queries]
+    rows = iter(fetch(connection, batch, recover=recover) if batch else ())
+    for reader, queries in pending.items():
+        try:
+            reader.send([next(rows) for _query in queries])
+        except StopIteration as finished:
+            results[reader] = finished.value
+    return [results[reader] for reader in readers]
 
 
 class AclDecoder:

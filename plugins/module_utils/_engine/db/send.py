@@ -138,8 +138,8 @@ def send(
     replaced: Mapping[str, str] | None = None,
     on_notice: Callable[[str, Any], None] = lambda _statement, _diagnostic: None,
     on_done: Callable[[], None] | None = None,
-) -> None:
-    """Send statements in one round trip, and discard their results.
+) -> Any:
+    """Send statements in one round trip, and return libpq's result of the last one.
 
     Args:
         connection: The connection.
@@ -153,6 +153,7 @@ def send(
         Failure: The server rejected a statement, and skipped the rest.
     """
     completed = 0
+    last = None
     first_error: psycopg.Error | None = None
 
     def forward_notice(diagnostic: Any) -> None:
@@ -173,10 +174,10 @@ def send(
         if psycopg.Pipeline.is_supported():
             # If a signal ends the run, this cancels the running statement.
             with preserve_interruption():
-                connection.wait(_run_pipeline(connection, texts, record_result, flush_each=on_done is not None))
+                last = connection.wait(_run_pipeline(connection, texts, record_result, flush_each=on_done is not None))
         else:
             for text in texts:
-                connection.cursor().execute(text)
+                last = connection.cursor().execute(text).pgresult
                 record_result(None)
         if first_error is not None:
             raise first_error
@@ -186,6 +187,7 @@ def send(
         raise failure_from_error(exc, connection, statement, planned_sql) from None
     finally:
         connection.remove_notice_handler(forward_notice)
+    return last
 
 
 def _encode(sql: Sequence[str], replaced: Mapping[str, str]) -> list[bytes]:
@@ -202,8 +204,8 @@ def _run_pipeline(
     record_result: Callable[[psycopg.Error | None], None],
     *,
     flush_each: bool,
-) -> Generator[Any, Any, None]:
-    """Send statements in one round trip, as a generator for ``Connection.wait``.
+) -> Generator[Any, Any, Any]:
+    """Send statements in one round trip, as a generator for ``Connection.wait``, and return the last result.
 
     psycopg's own pipeline mode processes several results at once, so it cannot tell which statement raised a notice.
 
@@ -227,6 +229,7 @@ def _run_pipeline(
             pgconn.send_flush_request()
     pgconn.pipeline_sync()
     error: psycopg.Error | None = None
+    last = None
     done = False
     while not done:
         # Read results while sending, or both sides could block on full buffers.
@@ -244,7 +247,10 @@ def _run_pipeline(
                 done = True
             elif result.status == status.FATAL_ERROR:
                 error = psycopg.errors.error_from_result(result, encoding=connection.info.encoding)
+            else:
+                last = result
     pgconn.exit_pipeline_mode()
+    return last
 
 
 def failure_from_error(

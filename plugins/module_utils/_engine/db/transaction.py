@@ -10,6 +10,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from contextlib import contextmanager
+from typing import NamedTuple
 
 from ..common.driver import Connection, psycopg
 from ..common.failure import Failure
@@ -27,6 +28,11 @@ SELECT set_config('client_connection_check_interval', '2s', true)
 WHERE version() ~ 'linux' AND current_setting('client_connection_check_interval', true) IS NOT NULL
 """
 
+_DESCRIBE_TRANSACTION = """
+SELECT current_setting('transaction_read_only'), pg_backend_pid(),
+       has_function_privilege('pg_control_system()', 'EXECUTE')
+"""
+
 #: How a standby rejects BEGIN READ WRITE (check_transaction_read_only in variable.c).
 _FEATURE_NOT_SUPPORTED = "0A000"
 
@@ -41,33 +47,41 @@ _IDLE_TIMEOUT_HINT = (
 )
 
 
-def begin(connection: Connection, settings: ConnectionSettings, *, read_only: bool) -> bool:
-    """Begin a transaction with fixed settings, in one round trip (three on a standby).
+class Transaction(NamedTuple):
+    """Facts about a transaction that has just begun.
 
-    Returns:
-        Whether the transaction can write. Only a rejected BEGIN reliably identifies a standby, because a pooler
-        reports the server's state from the time when the pooler connected.
+    Attributes:
+        writable: Whether it can write. Only a rejected BEGIN reliably identifies a standby, because a pooler reports
+            the server's state from the time when the pooler connected.
+        process: The process ID of its session. Behind a pooler, this can differ for each transaction.
+        can_read_identifier: Whether it can run the query ``SYSTEM_IDENTIFIER``.
+    """
+
+    writable: bool
+    process: int
+    can_read_identifier: bool
+
+
+def begin(connection: Connection, settings: ConnectionSettings, *, read_only: bool) -> Transaction:
+    """Begin a transaction with fixed settings, in one round trip (three on a standby).
 
     Raises:
         Failure: The connection was lost, or the login cannot read the catalogs or switch to ``session_role``.
     """
     if read_only:
         # The whole plan is based on one snapshot.
-        _begin(connection, settings, "REPEATABLE READ READ ONLY")
-        return False
+        return _begin(connection, settings, "REPEATABLE READ READ ONLY")
     try:
         # Verification must see the changes that other sessions commit while the plan runs.
-        _begin(connection, settings, "READ COMMITTED READ WRITE")
+        return _begin(connection, settings, "READ COMMITTED READ WRITE")
     except Failure as failure:
         if failure.sqlstate != _FEATURE_NOT_SUPPORTED:
             raise
         connection.execute("ROLLBACK")
-        _begin(connection, settings, "READ COMMITTED READ ONLY")
-        return False
-    return True
+        return _begin(connection, settings, "READ COMMITTED READ ONLY")
 
 
-def _begin(connection: Connection, settings: ConnectionSettings, characteristics: str) -> None:
+def _begin(connection: Connection, settings: ConnectionSettings, characteristics: str) -> Transaction:
     major_version = connection.info.server_version // 10000
     sql_ascii = connection.info.parameter_status("server_encoding") == "SQL_ASCII"
     statements = [
@@ -76,9 +90,10 @@ def _begin(connection: Connection, settings: ConnectionSettings, characteristics
         compose_set_role(settings.session_role),
         *compose_timeouts(settings.statement_timeout, settings.lock_wait),
         _DETECT_LOST_CLIENT,
+        _DESCRIBE_TRANSACTION,
     ]
     try:
-        send(connection, statements)
+        result = send(connection, statements)
     except Failure as failure:
         if failure.code == "connection_failed":
             raise failure.with_hint(_IDLE_TIMEOUT_HINT) from None
@@ -89,6 +104,8 @@ def _begin(connection: Connection, settings: ConnectionSettings, characteristics
             problem = _describe_set_role_error(connection, settings.session_role, failure)
             raise failure.as_problem(problem) from None
         raise
+    read_only, process, can_read_identifier = (result.get_value(0, column) for column in range(3))
+    return Transaction(read_only == b"off", int(process), can_read_identifier == b"t")
 
 
 def _describe_set_role_error(connection: Connection, role: str, failure: Failure) -> Finding:

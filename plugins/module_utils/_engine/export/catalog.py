@@ -13,16 +13,21 @@ from dataclasses import replace
 from typing import Any
 
 from ..analysis.warnings.superuser_code import find_superuser_code, select_gaining_users
-from ..catalog.cluster import read_cluster, read_settings
+from ..catalog.cluster import query_settings, read_cluster
 from ..catalog.extensions import add_extension_schemas
-from ..catalog.inheritance import read_inheritance
-from ..catalog.objects import read_objects, read_schemaless_objects_with_acl
+from ..catalog.inheritance import query_inheritance
+from ..catalog.objects import (
+    query_default_acls,
+    query_objects,
+    query_schemaless_objects_with_acl,
+)
 from ..catalog.superuser_code import read_owner_code
 from ..common.driver import Connection
 from ..common.failure import Failure
 from ..common.findings import Finding, ManifestInvalid
 from ..common.nested import iter_leaves
 from ..common.text_checks import is_evaluated
+from ..db.queries import read, read_together
 from ..manifest.sections import build_policy
 from ..model.options import Options, PolicyOptions
 from ..model.policy import Policy
@@ -40,14 +45,18 @@ def read_catalog(connection: Connection) -> tuple[Snapshot, ExportCatalog]:
     This takes about 0.2 s for 10,000 tables with equal ACLs, because the server groups equivalent objects.
     """
     state = add_extension_schemas(connection, read_cluster(connection, []))
-    state = replace(state, inheritance=read_inheritance(connection))
+    state = replace(state, inheritance=read(connection, query_inheritance()))
     extras = read_extras(connection, list(state.schemas))
-    groups, default_acls, _triggers = read_objects(connection, list(state.schemas))
-    named = read_schemaless_objects_with_acl(connection)
+    groups, default_acls, named = read_together(
+        connection,
+        query_objects(state.schemas),
+        query_default_acls(),
+        query_schemaless_objects_with_acl(state.server.version),
+    )
     parameters: set[str] = set()
     for role in state.roles.values():
         parameters.update(map(fold_name, (*role.config, *role.database_config)))
-    settings = read_settings(connection, parameters, state.server.current_user) if parameters else {}
+    settings = read(connection, query_settings(parameters, state.server))
     state = replace(state, groups=groups, named=named, default_acls=default_acls, settings=settings)
     return state, replace(extras, superuser_code=_read_superuser_code(connection, state))
 

@@ -12,9 +12,9 @@ from collections.abc import Mapping, Sequence, Set
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
-from ..catalog.objects import UNTRUSTED_LANGUAGES, read_serial_sequences
+from ..catalog.objects import UNTRUSTED_LANGUAGES, query_serial_sequences
 from ..common.driver import Connection
-from ..db.queries import EXPLODED, AclDecoder, Query, fetch
+from ..db.queries import EXPLODED, AclDecoder, Query, fetch, read
 from ..model.acl import Acl
 
 # This returns a few hundred rows for built-in objects, plus those of extensions.
@@ -196,5 +196,5 @@ def read_extras(connection: Connection, schemas: Sequence[int]) -> ExportCatalog
         toast_acls=toast_acls,
         untrusted_languages=frozenset(row[0] for row in rows["untrusted"]),
         supertypes=frozenset(row[0] for row in rows["supertypes"]),
-        serials=read_serial_sequences(connection, schemas),
+        serials=read(connection, query_serial_sequences(schemas)),
     )

@@ -346,6 +346,7 @@ class Server:
         self_grant: The options in ``createrole_self_grant`` (PostgreSQL 16 and later).
         audit_role: The value of ``pgaudit.role``. Its privileges select what pgaudit logs and grant no access.
         synchronous: Whether COMMIT waits for standbys, and the login can see which ones are connected.
+        can_read_hba: Whether the connected role can read ``pg_hba_file_rules``.
         lock_table: The size of the shared lock table.
         reviewer: The connected login, if ``session_user`` and ``current_user`` are those of the ``plan_for`` option.
     """
@@ -363,6 +364,7 @@ class Server:
     self_grant: frozenset[str] = frozenset()
     audit_role: str | None = None
     synchronous: bool = False
+    can_read_hba: bool = False
     lock_table: LockTable = field(default_factory=LockTable)
     reviewer: str | None = None
 
@@ -377,20 +379,18 @@ class Server:
 
 
 class Identity(NamedTuple):
-    """The cluster, database and session of a connection.
+    """The cluster and the database of a connection.
 
     Attributes:
         system_identifier: The cluster's system identifier, or an empty string if the login may not read it.
         database: The name of the database on the server.
         database_oid: Its OID.
-        process: The process ID of the session.
         clock: When the transaction began.
     """
 
     system_identifier: str
     database: str
     database_oid: int
-    process: int
     clock: datetime
 
 

@@ -13,12 +13,13 @@ from collections import deque
 from collections.abc import Sequence
 from dataclasses import replace
 
-from ..catalog.inheritance import read_inheritance
+from ..catalog.inheritance import query_inheritance
 from ..common.failure import Failure
 from ..common.findings import Finding
 from ..common.grouping import select
 from ..db.blockers import terminate_catalog_lockers
 from ..db.database import Database
+from ..db.queries import read
 from ..expiry.due import DueRecord, get_holder, group_by_holders
 from ..expiry.isolation import read_busy_relations, split_failed_batch
 from ..model.inheritance import TableName
@@ -106,7 +107,7 @@ class ExpiryPass:
         if not on_tables:
             return
         with db.read_only():
-            inheritance = read_inheritance(db.connection)
+            inheritance = read(db.connection, query_inheritance())
         ids = []
         children: set[TableName] = set()
         for record in on_tables:

@@ -51,8 +51,8 @@ def reconcile(db: Database, store: Store, goal: Goal, options: Options, progress
     progress.activity.expect_statements(0)
     db.journal.signals.resume()
 
-    with db.transaction(read_only=not options.mode.writes) as writable:
-        assumed = _establish_starting_point(db, goal, options, progress, writable=writable)
+    with db.transaction(read_only=not options.mode.writes) as transaction:
+        assumed = _establish_starting_point(db, goal, options, progress, writable=transaction.writable)
         inspection = inspect_database(db, store, goal, assumed, options, progress)
         proposal = plan_changes(db, goal, inspection, options, progress)
         assessment = assess_plan(db, goal, inspection, proposal.decision, options, progress)

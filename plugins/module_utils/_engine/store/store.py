@@ -12,7 +12,6 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import Any
 
-from ..catalog.cluster import read_identity
 from ..common.driver import Connection
 from ..common.failure import Failure, as_failure
 from ..common.findings import Finding
@@ -24,7 +23,7 @@ from ..db.database import Database
 from ..db.queries import fetch
 from ..db.sealed import compose_prelude, seal
 from ..db.send import concurrent_update, send
-from ..db.transaction import begin, rolled_back_on_exit, translate_errors
+from ..db.transaction import Transaction, begin, rolled_back_on_exit
 from ..model.records import Records, StoreStatus, UsageSnapshot
 from ..model.snapshot import Identity, RoleRef, Snapshot
 from ..model.state_changes import CreateStore
@@ -72,7 +71,6 @@ class Store:
         self._database = state_db
         self._owner = state_owner
         self._db: Database | None = None
-        self._process = 0
         # Remembered so that a run waits only once for a store that is unreachable or locked.
         self._unavailable: StoreStatus | None = None
         self._last_status: StoreStatus | None = None
@@ -198,11 +196,12 @@ class Store:
         """Begin a transaction and run the trust check in it. Anything uncommitted is rolled back afterward."""
         if writing and self._managed.settings.check_mode:
             raise RuntimeError("check mode must not write to the state store")
-        db = self._begin(writing=writing)
-        watching = watch_blockers(db, self._process, self._find_termination_reason)
+        db, transaction = self._begin(writing=writing)
+        cluster = self._identity.system_identifier if transaction.can_read_identifier else ""
+        watching = watch_blockers(db, transaction.process, self._find_termination_reason)
         try:
             with watching, rolled_back_on_exit(db.connection):
-                status = check_store(db.connection, self._database, self._owner, db.settings.plan_for)
+                status = check_store(db.connection, self._database, self._owner, db.settings.plan_for, cluster)
                 self._last_status = status
                 if writing:
                     _raise_problem(status.read_problem or status.write_problem)
@@ -212,32 +211,21 @@ class Store:
             message = f'could not {action} the state store in database "{self._database}": {failure.message}'
             raise Failure(failure.code, message, sqlstate=failure.sqlstate, hint=failure.hint) from None
 
-    def _begin(self, *, writing: bool) -> Database:
+    def _begin(self, *, writing: bool) -> tuple[Database, Transaction]:
         if self._db is not None:
             try:
-                return self._begin_on(self._db, writing=writing)
+                return self._db, begin(self._db.connection, self._db.settings, read_only=not writing)
             except Failure:
                 # The server or a pooler may have closed the connection while it was idle.
                 self.close()
         try:
             self._db = self._managed.connect_to(self._database)
-            return self._begin_on(self._db, writing=writing)
+            return self._db, begin(self._db.connection, self._db.settings, read_only=not writing)
         except Failure as failure:
             self.close()
             message = f'could not connect to the state store in database "{self._database}": {failure.message}'
             hint = "Set state_db to a database of this cluster that accepts a second connection from the admin login."
             raise Failure(UNUSABLE, message, hint=hint) from None
-
-    def _begin_on(self, db: Database, *, writing: bool) -> Database:
-        begin(db.connection, db.settings, read_only=not writing)
-        with translate_errors(db.connection):
-            found = read_identity(db.connection)
-        # A pooler can route each database name to a different cluster.
-        identifiers = {found.system_identifier, self._identity.system_identifier} - {""}
-        if len(identifiers) > 1:
-            raise Failure(UNUSABLE, "the connection leads to another cluster")
-        self._process = found.process
-        return db
 
     def _find_termination_reason(self, blocker: Blocker) -> str | None:
         """Allow terminating an untrusted role's explicit lock, which could otherwise stop every expiry."""

@@ -18,10 +18,11 @@ from dataclasses import replace
 from typing import NamedTuple
 
 from ..common.driver import Connection
+from ..common.failure import Failure
 from ..common.findings import INSUFFICIENT_PRIVILEGE, Finding, join_names
 from ..common.privileges import STORE_SCHEMA
 from ..common.remedies import SUPERUSER
-from ..db.queries import fetch
+from ..db.queries import SYSTEM_IDENTIFIER, Query, Rows, fetch
 from ..db.settings import AdminLogin
 from ..model.quoting import compose, to_text
 from ..model.records import StoreStatus
@@ -141,7 +142,7 @@ SELECT c.relname,
        has_table_privilege(writer, c.oid, 'SELECT') AND ARRAY['INSERT', 'UPDATE', 'DELETE'] <@ ARRAY(
            SELECT a.privilege_type FROM aclexplode(coalesce(c.relacl, acldefault('r', c.relowner))) AS a
            WHERE pg_has_role(writer, a.grantee, 'USAGE'))
-FROM pg_class AS c, CAST(%s AS name) AS writer
+FROM pg_class AS c, coalesce((SELECT rolname FROM pg_roles WHERE rolname = %s), current_user) AS writer
 WHERE c.relname = ANY(%s) AND c.relnamespace = {_SCHEMA_OID}
 """
 
@@ -176,7 +177,11 @@ class _Table(NamedTuple):
 
 
 def check_store(
-    connection: Connection, database: str, state_owner: str | None, plan_for: AdminLogin | None = None
+    connection: Connection,
+    database: str,
+    state_owner: str | None,
+    plan_for: AdminLogin | None = None,
+    cluster: str = "",
 ) -> StoreStatus:
     """Return the condition of the store. Its tables may be used only if the result has no ``read_problem``.
 
@@ -185,16 +190,31 @@ def check_store(
         database: The name of that database, for messages.
         state_owner: A role to trust in addition to superusers and the admin login.
         plan_for: The admin login, if a reviewer is connected. The ``write_problem`` then concerns the admin login.
+        cluster: The system identifier to expect, or an empty string if either connection cannot read it.
 
     Raises:
+        Failure: The connection leads to another cluster, as it can through a pooler.
         psycopg.Error: A query failed.
     """
     publication_query = _PUBLICATIONS
     if connection.info.server_version >= 150000:
         publication_query += _SCHEMA_PUBLICATIONS
     admin = plan_for or AdminLogin("")
-    queries = [(_ENVIRONMENT, (state_owner or "", admin.name, admin.current_user)), (publication_query, ())]
-    (row,), publications = fetch(connection, queries)
+    names = list(TABLES)
+    queries: list[Query] = [
+        (SYSTEM_IDENTIFIER if cluster else "SELECT ''", ()),
+        (_ENVIRONMENT, (state_owner or "", admin.name, admin.current_user)),
+        (publication_query, ()),
+        (_OWNERS, ()),
+        (_UNSAFE_GRANTS, (names,)),
+        (_TABLES, (TRIGGER_SOURCE, admin.current_user, names)),
+        (_GRANTEES, (names,)),
+    ]
+    ((identifier,),), (row,), publications, *schema_rows = fetch(connection, queries)
+    if identifier != cluster:
+        hint = "Set state_db to a database of this cluster."
+        raise Failure(UNUSABLE, "the connection leads to another cluster", hint=hint)
+
     environment = _Environment(*row)
     status = StoreStatus(
         database=database,
@@ -204,17 +224,17 @@ def check_store(
         shares_database=environment.shares_database,
     )
     if environment.has_schema:
-        status = _check_schema(connection, status, environment)
+        status = _check_schema(connection, status, environment, schema_rows)
     if status.exists or status.read_problem is not None:
         return status
     return replace(status, write_problem=_check_creation(database, environment, state_owner))
 
 
-def _check_schema(connection: Connection, status: StoreStatus, environment: _Environment) -> StoreStatus:
+def _check_schema(
+    connection: Connection, status: StoreStatus, environment: _Environment, schema_rows: list[Rows]
+) -> StoreStatus:
     """Return the status with the findings about an existing schema and the tables in it, if any."""
-    names = list(TABLES)
-    queries = [(_OWNERS, ()), (_UNSAFE_GRANTS, (names,)), (_TABLES, (TRIGGER_SOURCE, environment.writer, names))]
-    owner_rows, grants, table_rows, grantee_rows = fetch(connection, [*queries, (_GRANTEES, (names,))])
+    owner_rows, grants, table_rows, grantee_rows = schema_rows
     owners = frozenset(name for (name,) in owner_rows)
     if not owners:
         # Each query of a writing transaction has its own snapshot. A schema that was renamed away for the first one

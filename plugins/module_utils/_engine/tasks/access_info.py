@@ -70,8 +70,7 @@ class AccessInfoTask(Task):
 
     def _read_access(self, db: Database, policy: Policy) -> CurrentAccess:
         params = self.params
-        with db.read_only():
-            identity = read_identity(db.connection)
+        identity = read_identity(db)
         with self.open_store(db, identity) as store:
             return read_current_access(db, store, policy, identity.clock, params["roles"], params["tables"])
 

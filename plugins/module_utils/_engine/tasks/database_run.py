@@ -83,8 +83,7 @@ class DatabaseRun:
         """
         with self._open() as db:
             try:
-                with db.read_only():
-                    identity = read_identity(db.connection)
+                identity = read_identity(db)
                 check_cluster(identity.system_identifier, self.options.guards.expected_system_identifier)
                 self.identity = identity
                 self.database = identity.database

@@ -52,8 +52,7 @@ class ExportTask(Task):
         with self.connect(self.get_maintenance_database() if params["databases"] else "") as connected:
             # An export changes nothing, so it must not terminate a session that blocks the state store either.
             db = connected.with_settings(check_mode=True)
-            with db.read_only():
-                identity = read_identity(db.connection)
+            identity = read_identity(db)
             with self.open_store(db, identity) as store:
                 if params["databases"]:
                     snapshot, exports = self._export_cluster(db, store, identity, selection)

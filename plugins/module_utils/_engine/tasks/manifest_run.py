@@ -91,8 +91,7 @@ class ManifestRun(DatabaseRun):
         """Visit the database, and revoke the privileges that have expired in it. A failure goes into ``problems``."""
         try:
             with self.visit(store) as db:
-                with db.read_only():
-                    found = read_identity(db.connection)
+                found = read_identity(db)
                 check_destination(found.system_identifier, found.database_oid, self.get_identity())
                 records = assume_closed(store.read(), self.options.planning.assumed.state_changes)
                 if records.status.read_problem is not None:

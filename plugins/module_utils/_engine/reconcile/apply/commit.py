@@ -138,7 +138,7 @@ def _read_pending_write(connection: Connection, plan: Plan, outcome: Outcome, ke
         column_numbers[table, name] = number
 
     fingerprints = compute_fingerprints(plan, outcome.desired, outcome.snapshot, role_oids, key)
-    schema_oids = dict(schema_rows)
+    schema_oids: dict[str, int] = dict(schema_rows)
     return PendingWrite(
         plan.state_changes, transaction_id, role_oids, row_versions, fingerprints, column_numbers, grantors, schema_oids
     )

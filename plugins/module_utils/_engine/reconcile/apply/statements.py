@@ -12,11 +12,12 @@ from collections.abc import Iterator, Sequence
 from contextlib import ExitStack, contextmanager, suppress
 from dataclasses import replace
 
-from ...catalog.objects import read_event_triggers
+from ...catalog.objects import query_event_triggers
 from ...catalog.owners import read_owned_objects
 from ...common.failure import Failure
 from ...common.grouping import select
 from ...db.database import Database
+from ...db.queries import read
 from ...db.send import concurrent_update, run_plan
 from ...model.changes import Change, ReassignOwned
 from ...model.dependencies import OWNER
@@ -110,7 +111,7 @@ def _naming_event_triggers(db: Database) -> Iterator[None]:
         unexplained = failure.code in ("insufficient_privilege", "server_error") and failure.hint is None
         if unexplained and failure.statement and not db.connection.closed:
             with suppress(Failure), db.read_only():
-                triggers = read_event_triggers(db.connection, [failure.statement])
+                triggers = read(db.connection, query_event_triggers([failure.statement]))
         if not triggers:
             raise
         hint = f"The error may come from event trigger {', '.join(triggers)}, which fires for this statement."

@@ -13,13 +13,19 @@ from contextlib import suppress
 from dataclasses import replace
 
 from ...catalog.cluster import read_cluster
-from ...catalog.objects import read_event_triggers, read_objects, read_schemaless_objects
+from ...catalog.objects import (
+    query_default_acls,
+    query_event_triggers,
+    query_objects,
+    query_schemaless_objects,
+)
 from ...common.driver import Connection
 from ...common.failure import Failure
 from ...common.findings import Finding, join_names
 from ...common.privileges import API_ROLES, KINDS, is_provider_here, is_system_schema
-from ...db.commit_status import read_login_access
+from ...db.commit_status import query_login_access
 from ...db.database import Database
+from ...db.queries import read_together
 from ...db.send import concurrent_update
 from ...model.acl import Acl
 from ...model.inheritance import TIMESCALEDB_SCHEMA
@@ -53,10 +59,13 @@ def verify_plan(
     progress.start("verify")
     before = assessment.access.before.state
     predicted = assessment.access.after.state
-    _check_login_access(db, outcome.sql)
+    session_role = db.settings.session_role
+    login_access, triggers = read_together(
+        db.connection, query_login_access(before.server.version, session_role), query_event_triggers(outcome.sql)
+    )
+    _check_login_access(login_access, session_role, outcome.sql)
 
     # A statement changes only the objects that it names, unless it fires an event trigger.
-    triggers = read_event_triggers(db.connection, outcome.sql)
     unaffected = set() if triggers else set(map(id, (*before.groups, *before.named)))
     # The prediction has only some of the ACLs in a system schema, unless the manifest names that schema.
     inspected = proposal.inspection.scope.inspected
@@ -125,8 +134,9 @@ def _read_catalogs(connection: Connection, predicted: Snapshot) -> Snapshot:
     names: dict[str, list[str]] = {}
     for group in predicted.named:
         names.setdefault(group.kind, []).extend(item.name for item in group.members.objects())
-    groups, default_acls, _triggers = read_objects(connection, list(schemas))
-    named, _untrusted = read_schemaless_objects(connection, names)
+    groups, default_acls, (named, _untrusted) = read_together(
+        connection, query_objects(schemas), query_default_acls(), query_schemaless_objects(names)
+    )
     return replace(snapshot, groups=groups, named=named, default_acls=default_acls)
 
 
@@ -204,10 +214,9 @@ def _list_oids(groups: Iterable[ObjectGroup]) -> set[int]:
     return oids
 
 
-def _check_login_access(db: Database, sql: Sequence[str]) -> None:
+def _check_login_access(access: tuple[bool, bool], session_role: str | None, sql: Sequence[str]) -> None:
     """Raise Failure if the plan has locked out the admin login in a way that the planner could not foresee."""
-    session_role = db.settings.session_role
-    can_connect, can_set_role = read_login_access(db.connection, session_role)
+    can_connect, can_set_role = access
     if not can_connect:
         lost = "connect to this database"
     elif not can_set_role:

@@ -9,15 +9,23 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
+from contextlib import suppress
 from dataclasses import replace
+from typing import Any
 
-from ...catalog.code_use import read_code_use
-from ...catalog.objects import count_columns, read_all_schemaless_objects, read_objects
+from ...catalog.code_use import query_code_use
+from ...catalog.objects import (
+    count_columns,
+    query_all_schemaless_objects,
+    query_objects,
+)
 from ...catalog.uninspected import read_uninspected
-from ...common.driver import Connection
+from ...common.driver import Connection, psycopg
 from ...common.grouping import select
 from ...common.privileges import is_system_schema
+from ...db.queries import Reader, read, read_together
 from ...model.changes import AddMember, Change, Grant, RemoveMember
+from ...model.code_use import CodeUse
 from ...model.memberships import Memberships
 from ...model.snapshot import ObjectGroup, Snapshot
 from ...planner.diff.scope import Scope
@@ -28,7 +36,7 @@ def add_unmanaged_objects(
 ) -> Snapshot:
     """Return the snapshot with all user objects except large objects, and with the dependencies of views.
 
-    This takes three round trips, or four if any column has privileges.
+    This takes one round trip, plus one each for column privileges and for groups whose members change.
 
     Args:
         connection: A connection in the transaction in which the snapshot was read.
@@ -41,13 +49,20 @@ def add_unmanaged_objects(
     for schema in snapshot.schemas.values():
         if schema.name not in scope.inspected and not is_system_schema(schema.name):
             other_schemas.append(schema.oid)
-    other_groups, _default_acls, _triggers = read_objects(connection, other_schemas)
+    readers: list[Reader[Any]] = [query_objects(other_schemas), query_all_schemaless_objects(snapshot.server.version)]
+    if views_optional:
+        other_groups, schemaless = read_together(connection, *readers)
+        code_use = CodeUse()
+        with suppress(psycopg.errors.LockNotAvailable):
+            code_use = read(connection, query_code_use(), recover=True)
+    else:
+        other_groups, schemaless, code_use = read_together(connection, *readers, query_code_use())
+
     groups = (*snapshot.groups, *other_groups)
-    named = (*snapshot.named, *_read_other_schemaless_objects(connection, snapshot))
+    named = (*snapshot.named, *_omit_known_objects(schemaless, snapshot))
     snapshot = replace(snapshot, groups=groups, named=named)
     snapshot = _add_objects_of_changed_groups(connection, snapshot, scope, changes)
 
-    code_use = read_code_use(connection, optional=views_optional)
     column_counts: Mapping[int, int] = {}
     tables = _find_tables_with_column_privileges(groups, changes)
     if tables:
@@ -55,12 +70,12 @@ def add_unmanaged_objects(
     return replace(snapshot, code_use=code_use, column_counts=column_counts)
 
 
-def _read_other_schemaless_objects(connection: Connection, snapshot: Snapshot) -> list[ObjectGroup]:
+def _omit_known_objects(schemaless: Iterable[ObjectGroup], snapshot: Snapshot) -> list[ObjectGroup]:
     known: set[tuple[str, str]] = set()
     for group in snapshot.named:
         known.update((group.kind, item.name) for item in group.members.objects())
     others = []
-    for group in read_all_schemaless_objects(connection):
+    for group in schemaless:
         first = group.members.objects()[0]
         if (group.kind, first.name) not in known:
             others.append(group)

@@ -9,33 +9,25 @@
 from __future__ import annotations
 
 from collections.abc import Mapping, Set
-from dataclasses import replace
 
-from ...catalog.objects import read_relations_by_column, read_routine_types, read_serial_sequences
+from ...catalog.objects import (
+    query_relations_by_column,
+    query_serial_sequences,
+    read_routine_types,
+)
 from ...common.driver import Connection, psycopg
 from ...common.failure import as_failure
 from ...common.findings import Finding
 from ...common.privileges import ALL
 from ...common.signatures import list_argument_types, split_signature
+from ...db.queries import Reader
 from ...model.policy import GrantEntry, Policy
 from ...model.snapshot import Snapshot
 from ...planner.diff.privileges.bound_entries import Lookups
 from ...planner.diff.privileges.name_resolution import qualify_type
 
 
-def look_up_names(connection: Connection, policy: Policy, snapshot: Snapshot) -> Lookups:
-    """Resolve the names in a policy's grant entries, in up to three round trips.
-
-    Raises:
-        Failure: The server cannot parse an argument type of a routine.
-    """
-    lookups = _look_up_routines(connection, policy, snapshot)
-    columns = _look_up_columns(connection, policy, snapshot)
-    serials = _look_up_serial_sequences(connection, policy, snapshot)
-    return replace(lookups, columns=columns, serials=serials)
-
-
-def _look_up_columns(connection: Connection, policy: Policy, snapshot: Snapshot) -> Mapping[str, frozenset[int]]:
+def query_columns(policy: Policy, snapshot: Snapshot) -> Reader[Mapping[str, frozenset[int]]]:
     """Return the OIDs of the relations that have each column."""
     columns: set[str] = set()
     schemas = set()
@@ -43,31 +35,30 @@ def _look_up_columns(connection: Connection, policy: Policy, snapshot: Snapshot)
         if entry.columns:
             columns.update(entry.columns)
             schemas.add(entry.schema)
-    if not columns:
-        return {}
-    return read_relations_by_column(connection, _find_schema_oids(snapshot, schemas), sorted(columns))
+    return query_relations_by_column(find_schema_oids(snapshot, schemas), sorted(columns))
 
 
-def _look_up_serial_sequences(
-    connection: Connection, policy: Policy, snapshot: Snapshot
-) -> Mapping[int, tuple[int, ...]]:
+def query_serials(policy: Policy, snapshot: Snapshot) -> Reader[Mapping[int, tuple[int, ...]]]:
     """Return the sequences in the column defaults of the tables on which INSERT may be granted."""
     schemas = set()
     for entry in policy.grants:
         grants_insert = entry.present and "table" in entry.kinds and entry.privileges & {"INSERT", ALL}
         if grants_insert and not entry.without_implied:
             schemas.add(entry.schema)
-    if not schemas:
-        return {}
-    return read_serial_sequences(connection, _find_schema_oids(snapshot, schemas))
+    return query_serial_sequences(find_schema_oids(snapshot, schemas))
 
 
-def _find_schema_oids(snapshot: Snapshot, names: Set[str | None]) -> list[int]:
+def find_schema_oids(snapshot: Snapshot, names: Set[str | None]) -> list[int]:
+    """Return the sorted OIDs of the named schemas that exist."""
     return sorted(schema.oid for schema in snapshot.schemas.values() if schema.name in names)
 
 
-def _look_up_routines(connection: Connection, policy: Policy, snapshot: Snapshot) -> Lookups:
-    """Resolve the routines that entries name with their argument types."""
+def look_up_routines(connection: Connection, policy: Policy, snapshot: Snapshot) -> Lookups:
+    """Resolve the routines that entries name with their argument types, in at most one round trip.
+
+    Raises:
+        Failure: The server cannot parse an argument type of a routine.
+    """
     names: set[str] = set()
     schemas: set[str | None] = set()
     signatures = []
@@ -87,7 +78,7 @@ def _look_up_routines(connection: Connection, policy: Policy, snapshot: Snapshot
     types.update(dict.fromkeys(list_argument_types(signatures)))
 
     try:
-        routines, type_oids = read_routine_types(connection, _find_schema_oids(snapshot, schemas), sorted(names), types)
+        routines, type_oids = read_routine_types(connection, find_schema_oids(snapshot, schemas), sorted(names), types)
     except psycopg.Error as error:
         if error.sqlstate is None or connection.closed:
             raise

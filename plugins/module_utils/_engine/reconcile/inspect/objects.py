@@ -11,29 +11,35 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
 
-from ...catalog.cluster import read_cluster, read_settings
+from ...catalog.cluster import query_settings, read_cluster
 from ...catalog.dependencies import read_role_dependencies
 from ...catalog.extensions import add_extension_schemas
-from ...catalog.inheritance import read_inheritance
-from ...catalog.objects import read_objects, read_schemaless_objects
-from ...catalog.owners import ExpectedOwner, read_stray_objects, read_subscribed_tables
+from ...catalog.inheritance import query_inheritance
+from ...catalog.objects import (
+    query_default_acls,
+    query_objects,
+    query_schemaless_objects,
+    query_triggers,
+)
+from ...catalog.owners import ExpectedOwner, query_stray_objects, read_subscribed_tables
 from ...common.driver import Connection
 from ...common.failure import Failure
 from ...common.findings import Finding
 from ...common.privileges import KINDS, NAMED_KINDS
+from ...db.queries import read_together
 from ...model.changes import Change, Plan
 from ...model.desired_state import DesiredState
 from ...model.memberships import DATABASE_OWNER
 from ...model.options import Options
 from ...model.policy import Policy
 from ...model.records import Records
-from ...model.snapshot import Setting, Snapshot
+from ...model.snapshot import Snapshot
 from ...planner.diff.privileges.bound_entries import Lookups
 from ...planner.diff.roles.retirements import find_retired_roles
 from ...planner.diff.roles.settings import list_needed_settings
 from ...planner.diff.schema_patterns import expand_schema_patterns, has_schema_patterns
 from ...planner.diff.scope import Scope, compute_scope
-from .lookups import look_up_names
+from .lookups import find_schema_oids, look_up_routines, query_columns, query_serials
 
 
 @dataclass(frozen=True)
@@ -105,8 +111,7 @@ def check_cluster(identifier: str, expected: str | None) -> None:
 def inspect_objects(connection: Connection, desired: DesiredState, snapshot: Snapshot, options: Options) -> Inspection:
     """Add the objects that a desired state concerns to a snapshot from ``read_roles``.
 
-    This takes two round trips, plus one each for objects outside schemas, routines, columns, serial sequences, role
-    settings, schema owners and retirements, if the desired state has any.
+    This takes one round trip, and more for routine signatures, partitions in other schemas and retirements.
 
     Raises:
         Failure: The server cannot parse an argument type of a routine.
@@ -117,25 +122,46 @@ def inspect_objects(connection: Connection, desired: DesiredState, snapshot: Sna
         snapshot = replace(snapshot, databases=read_cluster(connection, wanted_databases).databases)
 
     scope = compute_scope(desired, snapshot.server.database)
-    if scope.inspected or desired.assertions:
-        snapshot = replace(snapshot, inheritance=read_inheritance(connection))
-        scope = replace(scope, inspected=snapshot.inheritance.add_child_schemas(scope.inspected))
-    schema_oids = [schema.oid for schema in snapshot.schemas.values() if schema.name in scope.inspected]
-    groups, default_acls, triggers = read_objects(connection, schema_oids)
-    named, untrusted = read_schemaless_objects(connection, _list_schemaless_names(desired, snapshot.server.version))
-    settings: Mapping[str, Setting] = {}
-    setting_names = list_needed_settings(desired, snapshot)
-    if setting_names:
-        settings = read_settings(connection, setting_names, snapshot.server.current_user)
-    snapshot = replace(
-        snapshot, groups=groups, named=named, default_acls=default_acls, triggers=triggers, settings=settings
+    schemas = find_schema_oids(snapshot, scope.inspected)
+    expected_owners = _list_expected_owners(desired, snapshot)
+    inheritance, groups, default_acls, triggers, (named, untrusted), settings, strays, columns, serials = read_together(
+        connection,
+        query_inheritance(needed=bool(scope.inspected or desired.assertions)),
+        query_objects(schemas),
+        query_default_acls(),
+        query_triggers(schemas),
+        query_schemaless_objects(_list_schemaless_names(desired, snapshot.server.version)),
+        query_settings(list_needed_settings(desired, snapshot), snapshot.server),
+        query_stray_objects(expected_owners),
+        query_columns(desired, snapshot),
+        query_serials(desired, snapshot),
     )
-    snapshot = _add_stray_objects(connection, desired, snapshot)
+    inspected = inheritance.add_child_schemas(scope.inspected)
+    child_schemas = find_schema_oids(snapshot, inspected - scope.inspected)
+    child_groups, child_triggers = read_together(
+        connection, query_objects(child_schemas), query_triggers(child_schemas)
+    )
+    snapshot = replace(
+        snapshot,
+        inheritance=inheritance,
+        groups=groups + child_groups,
+        named=named,
+        default_acls=default_acls,
+        triggers=triggers + child_triggers,
+        settings=settings,
+        stray_objects=strays,
+    )
+
+    enforced = {expected.schema for expected in expected_owners if expected.enforced}
+    if any(stray.schema in enforced for stray in strays):
+        snapshot = replace(snapshot, subscribed_tables=read_subscribed_tables(connection))
     if options.planning.policy.mode == "authoritative":
         snapshot = _add_role_dependencies(connection, desired, snapshot)
 
-    lookups = replace(look_up_names(connection, desired, snapshot), untrusted=untrusted)
-    return Inspection(snapshot, desired, scope, lookups)
+    lookups = replace(
+        look_up_routines(connection, desired, snapshot), columns=columns, serials=serials, untrusted=untrusted
+    )
+    return Inspection(snapshot, desired, replace(scope, inspected=inspected), lookups)
 
 
 def _list_databases(policy: Policy) -> set[str]:
@@ -155,8 +181,7 @@ def _list_schemaless_names(policy: Policy, version: int) -> Mapping[str, Sequenc
     return {kind: sorted(of_kind) for kind, of_kind in names.items()}
 
 
-def _add_stray_objects(connection: Connection, desired: DesiredState, snapshot: Snapshot) -> Snapshot:
-    """Add the objects that do not belong to the declared owner of their schema."""
+def _list_expected_owners(desired: DesiredState, snapshot: Snapshot) -> list[ExpectedOwner]:
     expected = []
     for declared in desired.schemas.values():
         schema = snapshot.schema_named(declared.name)
@@ -166,13 +191,7 @@ def _add_stray_objects(connection: Connection, desired: DesiredState, snapshot: 
         # The database's owner creates its objects in "public" under its own name.
         alias = snapshot.database.owner if declared.object_owner == DATABASE_OWNER else 0
         expected.append(ExpectedOwner(schema.oid, owner, alias, declared.enforce_owner, declared.keep_owner))
-    if not expected:
-        return snapshot
-    strays = read_stray_objects(connection, expected)
-    enforced = {schema.schema for schema in expected if schema.enforced}
-    if any(stray.schema in enforced for stray in strays):
-        snapshot = replace(snapshot, subscribed_tables=read_subscribed_tables(connection))
-    return replace(snapshot, stray_objects=strays)
+    return expected
 
 
 def _add_role_dependencies(connection: Connection, desired: DesiredState, snapshot: Snapshot) -> Snapshot:

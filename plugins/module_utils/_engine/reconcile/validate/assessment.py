@@ -209,7 +209,8 @@ def _compare_authentication(
     for role in before.roles.values():
         if role.login and after.role_oid(role.name) is not None:
             logins.append(role.name)
-    return find_authentication_changes(read_hba_rules(connection), before, after, logins)
+    rules = read_hba_rules(connection) if before.server.can_read_hba else None
+    return find_authentication_changes(rules, before, after, logins)
 
 
 def _collect_expiries(inspection: Inspection, plan: Plan) -> dict[Subject, datetime]:

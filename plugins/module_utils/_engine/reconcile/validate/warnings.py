@@ -53,7 +53,7 @@ def _warn_about_hidden_rules(connection: Connection, outcome: Outcome) -> list[F
     if server.reviewer is None:
         return []
     changes_members = any(isinstance(change, (AddMember, RemoveMember, DropRole)) for change in outcome.plan.changes)
-    if not changes_members or not are_hba_rules_hidden(connection, server.current_user):
+    if not changes_members or not are_hba_rules_hidden(connection, server):
         return []
     return [
         Finding.warning(

@@ -20,7 +20,7 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.store 
 
 pytest.importorskip("psycopg")
 
-IDENTITY = Identity("7000", "app", 5, 100, 1)
+IDENTITY = Identity("7000", "app", 5, 1)
 FINGERPRINT = bytes(range(32))
 
 

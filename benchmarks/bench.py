@@ -28,7 +28,7 @@ from layout import BUILD, ROOT
 from benchmarks.cluster import Failed
 from benchmarks.comparison.scenario import Scenario
 from benchmarks.comparison.tools import OTHER_TOOLS, compare_tools, install_tool
-from benchmarks.report import PUBLISHED, save_result, write_page
+from benchmarks.report import PUBLISHED, parse_name, save_result, write_page
 from benchmarks.shapes import SHAPES, measure_shape
 from tests.support import servers
 
@@ -37,20 +37,21 @@ _DEFAULTS = {
     "BENCH_ROUNDS": "3",
     "BENCH_SHAPES": (
         "tenants:200,tenants:2000,logins:500,logins:5000,acls:1000,acls:5000,acls:10000,tables:50000,"
-        "databases:50,hosts:50"
+        "databases:50,services:20,services:20@40,hosts:50,passwords:500,module:20,reports:20"
     ),
-    "BENCH_SIZES": "10x10,20x50,100x100",
+    "BENCH_SIZES": "10x10,10x10@40,100x100",
     "BENCH_TOOLS": ",".join(OTHER_TOOLS),
 }
 
 _NUMBER = r"[1-9]\d*"
+_LATENCY = f"(@{_NUMBER})?"
 
 #: The syntax of each variable's items.
 _SYNTAX = {
     "BENCH_PG": "|".join(map(str, servers.SUPPORTED)),
     "BENCH_ROUNDS": _NUMBER,
-    "BENCH_SHAPES": f"({'|'.join(SHAPES)}):{_NUMBER}",
-    "BENCH_SIZES": f"{_NUMBER}x{_NUMBER}",
+    "BENCH_SHAPES": f"({'|'.join(SHAPES)}):{_NUMBER}{_LATENCY}",
+    "BENCH_SIZES": f"{_NUMBER}x{_NUMBER}{_LATENCY}",
     "BENCH_TOOLS": "|".join(map(re.escape, ("none", *OTHER_TOOLS))),
 }
 
@@ -124,8 +125,8 @@ def run_shapes(settings: Settings, directory: Path) -> None:
     setup = describe_setup(settings)
     for name in settings.shapes:
         _announce(f"measuring {name}")
-        kind, size = name.split(":")
-        costs, locks = measure_shape(SHAPES[kind](int(size)), settings.version, settings.rounds)
+        kind, (size,), latency = parse_name(name)
+        costs, locks = measure_shape(SHAPES[kind](size), settings.version, settings.rounds, latency)
         runs = {run: cost._asdict() for run, cost in costs.items()}
         save_result(
             directory, "shapes", name, {"setup": setup, "rounds": settings.rounds, "locks": locks, "runs": runs}
@@ -141,9 +142,11 @@ def run_comparisons(settings: Settings, directory: Path) -> None:
     versions = {tool: installation.version for tool, installation in installed.items()}
     for size in settings.sizes:
         _announce(f"comparing tools at {size}")
-        scenario = Scenario(*map(int, size.split("x")))
-        seconds = compare_tools(scenario, installed, settings.version, settings.rounds)
+        _kind, numbers, latency = parse_name(size)
+        seconds, round_trips = compare_tools(Scenario(*numbers), installed, settings.version, settings.rounds, latency)
         result = {"setup": setup, "rounds": settings.rounds, "versions": versions, "seconds": seconds}
+        if latency:
+            result["round_trips"] = round_trips
         save_result(directory, "tools", size, result)
 
 

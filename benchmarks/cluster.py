@@ -14,14 +14,16 @@ import sys
 import tempfile
 import time
 from collections.abc import Iterable, Iterator, Sequence
-from contextlib import contextmanager
+from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any, NamedTuple
 
 import psycopg
 
+from benchmarks.proxy import add_latency
 from tests.support import servers
+from tests.support.traffic import Traffic
 
 DATABASE = "bench"
 
@@ -64,12 +66,14 @@ class Cost(NamedTuple):
         client: The CPU time of the program and its children, in seconds.
         server: The CPU time of PostgreSQL, in seconds.
         memory: The peak resident memory of the largest client process, in MB.
+        round_trips: The round trips on all connections, including the logins. They are counted only with latency.
     """
 
     wall: float
     client: float
     server: float
     memory: float
+    round_trips: float
 
 
 def compute_median(costs: Sequence[Cost]) -> Cost:
@@ -99,10 +103,16 @@ class Cluster:
     Attributes:
         server: The server.
         work: The working directory and the home directory of the measured programs.
+        host: The address or socket directory that they connect to.
+        port: The port that they connect to.
+        traffic: The connections that have passed through the proxy, if there is one.
     """
 
     server: servers.Server
     work: Path
+    host: str
+    port: int
+    traffic: list[Traffic]
 
     def connect(self, database: str = DATABASE) -> psycopg.Connection[Any]:
         host = self.server.socket_directory
@@ -125,6 +135,7 @@ class Cluster:
             Failed: The program failed. The message includes all of its output.
         """
         report = self.work / "cost.json"
+        self.traffic.clear()
         server_before = self._read_cpu_time()
         process = subprocess.run(
             [sys.executable, "-I", "-S", str(_LAUNCHER), str(report), *command.arguments],
@@ -140,12 +151,14 @@ class Cluster:
             program = " ".join(command.arguments)
             raise Failed(f'"{program}" exited with code {process.returncode}:\n{process.stdout}')
         server_time = self._read_cpu_time() - server_before
-        return Cost(server=server_time, **json.loads(report.read_text())), process.stdout
+        round_trips = sum(connection.round_trips for connection in self.traffic)
+        return Cost(server=server_time, round_trips=round_trips, **json.loads(report.read_text())), process.stdout
 
     def _build_environment(self) -> dict[str, str]:
         """Return an environment without the user's settings for libpq, Ansible and Python."""
         variables = {"PATH": os.environ["PATH"], "HOME": str(self.work), "LC_ALL": "C.UTF-8"}
-        return {**variables, **self.server.variables, "PGDATABASE": DATABASE}
+        address = {"PGHOST": self.host, "PGPORT": str(self.port), "PGDATABASE": DATABASE, "PGSSLMODE": "disable"}
+        return {**variables, **self.server.variables, **address}
 
     def _read_cpu_time(self) -> float:
         """Return the CPU seconds that the server's processes have used, including those that have exited."""
@@ -166,7 +179,7 @@ class Cluster:
 
 @contextmanager
 def start_cluster(
-    version: int, objects: Iterable[str], *, copies: Iterable[str] = (), locks: int | None = None
+    version: int, objects: Iterable[str], *, copies: Iterable[str] = (), locks: int | None = None, latency: int = 0
 ) -> Iterator[Cluster]:
     """Run a new server for the duration of a block.
 
@@ -175,14 +188,19 @@ def start_cluster(
         objects: Statements that fill the database `DATABASE`.
         copies: The names of further databases with the same contents.
         locks: max_locks_per_transaction, or None for the default.
+        latency: The round-trip time for the measured programs in milliseconds. With 0, they use the Unix socket.
     """
     settings = _SETTINGS
     if locks:
         settings += f"max_locks_per_transaction = {locks}\n"
     server = servers.start(version, settings, scratch=_SCRATCH)
     try:
-        with tempfile.TemporaryDirectory(prefix="pgar-bench-") as work:
-            cluster = Cluster(server, Path(work))
+        with tempfile.TemporaryDirectory(prefix="pgar-bench-") as work, ExitStack() as stack:
+            cluster = Cluster(server, Path(work), server.socket_directory, server.port, [])
+            if latency:
+                socket_path = f"{server.socket_directory}/.s.PGSQL.{server.port}"
+                port, traffic = stack.enter_context(add_latency(socket_path, latency))
+                cluster = Cluster(server, Path(work), "127.0.0.1", port, traffic)
             cluster.execute([f"CREATE DATABASE {DATABASE}"], "postgres")
             cluster.execute(objects)
             cluster.vacuum()

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import json
 import re
+import shlex
 import sys
 from collections.abc import Sequence
 from dataclasses import replace
@@ -56,6 +57,14 @@ def write_play(
 
 def in_check_mode(play: Command) -> Command:
     return replace(play, arguments=[*play.arguments, "--check"])
+
+
+def as_module(play: Command, directory: Path) -> Command:
+    """Return the play with another Python interpreter, so that Ansible packages its modules as for a managed host."""
+    python = directory / "host-python"
+    python.write_text(f'#!/bin/sh\nexec {shlex.quote(sys.executable)} "$@"\n')
+    python.chmod(0o755)
+    return replace(play, arguments=[*play.arguments, "--extra-vars", f"ansible_python_interpreter={python}"])
 
 
 def measure_play(cluster: Cluster, play: Command, *, changed_hosts: int) -> Cost:

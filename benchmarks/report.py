@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import itertools
 import json
-import re
 from collections.abc import Iterable, Sequence
 from pathlib import Path
 from typing import Any
@@ -29,6 +28,9 @@ _BEGIN, _END = "<!-- begin: results -->\n", "<!-- end: results -->\n"
 
 _SHAPE_RUNS = ("plan", "first apply", "no-op", "one change")
 _TOOL_RUNS = ("plan", "first apply", "no-op")
+
+#: What the size of a shape counts, unless its name says so.
+_UNITS = {"acls": "distinct ACLs", "module": "tables, as a module", "reports": "tables, as a module with `output_dir`"}
 
 #: CPU time may grow this much faster than the size of a shape, and still count as linear.
 _LINEAR = 1.2
@@ -54,13 +56,16 @@ def save_result(directory: Path, part: str, name: str, result: dict[str, Any]) -
     write_page(directory)
 
 
+def parse_name(name: str) -> tuple[str, list[int], int]:
+    """Return the kind, the size and the latency of a shape such as `logins:500@40`. A size like `20x50` has no kind."""
+    workload, _at, latency = name.partition("@")
+    kind, _colon, size = workload.rpartition(":")
+    return kind, [int(number) for number in size.split("x")], int(latency or 0)
+
+
 def _rank(name: str) -> list[int]:
-    """Return the sort key of a shape such as `logins:500`, or of a size such as `20x50`."""
-    kind, _colon, size = name.rpartition(":")
-    numbers = [int(number) for number in size.split("x")]
-    if kind:
-        return [list(SHAPES).index(kind), *numbers]
-    return numbers
+    kind, numbers, latency = parse_name(name)
+    return [list(SHAPES).index(kind) if kind else 0, latency, *numbers]
 
 
 def write_page(directory: Path) -> Path:
@@ -111,7 +116,7 @@ def _describe_shapes(shapes: Part) -> list[str]:
         memory = max(cost["memory"] for cost in costs)
         resource_rows.append([_format_name(name), *cpu, f"{memory:,.0f} MB"])
     return [
-        "## Large installations",
+        "## Workloads",
         "Elapsed time in seconds and, in parentheses, relative to a play that only runs `ping` on the same hosts:",
         _format_table(["Shape", "Ping", *_SHAPE_RUNS], elapsed_rows),
         "CPU time in seconds (client + server), and the peak memory usage of the largest client process in any run:",
@@ -127,7 +132,7 @@ def _describe_tools(comparisons: Part) -> list[str]:
         versions.update(dict.fromkeys(f"{tool} {version}" for tool, version in result["versions"].items()))
     rows = []
     for (size, result), run in itertools.product(comparisons.items(), _TOOL_RUNS):
-        rows.append([size, run, *(_format_timing(result["seconds"], tool, run) for tool in tools)])
+        rows.append([_format_name(size), run, *(_format_timing(result["seconds"], tool, run) for tool in tools)])
     ping = min(result["seconds"][PING_PLAY]["no-op"] for result in comparisons.values())
     notes = f"A play that only runs `ping` takes {_format_number(ping)} seconds."
     if versions:
@@ -138,6 +143,21 @@ def _describe_tools(comparisons: Part) -> list[str]:
         "Elapsed time in seconds and, in parentheses, relative to this collection:",
         table,
         notes,
+        *_describe_round_trips(comparisons, [tool for tool in tools if tool != COMMUNITY]),
+    ]
+
+
+def _describe_round_trips(comparisons: Part, tools: Sequence[str]) -> list[str]:
+    rows = []
+    for (size, result), run in itertools.product(comparisons.items(), _TOOL_RUNS):
+        if "round_trips" in result:
+            counts = [result["round_trips"].get(tool, {}).get(run) for tool in tools]
+            rows.append([_format_name(size), run, *(f"{count:,.0f}" if count else "" for count in counts)])
+    if not rows:
+        return []
+    return [
+        "Round trips on all connections, including one for each login:",
+        _format_table(["Size", "Run", *tools], rows),
     ]
 
 
@@ -160,7 +180,7 @@ def _list_faster_tools(comparisons: Part) -> list[str]:
         for tool, seconds in result["seconds"].items():
             runs = [run for run in seconds if seconds[run] < own[run]]
             if runs and tool != PING_PLAY:
-                wins.setdefault(tool, []).append(f"{size} ({', '.join(runs)})")
+                wins.setdefault(tool, []).append(f"{_format_name(size)} ({', '.join(runs)})")
     return [f"This collection is slower than {tool} at {', '.join(sizes)}." for tool, sizes in wins.items()]
 
 
@@ -176,12 +196,12 @@ def _list_lock_limits(shapes: Part) -> list[str]:
 
 
 def _list_superlinear_growth(shapes: Part) -> list[str]:
-    """Compare the largest size of each kind of shape with the smallest."""
+    """Compare the largest size of each kind of shape with the smallest at the same latency."""
     losses = []
-    for _kind, group in itertools.groupby(shapes, key=lambda name: name.partition(":")[0]):
+    for _kind, group in itertools.groupby(shapes, key=lambda name: _rank(name)[:2]):
         names = list(group)
         small, large = names[0], names[-1]
-        limit = _LINEAR * _rank(large)[1] / _rank(small)[1]
+        limit = _LINEAR * _rank(large)[-1] / _rank(small)[-1]
         for run, side in itertools.product(_SHAPE_RUNS, ("client", "server")):
             growth = shapes[large]["runs"][run][side] / max(shapes[small]["runs"][run][side], _MEASURABLE)
             if growth > limit:
@@ -193,11 +213,10 @@ def _list_superlinear_growth(shapes: Part) -> list[str]:
 
 
 def _format_name(name: str) -> str:
-    """Return `5,000 logins` for `logins:5000`. The sizes of the comparison stay as they are."""
-    shape = re.fullmatch(r"(\w+):(\d+)", name)
-    if not shape:
-        return name
-    return f"{int(shape[2]):,} {shape[1].replace('acls', 'distinct ACLs')}"
+    """Return `5,000 logins at 40 ms` for `logins:5000@40`."""
+    kind, numbers, latency = parse_name(name)
+    text = f"{numbers[0]:,} {_UNITS.get(kind, kind)}" if kind else "x".join(map(str, numbers))
+    return f"{text} at {latency} ms" if latency else text
 
 
 def _format_number(value: float) -> str:

@@ -7,12 +7,13 @@
 from __future__ import annotations
 
 import random
+import secrets
 from collections.abc import Callable
 from dataclasses import dataclass, field
 from typing import Any
 
 from benchmarks.cluster import DATABASE, MORE_LOCKS, Cluster, Command, Cost, Failed, compute_median, start_cluster
-from benchmarks.plays import PING, RECONCILE, in_check_mode, measure_play, write_play, write_yaml
+from benchmarks.plays import PING, RECONCILE, as_module, in_check_mode, measure_play, write_play, write_yaml
 
 _WRITE = ("SELECT", "INSERT", "UPDATE", "DELETE")
 
@@ -29,12 +30,18 @@ class Shape:
         manifest: The manifest of each database.
         copies: The names of further databases with the same tables.
         host_per_database: Whether each database is an inventory host. Otherwise, one task manages all of them.
+        own_manifests: Further entries for individual databases, by name.
+        options: Further options of the task.
+        on_managed_host: Whether the task runs as a module. Otherwise, it runs in the controller's worker.
     """
 
     tables: dict[str, list[str]]
     manifest: dict[str, Any]
     copies: list[str] = field(default_factory=list)
     host_per_database: bool = False
+    own_manifests: dict[str, dict[str, Any]] = field(default_factory=dict)
+    options: dict[str, Any] = field(default_factory=dict)
+    on_managed_host: bool = False
 
     @property
     def databases(self) -> list[str]:
@@ -142,6 +149,41 @@ def build_hosts(size: int) -> Shape:
     return shape
 
 
+def build_services(size: int) -> Shape:
+    """Return a shape in which one task manages databases that each have a group and a login of their own."""
+    shape = build_databases(size)
+    for database in shape.databases:
+        group = f"{database}_rw"
+        shape.own_manifests[database] = {
+            "roles": [{"name": group}, {"name": f"{database}_app", "login": True, "member_of": group}],
+            "grants": [_grant(group, list(shape.tables), privileges=_WRITE)],
+        }
+    return shape
+
+
+def build_passwords(size: int) -> Shape:
+    """Return a shape in which each login has a password, which every run compares with its SCRAM verifier."""
+    shape = _build_base(2, 20)
+    logins = [f"u{number}" for number in range(size)]
+    shape.manifest["roles"].extend({"name": login, "login": True, "member_of": "reader"} for login in logins)
+    shape.options["passwords"] = {login: secrets.token_urlsafe() for login in logins}
+    return shape
+
+
+def build_module(size: int) -> Shape:
+    """Return a shape with tables in two schemas, whose task runs as a module."""
+    shape = _build_base(2, size)
+    shape.on_managed_host = True
+    return shape
+
+
+def build_reports(size: int) -> Shape:
+    """Return a shape whose task runs as a module, and writes the scripts and reports."""
+    shape = build_module(size)
+    shape.options["output_dir"] = "reports"
+    return shape
+
+
 #: The function that builds each kind of shape at a given size, in the order of the published tables.
 SHAPES: dict[str, Callable[[int], Shape]] = {
     "tenants": build_tenants,
@@ -149,12 +191,16 @@ SHAPES: dict[str, Callable[[int], Shape]] = {
     "acls": build_acls,
     "tables": build_tables,
     "databases": build_databases,
+    "services": build_services,
     "hosts": build_hosts,
+    "passwords": build_passwords,
+    "module": build_module,
+    "reports": build_reports,
 }
 
 
-def measure_shape(shape: Shape, version: int, rounds: int) -> tuple[dict[str, Cost], int | None]:
-    """Measure the plays of a shape on a new server.
+def measure_shape(shape: Shape, version: int, rounds: int, latency: int = 0) -> tuple[dict[str, Cost], int | None]:
+    """Measure the plays of a shape on a new server, with a round-trip time of `latency` milliseconds.
 
     Returns:
         The cost of each run, and max_locks_per_transaction if the default was too low.
@@ -163,17 +209,19 @@ def measure_shape(shape: Shape, version: int, rounds: int) -> tuple[dict[str, Co
         Failed: A play failed, or did not report the expected changes.
     """
     try:
-        return _measure_runs(shape, version, rounds, locks=None), None
+        return _measure_runs(shape, version, rounds, latency, locks=None), None
     except Failed as failure:
         if "max_locks_per_transaction" not in str(failure):
             raise
-    return _measure_runs(shape, version, rounds, MORE_LOCKS), MORE_LOCKS
+    return _measure_runs(shape, version, rounds, latency, MORE_LOCKS), MORE_LOCKS
 
 
-def _measure_runs(shape: Shape, version: int, rounds: int, locks: int | None) -> dict[str, Cost]:
-    with start_cluster(version, shape.create_objects(), copies=shape.copies, locks=locks) as cluster:
+def _measure_runs(shape: Shape, version: int, rounds: int, latency: int, locks: int | None) -> dict[str, Cost]:
+    with start_cluster(version, shape.create_objects(), copies=shape.copies, locks=locks, latency=latency) as cluster:
         ping = write_play(cluster.work / "ping.yml", [PING], shape.hosts)
         play = _write_reconcile_play(cluster, shape)
+        if shape.on_managed_host:
+            ping, play = as_module(ping, cluster.work), as_module(play, cluster.work)
         all_hosts = len(shape.hosts)
         samples: dict[str, list[Cost]] = {"ping": [], "plan": [], "first apply": [], "no-op": [], "one change": []}
         for _round in range(rounds):
@@ -192,6 +240,10 @@ def _measure_runs(shape: Shape, version: int, rounds: int, locks: int | None) ->
 def _write_reconcile_play(cluster: Cluster, shape: Shape) -> Command:
     write_yaml(cluster.work / "access.yml", shape.manifest)
     options: dict[str, Any] = {"login_db": "{{ inventory_hostname }}", "manifest": ["access.yml"]}
-    if shape.copies and not shape.host_per_database:
+    if (shape.copies or shape.own_manifests) and not shape.host_per_database:
         options = {"databases": {database: ["access.yml"] for database in shape.databases}}
+    for database, manifest in shape.own_manifests.items():
+        write_yaml(cluster.work / f"{database}.yml", manifest)
+        options["databases"][database].append(f"{database}.yml")
+    options.update(shape.options)
     return write_play(cluster.work / "site.yml", [{RECONCILE: options}], shape.hosts)

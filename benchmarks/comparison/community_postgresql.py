@@ -99,7 +99,7 @@ def list_items(scenario: Scenario) -> Items:
 
 def build_tasks(items: Items, cluster: Cluster) -> list[dict[str, Any]]:
     """Return one looping task for each kind of item."""
-    login = {"login_unix_socket": cluster.server.socket_directory, "login_port": cluster.server.port}
+    login = {"login_host": cluster.host, "login_port": cluster.port}
 
     def build_task(module: str, loop: list[Any], **options: str) -> dict[str, Any]:
         return {f"community.postgresql.{module}": {**login, "login_db": DATABASE, **options}, "loop": loop}

@@ -48,7 +48,7 @@ def build_manifest(scenario: Scenario) -> dict[str, Any]:
 def write_commands(cluster: Cluster, scenario: Scenario, program: Path) -> tuple[Command, Command]:
     """Write the manifest, and return the commands that plan and apply it."""
     write_yaml(cluster.work / _FILE, build_manifest(scenario))
-    host = quote(cluster.server.socket_directory, safe="")
-    variables = {"DATABASE_URL": f"postgres://postgres@localhost:{cluster.server.port}/{DATABASE}?host={host}"}
+    host = quote(cluster.host, safe="")
+    variables = {"DATABASE_URL": f"postgres://postgres@localhost:{cluster.port}/{DATABASE}?host={host}"}
     plan = Command([str(program), "diff", "--file", _FILE], variables, exit_codes=(0, _CHANGES))
     return plan, Command([str(program), "apply", "--file", _FILE], variables)

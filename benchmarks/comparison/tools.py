@@ -31,8 +31,8 @@ _FETCHERS = {"pgroles": companions.fetch_pgroles, "ldap2pg": companions.fetch_ld
 #: The tools that can be selected. The collection and the SQL script are always measured.
 OTHER_TOOLS = (*_FETCHERS, COMMUNITY)
 
-#: The elapsed seconds of each run, by tool.
-Timings = dict[str, dict[str, float]]
+#: A figure for each run, by tool.
+Figures = dict[str, dict[str, float]]
 
 
 @dataclass(frozen=True)
@@ -58,14 +58,16 @@ def install_tool(name: str) -> Installation:
     return Installation(program, output.split()[1])
 
 
-def compare_tools(scenario: Scenario, installed: dict[str, Installation], version: int, rounds: int) -> Timings:
-    """Measure the tools alternately on a new server, and return their median times.
+def compare_tools(
+    scenario: Scenario, installed: dict[str, Installation], version: int, rounds: int, latency: int = 0
+) -> tuple[Figures, Figures]:
+    """Measure the tools alternately on a new server, and return their median times and round trips.
 
     Raises:
         Failed: A tool failed, or did not produce the scenario's privileges.
     """
     # Most of the tools name every table in a single transaction.
-    with start_cluster(version, scenario.create_objects(), locks=MORE_LOCKS) as cluster:
+    with start_cluster(version, scenario.create_objects(), locks=MORE_LOCKS, latency=latency) as cluster:
         ping = write_play(cluster.work / "ping.yml", [PING])
         commands = _write_commands(cluster, scenario, installed)
         samples: dict[str, dict[str, list[Cost]]] = {PING_PLAY: {"no-op": []}}
@@ -74,14 +76,16 @@ def compare_tools(scenario: Scenario, installed: dict[str, Installation], versio
             for tool, runs in commands.items():
                 for run, cost in _measure_tool(cluster, scenario, tool, runs).items():
                     samples.setdefault(tool, {}).setdefault(run, []).append(cost)
-        timings: Timings = {}
+        timings: Figures = {}
+        round_trips: Figures = {}
         for tool, costs in samples.items():
             timings[tool] = {run: compute_median(costs[run]).wall for run in costs}
+            round_trips[tool] = {run: compute_median(costs[run]).round_trips for run in costs}
         if COMMUNITY in installed:
             _drop_roles(cluster)
             startup = timings[PING_PLAY]["no-op"]
             timings[COMMUNITY] = community_postgresql.estimate(cluster, scenario, installed[COMMUNITY].path, startup)
-    return timings
+    return timings, round_trips
 
 
 def _write_commands(

@@ -18,7 +18,7 @@ from benchmarks import bench, report, shapes
 from benchmarks.cluster import MORE_LOCKS, Cluster, Command, Cost, Failed, start_cluster
 from benchmarks.comparison import tools
 from benchmarks.comparison.scenario import Scenario
-from benchmarks.plays import PING, measure_play, write_play
+from benchmarks.plays import PING, RECONCILE, as_module, measure_play, write_play
 from tests.support import servers
 
 VERSION = servers.DEFAULT
@@ -45,6 +45,22 @@ def test_cpu_time_of_a_finished_backend_counts_for_the_server(cluster: Cluster) 
     work = "DO $$ BEGIN FOR i IN 1..2000000 LOOP PERFORM i; END LOOP; END $$"
     cost, _output = cluster.measure(Command([str(servers.install_psql()), "--command", work]))
     assert cost.server > 5 * cost.client > 0
+
+
+def test_each_round_trip_is_counted_and_delayed() -> None:
+    with start_cluster(VERSION, [], latency=100) as distant:
+        cost, output = distant.measure(Command([str(servers.install_psql()), "-At", *["--command", "SELECT 7"] * 4]))
+    assert output.split() == ["7"] * 4
+    assert cost.round_trips == 5
+    assert cost.wall > 0.5
+
+
+def test_module_runs_with_the_other_interpreter(cluster: Cluster) -> None:
+    play = as_module(write_play(cluster.work / "site.yml", [{RECONCILE: {"manifest": {"roles": []}}}]), cluster.work)
+    measure_play(cluster, play, changed_hosts=0)
+    (cluster.work / "host-python").write_text("#!/bin/sh\necho broken interpreter\n")
+    with pytest.raises(Failed, match="broken interpreter"):
+        measure_play(cluster, play, changed_hosts=0)
 
 
 def test_failing_program_raises(cluster: Cluster) -> None:
@@ -107,7 +123,7 @@ def test_only_the_default_settings_are_published() -> None:
 
 def test_every_shape_runs_and_the_parts_are_merged(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     names = [f"{kind}:2" for kind in shapes.SHAPES]
-    variables = {"PG": str(VERSION), "ROUNDS": "1", "SHAPES": ",".join(names), "SIZES": "1x2", "TOOLS": "none"}
+    variables = {"PG": str(VERSION), "ROUNDS": "1", "SHAPES": ",".join(names), "SIZES": "1x2@1", "TOOLS": "none"}
     for name, value in variables.items():
         monkeypatch.setenv(f"BENCH_{name}", value)
     for part in ("shapes", "tools"):
@@ -116,7 +132,7 @@ def test_every_shape_runs_and_the_parts_are_merged(tmp_path: Path, monkeypatch: 
     text = (tmp_path / "benchmarks.json").read_text()
     results = json.loads(text)
     assert list(results["shapes"]) == names
-    assert set(results["tools"]["1x2"]["seconds"]) == {tools.PING_PLAY, tools.COLLECTION, tools.SQL}
+    assert set(results["tools"]["1x2@1"]["seconds"]) == {tools.PING_PLAY, tools.COLLECTION, tools.SQL}
     assert str(ROOT) not in text
     page = (tmp_path / "benchmarks.md").read_text()
-    assert "| 2 hosts |" in page and "| 1x2 | first apply |" in page
+    assert "| 2 hosts |" in page and page.count("| 1x2 at 1 ms | first apply |") == 2

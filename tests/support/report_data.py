@@ -13,10 +13,11 @@ from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.explain import overview
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.explain.items import build_items
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.explain.questions import explain_access
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.report import build as report_build
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.report import usage
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.tasks import manifest_run, observed_manifest
 from ansible_collections.pg_access.reconcile.plugins.plugin_utils._rendering import reports
 
 from tests.support.output_files import OutputFiles
@@ -31,14 +32,14 @@ def _write_data_instead_of_html() -> None:
 
 
 def _break_report(database: str) -> None:
-    build_report = manifest_run.build_report  # type: ignore[attr-defined]
+    build_report = report_build.build_report
 
     def build_or_fail(outcome: Any, *arguments: Any, **options: Any) -> Any:
         if outcome.server.database == database:
             raise KeyError(database)
         return build_report(outcome, *arguments, **options)
 
-    manifest_run.build_report = build_or_fail  # type: ignore[attr-defined, assignment]
+    report_build.build_report = build_or_fail  # type: ignore[assignment]
 
 
 def break_report_of(database: str) -> Callable[[], None]:
@@ -61,7 +62,7 @@ def reconcile_with_report(
 
 
 def _write_explanations(roles: Sequence[str], path: Path) -> None:
-    build_overview = observed_manifest.build_overview  # type: ignore[attr-defined]
+    build_overview = overview.build_overview
 
     def write_and_build(state: Any, access: Any, decision: Any, lookups: Any, initial: Any) -> Any:
         explanations = explain_access(roles, None, access.before.state, decision, lookups)
@@ -71,7 +72,7 @@ def _write_explanations(roles: Sequence[str], path: Path) -> None:
         path.write_text(json.dumps(items), encoding="utf-8")
         return build_overview(state, access, decision, lookups, initial)
 
-    observed_manifest.build_overview = write_and_build  # type: ignore[attr-defined, assignment]
+    overview.build_overview = write_and_build  # type: ignore[assignment]
 
 
 def explain_plan(run: Callable[..., Result], roles: Sequence[str], *arguments: Any, **options: Any) -> Result:

@@ -7,7 +7,10 @@
 from __future__ import annotations
 
 import ast
+import importlib
 import re
+import subprocess
+import sys
 from collections.abc import Iterable
 from functools import cache
 from graphlib import TopologicalSorter
@@ -78,3 +81,16 @@ def test_the_reconcile_module_does_not_ship_the_manifest_compiler() -> None:
 def test_the_engine_does_not_import_pyyaml() -> None:
     for path in ENGINE.rglob("*.py"):
         assert not re.search(r"^\s*(import|from) yaml\b", path.read_text(encoding="utf-8"), re.MULTILINE), path
+
+
+def test_the_reconcile_module_imports_optional_features_on_demand() -> None:
+    collection = "ansible_collections.pg_access.reconcile.plugins"
+    code = f"import sys, {collection}.modules.pg_role_reconcile; print(*sys.modules)"
+    # The directory that contains ansible_collections.
+    search_path = Path(importlib.import_module(collection).__path__[0]).parents[3]
+    output = subprocess.run(
+        [sys.executable, "-B", "-c", code], cwd=search_path, capture_output=True, text=True, check=True
+    )
+    loaded = {name.removeprefix(f"{collection}.module_utils._engine.") for name in output.stdout.split()}
+    optional = {"explain", "report", "usage.model", "analysis.assertions", "planner.undo", "tasks.cluster_run"}
+    assert loaded & {"planner", *optional} == {"planner"}

@@ -10,7 +10,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping
-from typing import Any, Callable, NamedTuple
+from typing import TYPE_CHECKING, Any, Callable, NamedTuple
 
 from ..common.grouping import group_by, select
 from ..common.names import is_valid_label
@@ -22,9 +22,11 @@ from ..model.acl_lookup import AclLookup
 from ..model.changes import Revoke, RevokeDefault
 from ..model.snapshot import Snapshot
 from ..model.statement import SHOWN
-from ..usage.report import UsageReport
 from ..usage.status import NOT_SEEN, STATUS_ORDER, Usage, format_usage
 from .grant_entries import MANIFEST_TYPES, GrantEntries, order_privileges, unwrap_single
+
+if TYPE_CHECKING:
+    from ..usage.report import UsageReport
 
 _FUTURE_USAGE = Usage("future_objects")
 _GRANTOR_USAGE = Usage("grantor")

@@ -10,7 +10,7 @@ from __future__ import annotations
 
 import json
 from collections.abc import Callable, Iterable, Sequence
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from ..analysis.impact.lines import PlanLine
 from ..common.failure import MAX_RESULT_SIZE
@@ -21,7 +21,6 @@ from ..model.changes import Change, Grant, Revoke, SkippedEntry
 from ..model.desired_state import TemporaryMembership
 from ..model.records import StoreStatus
 from ..model.state_changes import RecordUsage, SetExpiry
-from ..usage.report import UsageReport
 from .backlog import list_backlog
 from .counts import count_plan
 from .difftext import format_diff
@@ -31,6 +30,9 @@ from .server import describe_server
 from .size_limit import measure, truncate
 from .skipped_changes import find_grouped_reasons, list_skipped_changes
 from .state_changes import list_state_changes
+
+if TYPE_CHECKING:
+    from ..usage.report import UsageReport
 
 #: The maximum number of characters that Ansible and the database's address add to a warning.
 WARNING_OVERHEAD = 400

@@ -11,17 +11,19 @@ from __future__ import annotations
 from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import replace
+from typing import TYPE_CHECKING
 
 from ..common.findings import Finding, join_names
 from ..db.database import Database
 from ..model.options import Mode, Options
 from ..model.scripts import APPLIED, UNCONFIRMED, Script
 from ..output.outcome import Outcome
-from ..output.scripts import ScriptContext, make_plan_script, make_undo_script
 from ..output.state_changes import describe_state_changes
-from ..planner.undo.compose import compose_undo
 from .progress import Progress
 from .proposal import Proposal
+
+if TYPE_CHECKING:
+    from ..output.scripts import ScriptContext
 
 
 def record_scripts(db: Database, proposal: Proposal, outcome: Outcome, options: Options, progress: Progress) -> None:
@@ -31,6 +33,8 @@ def record_scripts(db: Database, proposal: Proposal, outcome: Outcome, options: 
     """
     if not options.report:
         return
+    from ..output.scripts import make_plan_script
+
     progress.start("scripts")
     verdict = outcome.verdict
     context = _make_context(db, outcome, options)
@@ -64,6 +68,9 @@ def confirm_undo_script(db: Database, outcome: Outcome, options: Options) -> Non
 
 
 def _compose_undo_script(db: Database, proposal: Proposal, outcome: Outcome, options: Options) -> Script:
+    from ..output.scripts import make_undo_script
+    from ..planner.undo.compose import compose_undo
+
     decision = proposal.decision
     session_role = db.settings.plan_session_role
     undo = compose_undo(
@@ -87,6 +94,8 @@ def _compose_undo_script(db: Database, proposal: Proposal, outcome: Outcome, opt
 
 
 def _make_context(db: Database, outcome: Outcome, options: Options) -> ScriptContext:
+    from ..output.scripts import ScriptContext
+
     return ScriptContext(
         snapshot=outcome.snapshot,
         digest=outcome.digest,

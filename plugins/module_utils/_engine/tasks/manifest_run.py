@@ -27,7 +27,6 @@ from ..output.outcome import Outcome
 from ..reconcile.expire import without_approval
 from ..reconcile.goals import DisableRemovedUsers
 from ..reconcile.retries import reconcile_with_retries
-from ..report.build import build_report
 from ..store.store import Store
 from .database_run import DatabaseRun
 from .observed_manifest import ObservedManifest
@@ -178,6 +177,8 @@ class ManifestRun(DatabaseRun):
         if not (options.report and outcome.desired.part.has_local_objects):
             return
         try:
+            from ..report.build import build_report
+
             content = build_report(
                 outcome,
                 self.policy,

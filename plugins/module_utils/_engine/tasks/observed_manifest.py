@@ -11,12 +11,12 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import replace
 from datetime import datetime
+from typing import TYPE_CHECKING
 
 from ..access.planned import PlannedAccess
 from ..catalog.built_in import add_built_in_objects, read_initial_privileges
 from ..common.findings import Finding
 from ..db.database import Database
-from ..explain.overview import AccessOverview, build_overview
 from ..model.changes import Change
 from ..model.policy import Policy
 from ..model.snapshot import Snapshot
@@ -26,8 +26,10 @@ from ..reconcile.progress import Progress
 from ..reconcile.proposal import Proposal
 from ..reconcile.unseen_databases import note_unseen_databases
 from ..store.store import Store
-from ..usage.lookup import look_up_usage
-from ..usage.report import UsageReport
+
+if TYPE_CHECKING:
+    from ..explain.overview import AccessOverview
+    from ..usage.report import UsageReport
 
 
 class ObservedManifest(ApplyManifest):
@@ -53,10 +55,15 @@ class ObservedManifest(ApplyManifest):
         inspection = proposal.inspection
         self.usage = self.overview = None
         if proposal.plan.suppressed or self._report:
+            from ..usage.lookup import look_up_usage
+            from ..usage.report import UsageReport
+
             progress.start("usage")
             evidence = look_up_usage(db, store, inspection.records.status, inspection.snapshot)
             self.usage = UsageReport(evidence, inspection.snapshot)
         if self._report and access is not None:
+            from ..explain.overview import build_overview
+
             progress.start("explain")
             snapshot = add_built_in_objects(db.connection, access.before.state)
             db.journal.redactor.allow(lambda: list_names(snapshot))

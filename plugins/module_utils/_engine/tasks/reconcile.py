@@ -11,7 +11,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import replace
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from ..common.failure import Failure, as_failure
 from ..common.findings import FINGERPRINT_KEY_MISSING, MANIFEST_INVALID
@@ -19,13 +19,15 @@ from ..common.grouping import select
 from ..common.remedies import MissingPrivilege
 from ..db.driver_check import require_psycopg
 from ..model.parts import CLUSTER
-from .cluster_run import ClusterRun
 from .manifest_run import ManifestRun
 from .observed_manifest import ObservedManifest
 from .options import make_options
 from .results import combine_results, make_facts
 from .specs.reconcile import RECONCILE_OPTIONS
 from .writing_task import WritingTask
+
+if TYPE_CHECKING:
+    from .cluster_run import ClusterRun
 
 
 class ReconcileTask(WritingTask):
@@ -44,6 +46,8 @@ class ReconcileTask(WritingTask):
 
         try:
             if name == CLUSTER:
+                from .cluster_run import ClusterRun
+
                 self._cluster = ClusterRun(self, options)
                 self.runs = self._cluster.runs
                 self._cluster.reconcile()

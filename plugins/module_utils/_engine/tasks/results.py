@@ -12,7 +12,7 @@ import json
 import sys
 from collections.abc import Callable, Sequence
 from dataclasses import replace
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 from ..analysis.impact.lines import PlanLine
 from ..common.escaping import escape_invisible
@@ -30,9 +30,11 @@ from ..output.return_values import build_return_values, list_all_state_changes
 from ..output.rows import Row
 from ..output.size_limit import FACTS, halve_until_fitting, measure
 from ..output.summary import add_footer, list_rows, list_temporary_access, write_header
-from ..usage.report import UsageReport
 from .database_run import DatabaseRun
 from .failures import describe_failure
+
+if TYPE_CHECKING:
+    from ..usage.report import UsageReport
 
 #: The maximum number of characters in the plan lines of one database's summary.
 MAX_SUMMARY_LENGTH = 150_000

@@ -11,12 +11,11 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from datetime import datetime
-from typing import NamedTuple
+from typing import TYPE_CHECKING, NamedTuple
 
 from ...access.authentication import AuthenticationChange, find_authentication_changes
 from ...access.changes import AccessChange
 from ...access.planned import PlannedAccess, select_reverted
-from ...analysis.assertions.findings import check_assertions
 from ...analysis.guards.access_loss import AccessLossGuard
 from ...analysis.impact.effective import list_effective_facts
 from ...analysis.impact.grouping import merge_facts
@@ -45,6 +44,9 @@ from ...planner.diff.temporary_access import list_active_memberships
 from ..goals import Goal
 from ..inspect.objects import Inspection
 from ..progress import Progress
+
+if TYPE_CHECKING:
+    from ...analysis.assertions.findings import AssertionFindings
 
 
 @dataclass
@@ -135,7 +137,7 @@ def assess_plan(
         assessment.guards += guards
         assessment.problems += problems
     if desired.assertions:
-        findings = check_assertions(desired, access, read_object_links(connection))
+        findings = _check_assertions(connection, desired, access)
         assessment.problems += findings.problems
         assessment.warnings += findings.warnings
     if own.changes and preceding.changes:
@@ -169,8 +171,14 @@ def _assess_state_between_parts(
     if not assessment.problems:
         problems = find_lockout(first)
         if desired.assertions:
-            problems += check_assertions(desired, first, read_object_links(connection)).problems
+            problems += _check_assertions(connection, desired, first).problems
         assessment.problems += map(_between_parts, problems)
+
+
+def _check_assertions(connection: Connection, desired: DesiredState, access: PlannedAccess) -> AssertionFindings:
+    from ...analysis.assertions.findings import check_assertions
+
+    return check_assertions(desired, access, read_object_links(connection))
 
 
 def _between_parts(problem: Finding) -> Finding:

@@ -171,6 +171,16 @@ def test_gain_between_the_parts_is_guarded_and_asserted(tenants: Tenants) -> Non
     tenants.converge(READER, approve=True)
 
 
+def test_gain_on_future_tables_between_the_parts_is_guarded(tenants: Tenants) -> None:
+    tenants.converge({"roles": [{"name": "readers"}, {"name": "app", "login": True}]})
+    owner = "adm" if tenants.admin else "postgres"
+    tenants.execute("t_b", f"ALTER DEFAULT PRIVILEGES FOR ROLE {owner} IN SCHEMA s GRANT DELETE ON TABLES TO readers")
+    stopped = tenants.run(READER)
+    assert (stopped.get("error_code"), stopped.changed) == ("unsafe_plan", False)
+    assert [finding["roles"] for finding in stopped.findings] == [["app"]]
+    tenants.converge(READER, approve=True)
+
+
 def test_loss_between_the_parts_is_guarded_for_a_connected_login(tenants: Tenants) -> None:
     tenants.converge(READER)
     moved = {"roles": [{"name": "readers"}, {"name": "new"}, {"name": "app", "login": True, "member_of": "new"}]}

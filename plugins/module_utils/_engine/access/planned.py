@@ -8,9 +8,9 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Iterable, Sequence
 
-from ..common.grouping import group_by
 from ..model.changes import Change
 from ..model.prediction.predict import predict
 from ..model.snapshot import Snapshot
@@ -51,16 +51,22 @@ class PlannedAccess:
 
 def select_reverted(first: Iterable[AccessChange], second: Iterable[AccessChange]) -> list[AccessChange]:
     """Return the part of one transaction's changes that the next one reverts. Both must number the roles alike."""
-    opposite = group_by(second, lambda change: (not change.lost, change.key, change.creator, change.grant_option))
+    # Changes to future objects have no names.
+    opposite = defaultdict(list)
+    for later in second:
+        for name in later.names or [""]:
+            opposite[not later.lost, later.key, later.creator, later.grant_option, name].append(later)
+
     reverted = []
     for change in first:
-        for later in opposite.get((change.lost, change.key, change.creator, change.grant_option), ()):
-            roles = change.roles & later.roles
-            privileges = tuple(privilege for privilege in change.privileges if privilege in later.privileges)
-            if not (roles and privileges):
-                continue
-            if names := tuple(sorted(set(change.names).intersection(later.names))):
-                reverted.append(
-                    change._replace(roles=roles, privileges=privileges, names=names, object_count=len(names))
-                )
+        objects = defaultdict(set)
+        for name in change.names or [""]:
+            for later in opposite.get((change.lost, change.key, change.creator, change.grant_option, name), ()):
+                roles = change.roles & later.roles
+                privileges = tuple(privilege for privilege in change.privileges if privilege in later.privileges)
+                if roles and privileges:
+                    objects[roles, privileges].add(name)
+        for (roles, privileges), found in objects.items():
+            names = tuple(sorted(found - {""}))
+            reverted.append(change._replace(roles=roles, privileges=privileges, names=names, object_count=len(names)))
     return reverted

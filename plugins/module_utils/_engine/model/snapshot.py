@@ -482,6 +482,12 @@ class Snapshot:
     _names: dict[str, int] = field(default_factory=dict, compare=False, repr=False)
     _schema_names: dict[str, int] = field(default_factory=dict, compare=False, repr=False)
 
+    @property
+    def can_manage_roles(self) -> bool:
+        """Whether the role that statements run as is a superuser or has CREATEROLE."""
+        role = self.roles[self.server.current_user]
+        return role.superuser or role.createrole
+
     def role_oid(self, name: str) -> int | None:
         """Return the OID of the role with this name, or None if there is none."""
         if not self._names:

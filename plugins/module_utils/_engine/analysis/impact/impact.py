@@ -196,10 +196,9 @@ def _omit_impossible_grants(
 ) -> list[AccessChange]:
     """Omit the ADMIN OPTION that the creator of a role receives, if a read-only login only previews the plan."""
     before, after = sides
-    login = before.state.roles[before.state.server.current_user]
-    if login.superuser or login.createrole:
+    if before.state.can_manage_roles:
         return list(changes)
-    creator = after.roles.find_members(before.roles.bits[login.oid])
+    creator = after.roles.find_members(before.roles.bits[before.state.server.current_user])
     result = []
     for change in changes:
         if _is_about_new_group(change, before):

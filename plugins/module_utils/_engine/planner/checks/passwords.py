@@ -60,8 +60,7 @@ def check_passwords(
     readable = detects_drift and state.passwords.verifiers is not None
     missing_key = check_fingerprint_key(policy, options, readable=readable)
     if missing_key is not None:
-        admin = state.roles[state.server.current_user]
-        if detects_drift and not (admin.superuser or admin.createrole):
+        if detects_drift and not state.can_manage_roles:
             # This login can only review the plan. The one that applies it may be able to read the verifiers.
             missing_key = replace(missing_key, code=INSUFFICIENT_PRIVILEGE)
         problems.append(missing_key)

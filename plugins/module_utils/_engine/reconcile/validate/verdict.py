@@ -66,7 +66,7 @@ def validate_plan(
         errors = problems
     else:
         errors = [problem for problem in problems if problem.code not in PREREQUISITES]
-        if errors and _is_admin(outcome.snapshot):
+        if errors and outcome.snapshot.can_manage_roles:
             errors += [problem for problem in problems if problem.code in PREREQUISITES]
     verdict = Verdict(problems=tuple(problems), errors=tuple(errors))
     if errors:
@@ -172,17 +172,12 @@ def _announce_findings(outcome: Outcome, options: Options) -> Outcome:
     return replace(outcome, verdict=replace(verdict, lines=tuple(lines)), findings=tuple(warnings))
 
 
-def _is_admin(snapshot: Snapshot) -> bool:
-    login = snapshot.roles[snapshot.server.current_user]
-    return login.superuser or login.createrole
-
-
 def _summarize_missing_privileges(problems: Sequence[Finding], snapshot: Snapshot, options: Options) -> list[Finding]:
     """Combine the login's missing privileges into one problem. A reviewer's read-only login gets only a count."""
     if not problems:
         return []
     login = snapshot.roles[snapshot.server.current_user]
-    if _is_admin(snapshot):
+    if snapshot.can_manage_roles:
         lines = summarize_problems(problems, snapshot.server.database, is_warning=True)
         if options.guards.requires_approval:
             lines.append("(Then plan again, because new privileges can make the saved plan stale.)")

@@ -33,6 +33,7 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.reconc
 )
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.store import store, trust
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.tasks import results
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.tasks.reconcile import ReconcileTask
 
 from tests.support import task_program
 
@@ -127,6 +128,18 @@ def send_sigterm(step: str, when: str) -> None:
         return value
 
     _replace(module, name, run_step_with_signal)
+
+
+def send_sigterm_after_check_mode() -> None:
+    """Send the process SIGTERM while it builds the result of check mode."""
+    build_result = ReconcileTask.build_result
+
+    def signal_and_build(task: ReconcileTask) -> Any:
+        if task.request.check_mode:
+            _signal_self(signal.SIGTERM)
+        return build_result(task)
+
+    _replace(ReconcileTask, "build_result", signal_and_build)
 
 
 def inject_fault_in_part(fault: str, step: str, number: int, conninfo: str) -> None:
@@ -235,6 +248,10 @@ def run_sql_between_module_calls(conninfo: str, statements: list[str]) -> None:
         return response
 
     _replace(task_program.ModuleExecutor, "execute", run_sql_and_execute)
+
+
+def route_store_to_another_cluster() -> None:
+    _replace(trust, "SYSTEM_IDENTIFIER", "SELECT '1'")
 
 
 def hide_store_from_owner_query(conninfo: str) -> None:

@@ -30,7 +30,7 @@ def apply_with_undo_scripts(request: Request, executor: Executor, directory: Out
     """Execute a request that applies a plan, after saving the plan's undo scripts.
 
     The apply is attempted even if check mode fails or a script cannot be saved, because it must revoke expired access
-    in any case. It then fails before its main plan.
+    in any case. It then fails before its main plan. A module that was killed or interrupted is not called again.
 
     Args:
         request: The request, which must not be in check mode.

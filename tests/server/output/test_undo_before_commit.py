@@ -62,8 +62,12 @@ def test_run_without_changes_needs_no_second_call(table: Database, output: Outpu
     assert (result.apply_calls, result.failed, result.changed, result.check_mode) == (0, False, False, False)
 
 
-def test_signal_during_the_first_plan_stops_the_task(table: Database, output: OutputFiles) -> None:
-    patch = partial(patches.inject_fault_in_part, "SIGTERM", "inspect", 0, "")
+@pytest.mark.parametrize(
+    "patch",
+    [partial(patches.inject_fault_in_part, "SIGTERM", "inspect", 0, ""), patches.send_sigterm_after_check_mode],
+    ids=["inspection", "result"],
+)
+def test_signal_during_the_first_plan_stops_the_task(table: Database, output: OutputFiles, patch: Any) -> None:
     result = table.reconcile(READER, output_dir=output.output_dir, patch=patch)
     assert (result.failed, table.roles()) == (True, {"old"})
 

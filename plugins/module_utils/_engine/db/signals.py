@@ -55,12 +55,13 @@ class Signals:
 
     @contextmanager
     def handled(self) -> Iterator[None]:
-        """Let signals interrupt the block, and ignore them afterward, so that the result is printed completely."""
+        """Let signals interrupt the block, and only record them afterward, so that the result is complete."""
         try:
             self.listen()
             yield
         finally:
-            self.ignore()
+            for number in self._numbers:
+                signal.signal(number, self._record)
 
     def listen(self) -> None:
         """Install the signal handlers. Python allows this only in the main thread."""
@@ -74,12 +75,12 @@ class Signals:
                 self._numbers.append(number)
 
     @property
-    def has_arrived(self) -> bool:
-        """Whether a signal has asked the task to stop."""
-        return self._interrupted is not None
+    def failure(self) -> Failure | None:
+        """The failure to report, if a signal has asked the task to stop."""
+        return None if self._interrupted is None else self._interrupted.failure
 
     def restore(self) -> None:
-        """Give the signals that ``handled`` has left ignored their default action, so that another task can listen."""
+        """Give the signals that ``ignore`` has disabled their default action, so that another task can listen."""
         for number in self._numbers:
             signal.signal(number, signal.SIG_DFL)
 
@@ -116,9 +117,12 @@ class Signals:
         for number in self._numbers:
             signal.signal(number, signal.SIG_IGN)
 
-    def _handle(self, number: int, _frame: Any) -> None:
+    def _record(self, number: int, _frame: Any) -> None:
+        self._interrupted = Interrupted(signal.Signals(number).name)
+
+    def _handle(self, number: int, frame: Any) -> None:
         for each in self._numbers:
             signal.signal(each, signal.SIG_DFL)
-        self._interrupted = Interrupted(signal.Signals(number).name)
+        self._record(number, frame)
         if self._raising:
-            raise self._interrupted
+            self._raise_pending()

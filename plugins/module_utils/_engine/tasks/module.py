@@ -18,6 +18,7 @@ from ansible.module_utils.basic import AnsibleModule
 
 from ..common.garbage import tune_garbage_collector
 from ..validation.options import to_argument_spec
+from .failures import describe_failure
 from .protocol import REQUEST_ARGUMENT, Output, Request, Response
 from .task import Task
 
@@ -61,9 +62,9 @@ def _execute(task_class: type[Task], request: Request) -> Response:
     if request.undo_first:
         arguments = {**request.arguments, "trial_apply": False}
         check = task_class(replace(request, check_mode=True, diff=False, arguments=arguments))
-        response = check.run()
-        if response.result.get("failed") and check.journal.signals.has_arrived:
-            return Response({**response.result, "changed": False, "sql": []})
+        check.run()
+        if failure := check.journal.signals.failure:
+            return Response(describe_failure(failure, check.journal.redactor))
         if scripts := [script for script in check.journal.scripts if script.undo_checksum is not None]:
             return Response({"changed": False}, Output(unsaved_undo=scripts))
         check.journal.signals.restore()

@@ -89,6 +89,7 @@ class Task:
 
         result = self.journal.redactor.mask_result(result)
         add_findings(result, self.journal.findings, self.journal.redactor, self.request.label)
+        signals.ignore()
         if not self.request.report:
             return Response(result)
         return Response(result, Output(self.journal.scripts, self.reports, self._saved_undo.missing))

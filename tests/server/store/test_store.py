@@ -353,3 +353,17 @@ def test_plan_cannot_revoke_the_admin_logins_access_to_the_store(db: Database) -
         db.sql("GRANT editors TO adm WITH ADMIN TRUE, INHERIT FALSE, SET FALSE")
     db.connect("adm").execute("GRANT editors TO ops")
     db.fails({"roles": [{"name": "editors"}]}, "self_protection", "state store", **admin)
+
+
+def test_owner_cannot_prolong_access_with_a_client_encoding(db: Database, admin: dict[str, Any]) -> None:
+    """Python has no codec for EUC_TW."""
+    db.converge(declare("privilege", SOON), **admin)
+    pass_expiries(db)
+    db.connect("owner").execute(f"ALTER DATABASE {db.name} SET client_encoding = 'EUC_TW'")
+    result = db.reconcile({}, **EXPIRED_ONLY, **admin)
+    assert (result.failed, has(db, "privilege")) == (False, False)
+
+
+def test_store_of_another_cluster_is_refused(db: Database, admin: dict[str, Any]) -> None:
+    result = db.reconcile(declare("privilege", SOON), patch=patches.route_store_to_another_cluster, **admin)
+    assert (result.get("error_code"), has(db, "privilege")) == ("state_store_unusable", False)

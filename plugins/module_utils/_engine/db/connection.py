@@ -159,6 +159,8 @@ def connect(
     # If a pipeline ends early, psycopg logs to standard error what it also raises.
     logging.getLogger("psycopg").setLevel(logging.CRITICAL)
     parameters = {**build_connection_parameters(options, os.environ), **target}
+    # Otherwise, the database's owner could choose an encoding in which psycopg cannot even send BEGIN.
+    parameters["client_encoding"] = "UTF8"
     parameters.setdefault("connect_timeout", os.environ.get("PGCONNECT_TIMEOUT", _CONNECT_TIMEOUT))
     try:
         # Transactions are started explicitly, and prepared statements may not survive a pooler.

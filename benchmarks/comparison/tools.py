@@ -94,7 +94,8 @@ def _write_commands(
     """Write the tools' files, and return each tool's commands by run, in the order in which they must run."""
     write_yaml(cluster.work / "access.yml", scenario.build_manifest())
     play = write_play(cluster.work / "site.yml", [{RECONCILE: {"login_db": DATABASE, "manifest": ["access.yml"]}}])
-    (cluster.work / "apply.sql").write_text("".join(f"{statement};\n" for statement in scenario.write_shortest_sql()))
+    # psql sends statements that are separated by \; in one round trip.
+    (cluster.work / "apply.sql").write_text("\\;\n".join(scenario.write_shortest_sql()) + ";\n")
     psql = Command([str(servers.install_psql()), "--quiet", "--set", "ON_ERROR_STOP=1", "--file", "apply.sql"])
     commands = {
         COLLECTION: {"plan": in_check_mode(play), "first apply": play, "no-op": play},

@@ -278,10 +278,6 @@ def list_privileges(kind: str, version: int) -> set[str]:
     }[kind]
 
 
-#: Objects that all databases share.
-SHARED = ("database", "tablespace", "parameter")
-
-
 def build_default_acl(kind: str, owner: str, version: int) -> Entries:
     """Return the entries that apply while the ACL is NULL."""
     entries = {Entry(owner, privilege, owner, False) for privilege in list_privileges(kind, version)}

@@ -95,7 +95,7 @@ def _read_existing_file(path: str) -> bytes | None:
     if not os.path.lexists(path):
         return None
     try:
-        return read_regular_file(path)[0]
+        return read_regular_file(path)
     except (OSError, ValueError) as error:
         reason = getattr(error, "strerror", None) or type(error).__name__
         raise as_failure([Finding(path="dest", message=f'could not read file "{path}": {reason}')]) from None

@@ -14,7 +14,6 @@ pytestmark = pytest.mark.smoke
 
 S = "schemas: [{name: s}]\n"
 R = "roles: [{name: r}]\n" + S
-OPTIONS = (None, "revoke", "keep")
 
 
 def test_only_managed_schemas_are_changed(db: Database) -> None:

@@ -12,7 +12,7 @@ import errno
 import os
 import stat
 
-#: The default size limit, in bytes. A manifest with 100,000 entries is about half as large.
+#: The size limit, in bytes. A manifest with 100,000 entries is about half as large.
 MAX_FILE_SIZE = 32 * 1024 * 1024
 
 
@@ -28,22 +28,20 @@ def is_inside(path: str, directory: str) -> bool:
     return relative_path.partition(os.sep)[0] != os.pardir
 
 
-def read_regular_file(path: str, largest: int = MAX_FILE_SIZE) -> tuple[bytes, os.stat_result]:
-    """Return the content and the status of a regular file.
+def read_regular_file(path: str) -> bytes:
+    """Return the content of a regular file.
 
     Raises:
-        OSError: The file is unreadable, is not a regular file, or is larger than ``largest`` bytes.
+        OSError: The file is unreadable, is not a regular file, or is larger than ``MAX_FILE_SIZE``.
         ValueError: The path contains a NUL character.
     """
     # Without O_NONBLOCK, opening a named pipe would wait for a writer, possibly forever.
     descriptor = os.open(path, os.O_RDONLY | os.O_CLOEXEC | os.O_NONBLOCK)
     with os.fdopen(descriptor, "rb") as stream:
         status = os.fstat(stream.fileno())
-        if stat.S_ISDIR(status.st_mode):
-            raise IsADirectoryError(errno.EISDIR, os.strerror(errno.EISDIR))
         if not stat.S_ISREG(status.st_mode):
             raise OSError(errno.EINVAL, "not a regular file")
-        content = stream.read(largest + 1)
-    if len(content) > largest:
-        raise OSError(errno.EFBIG, f"file is larger than {largest} bytes")
-    return content, status
+        content = stream.read(MAX_FILE_SIZE + 1)
+    if len(content) > MAX_FILE_SIZE:
+        raise OSError(errno.EFBIG, f"file is larger than {MAX_FILE_SIZE} bytes")
+    return content

@@ -136,6 +136,8 @@ def read_together(connection: Connection, *readers: Reader[Any], recover: bool =
             reader.send([next(rows) for _query in queries])
         except StopIteration as finished:
             results[reader] = finished.value
+        else:
+            raise RuntimeError("a reader has yielded twice")
     return [results[reader] for reader in readers]
 
 

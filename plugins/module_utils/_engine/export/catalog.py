@@ -16,11 +16,7 @@ from ..analysis.warnings.superuser_code import find_superuser_code, select_gaini
 from ..catalog.cluster import query_settings, read_cluster
 from ..catalog.extensions import add_extension_schemas
 from ..catalog.inheritance import query_inheritance
-from ..catalog.objects import (
-    query_default_acls,
-    query_objects,
-    query_schemaless_objects_with_acl,
-)
+from ..catalog.objects import query_default_acls, query_objects, query_schemaless_objects_with_acl
 from ..catalog.superuser_code import read_owner_code
 from ..common.driver import Connection
 from ..common.failure import Failure
@@ -40,7 +36,7 @@ from .queries import ExportCatalog, read_extras
 
 
 def read_catalog(connection: Connection) -> tuple[Snapshot, ExportCatalog]:
-    """Read all roles and all objects of the connected database, in seven to nine round trips.
+    """Read all roles and all objects of the connected database.
 
     This takes about 0.2 s for 10,000 tables with equal ACLs, because the server groups equivalent objects.
     """

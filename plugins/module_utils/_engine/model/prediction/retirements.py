@@ -18,7 +18,7 @@ from ..snapshot import RoleRef
 
 @dataclass(frozen=True)
 class RetiringRoles:
-    """The roles that a plan drops, and what happens to their objects in one database. Roles are given by OID.
+    """The roles that a plan drops, and what happens to their objects in the connected database, by OID.
 
     Attributes:
         roles: The roles that are dropped.
@@ -31,9 +31,9 @@ class RetiringRoles:
     with_drop_owned: Set[int] = frozenset()
 
     @classmethod
-    def from_changes(cls, changes: Sequence[Change], database: str | None = None) -> RetiringRoles:
-        """Collect the retirements in a plan, as they affect ``database``. None stands for the connected database."""
-        local_changes = [change for change in changes if change.database == database]
+    def from_changes(cls, changes: Sequence[Change]) -> RetiringRoles:
+        """Collect the retirements in a plan."""
+        local_changes = [change for change in changes if change.database is None]
         return cls(
             roles=frozenset(change.role.oid for change in select(changes, DropRole)),
             new_owners={change.role.oid: change.new_owner for change in select(local_changes, ReassignOwned)},

@@ -13,12 +13,7 @@ from contextlib import suppress
 from dataclasses import replace
 
 from ...catalog.cluster import read_cluster
-from ...catalog.objects import (
-    query_default_acls,
-    query_event_triggers,
-    query_objects,
-    query_schemaless_objects,
-)
+from ...catalog.objects import query_default_acls, query_event_triggers, query_objects, query_schemaless_objects
 from ...common.driver import Connection
 from ...common.failure import Failure
 from ...common.findings import Finding, join_names

@@ -14,11 +14,7 @@ from dataclasses import replace
 from typing import Any
 
 from ...catalog.code_use import query_code_use
-from ...catalog.objects import (
-    count_columns,
-    query_all_schemaless_objects,
-    query_objects,
-)
+from ...catalog.objects import count_columns, query_all_schemaless_objects, query_objects
 from ...catalog.uninspected import read_uninspected
 from ...common.driver import Connection, psycopg
 from ...common.grouping import select
@@ -35,8 +31,6 @@ def add_unmanaged_objects(
     connection: Connection, snapshot: Snapshot, scope: Scope, changes: Sequence[Change], *, views_optional: bool = False
 ) -> Snapshot:
     """Return the snapshot with all user objects except large objects, and with the dependencies of views.
-
-    This takes one round trip, plus one each for column privileges and for groups whose members change.
 
     Args:
         connection: A connection in the transaction in which the snapshot was read.

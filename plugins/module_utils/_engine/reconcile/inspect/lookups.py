@@ -10,11 +10,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping, Set
 
-from ...catalog.objects import (
-    query_relations_by_column,
-    query_serial_sequences,
-    read_routine_types,
-)
+from ...catalog.objects import query_relations_by_column, query_serial_sequences, read_routine_types
 from ...common.driver import Connection, psycopg
 from ...common.failure import as_failure
 from ...common.findings import Finding

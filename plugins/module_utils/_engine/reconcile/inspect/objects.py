@@ -15,12 +15,7 @@ from ...catalog.cluster import query_settings, read_cluster
 from ...catalog.dependencies import read_role_dependencies
 from ...catalog.extensions import add_extension_schemas
 from ...catalog.inheritance import query_inheritance
-from ...catalog.objects import (
-    query_default_acls,
-    query_objects,
-    query_schemaless_objects,
-    query_triggers,
-)
+from ...catalog.objects import query_default_acls, query_objects, query_schemaless_objects, query_triggers
 from ...catalog.owners import ExpectedOwner, query_stray_objects, read_subscribed_tables
 from ...common.driver import Connection
 from ...common.failure import Failure
@@ -111,7 +106,7 @@ def check_cluster(identifier: str, expected: str | None) -> None:
 def inspect_objects(connection: Connection, desired: DesiredState, snapshot: Snapshot, options: Options) -> Inspection:
     """Add the objects that a desired state concerns to a snapshot from ``read_roles``.
 
-    This takes one round trip, and more for routine signatures, partitions in other schemas and retirements.
+    For most manifests, this takes one round trip.
 
     Raises:
         Failure: The server cannot parse an argument type of a routine.

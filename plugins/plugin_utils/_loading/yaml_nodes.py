@@ -26,9 +26,7 @@ from .foreign.formats import IGNORED_KINDS
 
 TAG_PREFIX = "tag:yaml.org,2002:"
 
-TEMPLATE_HINT = (
-    "Manifest files are not templated, so use manifest: \"{{ lookup('template', 'shop.yml') | from_yaml }}\"."
-)
+TEMPLATE_HINT = "Manifest files are not templated, so move the entries that need variables into the playbook."
 
 #: The length is limited because Python refuses to convert thousands of digits. No valid number has more than ten.
 _DECIMAL_INTEGER = re.compile(r"0|-?[1-9][0-9]{0,29}")

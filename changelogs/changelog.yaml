@@ -3,6 +3,8 @@ releases:
   1.0.0:
     changes:
       known_issues:
+      - PostgreSQL 19 is tested with a beta release, and AWX and managed services only
+        with simulations.
       - PostgreSQL does not expire privileges or memberships by itself. Schedule the
         ``revoke_expired`` playbook to enforce expiries promptly.
       - PostgreSQL does not record every use of a privilege, so the usage status ``not_seen``

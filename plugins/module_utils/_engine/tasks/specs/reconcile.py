@@ -121,7 +121,7 @@ RUN_OPTIONS: Options = {
             " (C(shop-undo-*.sql)), an HTML report (C(shop.html)) and an access review (C(shop-review.csv)). The"
             " undo script is on disk before the plan is committed.",
             "If one host manages databases of the same name on several servers, their files are numbered in the order"
-            " of the run, as in C(shop (2\\).html).",
+            " of the run.",
             "The files contain no passwords, and are readable only by their owner.",
             "A relative path is relative to the playbook. This option cannot be combined with C(async).",
         ],

@@ -59,16 +59,16 @@ class Cursor:
     """A fake cursor that records statements or rejects them."""
 
     def __init__(self, connection: Connection) -> None:
-        self.statusmessage: str | None = None
+        self.pgresult = None
         self._connection = connection
 
-    def execute(self, statement: bytes, _parameters: Any = None) -> None:
+    def execute(self, statement: bytes, _parameters: Any = None) -> Cursor:
         text = statement.decode()
         self._connection.sent.append(text)
         refused = self._connection.refused
         if refused is not None and refused in text:
             raise psycopg.errors.lookup("42501")("not this")
-        self.statusmessage = "DONE"
+        return self
 
 
 class Connection:

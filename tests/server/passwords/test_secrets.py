@@ -106,7 +106,7 @@ LOGGING = {
     "log_statement": "all",
     "log_min_duration_statement": "0",
     "log_min_error_statement": "debug5",
-    "log_min_messages": "debug5",
+    "log_min_messages": "info",
     "log_error_verbosity": "verbose",
     "log_duration": "on",
     "log_lock_waits": "on",
@@ -125,6 +125,8 @@ class Watch:
         self.secrets: set[str] = {KEY}
         for name, value in LOGGING.items():
             db.sql(f"ALTER DATABASE {db.name} SET {name} = '{value}'")
+        # Any other login cannot turn off debug messages, and gets a warning instead.
+        db.sql(f"ALTER ROLE postgres IN DATABASE {db.name} SET log_min_messages = 'debug5'")
         self.start = (db.server.directory / "log").stat().st_size
         self.add_stored_secrets()
 
@@ -859,3 +861,16 @@ def test_result_does_not_repeat_the_login_password(db: Database) -> None:
     result = db.reconcile("roles: [{name: r}]", check=True, login_password="s3cret-value")
     assert result.changed, result
     assert "s3cret-value" not in str(result)
+
+
+@pytest.mark.each_version
+@pytest.mark.versions(min=15)
+def test_debug_messages_count_as_logging_of_nested_statements(db: Database) -> None:
+    """Any debug message, such as one about a growing catalog cache, quotes the statement that is running."""
+    options = {**db.create_admin(), "fingerprint_key": KEY}
+    db.sql(f"ALTER DATABASE {db.name} SET log_min_messages = 'debug1'")
+    manifest = {"roles": [{"name": "app", "login": True, "password": SECRET}]}
+    assert len(db.reconcile(manifest, check=True, **options).find_findings("verifiers_logged")) == 1
+    db.sql("GRANT SET ON PARAMETER log_min_messages TO adm")
+    result = db.reconcile(manifest, **options)
+    assert (result.changed, result.find_findings("verifiers_logged")) == (True, [])

@@ -43,11 +43,13 @@ _NESTED_LOGS = """
 """
 
 #: Selects the ``name`` and the ``value`` of those settings that are on. The statements with secrets are utility
-#: statements, which pg_stat_statements can ignore.
+#: statements, which pg_stat_statements can ignore. A debug message can arise anywhere, and quotes the statement.
 NESTED_LOGS = f"""
 SELECT name, value FROM (VALUES {_NESTED_LOGS}) AS v(name, value)
 WHERE current_setting(name, true) NOT IN (value, 'none')
   AND (name <> 'pg_stat_statements.track' OR current_setting('pg_stat_statements.track_utility', true) <> 'off')
+UNION ALL
+SELECT 'log_min_messages', 'info' WHERE current_setting('log_min_messages') ~* 'debug'
 """
 
 SYSTEM_IDENTIFIER = "SELECT system_identifier::text FROM pg_catalog.pg_control_system()"

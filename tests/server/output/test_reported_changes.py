@@ -155,16 +155,16 @@ CASES = {
     ),
     "grant an attribute": Case(
         changes.AlterRole,
-        {"roles": [{"name": "editors", "createrole": True}]},
-        [Item("gain", "editors", privileges=["CREATEROLE"])],
+        {"roles": [{"name": "editors", "createdb": True}]},
+        [Item("gain", "editors", privileges=["CREATEDB"])],
         counts={"roles.altered": 1},
     ),
     "revoke an attribute": Case(
         changes.AlterRole,
-        ann(createrole=False),
-        [Item("lose", "ann", lost=True, privileges=["CREATEROLE"])],
+        ann(createdb=False),
+        [Item("lose", "ann", lost=True, privileges=["CREATEDB"])],
         counts={"roles.altered": 1},
-        setup="ALTER ROLE ann CREATEROLE",
+        setup="ALTER ROLE ann CREATEDB",
     ),
     "change a limit": Case(
         changes.AlterRole,
@@ -612,7 +612,7 @@ def test_plan_and_approval(server: Cluster, request: pytest.FixtureRequest, name
     if admin == "createrole":
         login = db.create_admin("ann", "editors")
         db.sql("GRANT maker, successor TO adm WITH ADMIN OPTION; GRANT pg_signal_backend, pg_read_all_stats TO adm")
-        db.sql(f"ALTER DATABASE {db.name} OWNER TO adm")
+        db.sql(f"ALTER DATABASE {db.name} OWNER TO adm; ALTER ROLE adm CREATEDB")
     if case.earlier:
         # A request for temporary access needs its manifest to be applied.
         if "manifest" in case.earlier:

@@ -175,6 +175,8 @@ def _subtract(users: Users, other: Users) -> Users:
 
 def _add_to_partition(partition: dict[RoleSet, tuple[str, ...]], roles: RoleSet, privilege: str) -> None:
     """Add a privilege for some roles, splitting the existing sets so that they stay disjoint."""
+    if not roles:
+        return
     for existing, privileges in list(partition.items()):
         common = existing & roles
         if not common:

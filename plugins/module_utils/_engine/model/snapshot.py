@@ -105,8 +105,10 @@ class Membership:
 
     def with_options(self, options: Mapping[str, bool]) -> Membership:
         """Return the row with the given options granted or revoked."""
-        return replace(
-            self,
+        return Membership(
+            self.group,
+            self.member,
+            self.grantor,
             admin=options.get("admin", self.admin),
             inherit=options.get("inherit", self.inherit),
             set=options.get("set", self.set),

@@ -11,6 +11,7 @@ from __future__ import annotations
 import re
 from collections import defaultdict
 from collections.abc import Collection, Iterator, Mapping, Sequence
+from functools import cache
 from typing import NamedTuple
 
 from ..analysis.impact.grouping import Inventory
@@ -129,7 +130,7 @@ def _fold_tenants(blocks: Sequence[_Block], context: BlockContext) -> Iterator[R
         schema = _find_schema_in(block.role, context.schemas)
         if schema and quote_name(schema) == schema and not any(_PLACEHOLDER in row.text for row in block.rows):
             entries = list_entries(block.lines, context.inventory, complete=context.complete, counted=False)
-            name = re.compile(rf"(?<![^\W_]){re.escape(schema)}(?![^\W_])")
+            name = _compile_word(schema)
             template = tuple(row._replace(text=name.sub(_PLACEHOLDER, row.text)) for row in (block.rows[0], *entries))
             templates[block.role] = template
             tenants[template].append(schema)
@@ -144,6 +145,11 @@ def _fold_tenants(blocks: Sequence[_Block], context: BlockContext) -> Iterator[R
             heading, *entries = template
             yield heading._replace(text=f"{heading.text}, for each {_PLACEHOLDER} in {join_schemas(tenants[template])}")
             yield from entries
+
+
+@cache  # The cache of the re module is too small for a schema per tenant.
+def _compile_word(name: str) -> re.Pattern[str]:
+    return re.compile(rf"(?<![^\W_]){re.escape(name)}(?![^\W_])")
 
 
 def _find_schema_in(role: str, schemas: Collection[str]) -> str:

@@ -10,6 +10,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
+from functools import cache
 
 from ..access.changes import MEMBER
 from ..access.grants import OWNS, TABLE_KINDS
@@ -91,16 +92,20 @@ def _merge_lines(lines: Iterable[PrivilegeLine], inventory: Inventory | None) ->
 
 
 def _get_merge_key(line: PrivilegeLine) -> tuple[Form, tuple[str, ...], tuple[str, ...], tuple[str, ...]]:
-    form = line.form._replace(undeclared=False, ordinary=False)
-    if form.kind != "function" or line.objects[0].schema == "pg_catalog":
-        form = form._replace(danger="")
-    if form.kind in KINDS and not (form.redundant or form.future or form.grant_option or form.database):
-        # The ACLs prove that the role starts or stops holding these privileges, even if it cannot use them.
-        form = form._replace(
-            action={Action.GRANT: Action.GAIN, Action.REVOKE: Action.LOSE}.get(form.action, form.action)
-        )
+    shows_danger = line.form.kind == "function" and line.objects[0].schema != "pg_catalog"
+    form = _simplify_form(line.form, shows_danger=shows_danger)
     has_own_wording = form.kind not in KINDS or OWNS in line.privileges
     return form, line.columns, line.creators, line.privileges if has_own_wording else ()
+
+
+@cache  # Even a large plan has few distinct forms.
+def _simplify_form(form: Form, *, shows_danger: bool) -> Form:
+    """Return a form without the distinctions that an entry does not show."""
+    action = form.action
+    if form.kind in KINDS and not (form.redundant or form.future or form.grant_option or form.database):
+        # The ACLs prove that the role starts or stops holding these privileges, even if it cannot use them.
+        action = {Action.GRANT: Action.GAIN, Action.REVOKE: Action.LOSE}.get(action, action)
+    return form._replace(action=action, undeclared=False, ordinary=False, danger=form.danger if shows_danger else "")
 
 
 def _merge_objects(

@@ -58,16 +58,16 @@ def truncate(values: Mapping[str, Any], limit: int) -> dict[str, Any]:
 
 def halve_until_fitting(lists: dict[str, list[Any]], limit: int) -> None:
     """Shorten the longest of some return values in place, until their ``measure`` is within a limit."""
-    while measure(lists) > limit:
-        sizes = {}
-        for name, items in lists.items():
-            if len(items) > 1 or (name == "diff" and items):
-                sizes[name] = len(json.dumps(items))
-        if not sizes:
+    sizes = {name: len(json.dumps(items, ensure_ascii=False)) for name, items in lists.items()}
+    room = limit - measure(dict.fromkeys(lists, ()))
+    while sum(sizes.values()) + sum(sizes.get(name, 0) for name in FACTS) > room:
+        reducible = [name for name, items in lists.items() if len(items) > 1 or (name == "diff" and items)]
+        if not reducible:
             return
-        longest = max(sizes, key=sizes.__getitem__)
+        longest = max(reducible, key=sizes.__getitem__)
         if longest == "diff":
             # A partial diff would be misleading.
             lists[longest] = []
         else:
             lists[longest] = lists[longest][: len(lists[longest]) // 2]
+        sizes[longest] = len(json.dumps(lists[longest], ensure_ascii=False))

@@ -22,6 +22,8 @@ from ...common.privileges import ACCESS_ATTRIBUTES
 from ...common.timestamps import format_timestamp
 from ...model.changes import (
     Change,
+    Grant,
+    Revoke,
     describe_changes,
 )
 from ...model.dependencies import OWNER, Dependency
@@ -54,7 +56,8 @@ class _PropertyChange(NamedTuple):
 
 def list_events(changes: Sequence[Change], snapshot: Snapshot) -> list[EventLine]:
     """Return the lines for these changes. ``snapshot`` was taken before the plan."""
-    effects = describe_changes(changes)
+    # Grants and revokes make up most of a large plan, and are not events.
+    effects = describe_changes(change for change in changes if not isinstance(change, (Grant, Revoke)))
     return [
         *_list_created_and_dropped_roles(select(effects, RoleEffect)),
         *_list_role_properties(select(effects, PropertyEffect), snapshot),

@@ -13,7 +13,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, field
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 from ...common.privileges import PUBLIC, PUBLIC_OID
 from ..effects import (
@@ -48,7 +48,7 @@ def _name_grantee(role: RoleRef) -> str:
     return PUBLIC if role.oid == PUBLIC_OID else role.name
 
 
-def _describe_target(change: Grant | Revoke, *, granted: bool) -> PrivilegeEffect:
+def _describe_target(change: Grant | Revoke, *, granted: bool, **flags: Any) -> PrivilegeEffect:
     target = change.target
     return PrivilegeEffect(
         _name_grantee(change.grantee),
@@ -60,6 +60,7 @@ def _describe_target(change: Grant | Revoke, *, granted: bool) -> PrivilegeEffec
         columns=target.columns,
         compensating=change.compensating,
         database=change.database or "",
+        **flags,
     )
 
 
@@ -100,8 +101,9 @@ class Grant(Change):
     locks = ("grantee",)
 
     def describe(self) -> Iterator[Effect]:
-        effect = _describe_target(self, granted=True)
-        yield effect._replace(grant_option=self.with_grant_option, option_only=self.upgrade, transient=self.transient)
+        yield _describe_target(
+            self, granted=True, grant_option=self.with_grant_option, option_only=self.upgrade, transient=self.transient
+        )
 
     def explain(self) -> Reason:
         if self.transient:
@@ -153,8 +155,7 @@ class Revoke(Change):
     only_adds = False
 
     def describe(self) -> Iterator[Effect]:
-        effect = _describe_target(self, granted=False)
-        yield effect._replace(grant_option=self.option_only, option_only=self.option_only)
+        yield _describe_target(self, granted=False, grant_option=self.option_only, option_only=self.option_only)
 
     def explain(self) -> Reason:
         if self.compensating and not self.explicit:

@@ -213,7 +213,7 @@ class AclProjector:
         new_owner = self._retiring.get_final_owner(owner)
         projected: ObjectEntries = {}
         for column, entries in by_column.items():
-            reassigned = acl.change_owner(entries, owner, new_owner)
+            reassigned = entries if new_owner == owner else acl.change_owner(entries, owner, new_owner)
             projected[column] = acl.drop_roles(reassigned, self._retiring.roles)
         return new_owner, projected
 

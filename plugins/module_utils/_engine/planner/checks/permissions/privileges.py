@@ -74,7 +74,7 @@ def authorize_privileges(
                 problems.append(_report_missing_usage(role, schema, change.grantee, describe_target(change.target)))
             else:
                 authorized.append(usage)
-        authorized.append(replace(change, run_as=run_as))
+        authorized.append(change if change.run_as == run_as else replace(change, run_as=run_as))
     return authorized, problems
 
 

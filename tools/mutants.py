@@ -188,7 +188,7 @@ class Sandbox:
         if not failures:
             return None
         # Only the named tests are known to pass without a mutant.
-        if failures[0].startswith("tests/") and self.run_tests(failures[:1], NAMED_TESTS_TIMEOUT_SECONDS):
+        if self.run_tests(failures[:1], NAMED_TESTS_TIMEOUT_SECONDS):
             raise PytestError(f"{failures[0]} also fails without the mutant")
         return failures[0]
 
@@ -213,7 +213,7 @@ class Sandbox:
             try:
                 process = self._run_pytest(selection + arguments, timeout)
             except subprocess.TimeoutExpired:
-                return [f"timeout after {timeout} seconds"]
+                raise PytestError(f"pytest timed out after {timeout} seconds") from None
             if process.returncode == pytest.ExitCode.OK:
                 return []
             if process.returncode == pytest.ExitCode.TESTS_FAILED:

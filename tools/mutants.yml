@@ -289,7 +289,7 @@ planner/diff/privileges/future_objects.py:
     in: CreatorFinder.__init__
     replace: retiring.get_final_owner(schema.owner)
     with: schema.owner
-    tests: tests/server/output/test_undo_before_commit.py::test_each_of_several_databases_has_its_script
+    tests: tests/server/retirement/test_retirements.py::test_new_owner_of_a_managed_schema_gets_default_privileges
   - fault: Readers get no privileges on tables created by members of the owner
     in: CreatorFinder
     replace: members = find_inheriting(self._inheriting, creators)

@@ -11,7 +11,9 @@ from typing import Any
 import pytest
 
 from tests.support.harness import Database
+from tests.support.state_store import AdminLogin
 from tests.support.strategies import quote
+from tests.support.summaries import grant
 
 pytestmark = pytest.mark.smoke
 
@@ -424,3 +426,19 @@ def test_temporary_functions_of_a_session_are_reported_before_changes(db: Databa
         'Terminate the sessions of "old" first',
         **options,
     )
+
+
+def test_new_owner_of_a_managed_schema_gets_default_privileges(db: Database, admin_login: AdminLogin) -> None:
+    db.sql("CREATE ROLE old; CREATE ROLE new_owner; CREATE ROLE r; CREATE SCHEMA s AUTHORIZATION old")
+    options = admin_login("old", "new_owner", "r")
+    if options:
+        db.sql(f"GRANT old, new_owner TO adm{' WITH INHERIT TRUE, SET TRUE' if db.version >= 16 else ''}")
+        db.sql(f"GRANT CREATE ON DATABASE {db.name} TO adm")
+    manifest = {
+        "schemas": [{"name": "s"}],
+        "grants": [grant("r", "SELECT", "s")],
+        "retirements": [{"role": "old", "reassign_owned_to": "new_owner", "drop_owned": True}],
+    }
+    db.converge(manifest, approve=True, **options)
+    db.sql("SET ROLE new_owner; CREATE TABLE s.later (); RESET ROLE")
+    assert db.value("SELECT has_table_privilege('r', 's.later', 'SELECT')")

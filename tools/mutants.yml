@@ -876,13 +876,13 @@ store/store.py:
     replace: status.read_problem or status.write_problem
     with: status.write_problem
     tests: tests/server/store/test_store.py::test_schema_swapped_in_during_the_run_is_refused
-  - fault: The server log shows a password fingerprint
-    in: _store_fingerprints
-    replace: if has_plpgsql
-    with: if not has_plpgsql
-    tests: tests/unit/plugins/module_utils/_engine/reconcile/test_password_sending.py::test_records_are_written_under_a_lock_and_sealed
 
 store/writes.py:
+  - fault: The server log shows a password fingerprint
+    in: compose_fingerprints
+    replace: "{seal_digest(key, number, fingerprint)}"
+    with: "decode('{fingerprint.hex()}', 'hex')"
+    tests: tests/server/passwords/test_secrets.py::test_fingerprints_stay_out_of_logs_that_the_login_cannot_turn_off
   - fault: An expiry is extended although the main transaction fails
     in: compose_prepare
     replace: return statements

@@ -538,6 +538,20 @@ def test_verbose_server_log_contains_no_password(watch: Watch, kind: str) -> Non
     watch.check_hidden_everywhere(SECRET)
 
 
+@pytest.mark.each_version
+def test_fingerprints_stay_out_of_logs_that_the_login_cannot_turn_off(watch: Watch, admin_login: AdminLogin) -> None:
+    options = {**admin_login(), "update_password": "on_change"}
+    for setting in ("log_min_messages = debug5", "log_parser_stats = on", "log_executor_stats = on"):
+        watch.db.sql(f"ALTER DATABASE {watch.db.name} SET {setting}")
+    manifest = {"roles": [{"name": name, "password": SECRET} for name in ("r", "r2")]}
+    check_success(watch.run(manifest, **options))
+    fingerprints = read_fingerprints(watch.db)
+    assert len(fingerprints) == 4
+    assert "EXECUTOR STATISTICS" in watch.log
+    check_hidden(watch.log, *fingerprints)
+    assert watch.run(manifest, **options)["sql"] == []
+
+
 def test_password_anywhere_in_the_result_is_masked(db: Database) -> None:
     password = "Zk3-un-guess-able-9vWq"
     stdout, stderr, _code = db.run_module(

@@ -4,12 +4,14 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Encrypt statements with secrets, so that neither the server's log nor ``pg_stat_statements`` shows the secrets.
+"""Encrypt secrets, so that neither the server's log nor ``pg_stat_statements`` shows them.
 
 ``log_statement``, ``log_min_duration_statement`` and ``log_min_error_statement`` write whole statements with their
 parameters, and only a superuser can turn them off. The server therefore generates a key for the transaction and keeps
-it in a setting. The key appears only in a query result, and results are not logged. The client then sends a DO block
-that decrypts and executes the statement. The block re-raises errors without their context, which would quote it.
+it in a setting. The key appears only in a query result, and results are not logged.
+
+A value is decrypted by an expression, and never becomes part of a statement's text. ALTER ROLE accepts no expressions,
+so a DO block decrypts and executes the whole statement, and re-raises errors without the context that would quote it.
 """
 
 from __future__ import annotations
@@ -59,6 +61,12 @@ EXCEPTION WHEN OTHERS OR QUERY_CANCELED THEN
     RAISE EXCEPTION USING ERRCODE = state, MESSAGE = message, DETAIL = detail, HINT = hint;
 END {quote}"""
 
+# Only bit strings have an XOR operator. Their binary form starts with four bytes for the length (varbit.c).
+_DIGEST = """substring(varbit_send(
+    X'{sealed}'
+    # ('x' || encode(sha256(decode(current_setting('{setting}'), 'hex') || int4send({number})), 'hex'))::bit(256)
+) FROM 5)"""
+
 
 def compose_prelude(connection: Connection) -> str:
     """Return ``PRELUDE`` for the server's version."""
@@ -85,3 +93,10 @@ def seal(key: str, number: int, statement: str, first: str) -> str:
     while quote in first:
         quote = f"{quote[:-1]}_$"
     return _BLOCK.format(quote=quote, sealed=text, setting=KEY_SETTING, first=first, number=number)
+
+
+def seal_digest(key: str, number: int, digest: bytes) -> str:
+    """Return a bytea expression that evaluates to a 32-byte secret. ``key`` and ``number`` are as for ``seal``."""
+    pad = hashlib.sha256(bytes.fromhex(key) + number.to_bytes(4, "big")).digest()
+    text = bytes(left ^ right for left, right in zip(digest, pad)).hex()
+    return _DIGEST.format(sealed=text, setting=KEY_SETTING, number=number)

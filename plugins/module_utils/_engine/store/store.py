@@ -21,7 +21,7 @@ from ..db.blockers import Blocker, watch_blockers
 from ..db.commit import commit
 from ..db.database import Database
 from ..db.queries import fetch
-from ..db.sealed import compose_prelude, seal
+from ..db.sealed import compose_prelude
 from ..db.send import concurrent_update, send
 from ..db.transaction import Transaction, begin, rolled_back_on_exit
 from ..model.records import Records, StoreStatus, UsageSnapshot
@@ -33,8 +33,6 @@ from .writes import PendingWrite
 
 #: unique_violation, duplicate_schema, duplicate_table and duplicate_function.
 _ALREADY_CREATED = ("23505", "42P06", "42P07", "42723")
-
-_HAS_PLPGSQL = "SELECT FROM pg_language WHERE lanname = 'plpgsql' AND has_language_privilege(oid, 'USAGE')"
 
 # The tables go to the schema's owner or to state_owner, so that a superuser's run does not lock out the admin login.
 _NEW_OWNER = f"""
@@ -186,7 +184,8 @@ class Store:
             if not status.exists:
                 raise Failure(UNUSABLE, "it no longer exists")
             if write.fingerprints:
-                _store_fingerprints(db.connection, write)
+                (((key, _quieted),),) = fetch(db.connection, [(compose_prelude(db.connection), ())])
+                statements.insert(0, writes.compose_fingerprints(write, key))
             send(db.connection, statements)
             # Signals have been deferred since the main commit, and must not abort this second phase.
             _commit(db, interruptible=False)
@@ -259,17 +258,3 @@ def _commit(db: Database, *, interruptible: bool) -> None:
 def _raise_problem(problem: Finding | None) -> None:
     if problem is not None:
         raise as_failure([problem])
-
-
-def _store_fingerprints(connection: Connection, write: PendingWrite) -> None:
-    """Write the fingerprints in a form that neither the server log nor an error message shows."""
-    queries = [(compose_prelude(connection), ()), (_HAS_PLPGSQL, ()), (writes.compose_fingerprint_lock(write), ())]
-    ((key, _quieted),), has_plpgsql, _locked = fetch(connection, queries)
-    hidden = {}
-    for number, statement in enumerate(writes.compose_fingerprints(write)):
-        label = f"UPDATE {STORE_SCHEMA}.{schema.FINGERPRINT_TABLE} /* batch {number} */"
-        if has_plpgsql:
-            hidden[label] = seal(key, number, statement, "NULL")
-        else:
-            hidden[label] = statement
-    send(connection, list(hidden), replaced=hidden)

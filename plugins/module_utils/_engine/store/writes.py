@@ -24,6 +24,7 @@ from ..common.driver import sql
 from ..common.grouping import select
 from ..common.privileges import PUBLIC, PUBLIC_OID, STORE_SCHEMA
 from ..common.timestamps import format_timestamp
+from ..db.sealed import seal_digest
 from ..model.quoting import compose, to_text
 from ..model.records import MEMBERSHIP, ROLE, UsageSnapshot
 from ..model.snapshot import Identity
@@ -47,9 +48,6 @@ _FINGERPRINTS = f"{STORE_SCHEMA}.password_fingerprint"
 _CLOSE_MEMBERSHIPS = (
     f"UPDATE {STORE_SCHEMA}.entry_expiry SET revoked_at = now(), allowed_set_role = {{}} WHERE id = ANY({{}}::uuid[])"
 )
-
-#: Fingerprints per statement. The server's time to decrypt a sealed statement grows with the square of its length.
-_FINGERPRINT_BATCH = 20
 
 
 @dataclass(frozen=True)
@@ -91,7 +89,7 @@ def compose_prepare(write: PendingWrite, identity: Identity) -> list[str]:
 
 
 def compose_confirm(write: PendingWrite, identity: Identity) -> list[str]:
-    """Return the statements to run after the main commit, following those of ``compose_fingerprints``."""
+    """Return the statements to run after the main commit, following that of ``compose_fingerprints``."""
     statements = _confirm_expiries(write.changes)
     statements += _confirm_directory_users(write.changes)
     statements += _replace_policies(write, identity, committed=True)
@@ -111,24 +109,18 @@ def compose_confirm(write: PendingWrite, identity: Identity) -> list[str]:
     return statements
 
 
-def compose_fingerprint_lock(write: PendingWrite) -> str:
-    """Return a statement that locks the run's fingerprint rows, so that no lock wait logs a secret statement."""
-    return f"SELECT FROM {_FINGERPRINTS} WHERE transaction_id = {write.transaction_id} FOR UPDATE"
+def compose_fingerprints(write: PendingWrite, key: str) -> str:
+    """Return the statement that stores the fingerprints, unless a later run has replaced this run's token.
 
-
-def compose_fingerprints(write: PendingWrite) -> list[str]:
-    """Return the secret statements that store fingerprints, unless a later run has replaced this run's token."""
+    They are encrypted with ``key``, which ``sealed.PRELUDE`` must have returned in the same transaction.
+    """
     values = []
-    for role, fingerprint in write.fingerprints.items():
-        values.append(f"({write.role_oids[role]}, '{fingerprint.hex()}')")
-    statements = []
-    for start in range(0, len(values), _FINGERPRINT_BATCH):
-        batch = ", ".join(values[start : start + _FINGERPRINT_BATCH])
-        statements.append(
-            f"UPDATE {_FINGERPRINTS} SET fingerprint = decode(v.hex, 'hex') FROM (VALUES {batch}) AS v (oid, hex)"
-            f" WHERE role_oid = v.oid::oid AND transaction_id = {write.transaction_id}"
-        )
-    return statements
+    for number, (role, fingerprint) in enumerate(write.fingerprints.items()):
+        values.append(f"({write.role_oids[role]}, {seal_digest(key, number, fingerprint)})")
+    return (
+        f"UPDATE {_FINGERPRINTS} SET fingerprint = v.digest FROM (VALUES {', '.join(values)}) AS v (oid, digest)"
+        f" WHERE role_oid = v.oid::oid AND transaction_id = {write.transaction_id}"
+    )
 
 
 def _insert_records(write: PendingWrite, identity: Identity) -> list[str]:

@@ -8,16 +8,13 @@ from __future__ import annotations
 
 import hashlib
 import re
-from collections.abc import Iterator, Mapping, Sequence
-from contextlib import contextmanager
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from types import SimpleNamespace
 from typing import Any
 
 import pytest
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.failure import Failure
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.secrets import Secrets
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.db import queries
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.changes import (
     CommentRole,
     Plan,
@@ -29,7 +26,6 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.
     RoleRef,
     Snapshot,
 )
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.state_changes import SetFingerprint
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.diff.roles.passwords import (
     compute_fingerprint,
     get_declared_passwords,
@@ -40,7 +36,7 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.reconc
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.reconcile.validate.warnings import (
     warn_about_passwords,
 )
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.store import store, writes
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.store import writes
 from ansible_collections.pg_access.reconcile.tests.support.unit.arguments import read_policy
 from ansible_collections.pg_access.reconcile.tests.support.unit.passwords import (
     opened,
@@ -55,72 +51,28 @@ KEY = b"k" * 16
 SEAL = "ab" * 32
 
 
-class Cursor:
-    """A fake cursor that records statements or rejects them."""
-
-    def __init__(self, connection: Connection) -> None:
-        self.pgresult = None
-        self._connection = connection
-
-    def execute(self, statement: bytes, _parameters: Any = None) -> Cursor:
-        text = statement.decode()
-        self._connection.sent.append(text)
-        refused = self._connection.refused
-        if refused is not None and refused in text:
-            raise psycopg.errors.lookup("42501")("not this")
-        return self
-
-
 class Connection:
     """A fake connection with the methods that the code under test uses."""
 
     info = SimpleNamespace(server_version=180000)
 
-    def __init__(self, refused: str | None = None) -> None:
-        self.closed = False
-        self.refused = refused
-        self.sent: list[str] = []
+    def __init__(self) -> None:
         self.keys = 0
-        self.has_plpgsql = True
         self.encrypted: list[tuple[bytes, bytes, bytes]] = []
         self.pgconn = self
-
-    def cursor(self) -> Cursor:
-        return Cursor(self)
-
-    def add_notice_handler(self, _handler: Any) -> None:
-        """Do nothing, because the fake server sends no notices."""
-
-    def remove_notice_handler(self, _handler: Any) -> None:
-        """Do nothing, because the fake server sends no notices."""
 
     def encrypt_password(self, password: bytes, role: bytes, algorithm: bytes) -> bytes:
         self.encrypted.append((password, role, algorithm))
         return b"SCRAM-of-" + password
 
-    def fetch(self, queries: Sequence[tuple[str, Any]]) -> list[list[tuple[Any, ...]]]:
-        return [self._answer(query) for query, _parameters in queries]
-
-    def _answer(self, query: str) -> list[tuple[Any, ...]]:
-        if "gen_random_uuid" in query:
-            self.keys += 1
-            return [(SEAL, None)]
-        if "pg_language" in query:
-            return [()] if self.has_plpgsql else []
-        self.sent.append(query)
-        return []
+    def fetch(self, _queries: Sequence[tuple[str, Any]]) -> list[list[tuple[Any, ...]]]:
+        self.keys += 1
+        return [[(SEAL, None)]]
 
 
 @pytest.fixture(autouse=True)
-def _without_pipeline(monkeypatch: pytest.MonkeyPatch) -> None:
-    @contextmanager
-    def alone(_connection: Any) -> Iterator[None]:
-        yield
-
-    monkeypatch.setattr(queries, "pipelined", alone)
+def _fetch_from_fake(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(password_statements, "fetch", Connection.fetch)
-    monkeypatch.setattr(store, "fetch", Connection.fetch)
-    monkeypatch.setattr(psycopg.Pipeline, "is_supported", lambda: False)
 
 
 class Case:
@@ -145,12 +97,6 @@ class Case:
 
     def hidden(self, plan: Plan) -> dict[str, str]:
         return dict(password_statements.compose_password_statements(self.connection, plan, self.policy, self.state))  # type: ignore[arg-type]
-
-    def remember(self, *names: str) -> None:
-        oids = {name: self.world.oid(name) for name in names}
-        fingerprints = {name: self.print_of(name) for name in names}
-        write = writes.PendingWrite([SetFingerprint(name) for name in names], 42, oids, {}, fingerprints)
-        store._store_fingerprints(self.connection, write)
 
     def print_of(self, name: str) -> bytes:
         ref = self.world.ref(name)
@@ -240,47 +186,11 @@ def test_verifier_is_sent_unsealed_if_sealing_is_unavailable() -> None:
 # Fingerprints
 
 
-def rows_of(block: str) -> list[tuple[int, str]]:
-    return [(int(oid), digits) for oid, digits in re.findall(r"\((\d+), '([0-9a-f]{64})'\)", block)]
-
-
-def test_records_are_written_under_a_lock_and_sealed() -> None:
-    case = Case(entry())
-    case.remember("app")
-    lock, block = case.connection.sent
-    assert lock == "SELECT FROM role_reconcile.password_fingerprint WHERE transaction_id = 42 FOR UPDATE"
-    assert rows_of(unsealed(block)) == [(case.world.oid("app"), case.print_of("app").hex())]
-    assert case.print_of("app").hex() not in block
-    assert "BEGIN\n    NULL;" in block
-
-
-def test_row_batches_share_a_key_but_not_a_pad() -> None:
-    names = [f"r{number:02}" for number in range(2 * writes._FINGERPRINT_BATCH + 1)]
-    case = Case(*(entry(name) for name in names))
-    case.remember(*names)
-    lock, *blocks = case.connection.sent
-    assert lock.endswith("FOR UPDATE")
-    assert case.connection.keys == 1
-    rows = [rows_of(unsealed(block)) for block in blocks]
-    assert [len(batch) for batch in rows] == [writes._FINGERPRINT_BATCH, writes._FINGERPRINT_BATCH, 1]
-    assert sorted(row for batch in rows for row in batch) == sorted(
-        (case.world.oid(name), case.print_of(name).hex()) for name in names
-    )
-    assert len({str(re.findall(r"int4send\((\d+)\)", block)) for block in blocks}) == 3
-
-
-@pytest.mark.parametrize("sealing", [True, False])
-def test_server_error_does_not_reveal_a_fingerprint(sealing: bool) -> None:
-    case = Case(entry())
-    case.connection.has_plpgsql = sealing
-    case.connection.refused = "DO $" if sealing else "UPDATE"
-    with pytest.raises(Failure) as caught:
-        case.remember("app")
-    result = str(caught.value.as_result())
-    assert case.print_of("app").hex() not in result
-    assert "sealed" not in result
-    assert str(caught.value.statement).startswith("UPDATE role_reconcile.password_fingerprint")
-    assert caught.value.sqlstate == "42501"
+def test_fingerprints_share_a_key_but_not_a_pad() -> None:
+    digest = bytes(range(32))
+    write = writes.PendingWrite([], 42, {"a": 1, "b": 2}, {}, {"a": digest, "b": digest})
+    sealed = re.findall(r"[0-9a-f]{64}", writes.compose_fingerprints(write, SEAL))
+    assert len({digest.hex(), *sealed}) == 3
 
 
 def test_md5_is_not_required(monkeypatch: pytest.MonkeyPatch) -> None:
@@ -290,7 +200,7 @@ def test_md5_is_not_required(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(hashlib, "md5", refused)
     case = Case(entry())
     assert len(case.hidden(case.set("app"))) == 1
-    case.remember("app")
+    assert len(case.print_of("app")) == 32
 
 
 # Warnings

@@ -40,16 +40,15 @@ def test_number_of_queries_does_not_grow_with_the_database(db: Database) -> None
             result = db.reconcile(format_profiles(size))
         assert result.sql == []
         counts.append(len(sent))
-        # Exclude the statements for the lock and those that begin a transaction.
+        # Exclude the statements for the lock and for settings.
         queries = [
             text
             for text in sent
             if text.lstrip().upper().startswith(("SELECT", "WITH"))
             and "advisory" not in text
-            and "transaction_read_only" not in text
             and not text.lstrip().startswith(("SELECT set_config", "SELECT count(set_config"))
         ]
-        assert len(queries) <= 19, queries
+        assert len(queries) <= 21, queries
     assert counts[0] == counts[1]
 
 

@@ -74,7 +74,7 @@ options:
   connect_params:
     description:
       - Additional libpq connection parameters, such as C(connect_timeout). They take precedence over the other
-        connection options.
+        connection options. C(client_encoding) has no effect, because the module selects the encoding.
       - The C(password), C(passfile) and C(sslpassword) parameters are rejected, because Ansible would log them. Use
         O(login_password) instead.
     type: dict

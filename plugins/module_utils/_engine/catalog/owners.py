@@ -210,7 +210,7 @@ def read_subscribed_tables(connection: Connection) -> tuple[SubscribedTable, ...
 def read_owned_objects(connection: Connection, roles: Sequence[int]) -> set[tuple[str, int]]:
     """Return the catalog and OID of the objects that these roles own, in the connected database or shared."""
     (rows,) = fetch(connection, [(_OWNED_OBJECTS, (list(roles),))])
-    return {(catalog, oid) for catalog, oid in rows}
+    return set(rows)
 
 
 def _decode_objects(rows: Sequence[_Row]) -> StrayObjects:

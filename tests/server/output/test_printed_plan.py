@@ -166,8 +166,8 @@ def test_only_later_grants_on_an_extension_are_differences(db: Database) -> None
     clean = db.reconcile(manifest)
     assert (clean.skipped_changes, len(clean.summary)) == ([], 1)
     db.sql("GRANT UPDATE ON pg_stat_statements TO PUBLIC")
-    (entries,) = read_blocks(db.reconcile(manifest).summary).values()
-    assert entries == ["= PUBLIC keeps UPDATE on view public.pg_stat_statements"]
+    blocks = read_blocks(db.reconcile(manifest).summary)
+    assert list(blocks.values()) == [["= PUBLIC keeps UPDATE on view public.pg_stat_statements"]]
 
 
 @pytest.mark.parametrize("grantee", ["app", "PUBLIC"])

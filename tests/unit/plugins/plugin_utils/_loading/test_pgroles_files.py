@@ -475,5 +475,6 @@ spec:
     ("text", "key"), [("sources: [{file: part.yml}]", "sources"), ("policy: {name: app}", "policy"), (POLICY, "kind")]
 )
 def test_unsupported_format_is_refused(tmp_path: Path, text: str, key: str) -> None:
-    ((path, message),) = found(tmp_path, text).items()
-    assert path == f"a.yml: {key}" and "are not supported" in message
+    messages = found(tmp_path, text)
+    assert list(messages) == [f"a.yml: {key}"]
+    assert "are not supported" in messages[f"a.yml: {key}"]

@@ -185,7 +185,7 @@ class Store:
                 raise Failure(UNUSABLE, "it no longer exists")
             if write.fingerprints:
                 (((key, _quieted),),) = fetch(db.connection, [(compose_prelude(db.connection), ())])
-                statements.insert(0, writes.compose_fingerprints(write, key))
+                statements = writes.compose_fingerprints(write, key) + statements
             send(db.connection, statements)
             # Signals have been deferred since the main commit, and must not abort this second phase.
             _commit(db, interruptible=False)

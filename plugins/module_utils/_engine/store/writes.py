@@ -89,7 +89,7 @@ def compose_prepare(write: PendingWrite, identity: Identity) -> list[str]:
 
 
 def compose_confirm(write: PendingWrite, identity: Identity) -> list[str]:
-    """Return the statements to run after the main commit, following that of ``compose_fingerprints``."""
+    """Return the statements to run after the main commit, following those of ``compose_fingerprints``."""
     statements = _confirm_expiries(write.changes)
     statements += _confirm_directory_users(write.changes)
     statements += _replace_policies(write, identity, committed=True)
@@ -109,18 +109,20 @@ def compose_confirm(write: PendingWrite, identity: Identity) -> list[str]:
     return statements
 
 
-def compose_fingerprints(write: PendingWrite, key: str) -> str:
-    """Return the statement that stores the fingerprints, unless a later run has replaced this run's token.
+def compose_fingerprints(write: PendingWrite, key: str) -> list[str]:
+    """Return the statements that store the fingerprints, unless a later run has replaced this run's token.
 
     They are encrypted with ``key``, which ``sealed.PRELUDE`` must have returned in the same transaction.
     """
-    values = []
-    for number, (role, fingerprint) in enumerate(write.fingerprints.items()):
-        values.append(f"({write.role_oids[role]}, {seal_digest(key, number, fingerprint)})")
-    return (
-        f"UPDATE {_FINGERPRINTS} SET fingerprint = v.digest FROM (VALUES {', '.join(values)}) AS v (oid, digest)"
-        f" WHERE role_oid = v.oid::oid AND transaction_id = {write.transaction_id}"
-    )
+    # In a join with a VALUES list, a nested loop would decrypt every fingerprint again for each row.
+    statements = []
+    rows = sorted((write.role_oids[role], fingerprint) for role, fingerprint in write.fingerprints.items())
+    for number, (oid, fingerprint) in enumerate(rows):
+        statements.append(
+            f"UPDATE {_FINGERPRINTS} SET fingerprint = {seal_digest(key, number, fingerprint)}"
+            f" WHERE role_oid = '{oid}' AND transaction_id = {write.transaction_id}"
+        )
+    return statements
 
 
 def _insert_records(write: PendingWrite, identity: Identity) -> list[str]:

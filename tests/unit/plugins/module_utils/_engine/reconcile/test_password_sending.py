@@ -189,7 +189,7 @@ def test_verifier_is_sent_unsealed_if_sealing_is_unavailable() -> None:
 def test_fingerprints_share_a_key_but_not_a_pad() -> None:
     digest = bytes(range(32))
     write = writes.PendingWrite([], 42, {"a": 1, "b": 2}, {}, {"a": digest, "b": digest})
-    sealed = re.findall(r"[0-9a-f]{64}", writes.compose_fingerprints(write, SEAL))
+    sealed = re.findall(r"[0-9a-f]{64}", "".join(writes.compose_fingerprints(write, SEAL)))
     assert len({digest.hex(), *sealed}) == 3
 
 

@@ -19,7 +19,7 @@ from __future__ import annotations
 import hashlib
 
 from ..common.driver import Connection
-from .queries import NESTED_LOGS, compose_can_set
+from .queries import NESTED_LOGS, compose_can_set, fetch
 
 #: The setting that holds the key until the transaction ends.
 KEY_SETTING = "role_reconcile.key"
@@ -68,16 +68,17 @@ _DIGEST = """substring(varbit_send(
 ) FROM 5)"""
 
 
-def compose_prelude(connection: Connection) -> str:
-    """Return ``PRELUDE`` for the server's version."""
-    return PRELUDE.format(can_set=compose_can_set(connection))
+def begin_sealing(connection: Connection) -> str:
+    """Run ``PRELUDE`` in the open transaction, and return the hexadecimal key, which replaces any earlier one."""
+    (rows,) = fetch(connection, [(PRELUDE.format(can_set=compose_can_set(connection)), ())])
+    return str(rows[0][0])
 
 
 def seal(key: str, number: int, statement: str, first: str) -> str:
     """Return a DO block that executes a statement without revealing it.
 
     Args:
-        key: The hexadecimal key that ``PRELUDE`` returned in this transaction.
+        key: The key that ``begin_sealing`` returned in this transaction.
         number: The block's nonce, which must be unique within the transaction.
         statement: The statement that contains a secret.
         first: A harmless statement that runs first and takes the same locks. Otherwise, ``log_lock_waits`` would log
@@ -88,15 +89,17 @@ def seal(key: str, number: int, statement: str, first: str) -> str:
     pad = b""
     for counter in range(len(secret) // 32 + 1):
         pad += hashlib.sha256(prefix + counter.to_bytes(4, "big")).digest()
-    text = bytes(left ^ right for left, right in zip(secret, pad)).hex()
     quote = "$sealed$"
     while quote in first:
         quote = f"{quote[:-1]}_$"
-    return _BLOCK.format(quote=quote, sealed=text, setting=KEY_SETTING, first=first, number=number)
+    return _BLOCK.format(quote=quote, sealed=_xor(secret, pad).hex(), setting=KEY_SETTING, first=first, number=number)
 
 
 def seal_digest(key: str, number: int, digest: bytes) -> str:
     """Return a bytea expression that evaluates to a 32-byte secret. ``key`` and ``number`` are as for ``seal``."""
     pad = hashlib.sha256(bytes.fromhex(key) + number.to_bytes(4, "big")).digest()
-    text = bytes(left ^ right for left, right in zip(digest, pad)).hex()
-    return _DIGEST.format(sealed=text, setting=KEY_SETTING, number=number)
+    return _DIGEST.format(sealed=_xor(digest, pad).hex(), setting=KEY_SETTING, number=number)
+
+
+def _xor(secret: bytes, pad: bytes) -> bytes:
+    return bytes(left ^ right for left, right in zip(secret, pad))

@@ -21,7 +21,7 @@ from ..db.blockers import Blocker, watch_blockers
 from ..db.commit import commit
 from ..db.database import Database
 from ..db.queries import fetch
-from ..db.sealed import compose_prelude
+from ..db.sealed import begin_sealing
 from ..db.send import concurrent_update, send
 from ..db.transaction import Transaction, begin, rolled_back_on_exit
 from ..model.records import Records, StoreStatus, UsageSnapshot
@@ -184,7 +184,7 @@ class Store:
             if not status.exists:
                 raise Failure(UNUSABLE, "it no longer exists")
             if write.fingerprints:
-                (((key, _quieted),),) = fetch(db.connection, [(compose_prelude(db.connection), ())])
+                key = begin_sealing(db.connection)
                 statements = writes.compose_fingerprints(write, key) + statements
             send(db.connection, statements)
             # Signals have been deferred since the main commit, and must not abort this second phase.

@@ -112,7 +112,7 @@ def compose_confirm(write: PendingWrite, identity: Identity) -> list[str]:
 def compose_fingerprints(write: PendingWrite, key: str) -> list[str]:
     """Return the statements that store the fingerprints, unless a later run has replaced this run's token.
 
-    They are encrypted with ``key``, which ``sealed.PRELUDE`` must have returned in the same transaction.
+    They are encrypted with ``key``, which ``sealed.begin_sealing`` must have returned in the same transaction.
     """
     # In a join with a VALUES list, a nested loop would decrypt every fingerprint again for each row.
     statements = []

@@ -13,8 +13,7 @@ from dataclasses import replace
 
 from ...common.driver import Connection, sql
 from ...common.secrets import MASK
-from ...db.queries import fetch
-from ...db.sealed import compose_prelude, seal
+from ...db.sealed import begin_sealing, seal
 from ...model.changes import Plan, SetPassword, select_sent_passwords
 from ...model.policy import Password, Policy
 from ...model.quoting import to_text
@@ -34,8 +33,7 @@ def compose_password_statements(
         return {}
     passwords = get_declared_passwords(policy)
     # Even without encryption, this turns off as much statement logging as the login is allowed to.
-    (rows,) = fetch(connection, [(compose_prelude(connection), ())])
-    key = str(rows[0][0])
+    key = begin_sealing(connection)
 
     statements = {}
     for number, change in enumerate(changes):

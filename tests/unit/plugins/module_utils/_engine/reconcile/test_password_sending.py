@@ -8,9 +8,8 @@ from __future__ import annotations
 
 import hashlib
 import re
-from collections.abc import Mapping, Sequence
+from collections.abc import Mapping
 from dataclasses import replace
-from types import SimpleNamespace
 from typing import Any
 
 import pytest
@@ -54,8 +53,6 @@ SEAL = "ab" * 32
 class Connection:
     """A fake connection with the methods that the code under test uses."""
 
-    info = SimpleNamespace(server_version=180000)
-
     def __init__(self) -> None:
         self.keys = 0
         self.encrypted: list[tuple[bytes, bytes, bytes]] = []
@@ -65,14 +62,14 @@ class Connection:
         self.encrypted.append((password, role, algorithm))
         return b"SCRAM-of-" + password
 
-    def fetch(self, _queries: Sequence[tuple[str, Any]]) -> list[list[tuple[Any, ...]]]:
+    def begin_sealing(self) -> str:
         self.keys += 1
-        return [[(SEAL, None)]]
+        return SEAL
 
 
 @pytest.fixture(autouse=True)
-def _fetch_from_fake(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(password_statements, "fetch", Connection.fetch)
+def _take_key_from_fake(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(password_statements, "begin_sealing", Connection.begin_sealing)
 
 
 class Case:

@@ -177,6 +177,17 @@ def stop_before_confirm() -> None:
     _replace(store.Store, "confirm", stop_and_confirm)
 
 
+def lock_fingerprints_during_confirm(conninfo: str) -> None:
+    confirm = store.Store.confirm
+
+    def lock_and_confirm(*args: Any) -> None:
+        with psycopg.connect(conninfo) as other:
+            other.execute("SELECT FROM role_reconcile.password_fingerprint FOR UPDATE")
+            confirm(*args)
+
+    _replace(store.Store, "confirm", lock_and_confirm)
+
+
 # Servers
 
 

@@ -552,6 +552,25 @@ def test_fingerprints_stay_out_of_logs_that_the_login_cannot_turn_off(watch: Wat
     assert watch.run(manifest, **options)["sql"] == []
 
 
+@pytest.mark.slow
+def test_failed_write_shows_no_fingerprint(watch: Watch, admin_login: AdminLogin) -> None:
+    db = watch.db
+    options = {**admin_login(), "update_password": "on_change"}
+    address = psycopg.conninfo.make_conninfo(**db.cluster.address(db.name))
+    patch = partial(patches.lock_fingerprints_during_confirm, address)
+    check_failure(watch.run(declare_password(SECRET), patch=patch, lock_timeout=1, **options), "partially_applied")
+    assert db.logs_in("r", SECRET)
+    assert not read_fingerprints(db)
+    log = watch.log
+    assert re.search(r"STATEMENT: +UPDATE \S+ SET fingerprint", log)
+
+    # The next run stores the fingerprint that the first one tried to write.
+    check_success(watch.run(declare_password(SECRET), **options))
+    fingerprints = read_fingerprints(db)
+    assert fingerprints
+    check_hidden(log + "".join(watch.output), *fingerprints)
+
+
 def test_password_anywhere_in_the_result_is_masked(db: Database) -> None:
     password = "Zk3-un-guess-able-9vWq"
     stdout, stderr, _code = db.run_module(

@@ -834,6 +834,11 @@ reconcile/other_databases.py:
     tests: tests/server/retirement/test_retirements_in_all_databases.py::test_connection_to_another_server_is_refused
 
 store/trust.py:
+  - fault: Expiries are recorded in the state store of another cluster
+    in: check_store
+    replace: if identifier != cluster
+    with: if False
+    tests: tests/server/store/test_store.py::test_store_of_another_cluster_is_refused
   - fault: A hint lets a reviewer read the password fingerprints
     in: _compose_reviewer_grants
     replace: 'GRANT SELECT ({columns})'
@@ -883,6 +888,11 @@ store/writes.py:
     replace: "{seal_digest(key, number, fingerprint)}"
     with: "decode('{fingerprint.hex()}', 'hex')"
     tests: tests/server/passwords/test_secrets.py::test_fingerprints_stay_out_of_logs_that_the_login_cannot_turn_off
+  - fault: Two fingerprints are encrypted with the same pad
+    in: compose_fingerprints
+    replace: seal_digest(key, number, fingerprint)
+    with: seal_digest(key, 0, fingerprint)
+    tests: tests/unit/plugins/module_utils/_engine/reconcile/test_password_sending.py::test_fingerprints_share_a_key_but_not_a_pad
   - fault: An expiry is extended although the main transaction fails
     in: compose_prepare
     replace: return statements

@@ -14,7 +14,7 @@ FUZZ_EXAMPLES ?= 12000
 BENCH_PART ?=
 export BENCH_PG BENCH_ROUNDS BENCH_SHAPES BENCH_SIZES BENCH_TOOLS
 
-.PHONY: help test test-rest test-all coverage lint units sanity playbooks server-tests generate mutants faults load fuzz bench bench-usage docs build \
+.PHONY: help test test-rest test-all coverage lint units sanity playbooks server-tests generate mutants faults load fuzz bench docs build \
 	dev demo demo-server screenshot update-tools clean
 
 help:
@@ -42,7 +42,6 @@ help:
 	@echo "make load          start many runs concurrently (PG=16,18 LOAD_ROUNDS=40)"
 	@echo "make fuzz          test with random input (FUZZ_EXAMPLES=12000)"
 	@echo "make bench         measure whole plays and other tools (BENCH_PART=shapes BENCH_SHAPES=tenants:500)"
-	@echo "make bench-usage   measure how many unused privileges are found with real clients"
 
 test:
 	@TIER=smoke $(SUITE)
@@ -83,10 +82,6 @@ fuzz: dev
 
 bench: dev
 	@PYTHONPATH=tools $(BIN)/python -m benchmarks.bench $(BENCH_PART)
-
-bench-usage: dev
-	@PYTHONPATH=tools $(BIN)/python -c 'import tree; tree.link_checkout()'
-	@PYTHONPATH=tools:.build/server-tests $(BIN)/python -m benchmarks.usage.measure
 
 update-tools:
 	@$(PYTHON) tools/update.py

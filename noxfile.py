@@ -73,7 +73,6 @@ CI_TARGETS = (
     "pg_role_export",
     "pg_role_reconcile",
     "pg_temporary_access",
-    "pg_usage_snapshot",
     "playbooks",
 )
 
@@ -99,7 +98,6 @@ PSYCOPG_TESTS = (
     "tests/server/export/test_export.py::test_names_survive_yaml",
     "tests/server/access/test_explain.py::test_roles_and_tables_filter_the_result",
     "tests/server/expiry/test_temporary_access.py::test_access_can_be_revoked_early",
-    "tests/server/usage/test_usage.py::test_admin_without_superuser_takes_a_snapshot",
     "tests/server/store/test_store.py::test_store_with_another_encoding_finds_its_roles",
     "tests/server/resilience/test_faults.py::test_waiting_run_can_be_interrupted",
 )

@@ -7,15 +7,13 @@ releases:
         with simulations.
       - PostgreSQL does not expire privileges or memberships by itself. Schedule the
         ``revoke_expired`` playbook to enforce expiries promptly.
-      - PostgreSQL does not record every use of a privilege, so the usage status ``not_seen``
-        is evidence, not proof. Revoke such privileges in stages.
       - pg_role_reconcile - privileges that a role keeps through ``privilege_reconciliation``
         do not affect ``changed``. To detect new grants to such a role, also monitor
         ``suppressed_revoke_count``.
       major_changes:
       - The ``check_assertions``, ``check_awx_job``, ``check_drift``, ``check_pull_request``,
         ``export``, ``grant_temporary_access``, ``ldap_sync``,
-        ``revoke_expired``, ``revoke_temporary_access``, ``snapshot_usage`` and ``who_can``
+        ``revoke_expired``, ``revoke_temporary_access`` and ``who_can``
         playbooks run common tasks.
       - The starter project in ``examples/starter`` has pipelines for GitHub Actions
         and GitLab CI.
@@ -45,8 +43,6 @@ releases:
         the controller, along with an undo script, a searchable HTML report and an
         access review.
       - pg_temporary_access - grant or revoke a temporary membership.
-      - pg_usage_snapshot - record which privileges are in use, based on ``pg_stat_statements``
-        and table statistics.
       - reconcile role - run ``pg_role_reconcile`` with options taken from role variables.
       release_summary: This is the first release of ``pg_access.reconcile``, which
         manages PostgreSQL roles, memberships, privileges and passwords declaratively.
@@ -67,9 +63,6 @@ releases:
       namespace: ''
     - description: Grant or revoke temporary membership in a PostgreSQL role
       name: pg_temporary_access
-      namespace: ''
-    - description: Record which PostgreSQL privileges have been used
-      name: pg_usage_snapshot
       namespace: ''
     objects:
       role:

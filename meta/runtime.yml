@@ -7,7 +7,6 @@ action_groups:
     - pg_role_export
     - pg_role_reconcile
     - pg_temporary_access
-    - pg_usage_snapshot
   # The same defaults for this collection and community.postgresql, which need not be installed.
   postgresql:
     - metadata:

@@ -40,7 +40,6 @@ MODULES = {
     "pg_role_export": "export",
     "pg_role_reconcile": "reconcile",
     "pg_temporary_access": "temporary_access",
-    "pg_usage_snapshot": "usage_snapshot",
 }
 
 SHARED_RETURN_VALUES = "tools/return_values.yml"

@@ -677,67 +677,6 @@ report/build.py:
     with: return value
     tests: tests/server/output/test_report_data.py::test_report_contains_no_password
 
-usage/traces.py:
-  - fault: A privilege that code uses as its owner is reported as unused
-    in: _Tracer._find_reached
-    replace: user if context.owner is None else context.owner
-    with: user
-    tests: tests/server/usage/test_usage.py
-
-usage/attribution.py:
-  - fault: A privilege that a dropped login used is reported as unused
-    in: Attribution.__init__
-    replace: 'traces.keys() - state.roles.keys() - {ANY_ROLE}'
-    with: '()'
-    tests: tests/server/usage/test_usage.py::test_dropped_role_is_not_another_roles_use
-
-usage/transactions.py:
-  - fault: The last query of a client that disconnects without COMMIT is overlooked
-    in: Transactions.find_blind_spots
-    replace: ' or self.begun != self.ended'
-    with: ''
-    tests: tests/server/usage/test_usage.py::test_query_of_a_client_that_disconnects_without_commit
-
-usage/activity.py:
-  - fault: A privilege on a table with unexplained activity is reported as unused
-    in: TableActivity.__init__
-    replace: '_find_unexplained(usage, words)'
-    with: '()'
-    tests: tests/server/usage/test_usage.py::test_activity_that_no_statement_explains
-
-usage/history.py:
-  - fault: An eviction after a snapshot goes unnoticed
-    in: History._has_new_evictions
-    replace: 'server.counters.evictions != recorded.evictions'
-    with: 'False'
-    tests: tests/server/usage/test_usage.py::test_snapshots_keep_the_periods_before_an_eviction
-
-usage/code_index.py:
-  - fault: A function under a view counts as the view owner's use, and as unused by the caller
-    in: Context.enter
-    replace: '(self.owner, user) if'
-    with: '(self.owner,) if'
-    tests: tests/unit/plugins/module_utils/_engine/usage/test_code_index.py
-
-usage/report.py:
-  - fault: A privilege on a column that no statement reads is reported as used
-    in: UsageReport.describe
-    replace: 'on_columns and usage.status == USED'
-    with: 'False'
-    tests: tests/server/usage/test_usage.py::test_use_of_a_table_is_not_a_use_of_each_column
-  - fault: A privilege that only shows a table in information_schema is reported as unused
-    in: UsageReport._find_doubt
-    replace: '_is_introspected(trace, target)'
-    with: 'False'
-    tests: tests/server/usage/test_usage.py::test_revoking_does_not_change_what_a_role_sees_in_the_catalogs
-
-usage/statement_text.py:
-  - fault: A privilege that a merged statement used is reported as unused
-    in: find_merged_statements
-    replace: 'return spots'
-    with: 'return set()'
-    tests: tests/unit/plugins/module_utils/_engine/usage/test_statement_texts.py
-
 db/transaction.py:
   - fault: Check mode can write
     in: begin
@@ -1003,8 +942,8 @@ plugin_utils/_rendering/html/search.py:
 plugin_utils/_rendering/templating.py:
   - fault: A role name runs as a script in the HTML report
     in: _create_environment
-    replace: default=True
-    with: default=False
+    replace: autoescape=True
+    with: autoescape=False
     tests: tests/unit/plugins/plugin_utils/_rendering/test_html_report.py::test_names_are_never_interpreted_as_markup
 
 planner/checks/permissions/runners.py:

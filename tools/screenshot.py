@@ -7,8 +7,7 @@
 
 """Generate docs/report.png from the demo. Run it with ``make screenshot``.
 
-It starts the demo's database with usage tracking, runs a few statements as its logins, checks the demo's manifest, and
-photographs the report's answer for one table.
+It starts the demo's database, checks the demo's manifest, and photographs the report's answer for one table.
 """
 
 from __future__ import annotations
@@ -35,16 +34,6 @@ from workspace import DEMO_DIR, OUTPUT_DIR, WORK_DIR, prepare_workspace
 TABLE = "orders.customers"
 WIDTH = 1280
 
-SETTINGS = "shared_preload_libraries = 'pg_stat_statements'\npg_stat_statements.track = all\n"
-
-TRACKING = "CREATE EXTENSION pg_stat_statements; SELECT pg_stat_statements_reset()"
-
-WORKLOAD = {
-    "app": "INSERT INTO orders.customers VALUES (1, 'ann@example.com'); SELECT email FROM orders.customers",
-    "dashboard": "SELECT name FROM inventory.products",
-    "pgloader_pg": "INSERT INTO staging.load_log VALUES (now(), 1)",
-}
-
 
 def write_stage() -> str:
     """Write the demo's first stage with an additional membership that expires, and return its name for site.yml."""
@@ -67,14 +56,11 @@ def write_report() -> None:
     prepare_workspace()
     shutil.rmtree(OUTPUT_DIR)
     OUTPUT_DIR.mkdir()
-    server = servers.start(POSTGRESQL_VERSION, SETTINGS)
+    server = servers.start(POSTGRESQL_VERSION)
     try:
         shop = Shop(server.variables, servers.install_psql())
         shop.create()
         shop.run_psql("CREATE ROLE maria LOGIN IN ROLE orders_editor")
-        shop.run_psql(TRACKING)
-        for login, statements in WORKLOAD.items():
-            shop.run_psql(statements, f"--username={login}")
         # The path of a temporary socket would be a distraction in the report's header.
         shop.run_psql("ALTER ROLE postgres PASSWORD 'screenshot'")
         shop = Shop({**server.variables, "PGHOST": "localhost", "PGPASSWORD": "screenshot"}, shop.psql)

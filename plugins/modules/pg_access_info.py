@@ -74,18 +74,10 @@ options:
       - native
       - pgroles
     default: native
-  standbys:
-    description:
-      - The standby servers that applications query, each as C(host) or C(host:port). Their statement statistics are combined
-        with those of the primary to determine which privileges are used.
-      - Use V([]) if applications query no standby. If this option is omitted and the cluster has standbys, the usage of
-        privileges that could be used on a standby is reported as unknown.
-    type: list
-    elements: str
   state_db:
     description:
       - The database that contains the state store. This is the C(role_reconcile) schema, which records expiries, temporary
-        memberships, directory users, password fingerprints and usage snapshots.
+        memberships, directory users and password fingerprints.
       - Use the same value in all tasks for a cluster. The store is created when it is first needed.
     type: str
     default: postgres
@@ -100,8 +92,7 @@ options:
 # Generated: end
 notes:
   - The module uses only read-only transactions. It does not revoke expired access or terminate sessions.
-  - The login needs C(CONNECT) on the database. To report temporary memberships, it must be able to read the state store. To
-    report usage, it needs membership in C(pg_read_all_stats), and the C(pg_stat_statements) extension must be installed.
+  - The login needs C(CONNECT) on the database. To report temporary memberships, it must be able to read the state store.
   - Guards and assertions are not evaluated, so the task succeeds even if the manifest's plan would be rejected.
   - Objects in system schemas are reported only if their privileges differ from the defaults or the manifest names them, and
     large objects are not listed exhaustively.
@@ -109,7 +100,6 @@ seealso:
   - module: pg_access.reconcile.pg_role_reconcile
   - module: pg_access.reconcile.pg_role_export
   - module: pg_access.reconcile.pg_temporary_access
-  - module: pg_access.reconcile.pg_usage_snapshot
   - module: community.postgresql.postgresql_info
 """
 
@@ -241,41 +231,6 @@ privileges:
           Otherwise null.
       type: str
       sample: profiles.editor.grants[1] for inventory_editor
-    usage:
-      description:
-        - Whether the role or any of its members uses the privilege.
-        - Null for memberships, and for privileges whose RV(privileges[].source) is not V(direct).
-      type: dict
-      contains:
-        status:
-          description: V(used), V(not_seen) or V(unknown). V(not_seen) is evidence that the privilege is unused, not proof.
-          type: str
-          sample: not_seen
-        reason:
-          description: The reason for the status. See C(docs/reference/usage-evidence.md) in the collection for the list of reasons.
-          type: str
-          sample: no_activity
-        detail:
-          description: A human-readable description of the reason. Its wording may change.
-          type: str
-          sample: "evidence, not proof: PostgreSQL does not record every use"
-        last_seen:
-          description: For V(used), when a usage snapshot or this run last noticed a use. Null without snapshots.
-          type: str
-          sample: "2026-12-24 02:00:00+00"
-        since:
-          description: For V(not_seen), the start of the latest fully observed period. Otherwise null.
-          type: str
-          sample: "2026-10-03 02:00:00+00"
-        until:
-          description: The end of that period if statements were evicted afterward. Otherwise null.
-          type: str
-          sample: "2026-12-24 02:00:00+00"
-        earlier_periods:
-          description: For V(not_seen), earlier fully observed periods in which the privilege was not seen either.
-          type: list
-          elements: dict
-          sample: [{since: "2026-08-01 02:00:00+00", until: "2026-10-02 02:00:00+00"}]
     unusable:
       description:
         - The reasons why the role cannot use the privilege although it holds it. Empty if no obstacle is known.
@@ -333,12 +288,6 @@ temporary_access:
       description: The person who approved the request, or null.
       type: str
       sample: bob
-usage_since:
-  description: The start of the tracking period for privilege usage. Null if the statistics are unavailable, or
-    statements have been evicted since the last usage snapshot.
-  returned: success
-  type: str
-  sample: "2026-10-03 02:00:00+00"
 summary:
   description:
     - The lines that the task prints. The privileges are grouped by table if O(tables) is set, and otherwise by role.

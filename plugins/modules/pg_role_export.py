@@ -94,7 +94,7 @@ options:
   state_db:
     description:
       - The database that contains the state store. This is the C(role_reconcile) schema, which records expiries, temporary
-        memberships, directory users, password fingerprints and usage snapshots.
+        memberships, directory users and password fingerprints.
       - Use the same value in all tasks for a cluster. The store is created when it is first needed.
     type: str
     default: postgres
@@ -115,7 +115,6 @@ seealso:
   - module: pg_access.reconcile.pg_role_reconcile
   - module: pg_access.reconcile.pg_access_info
   - module: pg_access.reconcile.pg_temporary_access
-  - module: pg_access.reconcile.pg_usage_snapshot
 """
 
 EXAMPLES = r"""

@@ -136,18 +136,10 @@ options:
       - The files contain no passwords, and are readable only by their owner.
       - A relative path is relative to the playbook. This option cannot be combined with C(async).
     type: path
-  standbys:
-    description:
-      - The standby servers that applications query, each as C(host) or C(host:port). Their statement statistics are combined
-        with those of the primary to determine which privileges are used.
-      - Use V([]) if applications query no standby. If this option is omitted and the cluster has standbys, the usage of
-        privileges that could be used on a standby is reported as unknown.
-    type: list
-    elements: str
   state_db:
     description:
       - The database that contains the state store. This is the C(role_reconcile) schema, which records expiries, temporary
-        memberships, directory users, password fingerprints and usage snapshots.
+        memberships, directory users and password fingerprints.
       - Use the same value in all tasks for a cluster. The store is created when it is first needed.
     type: str
     default: postgres
@@ -248,7 +240,6 @@ seealso:
   - module: pg_access.reconcile.pg_role_export
   - module: pg_access.reconcile.pg_access_info
   - module: pg_access.reconcile.pg_temporary_access
-  - module: pg_access.reconcile.pg_usage_snapshot
   - module: community.postgresql.postgresql_privs
   - module: community.postgresql.postgresql_user
 """
@@ -339,7 +330,7 @@ sql:
 suppressed_revokes:
   description:
     - "The undeclared privileges that roles keep because of C(privilege_reconciliation: additive), written as manifest
-      entries. Unused privileges come first."
+      entries and sorted by role."
     - "Copy the entries that a role needs into the manifest, and add C(state: absent) to the others. Entries for future
       objects belong in C(default_privileges), and all others in C(grants)."
   returned: success
@@ -373,40 +364,6 @@ suppressed_revokes:
       returned: if true
       type: bool
       sample: true
-    usage:
-      description:
-        - Whether the privileges are used. A manifest accepts this key and ignores it.
-      type: dict
-      contains:
-        status:
-          description: V(used), V(not_seen) or V(unknown). V(not_seen) is evidence that the privilege is unused, not proof.
-          type: str
-          sample: not_seen
-        reason:
-          description: The reason for the status. See C(docs/reference/usage-evidence.md) in the collection for the list of reasons.
-          type: str
-          sample: no_activity
-        detail:
-          description: A human-readable description of the reason. Its wording may change.
-          type: str
-          sample: "evidence, not proof: PostgreSQL does not record every use"
-        last_seen:
-          description: For V(used), when a usage snapshot or this run last noticed a use. Null without snapshots.
-          type: str
-          sample: "2026-12-24 02:00:00+00"
-        since:
-          description: For V(not_seen), the start of the latest fully observed period. Otherwise null.
-          type: str
-          sample: "2026-10-03 02:00:00+00"
-        until:
-          description: The end of that period if statements were evicted afterward. Otherwise null.
-          type: str
-          sample: "2026-12-24 02:00:00+00"
-        earlier_periods:
-          description: For V(not_seen), earlier fully observed periods in which the privilege was not seen either.
-          type: list
-          elements: dict
-          sample: [{since: "2026-08-01 02:00:00+00", until: "2026-10-02 02:00:00+00"}]
     owner:
       description: The role that creates the future objects.
       returned: for C(default_privileges) entries
@@ -428,13 +385,6 @@ suppressed_revoke_count:
   returned: success
   type: int
   sample: 52
-usage_since:
-  description:
-    - The start of the tracking period for privilege usage. Null if the statistics are unavailable or were not needed,
-      or if statements have been evicted since the last usage snapshot.
-  returned: success
-  type: str
-  sample: "2026-10-03 02:00:00+00"
 expired:
   description: The manifest entries whose C(until) has passed. They no longer grant access, and can be removed.
   returned: success
@@ -757,7 +707,7 @@ plan_digest:
   description:
     - Identifies the plan for approval. It covers the cluster and database, O(reconciliation_mode), O(adopt_schema_owners),
       the statements, their effect on access, and RV(state_changes).
-    - It does not cover new passwords, their fingerprints, usage snapshots, the enforcement of recorded expiries, or which
+    - It does not cover new passwords, their fingerprints, the enforcement of recorded expiries, or which
       roles are connected.
     - Logins that are affected only through a group and match a wildcard pattern in C(ignore_roles), other than V(*) alone,
       are identified by that pattern instead of by name.

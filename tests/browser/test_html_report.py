@@ -123,7 +123,7 @@ def test_search_for_a_table_says_who_can_read_it_and_why(chromium: Chromium, pag
     (anna,) = [row for row in rows if row.subject == "anna"]
     assert anna.access == "ReadWrite+ will gain SELECT, INSERT, UPDATE, DELETE"
     assert anna.why.startswith("Member of sales_team \u2192 sales_editor") and "profiles.editor.grants[1]" in anna.why
-    assert (anna.until, anna.usage) == ("No expiry", "Not granted yet")
+    assert anna.until == "No expiry"
     sources = {(row.subject, row.why.partition(" Membership")[0].partition(" Grant:")[0]) for row in rows}
     assert sources >= {
         ("dashboard", "Member of pg_read_all_data, a predefined role"),

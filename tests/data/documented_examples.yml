@@ -7,6 +7,8 @@ docs/tutorial/get-started.md:
   "*": {by: tests/server/manifest/test_guides.py}
 docs/how-to/adoption.md:
   "*": {by: tests/server/manifest/test_guides.py}
+docs/how-to/unused-privileges.md:
+  "*": {by: tests/server/manifest/test_unused_privileges_guide.py}
 docs/how-to/cluster.md:
   "*": {by: tests/server/execution/test_cluster_guide.py}
 docs/how-to/awx.md:

@@ -22,7 +22,7 @@ import pytest
 from psycopg import sql
 
 from tests.support import faults, servers
-from tests.support.harness import Cluster, Database, Runner, start_another_server
+from tests.support.harness import Cluster, Database, Runner
 from tests.support.other_databases import Others, Session
 from tests.support.output_files import OutputFiles
 from tests.support.selection import derive_number
@@ -152,18 +152,6 @@ def db(server: Cluster, runner: Runner) -> Iterator[Database]:
     database = Database(server, runner)
     yield database
     database.close()
-
-
-@pytest.fixture
-def observed(server: Cluster, runner: Runner) -> Iterator[Database]:
-    """Create a database with pg_stat_statements, on a server of its own."""
-    with start_another_server(server.version, "shared_preload_libraries = 'pg_stat_statements'\n") as cluster:
-        database = Database(cluster, runner)
-        try:
-            database.sql("CREATE EXTENSION pg_stat_statements")
-            yield database
-        finally:
-            database.close()
 
 
 @pytest.fixture(params=["superuser", "createrole"])

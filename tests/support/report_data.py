@@ -17,7 +17,6 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.explai
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.explain.items import build_items
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.explain.questions import explain_access
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.report import build as report_build
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.report import usage
 from ansible_collections.pg_access.reconcile.plugins.plugin_utils._rendering import reports
 
 from tests.support.output_files import OutputFiles
@@ -45,11 +44,6 @@ def _break_report(database: str) -> None:
 def break_report_of(database: str) -> Callable[[], None]:
     """Return a patch that adds a bug to the collection of one database's report data."""
     return partial(_break_report, database)
-
-
-def forbid_member_lookups() -> None:
-    """A patch that makes the report behave as if it had too many members to look up their usage."""
-    usage.MAX_MEMBER_LOOKUPS = 0
 
 
 def reconcile_with_report(

@@ -36,7 +36,6 @@ class AnswerRow(NamedTuple):
     access: str
     why: str
     until: str
-    usage: str
 
 
 def search(tab: Tab, text: str) -> list[AnswerRow]:

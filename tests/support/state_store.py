@@ -69,7 +69,6 @@ def has(db: Database, kind: str) -> bool:
 ELIGIBLE = {
     "roles": [{"name": "editors", "external": True, "temporary_access": {"eligible": "ann", "max_duration": "8h"}}]
 }
-USAGE_SNAPSHOT = {"module": "pg_usage_snapshot"}
 REVOKE_TEMPORARY_ACCESS = {"module": "pg_temporary_access", "group": "editors", "member": "ann", "state": "absent"}
 
 

@@ -37,9 +37,6 @@ from ansible_collections.pg_access.reconcile.plugins.plugin_utils._controller.ta
 from ansible_collections.pg_access.reconcile.plugins.plugin_utils._controller.temporary_access import (
     TemporaryAccessController,
 )
-from ansible_collections.pg_access.reconcile.plugins.plugin_utils._controller.usage_snapshot import (
-    UsageSnapshotController,
-)
 from ansible_collections.pg_access.reconcile.plugins.plugin_utils._rendering.output_directory import OutputDirectory
 
 COLLECTION = "ansible_collections.pg_access.reconcile"
@@ -50,7 +47,6 @@ CONTROLLERS: dict[str, type[ControllerTask]] = {
     "pg_role_reconcile": ReconcileController,
     "pg_access_info": AccessInfoController,
     "pg_temporary_access": TemporaryAccessController,
-    "pg_usage_snapshot": UsageSnapshotController,
 }
 
 #: The inventory host of these tasks, and therefore the subdirectory of ``output_dir``.

@@ -29,7 +29,7 @@ PROHIBITIONS = {
     "decisions do no I/O": (PURE, {"db", "catalog", "store", "output", "reconcile"}),
     "the model decides nothing": (("common", "model"), {"access", "planner", "analysis"}),
     "analysis cannot change a plan": (("access", "planner"), {"analysis"}),
-    "optional features call the core": (CORE, {"usage", "explain", "report", "export", "tasks"}),
+    "optional features call the core": (CORE, {"explain", "report", "export", "tasks"}),
 }
 
 
@@ -92,5 +92,5 @@ def test_the_reconcile_module_imports_optional_features_on_demand() -> None:
         [sys.executable, "-B", "-c", code], cwd=search_path, capture_output=True, text=True, check=True
     )
     loaded = {name.removeprefix(f"{collection}.module_utils._engine.") for name in output.stdout.split()}
-    optional = {"explain", "report", "usage.model", "analysis.assertions", "planner.undo", "tasks.cluster_run"}
+    optional = {"explain", "report", "analysis.assertions", "planner.undo", "tasks.cluster_run"}
     assert loaded & {"planner", *optional} == {"planner"}

@@ -22,10 +22,11 @@ from ...module_utils._engine.report.review_terms import ReviewRow
 from .files import escape_file_name, write
 from .html.document import render_html
 from .spreadsheet import format_history, format_review
-from .templating import render
 
 #: The version of the JSON file, as in docs/review.schema.json.
 _REVIEW_FORMAT = 1
+
+_BACKLOG_HEADER = "# These entries declare the backlog. Copy those that a role needs into the manifest.\n"
 
 
 @dataclass
@@ -64,7 +65,7 @@ def write_reports(directory: str, database: str, report: Mapping[str, Any], host
         if report["backlog"] is None:
             written.warnings += _remove_stale_file(backlog_path)
         else:
-            write("output_dir", backlog_path, _render_backlog(report["backlog"], report["review"]["usage_since"]))
+            write("output_dir", backlog_path, _BACKLOG_HEADER + to_yaml(report["backlog"]))
     with _isolating_errors(written):
         _write_review(prefix, report["review"])
     return written
@@ -80,10 +81,6 @@ def _isolating_errors(written: WrittenReports) -> Iterator[None]:
         written.bugs.append(internal_failure(bug, "A file in output_dir is missing or out of date. "))
 
 
-def _render_backlog(manifest: Mapping[str, Any], usage_since: str | None) -> str:
-    return render("backlog.yml.j2", manifest=to_yaml(manifest), usage_since=usage_since)
-
-
 def _remove_stale_file(path: str) -> list[str]:
     """Remove a regular file that an earlier run left, and return a warning if that fails."""
     if os.path.islink(path) or not os.path.isfile(path):
@@ -96,7 +93,7 @@ def _remove_stale_file(path: str) -> list[str]:
 
 
 def _write_review(prefix: str, review: Mapping[str, Any]) -> None:
-    data = {key: review[key] for key in ("database", "system_identifier", "time", "usage_since", "rows")}
+    data = {key: review[key] for key in ("database", "system_identifier", "time", "rows")}
     write("output_dir", f"{prefix}-review.json", json.dumps({"format": _REVIEW_FORMAT, **data}, indent=1) + "\n")
     write("output_dir", f"{prefix}-review.csv", format_review(_annotate_entry(row, review) for row in review["rows"]))
 

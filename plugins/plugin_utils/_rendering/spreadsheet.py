@@ -19,7 +19,6 @@ from zlib import crc32
 from ...module_utils._engine.common.escaping import escape_invisible
 from ...module_utils._engine.explain.model import EVERYTHING
 from ...module_utils._engine.report.review_terms import CLUSTER, FUTURE_PREFIX, ReviewRow
-from ...module_utils._engine.usage.status import format_usage
 from .html.wording import StatusWording
 from .templating import format_time
 
@@ -32,7 +31,6 @@ COLUMNS = (
     "source",
     "entry",
     "until",
-    "usage",
     "id",
 )
 
@@ -125,13 +123,12 @@ def _make_cells(row: ReviewRow) -> dict[str, str]:
         "source": row["source"],
         "entry": _WORDING.describe(row["status"], row["entry"]),
         "until": _describe_expiry(row),
-        "usage": format_usage(row["usage"]),
         "id": _compute_id(row),
     }
     if row.get("with_grant_option"):
         cells["privileges"] += " WITH GRANT OPTION"
     if not row["effective"]:
-        cells["usage"] = "no effect without USAGE on the schema"
+        cells["privileges"] += " (no effect without USAGE on the schema)"
     return cells
 
 

@@ -16,11 +16,10 @@ import functools
 from pathlib import Path
 from typing import Any
 
-from jinja2 import Environment, FileSystemLoader, StrictUndefined, select_autoescape
+from jinja2 import Environment, FileSystemLoader, StrictUndefined
 from markupsafe import Markup
 
 from ...module_utils._engine.common.escaping import escape_invisible
-from ...module_utils._engine.usage.status import format_usage
 
 _DIRECTORY = Path(__file__).parent
 
@@ -29,7 +28,7 @@ def render(template: str, **variables: Any) -> str:
     """Render a file in ``templates/``.
 
     Control and bidirectional characters in values are replaced by escape sequences, so that a name cannot hide or
-    reorder the text around it. Values are also HTML-escaped, except in YAML templates.
+    reorder the text around it. Values are also HTML-escaped.
     """
     return _create_environment().get_template(template).render(variables)
 
@@ -58,14 +57,14 @@ def _create_environment() -> Environment:
     environment = Environment(
         loader=FileSystemLoader(_DIRECTORY / "templates"),
         undefined=StrictUndefined,
-        autoescape=select_autoescape(disabled_extensions=("yml.j2",), default=True),
+        autoescape=True,
         finalize=_make_visible,
         trim_blocks=True,
         lstrip_blocks=True,
         keep_trailing_newline=True,
     )
     environment.filters.update(counted=format_count, number="{:,}".format, words=_to_words, join_lines=_join_lines)
-    environment.filters.update(usage=format_usage, time=format_time)
+    environment.filters.update(time=format_time)
     return environment
 
 

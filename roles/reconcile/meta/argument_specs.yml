@@ -46,10 +46,6 @@ argument_specs:
         type: raw
         description:
           - The C(output_dir) option of the module.
-      reconcile_standbys:
-        type: raw
-        description:
-          - The C(standbys) option of the module.
       reconcile_state_db:
         type: raw
         description:

@@ -12,7 +12,6 @@
       plan: "{{ reconcile_plan | default(omit) }}"
       plan_for: "{{ reconcile_plan_for | default(omit) }}"
       output_dir: "{{ reconcile_output_dir | default(omit) }}"
-      standbys: "{{ reconcile_standbys | default(omit) }}"
       state_db: "{{ reconcile_state_db | default(omit) }}"
       state_owner: "{{ reconcile_state_owner | default(omit) }}"
       passwords: "{{ reconcile_passwords | default(omit) }}"

@@ -68,7 +68,6 @@ def test_explanation_includes_every_membership_and_the_manifest_entry(inventory:
         "set_role": None,
         "status": "declared",
         "entry": "profiles.editor.grants[0] for inventory_editor",
-        "usage": None,
         "unusable": [],
         "parent_of": None,
     }

@@ -143,12 +143,11 @@ def test_other_databases_are_still_planned(db: Database) -> None:
     assert db.roles() == set()
 
 
-def test_other_writing_modules_report_a_change(db: Database) -> None:
-    revocation = {"group": "team", "member": "alice", "state": "absent"}
-    for module, options in (("pg_usage_snapshot", {}), ("pg_temporary_access", revocation)):
-        result = db.run_task(module, check=True, login_db="fresh", **options)
-        assert (result.changed, result.missing_databases) == (True, ["fresh"])
-        assert db.run_task(module, login_db="fresh", **options).error_code == "connection_failed"
+def test_temporary_access_reports_a_change(db: Database) -> None:
+    options = {"login_db": "fresh", "group": "team", "member": "alice", "state": "absent"}
+    result = db.temporary_access(check=True, **options)
+    assert (result.changed, result.missing_databases) == (True, ["fresh"])
+    assert db.temporary_access(**options).error_code == "connection_failed"
 
 
 def test_reading_modules_do_not_report_that_no_role_has_access(db: Database) -> None:

@@ -74,7 +74,7 @@ def project(server: Cluster, runner: Runner, tmp_path: Path) -> Iterator[Project
     if reason := sshd.explain_unavailable():
         pytest.skip(reason)
     program = fetch_or_skip(companions.fetch_sshd)
-    with start_another_server(server.version, "shared_preload_libraries = pg_stat_statements") as cluster:
+    with start_another_server(server.version) as cluster:
         require_peer_authentication(cluster)
         db = Database(cluster, runner)
         db.sql("CREATE SCHEMA sales", "CREATE TABLE sales.orders ()", 'CREATE ROLE "o\'dd ""é"""')
@@ -160,7 +160,6 @@ def test_bundled_playbooks_target_inventory_hosts(project: Project) -> None:
           - {name: editor, temporary_access: {eligible: alice, max_duration: 4h}}
     """
     (project.directory / "shop.yml").write_text(manifest, encoding="utf-8")
-    db.sql("CREATE EXTENSION pg_stat_statements")
     db.converge(manifest)
 
     def run(playbook: str, variables: str = "") -> Played:
@@ -170,7 +169,6 @@ def test_bundled_playbooks_target_inventory_hosts(project: Project) -> None:
         return played
 
     assert "sales.orders" in run("who_can", "table=sales.orders").output
-    assert run("snapshot_usage").changed
     assert run("grant_temporary_access", "manifest=shop.yml group=editor member=alice duration=1h reason=test").changed
     assert not run("revoke_expired").changed
     assert run("revoke_temporary_access", "group=editor member=alice").changed

@@ -51,9 +51,6 @@ BACKLOG: list[dict[str, Any]] = [
      "grant": [{"role": "pgloader_pg", "privileges": ["SELECT", "INSERT"], "on_type": "table"}]},
 ]  # fmt: skip
 COUNT = 9
-NO_TIMES: dict[str, Any] = {"last_seen": None, "since": None, "until": None, "earlier_periods": []}
-FUTURE = {"status": "unknown", "reason": "future_objects", "detail": "it applies to future objects", **NO_TIMES}
-UNKNOWN = {**FUTURE, "reason": "unavailable", "detail": "pg_stat_statements is not in shared_preload_libraries"}
 
 MANIFEST = """
 profiles: {editor: {grants: [{privileges: [SELECT, INSERT], object: {type: table, name: "*"}}]}}
@@ -120,7 +117,7 @@ def test_override_keeps_and_counts_legacy_grants(brownfield: Database, mode: str
     # Other roles are reconciled in the same run.
     assert list_privileges(db, "batch") == {"schema inventory U", "relation inventory.stock r"}
     # Every part of the result reports the suppressed revokes.
-    assert result.suppressed_revokes == [dict(line, usage=FUTURE if "grant" in line else UNKNOWN) for line in BACKLOG]
+    assert result.suppressed_revokes == BACKLOG
     assert result.suppressed_revoke_count == COUNT
     assert result.counts["suppressed_revokes"] == {"pgloader_pg": COUNT}
     facts = result.ansible_facts["pg_role_reconcile"]

@@ -34,7 +34,6 @@ SUCCESS |= {
     "state_store",
     "access_changes",
     "findings",
-    "usage_since",
     "expired",
     "temporary_access",
     "next_expiry",

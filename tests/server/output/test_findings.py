@@ -17,8 +17,7 @@ from tests.support.state_store import AdminLogin
 pytestmark = pytest.mark.smoke
 
 
-def test_every_module_returns_findings(observed: Database) -> None:
-    db = observed
+def test_every_module_returns_findings(db: Database) -> None:
     db.sql("CREATE ROLE app LOGIN; CREATE ROLE team")
     for result in (
         db.reconcile("roles: [{name: team}]"),
@@ -26,7 +25,6 @@ def test_every_module_returns_findings(observed: Database) -> None:
         db.run_export(),
         db.access_info(roles="app"),
         db.temporary_access(group="team", member="app", state="absent"),
-        db.usage_snapshot(),
     ):
         assert result["findings"] == []
 

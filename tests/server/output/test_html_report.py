@@ -22,7 +22,7 @@ from tests.support.browser import Chromium, Tab
 from tests.support.downloads import fetch_or_skip
 from tests.support.harness import Database, Result
 from tests.support.output_files import OutputFiles
-from tests.support.report_data import forbid_member_lookups, reconcile_with_report
+from tests.support.report_data import reconcile_with_report
 from tests.support.report_page import expand, read_answer, read_text, search
 from tests.support.strategies import quote
 
@@ -234,19 +234,15 @@ PAYROLL_MANIFEST = {
 }
 
 
-def test_answer_says_until_when_and_who_uses_a_table(observed: Database, chromium: Chromium, tmp_path: Path) -> None:
-    observed.sql(PAYROLL)
-    digest = observed.reconcile(PAYROLL_MANIFEST, check=True).plan_digest
-    applied = observed.reconcile(PAYROLL_MANIFEST, approve=digest)
+def test_answer_says_when_access_expires(db: Database, chromium: Chromium, tmp_path: Path) -> None:
+    db.sql(PAYROLL)
+    digest = db.reconcile(PAYROLL_MANIFEST, check=True).plan_digest
+    applied = db.reconcile(PAYROLL_MANIFEST, approve=digest)
     assert not applied.failed, applied.msg
-    granted = observed.temporary_access(PAYROLL_MANIFEST, group="oncall", member="emil", duration="2h", reason="INC-7")
-    observed.sql("SELECT pg_stat_statements_reset()")
-    observed.connect(user="anna").execute("SELECT * FROM s.pay").fetchall()
-    observed.connect(user="ben").execute("SELECT 1").fetchall()
-    observed.connect(user="gina").execute("SET ROLE audit; SELECT * FROM s.pay")
-    assert not observed.reconcile(PAYROLL_MANIFEST, check=True, output_dir=str(tmp_path)).failed
+    granted = db.temporary_access(PAYROLL_MANIFEST, group="oncall", member="emil", duration="2h", reason="INC-7")
+    assert not db.reconcile(PAYROLL_MANIFEST, check=True, output_dir=str(tmp_path)).failed
 
-    tab = Tab(chromium, OutputFiles(tmp_path, observed.name).get(".html"))
+    tab = Tab(chromium, OutputFiles(tmp_path, db.name).get(".html"))
     rows = {row.subject: row for row in search(tab, "s.pay")}
     temporary_until = granted.temporary_access[0]["until"][:16]
     assert {name: row.until for name, row in rows.items()} == {
@@ -258,11 +254,6 @@ def test_answer_says_until_when_and_who_uses_a_table(observed: Database, chromiu
         "finn": "2096-06-30 16:00 UTC the grant expires",
     }
     assert "Audit" in rows["carl"].why and "INC-7" in rows["emil"].why and "After SET ROLE dba" in rows["olga"].why
-    assert rows["anna"].usage.startswith("Used")
-    for name in ("ben", "carl", "finn"):
-        assert rows[name].usage.startswith("Not seen") and "evidence, not proof" in rows[name].usage, name
-    # The server attributes her statement to the group.
-    assert not rows["gina"].usage.startswith("Not seen")
 
     expiries = read_text(tab, "[aria-labelledby=expiries]")
     assert all(text in expiries for text in (temporary_until, "2096-06-30", "2097-02-01", "2098-05-01", "2099-04-01"))
@@ -271,32 +262,11 @@ def test_answer_says_until_when_and_who_uses_a_table(observed: Database, chromiu
     assert "pg_catalog" not in read_text(tab, "[aria-labelledby=matrix]")
 
     # The recorded expiries still apply if their entries are missing from the manifest.
-    observed.reconcile({}, check=True, output_dir=str(tmp_path))
-    tab.visit(OutputFiles(tmp_path, observed.name).get(".html"))
+    db.reconcile({}, check=True, output_dir=str(tmp_path))
+    tab.visit(OutputFiles(tmp_path, db.name).get(".html"))
     times = {row.subject: row.until[:16] for row in search(tab, "s.pay")}
     assert times == {name: row.until[:16] for name, row in rows.items()}
-    assert "2096-06-30" in OutputFiles(tmp_path, observed.name).get("-review.csv").read_text(encoding="utf-8")
-
-    # A login that was not looked up must not appear to be idle.
-    observed.reconcile(PAYROLL_MANIFEST, check=True, output_dir=str(tmp_path), patch=forbid_member_lookups)
-    tab.visit(OutputFiles(tmp_path, observed.name).get(".html"))
-    (anna,) = [row for row in search(tab, "s.pay") if row.subject == "anna"]
-    assert anna.usage == "Unknown hr or one of its members uses it"
-
-
-def test_answer_does_not_say_that_a_column_is_used(observed: Database, chromium: Chromium, tmp_path: Path) -> None:
-    observed.sql(
-        "CREATE ROLE hr; CREATE ROLE anna LOGIN IN ROLE hr; CREATE ROLE ben LOGIN IN ROLE hr; CREATE SCHEMA s",
-        "CREATE TABLE s.pay (id int, salary int); GRANT USAGE ON SCHEMA s TO hr; GRANT SELECT (id, salary) ON s.pay TO hr",
-        "SELECT pg_stat_statements_reset()",
-    )
-    observed.connect(user="anna").execute("SELECT id FROM s.pay").fetchall()
-    for patch in (None, forbid_member_lookups):
-        observed.reconcile({}, check=True, output_dir=str(tmp_path), patch=patch)
-        tab = Tab(chromium, OutputFiles(tmp_path, observed.name).get(".html"))
-        usage = {row.subject: row.usage for row in search(tab, "s.pay")}
-        assert usage["anna"] == "Unknown a statement used the table, but not necessarily these columns"
-        assert usage["ben"].startswith("Not seen")
+    assert "2096-06-30" in OutputFiles(tmp_path, db.name).get("-review.csv").read_text(encoding="utf-8")
 
 
 def test_warnings_and_guards_are_complete_in_the_report(db: Database, tmp_path: Path) -> None:

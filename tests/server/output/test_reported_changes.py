@@ -17,14 +17,13 @@ from typing import Any
 import pytest
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model import changes, state_changes
 
-from tests.support.harness import Cluster, Database, Result
+from tests.support.harness import Database, Result
 from tests.support.passwords import KEY
 from tests.support.state_store import (
     EXPIRED_ONLY,
     LATER,
     REVOKE_TEMPORARY_ACCESS,
     SOON,
-    USAGE_SNAPSHOT,
     declare,
     pass_expiries,
     select_entry,
@@ -76,7 +75,6 @@ class Case:
         setup: SQL that runs after that task.
         expired: Whether the expiries that the earlier task recorded have passed.
         connected: Whether ann has a session with an open transaction.
-        fixture: The fixture that provides the database.
     """
 
     kind: type
@@ -89,7 +87,6 @@ class Case:
     setup: str = ""
     expired: bool = False
     connected: bool = False
-    fixture: str = "db"
 
 
 def ann(**keys: Any) -> dict[str, Any]:
@@ -532,14 +529,6 @@ CASES = {
         tables=["password_fingerprint"],
         earlier=WITH_STORE,
     ),
-    "take a usage snapshot": Case(
-        state_changes.RecordUsage,
-        USAGE_SNAPSHOT,
-        [],
-        tables=["privilege_usage"],
-        earlier=WITH_STORE,
-        fixture="observed",
-    ),
 }
 
 
@@ -604,9 +593,8 @@ def test_every_kind_has_a_case() -> None:
 
 @pytest.mark.parametrize("admin", ["superuser", "createrole"])
 @pytest.mark.parametrize("name", CASES)
-def test_plan_and_approval(server: Cluster, request: pytest.FixtureRequest, name: str, admin: str) -> None:
+def test_plan_and_approval(db: Database, name: str, admin: str) -> None:
     case = CASES[name]
-    db: Database = request.getfixturevalue(case.fixture)
     db.sql(SETUP)
     login = {}
     if admin == "createrole":

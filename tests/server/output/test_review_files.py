@@ -160,17 +160,6 @@ def test_review_after_an_apply_has_the_new_default_privileges(db: Database, tmp_
     assert [row["role"] for row in read_json(db, tmp_path) if row["source"] == "default privilege"] == ["new"]
 
 
-def test_review_says_whether_each_login_was_seen(observed: Database, tmp_path: Path) -> None:
-    """The apply creates a login and drops another, which the usage statistics know nothing about."""
-    observed.sql(ACCESS)
-    observed.connect(user="leaver").execute("SELECT * FROM s.pay").fetchall()
-    result = observed.reconcile(MANIFEST, output_dir=str(tmp_path))
-    assert not result.failed, result
-    seen = {row["role"]: row["usage"] for row in read_csv(observed, tmp_path) if row["source"] == "login"}
-    assert seen["leaver"].startswith("used") and seen["analyst"].startswith("unknown")
-    assert seen["zz_bi"].startswith("not seen") and "not proof" in seen["zz_bi"]
-
-
 def test_bug_in_one_report_fails_the_task_only_after_all_databases(db: Database, tmp_path: Path) -> None:
     grant = {"role": "app", "privileges": "CREATE", "object": {"type": "schema", "name": "public"}}
     manifest = {"roles": [{"name": "app"}], "grants": [grant]}

@@ -24,7 +24,6 @@ from tests.support.state_store import (
     EXPIRED_ONLY,
     REVOKE_TEMPORARY_ACCESS,
     SOON,
-    USAGE_SNAPSHOT,
     AdminLogin,
     create_shop,
     declare,
@@ -37,7 +36,6 @@ from tests.support.state_store import (
 )
 
 SETTINGS = """
-shared_preload_libraries = 'pg_stat_statements'
 wal_level = logical
 max_wal_senders = 2
 max_replication_slots = 2
@@ -59,7 +57,6 @@ UNBLOCKED: list[dict[str, Any]] = [
     temporary_access(1),
     {"roles": [{"name": "staff"}], "memberships": [{**DIRECTORY, "members": ["cy", "di"]}]},
     {"memberships": [{**DIRECTORY, "members": ["cy"]}]},
-    USAGE_SNAPSHOT,
     {"retirements": [{"role": "r", "terminate_sessions": True}]},
 ]
 
@@ -138,7 +135,7 @@ def test_no_bystander_fails(server: Cluster, runner: Runner, createrole: bool) -
         db = Database(cluster, runner)
         admin = create_shop(db, db.create_admin if createrole else lambda *_roles: {})
         db.sql(
-            "CREATE EXTENSION pg_stat_statements; CREATE ROLE old_dev; CREATE ROLE app LOGIN",
+            "CREATE ROLE old_dev; CREATE ROLE app LOGIN",
             "GRANT USAGE ON SCHEMA s TO app; GRANT INSERT ON s.t TO app",
             "ALTER TABLE s.u OWNER TO old_dev; GRANT SELECT ON s.u TO owner",
             "CREATE SCHEMA restored AUTHORIZATION owner; CREATE TABLE restored.t (); ALTER TABLE restored.t OWNER TO old_dev",

@@ -36,10 +36,10 @@ _TEXTS = (
       - {role: inv_editor, members: [{name: app, admin: true, inherit: true, set: true}], exclusive: true}
       - {role: [inv_reader, pg_monitor], members: app}
     grants:
-      - {role: app, privileges: [CONNECT], object: {type: database}, usage: unknown}
+      - {role: app, privileges: [CONNECT], object: {type: database}}
       - {role: PUBLIC, privileges: ALL, object: {type: schema, name: inv}, state: absent}
     default_privileges:
-      - {owner: app_owner, schema: inv, grant: [{role: app, privileges: [SELECT], on_type: table, with_grant_option: true}], usage: unknown}
+      - {owner: app_owner, schema: inv, grant: [{role: app, privileges: [SELECT], on_type: table, with_grant_option: true}]}
     ignore_roles: "tmp_*"
     passwords: {app: Pa55-word-of-app}
     fingerprint_key: k-0123456789abcdef0123

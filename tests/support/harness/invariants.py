@@ -88,7 +88,7 @@ def check_shape(result: Result, *, check: bool, diff: bool) -> None:
 
 
 def check_common_shape(result: Result) -> None:
-    """Assert the invariants of a result of pg_access_info, pg_temporary_access or pg_usage_snapshot."""
+    """Assert the invariants of a result of pg_access_info or pg_temporary_access."""
     _check_warnings(result)
     if result.failed:
         _check_failure(result)

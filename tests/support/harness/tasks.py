@@ -209,10 +209,6 @@ class TaskDatabase(Catalog):
         """Run pg_temporary_access once."""
         return self.run_task("pg_temporary_access", manifest, **options)
 
-    def usage_snapshot(self, **options: Any) -> Result:
-        """Run pg_usage_snapshot once."""
-        return self.run_task("pg_usage_snapshot", **options)
-
     def start_reconcile(self, manifest: Manifest | None = None, *, check: bool = False, **options: Any) -> Background:
         """Start the module without waiting for it."""
         arguments = self.build_arguments(manifest, check=check, **options)

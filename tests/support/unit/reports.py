@@ -81,7 +81,6 @@ def report_of(
         run,
         policy,
         build_overview(state, access, outcome, Lookups(), frozenset()),
-        None,
         mode=chosen.mode,
         check_mode=True,
         address=address,

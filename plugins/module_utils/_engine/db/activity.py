@@ -16,7 +16,6 @@ _PHASES = {
     "inspect": "reading the catalogs",
     "other_databases": "working on retired roles in other databases",
     "plan": "planning",
-    "usage": "reading usage statistics",
     "access": "evaluating effective access",
     "explain": "tracing privileges to their sources",
     "guard": "validating the plan",

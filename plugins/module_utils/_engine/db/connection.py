@@ -206,14 +206,6 @@ def _get_requested_database(error: Exception, parameters: Mapping[str, Any]) -> 
     return _get_resolved(error, "db") or parameters.get("dbname") or os.environ.get("PGDATABASE")
 
 
-def parse_address(address: str) -> dict[str, Any]:
-    """Return libpq's parameters for an address such as ``host`` or ``host:port``."""
-    host, _colon, port = address.rpartition(":")
-    if host and port.isdigit():
-        return {"host": host, "port": port}
-    return {"host": address}
-
-
 def get_server_address(connection: Connection) -> dict[str, Any]:
     """Return libpq's parameters for the connected server, even if its host name resolves to several servers."""
     info = connection.info

@@ -15,7 +15,7 @@ from typing import Any
 
 from ..common.driver import Connection, psycopg
 from ..common.findings import Finding
-from .connection import connect, format_address, get_server_address, parse_address
+from .connection import connect, format_address, get_server_address
 from .journal import Journal
 from .settings import ConnectionSettings
 from .transaction import Transaction, begin, rolled_back_on_exit
@@ -64,14 +64,6 @@ class Database:
             Failure: The connection failed.
         """
         return self._connect({**self._server_address, "dbname": name})
-
-    def connect_to_standby(self, address: str) -> Database:
-        """Connect to the same database on the standby at ``host`` or ``host:port``.
-
-        Raises:
-            Failure: The connection failed.
-        """
-        return self._connect(parse_address(address))
 
     def reconnect(self) -> Database:
         """Connect again with the task's options. After a failover, this can reach a different server.

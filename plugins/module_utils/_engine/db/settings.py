@@ -41,7 +41,6 @@ class ConnectionSettings:
         lock_wait: Milliseconds that a statement waits for any other lock. This is short because application queries
             queue behind a waiting statement.
         blocker_poll: Seconds between two checks for blocking sessions.
-        standbys: The addresses of the standbys that applications read from, or None if they are unknown.
         plan_for: The admin login to plan for, if the task is connected as a reviewer. Such a task never writes.
     """
 
@@ -51,7 +50,6 @@ class ConnectionSettings:
     statement_timeout: int = 0
     lock_wait: int = 3000
     blocker_poll: float = 0.5
-    standbys: tuple[str, ...] | None = None
     plan_for: AdminLogin | None = None
 
     @property

@@ -22,7 +22,6 @@ def build_items(explanations: Iterable[Explanation], *, brief: bool) -> list[dic
     items = []
     for explanation in explanations:
         item = _describe_privilege(explanation, brief=brief)
-        item["usage"] = explanation.usage
         item["unusable"] = [reason._asdict() for reason in explanation.unusable]
         item["parent_of"] = explanation.child
         items.append(item)

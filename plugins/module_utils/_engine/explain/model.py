@@ -9,7 +9,7 @@
 from __future__ import annotations
 
 from datetime import datetime
-from typing import Any, NamedTuple
+from typing import NamedTuple
 
 from ..model.snapshot import Object
 
@@ -131,7 +131,6 @@ class Explanation(NamedTuple):
         whole: Whether these are all objects of the kind in the database, or all of at least two in the schema.
         unusable: The reasons why the role cannot use the privilege.
         child: The requested partition or inheritance child, if the object is one of its ancestors.
-        usage: Whether the privilege is used, as returned to the user, if that was looked up.
     """
 
     held: HeldPrivilege
@@ -140,7 +139,6 @@ class Explanation(NamedTuple):
     whole: bool = False
     unusable: tuple[Unusable, ...] = ()
     child: str | None = None
-    usage: dict[str, Any] | None = None
 
 
 class MembershipOption(NamedTuple):

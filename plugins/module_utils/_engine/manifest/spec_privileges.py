@@ -54,12 +54,6 @@ _WITH_GRANT_OPTION: Option = {
     ],
 }
 
-#: Accepted so that items of a result can be pasted into the manifest.
-_USAGE: Option = {
-    "type": "any",
-    "in_effect": "none",
-    "description": ["The usage information from RV(suppressed_revokes). It is accepted, but has no effect."],
-}
 
 _OBJECT_TYPE: Option = {
     "type": "str",
@@ -164,7 +158,6 @@ GRANT_OPTIONS: Options = {
         },
     },
     **_GRANT_MODIFIERS,
-    "usage": _USAGE,
 }
 
 PROFILE_GRANT_OPTIONS: Options = {
@@ -256,5 +249,4 @@ DEFAULT_PRIVILEGE_OPTIONS: Options = {
         "description": ["The privileges to grant on the future objects, and their grantees."],
         "options": _DEFAULT_GRANT_OPTIONS,
     },
-    "usage": _USAGE,
 }

@@ -14,7 +14,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from datetime import datetime
-from typing import Any, NamedTuple
+from typing import NamedTuple
 
 from ..common.findings import Finding
 from .inheritance import TableName
@@ -146,31 +146,6 @@ class DirectoryUser:
     group: str
     member: str
     removed: bool
-
-
-@dataclass(frozen=True)
-class UsageSnapshot:
-    """The recorded privilege usage of one database.
-
-    Attributes:
-        seen: The rows of ``privilege_usage``, as tuples with the fields of ``UsageRecord``.
-        local: Whether it was taken in this database, rather than coming with a copy of the store.
-        recorded_at: When the snapshot was taken.
-        since: The start of the period for which no statement was lost.
-        periods: The start and end of each earlier such period, in microseconds since the epoch.
-        counters: The reset and eviction counters of the statistics, by server.
-        calls: The number of calls, by statement key.
-        tables: The cumulative counters of the tables, by server and OID.
-    """
-
-    seen: Sequence[tuple[Any, ...]]
-    local: bool
-    recorded_at: datetime
-    since: datetime
-    periods: Sequence[Sequence[int]]
-    counters: Mapping[str, Sequence[Any]]
-    calls: Mapping[str, int]
-    tables: Mapping[str, Mapping[str, Sequence[int]]]
 
 
 @dataclass(frozen=True)

@@ -14,7 +14,7 @@ from datetime import datetime
 from ..common.timestamps import to_microseconds
 from .inheritance import TableName
 from .policy import TemporaryAccessPolicy
-from .records import DirectoryUser, Expiry, Subject, TemporaryAccess, UsageSnapshot
+from .records import DirectoryUser, Expiry, Subject, TemporaryAccess
 
 
 def _to_key(time: datetime | None) -> int | None:
@@ -208,16 +208,3 @@ class DeleteFingerprint(StateChange):
 
     role: str
     role_oid: int
-
-
-@dataclass(frozen=True)
-class RecordUsage(StateChange):
-    """Add a usage snapshot to the records of the connected database.
-
-    Attributes:
-        snapshot: The new records, and the state of the statistics.
-        after_eviction: Whether statements were evicted since the last snapshot.
-    """
-
-    snapshot: UsageSnapshot
-    after_eviction: bool = False

@@ -10,9 +10,9 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping
-from typing import TYPE_CHECKING, Any, Callable, NamedTuple
+from typing import Any, Callable, NamedTuple
 
-from ..common.grouping import group_by, select
+from ..common.grouping import select
 from ..common.names import is_valid_label
 from ..common.nested import as_list
 from ..common.yaml_text import CommentedEntry
@@ -22,22 +22,7 @@ from ..model.acl_lookup import AclLookup
 from ..model.changes import Revoke, RevokeDefault
 from ..model.snapshot import Snapshot
 from ..model.statement import SHOWN
-from ..usage.status import NOT_SEEN, STATUS_ORDER, Usage, format_usage
 from .grant_entries import MANIFEST_TYPES, GrantEntries, order_privileges, unwrap_single
-
-if TYPE_CHECKING:
-    from ..usage.report import UsageReport
-
-_FUTURE_USAGE = Usage("future_objects")
-_GRANTOR_USAGE = Usage("grantor")
-
-
-class _BacklogEntry(NamedTuple):
-    """A manifest entry for privileges of one role that have the same usage."""
-
-    role: str
-    usage: Usage
-    entry: CommentedEntry
 
 
 class _DefaultGrant(NamedTuple):
@@ -50,80 +35,40 @@ class _DefaultGrant(NamedTuple):
     privileges: frozenset[str]
 
 
-def list_backlog(
-    changes: Iterable[Revoke | RevokeDefault], state: Snapshot, usage: UsageReport | None, *, brief: bool
-) -> list[dict[str, Any]]:
-    """Return the items of ``suppressed_revokes``, sorted by usage and role.
+def list_backlog(changes: Iterable[Revoke | RevokeDefault], state: Snapshot, *, brief: bool) -> list[dict[str, Any]]:
+    """Return the items of ``suppressed_revokes``: entries for ``grants`` and ``default_privileges``, sorted by role.
 
     Args:
         changes: The suppressed revokes.
         state: The snapshot that contains the privileges.
-        usage: The privileges that statements have used, if known.
         brief: Whether to name only the first objects of each entry, and count the others.
-
-    Returns:
-        Entries for ``grants`` and ``default_privileges``, each with the additional key ``usage``.
     """
     suppressed = list(changes)
-    entries = _list_grant_entries(select(suppressed, Revoke), state, usage)
+    entries = _list_grant_entries(select(suppressed, Revoke), state)
     entries += _list_default_entries(select(suppressed, RevokeDefault), state)
-    entries.sort(key=_rank_entry)
+    entries.sort(key=_get_role)
     return [_make_item(entry, brief=brief) for entry in entries]
 
 
-def _list_grant_entries(revokes: Iterable[Revoke], state: Snapshot, usage: UsageReport | None) -> list[_BacklogEntry]:
-    # By role and usage.
-    collections: dict[tuple[str, Usage], GrantEntries] = defaultdict(GrantEntries)
+def _list_grant_entries(revokes: Iterable[Revoke], state: Snapshot) -> list[CommentedEntry]:
+    # Each role gets entries of its own, so that its backlog can be reviewed separately.
+    by_role: dict[str, GrantEntries] = defaultdict(GrantEntries)
     acls = AclLookup(state)
     for revoke in revokes:
-        _collect_privileges(revoke, acls, _describe_usage(revoke, usage), collections)
-
-    entries = []
-    for (role, shared_usage), collection in collections.items():
-        for entry in collection.join({}, ()):
-            entries.append(_BacklogEntry(role, shared_usage, entry))
-    return entries
-
-
-def _describe_usage(revoke: Revoke, usage: UsageReport | None) -> Mapping[str, Mapping[str, Usage]]:
-    """Return the usage of a revoke's privileges, by privilege and object name."""
-    target = revoke.target
-    names = [item.label for item in target.objects]
-    if usage is None:
-        return dict.fromkeys(revoke.privileges, dict.fromkeys(names, Usage("unavailable")))
-    descriptions = {}
-    for privilege in revoke.privileges:
-        descriptions[privilege] = usage.describe(
-            revoke.grantee.oid, target.kind, target.schema, names, privilege, on_columns=bool(target.columns)
-        )
-    return descriptions
-
-
-def _collect_privileges(
-    revoke: Revoke,
-    acls: AclLookup,
-    usage: Mapping[str, Mapping[str, Usage]],
-    collections: Mapping[tuple[str, Usage], GrantEntries],
-) -> None:
-    """Add each privilege of a revoke to the collection for its role and usage."""
-    role = revoke.grantee.name
-    target = revoke.target
-    for item in target.objects:
-        for column in target.columns or (None,):
-            acl = acls.of(target.kind, item.oid, column)
-            for grant_option, privileges in _split_by_grant_option(revoke, acl):
-                by_privilege = {privilege: usage[privilege][item.label] for privilege in privileges}
-                if grant_option:
-                    passed_on = privileges & _find_granted_by(revoke.grantee.oid, acl)
-                    by_privilege.update(dict.fromkeys(passed_on, _GRANTOR_USAGE))
-                for shared_usage, same_usage in group_by(privileges, by_privilege.__getitem__).items():
-                    collections[role, shared_usage].add(
-                        role, target.kind, target.schema, item.label, same_usage, option=grant_option, column=column
+        role = revoke.grantee.name
+        target = revoke.target
+        for item in target.objects:
+            for column in target.columns or (None,):
+                acl = acls.of(target.kind, item.oid, column)
+                for grant_option, privileges in _split_by_grant_option(revoke, acl):
+                    by_role[role].add(
+                        role, target.kind, target.schema, item.label, privileges, option=grant_option, column=column
                     )
 
-
-def _find_granted_by(grantor: int, acl: Acl) -> set[str]:
-    return {entry.privilege for entry in acl.entries if entry.grantor == grantor}
+    entries = []
+    for collection in by_role.values():
+        entries += collection.join({}, ())
+    return entries
 
 
 def _split_by_grant_option(revoke: Revoke | RevokeDefault, acl: Acl) -> Iterator[tuple[bool, frozenset[str]]]:
@@ -141,7 +86,7 @@ def _split_by_grant_option(revoke: Revoke | RevokeDefault, acl: Acl) -> Iterator
         yield True, frozenset(grantable)
 
 
-def _list_default_entries(revokes: Iterable[RevokeDefault], state: Snapshot) -> Iterator[_BacklogEntry]:
+def _list_default_entries(revokes: Iterable[RevokeDefault], state: Snapshot) -> Iterator[CommentedEntry]:
     acls = {}
     for default in state.default_acls:
         schema = None
@@ -165,7 +110,7 @@ def _list_default_entries(revokes: Iterable[RevokeDefault], state: Snapshot) -> 
             yield _make_default_entry(grant, names)
 
 
-def _make_default_entry(grant: _DefaultGrant, schemas: list[str]) -> _BacklogEntry:
+def _make_default_entry(grant: _DefaultGrant, schemas: list[str]) -> CommentedEntry:
     privileges = order_privileges(grant.privileges, MANIFEST_TYPES[grant.kind])
     item: dict[str, Any] = {"role": grant.role, "privileges": list(privileges), "on_type": grant.kind}
     if grant.grant_option:
@@ -174,15 +119,16 @@ def _make_default_entry(grant: _DefaultGrant, schemas: list[str]) -> _BacklogEnt
     if schemas:
         entry["schema"] = unwrap_single(schemas)
     entry["grant"] = [item]
-    return _BacklogEntry(grant.role, _FUTURE_USAGE, entry)
+    return entry
 
 
-def _rank_entry(entry: _BacklogEntry) -> tuple[int, str]:
-    return STATUS_ORDER.index(entry.usage.status), entry.role
+def _get_role(entry: Mapping[str, Any]) -> str:
+    grant = entry["grant"][0] if "grant" in entry else entry
+    return str(grant["role"])
 
 
-def _make_item(backlog_entry: _BacklogEntry, *, brief: bool) -> dict[str, Any]:
-    item = {**backlog_entry.entry, "usage": backlog_entry.usage.to_data()}
+def _make_item(entry: CommentedEntry, *, brief: bool) -> dict[str, Any]:
+    item = dict(entry)
     # Playbooks loop over these values, so they are always lists.
     for key in ("privileges", "columns"):
         if key in item:
@@ -196,7 +142,7 @@ def _make_item(backlog_entry: _BacklogEntry, *, brief: bool) -> dict[str, Any]:
 def build_backlog_manifest(
     backlog: Iterable[Mapping[str, Any]], can_use_schema: Callable[[str, str | None], bool]
 ) -> dict[str, Any]:
-    """Return a manifest that revokes the unused privileges of a backlog, and declares the rest.
+    """Return a manifest that declares the privileges of a backlog.
 
     It omits entries with names that are not valid in a manifest. It also omits privileges in schemas that the role
     cannot use, because declaring them would grant USAGE on the schema.
@@ -211,21 +157,16 @@ def build_backlog_manifest(
         if not all(map(is_valid_label, _list_names(item))):
             continue
         entry = dict(item)
-        usage = entry.pop("usage")
         if "grant" in entry:
             default_privileges.append(entry)
             continue
 
-        if usage["status"] == NOT_SEEN:
-            entry.pop("with_grant_option", None)
-            entry["state"] = "absent"
-        elif "schema" in entry["object"]:
+        if "schema" in entry["object"]:
             schemas = as_list(entry["object"]["schema"])
             usable = [schema for schema in schemas if can_use_schema(entry["role"], schema)]
             if not usable:
                 continue
             entry["object"] = {**entry["object"], "schema": unwrap_single(usable)}
-        entry["reason"] = format_usage(usage)
         grants.append(entry)
 
     sections = {"grants": grants, "default_privileges": default_privileges}

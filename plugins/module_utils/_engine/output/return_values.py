@@ -10,7 +10,7 @@ from __future__ import annotations
 
 import json
 from collections.abc import Callable, Iterable, Sequence
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from ..analysis.impact.lines import PlanLine
 from ..common.failure import MAX_RESULT_SIZE
@@ -20,7 +20,7 @@ from ..common.timestamps import format_timestamp
 from ..model.changes import Change, Grant, Revoke, SkippedEntry
 from ..model.desired_state import TemporaryMembership
 from ..model.records import StoreStatus
-from ..model.state_changes import RecordUsage, SetExpiry
+from ..model.state_changes import SetExpiry
 from .backlog import list_backlog
 from .counts import count_plan
 from .difftext import format_diff
@@ -30,9 +30,6 @@ from .server import describe_server
 from .size_limit import measure, truncate
 from .skipped_changes import find_grouped_reasons, list_skipped_changes
 from .state_changes import list_state_changes
-
-if TYPE_CHECKING:
-    from ..usage.report import UsageReport
 
 #: The maximum number of characters that Ansible and the database's address add to a warning.
 WARNING_OVERHEAD = 400
@@ -49,7 +46,6 @@ def build_return_values(
     attention: Sequence[str] = (),
     applied: bool = False,
     diff: bool = False,
-    usage: UsageReport | None = None,
     leaks: Callable[[str], bool] = lambda _text: False,
     summary_size: int = 0,
 ) -> dict[str, Any]:
@@ -63,7 +59,6 @@ def build_return_values(
         attention: The sentences about dangerous changes.
         applied: Whether the plan has been applied.
         diff: Whether to include ``diff``.
-        usage: The usage of the privileges in the backlog.
         leaks: Returns whether a string from the database contains a secret.
         summary_size: The number of characters to reserve for the summary.
     """
@@ -72,7 +67,6 @@ def build_return_values(
     values["access_changes"] = [make_item(line, applied=applied) for line in lines]
     values["needs_attention"] = list(attention)
     values["state_changes"] = list_all_state_changes(outcomes)
-    values["usage_since"] = _find_usage_since(main, usage)
     if diff:
         values["diff"] = []
         for outcome in outcomes:
@@ -85,10 +79,10 @@ def build_return_values(
 
     # The complete lists are expensive to build, so skip them if they cannot fit. The facts repeat most of them.
     if 2 * _estimate_minimum_size(outcomes) <= limit:
-        values.update(_build_complete_lists(outcomes, usage))
+        values.update(_build_complete_lists(outcomes))
         if measure(values) <= limit:
             return values
-    values.update(_build_brief_lists(outcomes, usage, limit))
+    values.update(_build_brief_lists(outcomes, limit))
     return truncate(values, limit)
 
 
@@ -155,15 +149,6 @@ def _find_next_expiry(outcome: Outcome) -> str | None:
     return format_timestamp(min(future))
 
 
-def _find_usage_since(outcome: Outcome, usage: UsageReport | None) -> str | None:
-    snapshots = select(outcome.plan.state_changes, RecordUsage)
-    if snapshots:
-        return format_timestamp(snapshots[0].snapshot.since)
-    if usage is None:
-        return None
-    return usage.since
-
-
 def _describe_store(status: StoreStatus) -> dict[str, Any]:
     problem = None
     if status.read_problem is not None:
@@ -191,9 +176,9 @@ def _count_objects(change: Change | SkippedEntry) -> int:
     return 1
 
 
-def _build_complete_lists(outcomes: Sequence[Outcome], usage: UsageReport | None) -> dict[str, Any]:
+def _build_complete_lists(outcomes: Sequence[Outcome]) -> dict[str, Any]:
     main = outcomes[-1]
-    lists: dict[str, Any] = {"suppressed_revokes": _list_suppressed_revokes(main, usage, brief=False)}
+    lists: dict[str, Any] = {"suppressed_revokes": _list_suppressed_revokes(main, brief=False)}
     lists["sql"] = []
     for outcome in outcomes:
         lists["sql"] += outcome.sql
@@ -202,9 +187,9 @@ def _build_complete_lists(outcomes: Sequence[Outcome], usage: UsageReport | None
     return lists
 
 
-def _build_brief_lists(outcomes: Sequence[Outcome], usage: UsageReport | None, limit: int) -> dict[str, Any]:
+def _build_brief_lists(outcomes: Sequence[Outcome], limit: int) -> dict[str, Any]:
     main = outcomes[-1]
-    lists: dict[str, Any] = {"suppressed_revokes": _list_suppressed_revokes(main, usage, brief=True)}
+    lists: dict[str, Any] = {"suppressed_revokes": _list_suppressed_revokes(main, brief=True)}
     lists["sql"] = []
     for outcome in outcomes:
         # The statements that earlier attempts committed in other databases have no brief form.
@@ -218,8 +203,8 @@ def _build_brief_lists(outcomes: Sequence[Outcome], usage: UsageReport | None, l
     return lists
 
 
-def _list_suppressed_revokes(outcome: Outcome, usage: UsageReport | None, *, brief: bool) -> list[dict[str, Any]]:
+def _list_suppressed_revokes(outcome: Outcome, *, brief: bool) -> list[dict[str, Any]]:
     if not outcome.plan.suppressed:
         return []
     snapshot = outcome.prepared or outcome.snapshot
-    return list_backlog(outcome.plan.suppressed, snapshot, usage, brief=brief)
+    return list_backlog(outcome.plan.suppressed, snapshot, brief=brief)

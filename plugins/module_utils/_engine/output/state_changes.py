@@ -27,7 +27,6 @@ from ..model.state_changes import (
     CreateStore,
     DeleteFingerprint,
     OpenTemporaryAccess,
-    RecordUsage,
     RemoveDirectoryUser,
     SetExpiry,
     SetFingerprint,
@@ -119,7 +118,6 @@ def _describe_all(changes: Sequence[StateChange]) -> Iterator[_Description]:
     yield from _describe_directory_users(changes)
     yield from _describe_fingerprints("record", select(changes, SetFingerprint))
     yield from _describe_fingerprints("delete", select(changes, DeleteFingerprint))
-    yield from map(_describe_usage_snapshot, select(changes, RecordUsage))
 
 
 def _describe_creation(change: CreateStore) -> _Description:
@@ -133,14 +131,6 @@ def _describe_fingerprints(verb: str, changes: Sequence[SetFingerprint | DeleteF
     roles = [change.role for change in changes]
     if roles:
         yield _Description("password_fingerprint", roles, verb, f"the password fingerprint of {join_roles(roles)}")
-
-
-def _describe_usage_snapshot(change: RecordUsage) -> _Description:
-    minute = format_timestamp(change.snapshot.since)[:16]
-    note = f"tracked since {minute} UTC"
-    if change.after_eviction:
-        note += " because statements were evicted; raise pg_stat_statements.max"
-    return _Description("privilege_usage", [], "record", f"a usage snapshot ({note})")
 
 
 def _describe_new_expiries(changes: Sequence[SetExpiry]) -> Iterator[_Description]:

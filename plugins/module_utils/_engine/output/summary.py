@@ -15,7 +15,6 @@ from ..common.display_names import format_count, quote_role
 from ..common.escaping import escape_invisible
 from ..common.findings import MAX_LISTED_NAMES, join_names
 from ..planner.diff.filters import OBJECT_MISSING
-from ..usage.status import NOT_SEEN, format_period, list_advice
 from .layout import Body
 from .rows import Row
 
@@ -113,7 +112,6 @@ def _describe_remaining(result: Mapping[str, Any], most: int) -> Iterator[str]:
     """Describe the differences from the manifest that remain after the plan."""
     if result["counts"]["suppressed_revokes"]:
         yield _describe_backlog(result, most)
-        yield from list_advice(entry["usage"] for entry in result["suppressed_revokes"])
     yield from _describe_missing_objects(result, most)
     if result["expired"]:
         yield f"expired entries that can be removed from the manifest: {join_names(result['expired'], most=most)}"
@@ -124,24 +122,7 @@ def _describe_backlog(result: Mapping[str, Any], most: int) -> str:
     phrases = []
     for role in sorted(counts, key=lambda role: (-counts[role], role)):
         phrases.append(f"{quote_role(role)} keeps {format_count(counts[role], 'undeclared privilege')}")
-    text = join_names(phrases, most=most)
-
-    unused = [entry for entry in result["suppressed_revokes"] if entry["usage"]["status"] == NOT_SEEN]
-    # A truncated list would produce a count that is too low.
-    if unused and not result.get("truncated"):
-        count = sum(map(_count_privileges, unused))
-        text += f": {count} not seen {format_period(unused[0]['usage'])}, which is evidence, not proof"
-    return f"{text} (see suppressed_revokes)"
-
-
-def _count_privileges(entry: Mapping[str, Any]) -> int:
-    """Count the privileges of a ``grants`` entry separately for each schema, object and column."""
-    target = entry["object"]
-    count = len(entry["privileges"])
-    for names in (target.get("schema"), target["name"], entry.get("columns")):
-        if isinstance(names, list):
-            count *= len(names)
-    return count
+    return f"{join_names(phrases, most=most)} (see suppressed_revokes)"
 
 
 def _name_missing_object(target: Mapping[str, Any]) -> str:

@@ -45,7 +45,6 @@ from ..planner.diff.roles.retirements import find_retired_roles
 from ..planner.diff.schema_patterns import expand_schema_patterns
 from ..planner.diff.scope import Scope
 from ..planner.diff.temporary_access import close_revoked, plan_policies, resolve_temporary_memberships
-from ..store.store import Store
 from .apply.sessions import signal_sessions
 from .inspect.all_objects import add_unmanaged_objects
 from .inspect.objects import Inspection
@@ -132,9 +131,7 @@ class Goal:
         """Return further notes about the changes, for the summary."""
         return []
 
-    def observe(
-        self, db: Database, store: Store, proposal: Proposal, access: PlannedAccess | None, progress: Progress
-    ) -> None:
+    def observe(self, db: Database, proposal: Proposal, access: PlannedAccess | None, progress: Progress) -> None:
         """Read whatever else the task needs from this transaction, before the plan runs. Each attempt calls this.
 
         ``access`` is None if the plan was not assessed.

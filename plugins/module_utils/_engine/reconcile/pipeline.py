@@ -57,7 +57,7 @@ def reconcile(db: Database, store: Store, goal: Goal, options: Options, progress
         proposal = plan_changes(db, goal, inspection, options, progress)
         assessment = assess_plan(db, goal, inspection, proposal.decision, options, progress)
 
-        goal.observe(db, store, proposal, assessment.access, progress)
+        goal.observe(db, proposal, assessment.access, progress)
         outcome = compose_outcome(db, proposal, assessment, options, progress)
         outcome = validate_plan(db, goal, proposal, assessment, outcome, options, progress)
         record_scripts(db, proposal, outcome, options, progress)

@@ -26,11 +26,8 @@ from ..output.counts import count_suppressed
 from ..output.outcome import Outcome
 from ..output.reasons import list_reasons
 from ..planner.sql.order import format_sql
-from ..usage.report import UsageReport
-from ..usage.status import Usage
-from .logins import describe_login_usage, find_connecting_logins, format_expiry, get_password_expiry
-from .objects import Numbering, ObjectIndex
-from .usage import UsageCollector
+from .logins import find_connecting_logins, format_expiry, get_password_expiry
+from .objects import ObjectIndex
 
 Item = dict[str, Any]
 
@@ -38,7 +35,6 @@ Item = dict[str, Any]
 def collect_access(
     outcome: Outcome,
     overview: AccessOverview,
-    usage: UsageReport | None,
     policy: Policy,
     backlog: Sequence[Mapping[str, Any]],
     current: Snapshot,
@@ -48,7 +44,6 @@ def collect_access(
     Args:
         outcome: The main transaction.
         overview: The access of all roles before and after its plan.
-        usage: The usage of privileges, if it was looked up.
         policy: The compiled manifest.
         backlog: The complete entries from ``list_backlog``.
         current: The database as it is now, which is before or after the plan.
@@ -56,26 +51,15 @@ def collect_access(
     index = ObjectIndex()
     index.add_all(compared for compared in overview.objects if _is_user_object(compared.kind, compared.schema))
     privileges = _list_privileges(overview.privileges, index)
-
-    usages: Numbering[Usage] = Numbering()
-    roles = _list_roles(outcome, overview, usage, policy, current, usages)
-    privilege_usage = []
-    has_usage = any(each.reason not in ("unavailable", "new_role") for each in usages.numbers)
-    if usage is not None and has_usage:
-        privilege_usage = UsageCollector(usage, overview, index).collect(usages)
-
     memberships = [{**option._asdict(), "until": format_expiry(option.until)} for option in overview.memberships]
     return {
         "database": outcome.server.database,
         "version": outcome.server.full_version,
         "executor": outcome.snapshot.ref(outcome.server.current_user).name,
-        "roles": roles,
+        "roles": _list_roles(outcome, overview, policy, current),
         "reasons": list(policy.reasons.items()),
         "privileges": privileges,
         "memberships": memberships,
-        "has_usage": has_usage,
-        "privilege_usage": privilege_usage,
-        "usages": [each.to_data() for each in usages.numbers],
         **index.to_data(overview.before.state.code_use),
         "matrix": [cell._asdict() for cell in overview.matrix.cells],
         "matrix_has_members": overview.matrix.has_members,
@@ -90,14 +74,7 @@ def _is_user_object(kind: str, schema: str | None) -> bool:
     return kind != "schema" and schema is not None and not is_system_schema(schema)
 
 
-def _list_roles(
-    outcome: Outcome,
-    overview: AccessOverview,
-    usage: UsageReport | None,
-    policy: Policy,
-    current: Snapshot,
-    usages: Numbering[Usage],
-) -> list[Item]:
+def _list_roles(outcome: Outcome, overview: AccessOverview, policy: Policy, current: Snapshot) -> list[Item]:
     connecting_before = _list_connecting(overview.before)
     connecting_after = _list_connecting(overview.after)
     items = []
@@ -106,7 +83,6 @@ def _list_roles(
         item = _describe_role(role, row, policy)
         item["until"] = format_expiry(overview.role_expiries.get(role.name))
         item["connects"] = [role.name in connecting_before, role.name in connecting_after]
-        item["usage"] = usages.add(describe_login_usage(role.name, usage))
         items.append(item)
     return items
 
@@ -205,7 +181,6 @@ def _describe_backlog_entry(entry: Mapping[str, Any]) -> Item:
         "target": _describe_target(target),
         "privileges": grant["privileges"],
         "grant_option": grant.get("with_grant_option", False),
-        "usage": entry["usage"],
     }
 
 

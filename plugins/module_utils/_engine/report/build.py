@@ -21,7 +21,6 @@ from ..model.policy import Policy
 from ..output.backlog import build_backlog_manifest, list_backlog
 from ..output.outcome import Outcome
 from ..output.rows import Row
-from ..usage.report import UsageReport
 from .access import collect_access
 from .expiries import complete_expiries
 from .review import list_review_rows, make_schema_check
@@ -31,7 +30,6 @@ def build_report(
     outcome: Outcome,
     policy: Policy,
     overview: AccessOverview | None,
-    usage: UsageReport | None,
     *,
     mode: str,
     check_mode: bool,
@@ -47,7 +45,6 @@ def build_report(
         outcome: The main transaction.
         policy: The compiled manifest.
         overview: The access of all roles.
-        usage: The usage of privileges, if it was looked up.
         mode: The value of ``reconciliation_mode``.
         check_mode: Whether the plan was only computed, and not applied.
         address: The database and its server, as ``database@host:port``.
@@ -61,7 +58,7 @@ def build_report(
 
         - ``access``: the content of the HTML report.
         - ``review``: the rows of the review, with the line numbers and last days of their entries.
-        - ``backlog``: a manifest that resolves the suppressed revokes, or None if there are none.
+        - ``backlog``: a manifest that declares the backlog, or None if there is no backlog.
         - ``temporary_access``: the rows of ``history``.
 
     Raises:
@@ -70,7 +67,7 @@ def build_report(
     if overview is None:
         raise ValueError("the run has no access overview")
     overview = complete_expiries(overview, outcome, policy)
-    backlog = list_backlog(outcome.plan.suppressed, outcome.prepared or outcome.snapshot, usage, brief=False)
+    backlog = list_backlog(outcome.plan.suppressed, outcome.prepared or outcome.snapshot, brief=False)
 
     # A review is about the database as it is, so it includes the plan's effect only after an apply.
     current = overview.before.state if check_mode else overview.after.state
@@ -86,12 +83,12 @@ def build_report(
             for row in summary_rows
             if row.text
         ],
-        **collect_access(outcome, overview, usage, policy, backlog, current),
+        **collect_access(outcome, overview, policy, backlog, current),
     }
 
     report = {
         "access": access,
-        "review": _collect_review(outcome, overview, usage, policy, applied=not check_mode),
+        "review": _collect_review(outcome, overview, policy, applied=not check_mode),
         "backlog": None,
         "temporary_access": history,
     }
@@ -100,9 +97,7 @@ def build_report(
     return {key: _mask(value, leaks) for key, value in report.items()}
 
 
-def _collect_review(
-    outcome: Outcome, overview: AccessOverview, usage: UsageReport | None, policy: Policy, *, applied: bool
-) -> dict[str, Any]:
+def _collect_review(outcome: Outcome, overview: AccessOverview, policy: Policy, *, applied: bool) -> dict[str, Any]:
     server = outcome.snapshot.server
     last_days = {}
     for entry, expiry in outcome.desired.upcoming_expiries.items():
@@ -112,8 +107,7 @@ def _collect_review(
         "database": server.database,
         "system_identifier": server.system_identifier,
         "time": format_timestamp(server.clock),
-        "usage_since": usage.since if usage else None,
-        "rows": list_review_rows(overview, usage, policy, outcome.plan.changes, applied=applied),
+        "rows": list_review_rows(overview, policy, outcome.plan.changes, applied=applied),
         "last_days": last_days,
         "line_numbers": policy.line_numbers,
     }

@@ -8,15 +8,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Sequence
 from dataclasses import dataclass
 from datetime import datetime
 
 from ..common.findings import Finding
-from ..common.grouping import group_by
-from ..common.privileges import KINDS
 from ..db.database import Database
-from ..explain.model import DIRECT, PENDING, Explanation
+from ..explain.model import PENDING, Explanation
 from ..explain.questions import explain_access
 from ..model.changes import Plan, SkippedChange
 from ..model.options import Options, Planning
@@ -33,8 +31,6 @@ from ..reconcile.inspect.database import inspect_database
 from ..reconcile.inspect.objects import Inspection
 from ..reconcile.progress import Progress
 from ..store.store import Store
-from ..usage.lookup import look_up_usage
-from ..usage.report import UsageReport
 
 
 @dataclass(frozen=True)
@@ -45,13 +41,11 @@ class CurrentAccess:
         snapshot: The roles, and the objects of all schemas.
         records: The state store's records. They are empty if it cannot be read.
         privileges: The selected privileges and memberships.
-        usage_since: The start of the tracking period, or None if usage cannot be determined.
     """
 
     snapshot: Snapshot
     records: Records
     privileges: Sequence[Explanation]
-    usage_since: str | None
 
 
 class _CompareManifest(ApplyManifest):
@@ -92,17 +86,13 @@ def read_current_access(
         inspection = inspect_database(db, store, _CompareManifest(policy, cutoff), (), Options(), progress)
         snapshot = add_unmanaged_objects(db.connection, inspection.snapshot, inspection.scope, ())
         db.journal.redactor.allow(lambda: list_names(snapshot))
-        evidence = look_up_usage(db, store, inspection.records.status, inspection.snapshot)
     for warning in warn_about_unreadable_store(inspection.records.status, needed=False):
         db.report(warning)
 
     progress.start("explain")
     decision = _compare_with_manifest(db, inspection, snapshot)
-    usage = UsageReport(evidence, snapshot)
-    privileges: list[Explanation] = []
-    for explanation in explain_access(roles, tables, snapshot, decision, inspection.lookups):
-        privileges += _add_usage(explanation, usage, snapshot)
-    return CurrentAccess(snapshot, inspection.records, privileges, usage.since)
+    privileges = explain_access(roles, tables, snapshot, decision, inspection.lookups)
+    return CurrentAccess(snapshot, inspection.records, privileges)
 
 
 def _compare_with_manifest(db: Database, inspection: Inspection, snapshot: Snapshot) -> Decision:
@@ -131,20 +121,3 @@ def _compare_with_manifest(db: Database, inspection: Inspection, snapshot: Snaps
         skipped.append(SkippedChange(change, PENDING))
     plan = Plan(suppressed=differences.suppressed, skipped=tuple(skipped))
     return Decision(plan, (), snapshot, snapshot, None, differences)
-
-
-def _add_usage(explanation: Explanation, usage: UsageReport, snapshot: Snapshot) -> Iterator[Explanation]:
-    """Yield the explanation with the usage of a direct grant, split where the usage of its objects differs."""
-    held = explanation.held
-    role = snapshot.role_oid(held.role)
-    if role is None or held.source != DIRECT or held.kind not in KINDS or not explanation.objects:
-        yield explanation
-        return
-    labels = [item.label for item in explanation.objects]
-    descriptions = usage.describe(
-        role, held.kind, held.schema, labels, held.privilege, on_columns=bool(explanation.columns)
-    )
-    by_usage = group_by(explanation.objects, lambda item: descriptions[item.label])
-    whole = explanation.whole and len(by_usage) == 1
-    for description, objects in by_usage.items():
-        yield explanation._replace(objects=tuple(objects), whole=whole, usage=description.to_data())

@@ -12,20 +12,11 @@ from ..access.effective import EffectiveAccess
 from ..access.role_sets import RoleSet
 from ..common.timestamps import INFINITY, Timestamp, format_timestamp
 from ..model.snapshot import Role
-from ..usage.report import UsageReport
-from ..usage.status import Usage
 
 
 def find_connecting_logins(access: EffectiveAccess) -> RoleSet:
     """Return the logins that have CONNECT on the database and a connection limit other than 0."""
     return access.roles.logins & access.find_connecting()
-
-
-def describe_login_usage(name: str, usage: UsageReport | None) -> Usage:
-    """Return whether a login was seen in the database at all."""
-    if usage is None:
-        return Usage("unavailable")
-    return usage.describe_login(name)
 
 
 def get_password_expiry(role: Role) -> Timestamp | None:

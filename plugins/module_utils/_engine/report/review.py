@@ -43,10 +43,8 @@ from ..model.policy import Policy
 from ..model.snapshot import Snapshot
 from ..output.grant_entries import MANIFEST_TYPES, order_privileges
 from ..planner.checks.permissions.authority import Authority
-from ..usage.report import UsageReport
-from ..usage.status import Usage
 from . import review_terms as terms
-from .logins import describe_login_usage, find_connecting_logins, format_expiry, get_password_expiry
+from .logins import find_connecting_logins, format_expiry, get_password_expiry
 from .review_terms import ReviewRow
 
 #: Takes the names of a role and a schema, and returns whether the role has USAGE on the schema.
@@ -78,7 +76,6 @@ class _RowKey(NamedTuple):
     source: str
     status: str
     entry: str | None
-    usage: Usage | None
     until: datetime | None
 
 
@@ -108,13 +105,12 @@ class _LoginLists:
 
 
 def list_review_rows(
-    overview: AccessOverview, usage: UsageReport | None, policy: Policy, changes: Sequence[Change], *, applied: bool
+    overview: AccessOverview, policy: Policy, changes: Sequence[Change], *, applied: bool
 ) -> list[ReviewRow]:
     """Return the numbered rows of a review. A privilege that members inherit is listed once, for the group.
 
     Args:
         overview: The access of all roles before and after the plan.
-        usage: The privileges that statements have used, if known.
         policy: The compiled manifest.
         changes: The plan's changes.
         applied: Whether these changes have been made.
@@ -134,8 +130,8 @@ def list_review_rows(
             privileges.append(explanation)
     memberships = [option for option in overview.memberships if option.plan != not_current]
 
-    rows = list(_list_login_rows(access, usage, policy, overview))
-    rows += _list_privilege_rows(privileges, usage, access.state)
+    rows = list(_list_login_rows(access, policy, overview))
+    rows += _list_privilege_rows(privileges, access.state)
     rows += _list_attribute_rows(access.state, overview.after.state)
     rows += _list_default_privilege_rows(access.state, pending)
     rows += _list_membership_rows(memberships)
@@ -171,7 +167,6 @@ def _make_row(role: str, privileges: Iterable[str], target: dict[str, Any], sour
         "source": source,
         "status": status,
         "entry": None,
-        "usage": None,
         "until": None,
         "effective": True,
     }
@@ -183,9 +178,7 @@ def _make_target(type_: str, schema: str | None, names: list[str]) -> dict[str, 
     return {"type": type_, "schema": schema, "name": names}
 
 
-def _list_privilege_rows(
-    explanations: Iterable[Explanation], usage: UsageReport | None, state: Snapshot
-) -> list[ReviewRow]:
+def _list_privilege_rows(explanations: Iterable[Explanation], state: Snapshot) -> list[ReviewRow]:
     privileges_by_key: dict[_RowKey, dict[str, set[str]]] = defaultdict(lambda: defaultdict(set))
     schema_totals: dict[tuple[str, str | None], int] = {}
     for explanation in explanations:
@@ -193,8 +186,9 @@ def _list_privilege_rows(
         names = _list_object_names(explanation)
         if explanation.whole:
             schema_totals[held.kind, held.schema] = len(names)
-        for name, object_usage in _describe_usage(explanation, names, usage, state).items():
-            privileges_by_key[_make_key(explanation, object_usage)][name].add(held.privilege)
+        privileges_by_name = privileges_by_key[_make_key(explanation)]
+        for name in names:
+            privileges_by_name[name].add(held.privilege)
 
     can_use_schema = make_schema_check(state)
     rows = []
@@ -219,21 +213,7 @@ def _list_object_names(explanation: Explanation) -> list[str]:
     return [item.label for item in explanation.objects] or ["*"]
 
 
-def _describe_usage(
-    explanation: Explanation, names: Sequence[str], usage: UsageReport | None, state: Snapshot
-) -> Mapping[str, Usage | None]:
-    """Return the usage of a privilege by object name. It is None unless the privilege is granted directly."""
-    held = explanation.held
-    if held.plan == GAINED:
-        # It has had no chance to be used, so "not seen" would be misleading.
-        return dict.fromkeys(names)
-    role = state.role_oid(held.role)
-    if usage is None or role is None or held.source != DIRECT or held.kind not in KINDS:
-        return dict.fromkeys(names)
-    return usage.describe(role, held.kind, held.schema, names, held.privilege, on_columns=bool(explanation.columns))
-
-
-def _make_key(explanation: Explanation, usage: Usage | None) -> _RowKey:
+def _make_key(explanation: Explanation) -> _RowKey:
     held = explanation.held
     return _RowKey(
         role=held.role,
@@ -244,7 +224,6 @@ def _make_key(explanation: Explanation, usage: Usage | None) -> _RowKey:
         source=held.source,
         status=held.status,
         entry=held.entry,
-        usage=usage,
         until=held.until,
     )
 
@@ -262,8 +241,6 @@ def _make_privilege_row(key: _RowKey, names: list[str], privileges: frozenset[st
     target = _make_target(type_, key.schema, names)
     row = _make_row(key.role, ordered, target, _SOURCES.get(key.source, key.source), key.status)
     row["entry"] = key.entry
-    if key.usage is not None:
-        row["usage"] = key.usage.to_data()
     row["until"] = format_expiry(key.until)
     if key.columns:
         row["columns"] = list(key.columns)
@@ -272,9 +249,7 @@ def _make_privilege_row(key: _RowKey, names: list[str], privileges: frozenset[st
     return row
 
 
-def _list_login_rows(
-    access: EffectiveAccess, usage: UsageReport | None, policy: Policy, overview: AccessOverview
-) -> Iterator[ReviewRow]:
+def _list_login_rows(access: EffectiveAccess, policy: Policy, overview: AccessOverview) -> Iterator[ReviewRow]:
     """Yield a row for each login that can connect, whatever the source of its CONNECT privilege."""
     connecting = find_connecting_logins(access)
     after = overview.after.state
@@ -289,7 +264,6 @@ def _list_login_rows(
             row["status"] = RETIRED
         elif not after.roles[role.oid].login:
             row["status"] = UNDECLARED
-        row["usage"] = describe_login_usage(role.name, usage).to_data()
         row["until"] = format_expiry(overview.role_expiries.get(role.name))
         row["valid_until"] = format_expiry(get_password_expiry(role))
         yield row

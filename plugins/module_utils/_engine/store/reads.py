@@ -32,7 +32,6 @@ from ..model.records import (
     StoreStatus,
     Subject,
     TemporaryAccess,
-    UsageSnapshot,
 )
 from ..model.snapshot import Identity, RoleRef
 
@@ -192,16 +191,6 @@ ORDER BY r.role
 
 _ROLES = "SELECT rolname, oid::int8 FROM pg_roles"
 
-_USAGE = f"""
-SELECT kind, role, role_oid::int8, privilege, schema, object, detail, {_microseconds("last_seen")}
-FROM {STORE_SCHEMA}.privilege_usage WHERE database = %s
-"""
-
-_USAGE_RUN = f"""
-SELECT system_identifier = %s AND database_oid = %s::oid,
-       {_microseconds("recorded_at")}, {_microseconds("since")}, periods, counters, calls, tables
-FROM {STORE_SCHEMA}.privilege_usage_run WHERE database = %s
-"""
 
 _HISTORY = f"""
 SELECT role, member, to_char(granted_at, format), to_char(until, format), to_char(revoked_at, format),
@@ -386,28 +375,6 @@ def read_records(
         directory_users=tuple(map(builder.build_directory_user, users)),
         fingerprints=fingerprints,
         orphaned_fingerprints=orphaned_fingerprints,
-    )
-
-
-def read_usage(connection: Connection, identity: Identity) -> UsageSnapshot | None:
-    """Return the recorded usage of the database in ``identity``, or None if there is no snapshot."""
-    run_parameters = (identity.system_identifier, identity.database_oid, identity.database)
-    usage_rows, runs = fetch(connection, [(_USAGE, (identity.database,)), (_USAGE_RUN, run_parameters)])
-    if not runs:
-        return None
-    seen = []
-    for *columns, last_seen in usage_rows:
-        seen.append((*columns, from_microseconds(last_seen)))
-    local, recorded_at, since, periods, counters, calls, tables = runs[0]
-    return UsageSnapshot(
-        seen=seen,
-        local=local,
-        recorded_at=from_microseconds(recorded_at),
-        since=from_microseconds(since),
-        periods=periods,
-        counters=counters,
-        calls=calls,
-        tables=tables,
     )
 
 

@@ -97,37 +97,6 @@ TABLES = {
         "id", {"id": "uuid", **_ROLE, **_MEMBER, "max_duration": "interval", "recorded_at": _TIME}, {}
     ),
     "directory_user": Table("id", {"id": "uuid", **_ROLE, **_MEMBER, "recorded_at": _TIME}, {"revoked_at": _TIME}),
-    "privilege_usage": Table(
-        "database, kind, role, privilege, schema, object, detail",
-        {
-            "database": "text",
-            "kind": "text",
-            "role": "text",
-            "role_oid": "oid",
-            "privilege": "text",
-            "schema": "text",
-            "object": "text",
-            "detail": "text",
-            "first_seen": _TIME,
-            "last_seen": _TIME,
-        },
-        {},
-    ),
-    "privilege_usage_run": Table(
-        "database",
-        {
-            "database": "text",
-            "database_oid": "oid",
-            "system_identifier": "text",
-            "recorded_at": _TIME,
-            "since": _TIME,
-            "periods": "jsonb",
-            "counters": "jsonb",
-            "calls": "jsonb",
-            "tables": "jsonb",
-        },
-        {},
-    ),
 }
 
 #: The columns of ``password_fingerprint`` that say which roles have a record. A reviewer must not read any others.

@@ -4,7 +4,7 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""The state store: one schema per cluster for expiries, temporary access, directory users, fingerprints and usage."""
+"""The state store: one schema per cluster for expiries, temporary access, directory users and fingerprints."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ from ..db.queries import fetch
 from ..db.sealed import begin_sealing
 from ..db.send import concurrent_update, send
 from ..db.transaction import Transaction, begin, rolled_back_on_exit
-from ..model.records import Records, StoreStatus, UsageSnapshot
+from ..model.records import Records, StoreStatus
 from ..model.snapshot import Identity, RoleRef, Snapshot
 from ..model.state_changes import CreateStore
 from . import reads, schema, writes
@@ -115,18 +115,6 @@ class Store:
     def probe(self) -> StoreStatus:
         """Return the status that the latest transaction found, reading the store only if there has been none."""
         return self._last_status or self.read().status
-
-    def read_usage(self) -> UsageSnapshot | None:
-        """Return the database's recorded usage, or None if there is none.
-
-        Raises:
-            Failure: The store is unusable.
-        """
-        with self._transaction(writing=False) as (db, status):
-            _raise_problem(status.read_problem)
-            if not status.exists:
-                return None
-            return reads.read_usage(db.connection, self._identity)
 
     def read_history(self) -> list[tuple[Any, ...]]:
         """Return the latest 10,000 temporary memberships, newest first.

@@ -26,7 +26,7 @@ from ..common.privileges import PUBLIC, PUBLIC_OID, STORE_SCHEMA
 from ..common.timestamps import format_timestamp
 from ..db.sealed import seal_digest
 from ..model.quoting import compose, to_text
-from ..model.records import MEMBERSHIP, ROLE, UsageSnapshot
+from ..model.records import MEMBERSHIP, ROLE
 from ..model.snapshot import Identity
 from ..model.state_changes import (
     AddDirectoryUser,
@@ -34,7 +34,6 @@ from ..model.state_changes import (
     CloseTemporaryAccess,
     DeleteFingerprint,
     OpenTemporaryAccess,
-    RecordUsage,
     RemoveDirectoryUser,
     SetExpiry,
     SetFingerprint,
@@ -83,8 +82,6 @@ def compose_prepare(write: PendingWrite, identity: Identity) -> list[str]:
     for shortened in select(write.changes, ShortenTemporaryAccess):
         update = f"UPDATE {STORE_SCHEMA}.temporary_access SET until = least(until, {{}}) WHERE id = {{}}"
         statements.append(_with_values(update, format_timestamp(shortened.until), shortened.record.id))
-    for usage in select(write.changes, RecordUsage):
-        statements += _record_usage(usage.snapshot, identity)
     return statements
 
 
@@ -256,36 +253,6 @@ def _invalidate_fingerprints(write: PendingWrite, identity: Identity) -> list[st
         rows.append({**token, "role": name, "role_oid": oid})
     upsert = _on_conflict("role_oid", "role", "system_identifier", "table_oid", "transaction_id", "fingerprint")
     statements += _insert("password_fingerprint", rows, upsert)
-    return statements
-
-
-def _record_usage(snapshot: UsageSnapshot, identity: Identity) -> list[str]:
-    """Return the statements that merge a usage snapshot into the records of its database."""
-    now = format_timestamp(snapshot.recorded_at)
-    rows = []
-    for *values, last_seen in snapshot.seen:
-        row = dict(zip(("kind", "role", "role_oid", "privilege", "schema", "object", "detail"), values))
-        rows.append({**row, "database": identity.database, "first_seen": now, "last_seen": format_timestamp(last_seen)})
-    run = {
-        "database_oid": identity.database_oid,
-        "system_identifier": identity.system_identifier,
-        "recorded_at": now,
-        "since": format_timestamp(snapshot.since),
-        "counters": snapshot.counters,
-        "periods": snapshot.periods,
-        "calls": snapshot.calls,
-        "tables": snapshot.tables,
-    }
-    # The snapshot repeats the rows of dropped and renamed roles under their new owners.
-    delete_former_roles = (
-        f"DELETE FROM {STORE_SCHEMA}.privilege_usage AS u WHERE database = {{}} AND role <> ''"
-        " AND NOT EXISTS (SELECT FROM pg_roles AS r WHERE r.rolname = u.role AND r.oid = u.role_oid)"
-    )
-    upsert = _on_conflict("database, kind, role, privilege, schema, object, detail", "role_oid", "last_seen")
-    statements = [_with_values(delete_former_roles, identity.database)]
-    statements += _insert("privilege_usage", rows, upsert)
-    run_row = {**run, "database": identity.database}
-    statements += _insert("privilege_usage_run", [run_row], _on_conflict("database", *run))
     return statements
 
 

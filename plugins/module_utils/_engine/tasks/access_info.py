@@ -26,7 +26,6 @@ from ..output.server import describe_server
 from ..output.summary import list_temporary_access
 from ..reconcile.temporary_access import list_recorded_memberships
 from ..report.current_access import CurrentAccess, read_current_access
-from ..usage.status import list_advice
 from .specs.access_info import ACCESS_INFO_OPTIONS
 from .task import Task
 
@@ -58,7 +57,6 @@ class AccessInfoTask(Task):
         result: dict[str, Any] = {
             "changed": False,
             "temporary_access": self._list_temporary_access(access),
-            "usage_since": access.usage_since,
             "server": describe_server(access.snapshot),
         }
         result.update(_list_privileges(db, access.privileges))
@@ -89,7 +87,6 @@ class AccessInfoTask(Task):
         lines = _shorten(lines) or ["No matching privileges"]
         if result.get("truncated"):
             lines.append("INCOMPLETE: set roles or tables to narrow the result.")
-        lines += list_advice(item["usage"] for item in result["privileges"])
         lines += [escape_invisible(row.text) for row in list_temporary_access(result)]
         return lines
 

@@ -167,9 +167,7 @@ class ManifestRun(DatabaseRun):
         """Set the database's result, and collect its report data."""
         options = self.options
         history = self._read_history(store, outcome)
-        result = DatabaseResult(
-            db, [*self.preliminary, outcome], self.problems, usage=goal.usage, diff=self._task.request.diff
-        )
+        result = DatabaseResult(db, [*self.preliminary, outcome], self.problems, diff=self._task.request.diff)
         result.add_temporary_access()
         self.rendered = result
         self.result = result.values
@@ -183,7 +181,6 @@ class ManifestRun(DatabaseRun):
                 outcome,
                 self.policy,
                 goal.overview,
-                goal.usage,
                 mode=options.planning.policy.mode,
                 check_mode=self._task.request.check_mode,
                 address=db.address,

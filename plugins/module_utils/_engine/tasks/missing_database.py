@@ -70,7 +70,6 @@ class MissingDatabase:
             "temporary_access": [],
             "expired": [],
             "next_expiry": None,
-            "usage_since": None,
             "timings": {},
         }
         if diff:

@@ -4,7 +4,7 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Attach usage tracking and the reports to a reconciliation. Neither can influence its plan."""
+"""Attach the reports to a reconciliation. They cannot influence its plan."""
 
 from __future__ import annotations
 
@@ -25,42 +25,29 @@ from ..reconcile.goals import ApplyManifest
 from ..reconcile.progress import Progress
 from ..reconcile.proposal import Proposal
 from ..reconcile.unseen_databases import note_unseen_databases
-from ..store.store import Store
 
 if TYPE_CHECKING:
     from ..explain.overview import AccessOverview
-    from ..usage.report import UsageReport
 
 
 class ObservedManifest(ApplyManifest):
-    """Applies a manifest, and keeps what the backlog and the reports need from the last attempt.
+    """Applies a manifest, and keeps what the reports need from the last attempt.
 
     Attributes:
-        usage: The usage of privileges, if there is a backlog or a report.
         overview: The access of all roles, if there is a report.
     """
 
     def __init__(self, policy: Policy, cutoff: datetime, *, report: bool) -> None:
         super().__init__(policy, cutoff)
         self._report = report
-        self.usage: UsageReport | None = None
         self.overview: AccessOverview | None = None
 
     def list_notes(self, db: Database, changes: Sequence[Change], before: Snapshot) -> list[Finding]:
         return note_unseen_databases(db.connection, changes, before, [before.server.database])
 
-    def observe(
-        self, db: Database, store: Store, proposal: Proposal, access: PlannedAccess | None, progress: Progress
-    ) -> None:
+    def observe(self, db: Database, proposal: Proposal, access: PlannedAccess | None, progress: Progress) -> None:
         inspection = proposal.inspection
-        self.usage = self.overview = None
-        if proposal.plan.suppressed or self._report:
-            from ..usage.lookup import look_up_usage
-            from ..usage.report import UsageReport
-
-            progress.start("usage")
-            evidence = look_up_usage(db, store, inspection.records.status, inspection.snapshot)
-            self.usage = UsageReport(evidence, inspection.snapshot)
+        self.overview = None
         if self._report and access is not None:
             from ..explain.overview import build_overview
 

@@ -12,7 +12,7 @@ import json
 import sys
 from collections.abc import Callable, Sequence
 from dataclasses import replace
-from typing import TYPE_CHECKING, Any
+from typing import Any
 
 from ..analysis.impact.lines import PlanLine
 from ..common.escaping import escape_invisible
@@ -33,9 +33,6 @@ from ..output.summary import add_footer, list_rows, list_temporary_access, write
 from .database_run import DatabaseRun
 from .failures import describe_failure
 
-if TYPE_CHECKING:
-    from ..usage.report import UsageReport
-
 #: The maximum number of characters in the plan lines of one database's summary.
 MAX_SUMMARY_LENGTH = 150_000
 
@@ -51,22 +48,13 @@ class DatabaseResult:
         outcomes: Its preliminary transactions, followed by the main one.
         problems: Why the task fails after these transactions.
         diff: Whether to include a diff.
-        usage: The usage of the privileges in the backlog.
 
     Attributes:
         values: The return values. ``summary`` has the header and the plan, but not the remaining temporary access.
         statement_count: The number of statements, even if ``values`` is truncated.
     """
 
-    def __init__(
-        self,
-        db: Database,
-        outcomes: Sequence[Outcome],
-        problems: Sequence[Finding],
-        *,
-        diff: bool,
-        usage: UsageReport | None = None,
-    ) -> None:
+    def __init__(self, db: Database, outcomes: Sequence[Outcome], problems: Sequence[Finding], *, diff: bool) -> None:
         *preliminary, main = outcomes
         outcomes = [outcome for outcome in preliminary if outcome.changed] + [main]
         self._redactor = db.journal.redactor
@@ -82,7 +70,6 @@ class DatabaseResult:
             attention=attention,
             applied=self._applied,
             diff=diff,
-            usage=usage,
             leaks=self._redactor.leaks,
             summary_size=self._body.size + sum(len(str(row)) for row in self._remaining),
         )

@@ -106,8 +106,6 @@ class Task:
         for name in ("session_role", "lock_timeout", "statement_timeout"):
             if self.params.get(name) is not None:
                 settings[name] = self.params[name]
-        if self.params.get("standbys") is not None:
-            settings["standbys"] = tuple(self.params["standbys"])
         # Until it is accepted, login_db could be a connection string with a password.
         self.journal.enter_database(database, "connect")
         db = Database.open(login, ConnectionSettings(self.request.check_mode, **settings), self.journal)

@@ -9,6 +9,7 @@
 from __future__ import annotations
 
 from dataclasses import replace
+from typing import Any
 
 from ..catalog.cluster import read_cluster
 from ..common.durations import parse_duration
@@ -27,14 +28,16 @@ from ..reconcile.temporary_access import GrantTemporaryAccess, find_active_recor
 from ..store.store import Store
 from .database_run import DatabaseRun
 from .options import choose_mode
+from .results import DatabaseResult
 from .specs.temporary_access import TEMPORARY_ACCESS_OPTIONS
-from .writing_task import SingleChangeTask
+from .writing_task import WritingTask
 
 
-class TemporaryAccessTask(SingleChangeTask):
+class TemporaryAccessTask(WritingTask):
     """Grants, renews or revokes one temporary membership. The group's recorded policy replaces plan approval."""
 
     SPEC = TEMPORARY_ACCESS_OPTIONS
+    #: The return values of ``pg_role_reconcile`` that this task returns too.
     RETURNED = (
         "changed",
         "summary",
@@ -55,11 +58,18 @@ class TemporaryAccessTask(SingleChangeTask):
                 outcome = self._grant(db, store, run)
             else:
                 outcome = self._revoke(db, store, run)
-            result = self.describe(db, run, outcome)
+            # A digest identifies a plan for approval, so the summary omits it.
+            outcomes = [*run.preliminary, replace(outcome, digest="")]
+            result = DatabaseResult(db, outcomes, run.problems, diff=False)
             # The plan lines of a new grant already state its expiry.
             if not outcome.changed:
                 result.add_temporary_access()
             run.result = result.values
+
+    def build_result(self) -> dict[str, Any]:
+        if not self.runs or self.runs[0].result is None:
+            return {}
+        return {name: value for name, value in self.runs[0].result.items() if name in self.RETURNED}
 
     def _grant(self, db: Database, store: Store, run: DatabaseRun) -> Outcome:
         params = self.params

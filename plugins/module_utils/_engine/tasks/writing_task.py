@@ -8,18 +8,15 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Sequence
+from collections.abc import Sequence
 from contextlib import suppress
-from dataclasses import replace
 from typing import Any
 
 from ..common.failure import Failure, as_failure
 from ..common.findings import Finding
-from ..db.database import Database
-from ..output.outcome import Outcome
 from .database_run import DatabaseRun, DatabaseSkipped
 from .failures import describe_failure
-from .results import DatabaseResult, describe_partial_failure
+from .results import describe_partial_failure
 from .task import Task
 
 
@@ -70,24 +67,3 @@ class WritingTask(Task):
         for run in self.runs:
             problems += run.problems
         return problems
-
-
-class SingleChangeTask(WritingTask):
-    """A task that makes one specific change in one database, and therefore needs no approved plan.
-
-    Attributes:
-        RETURNED: The return values of ``pg_role_reconcile`` that this task returns too.
-    """
-
-    RETURNED: Collection[str] = ()
-
-    def describe(self, db: Database, run: DatabaseRun, outcome: Outcome) -> DatabaseResult:
-        """Return the result of the run's transactions, of which ``outcome`` is the last."""
-        # A digest identifies a plan for approval, so the summary omits it.
-        outcomes = [*run.preliminary, replace(outcome, digest="")]
-        return DatabaseResult(db, outcomes, run.problems, diff=False)
-
-    def build_result(self) -> dict[str, Any]:
-        if not self.runs or self.runs[0].result is None:
-            return {}
-        return {name: value for name, value in self.runs[0].result.items() if name in self.RETURNED}

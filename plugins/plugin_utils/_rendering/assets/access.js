@@ -12,7 +12,7 @@ const data = JSON.parse(document.getElementById("search-data").textContent);
 const sides = data.planned ? [BEFORE, AFTER] : [AFTER];
 const currentSide = sides[0];
 
-const roles = data.roles.map((role, id) => ({attributes: [], ...role, id, memberships: [], grants: [], usageByPrivilege: []}));
+const roles = data.roles.map((role, id) => ({attributes: [], ...role, id, memberships: [], grants: []}));
 const publicRole = roles[0];
 const objects = data.objects.map(([kind, schema, name], id) => {
   return {id, kind, schema, name, fullName: schema === null ? name : `${schema}.${name}`, parents: []};
@@ -23,9 +23,6 @@ for (const [member, group, inherit, set, reason, until] of data.memberships) {
   roles[member].memberships.push({member: roles[member], group: roles[group], inherit, set, reason, until});
 }
 data.grants.forEach((grant, id) => roles[grant.role].grants.push({plan: "unchanged", ...grant, id}));
-for (const [role, privilege, list, usage] of data.privilegeUsage) {
-  roles[role].usageByPrivilege.push({privilege, list, usage: data.usages[usage]});
-}
 for (const [child, parent, isPartition] of data.parents) {
   objects[child].parents.push({table: objects[parent], isPartition});
 }
@@ -224,32 +221,4 @@ function listObjectSources(object) {
     }
   }
   return sources;
-}
-
-function findRecordedUsage(role, privilege, object) {
-  const matches = (item) => item.privilege === privilege && getListMembers(item.list).has(object.id);
-  return role.usageByPrivilege.find(matches)?.usage;
-}
-
-// Returns whether a role uses a privilege, or undefined if that was not looked up. See report/usage.py.
-function findUsage({role, holder, chain, grant}, privilege, object) {
-  const own = findRecordedUsage(role, privilege, object);
-  const shared = findRecordedUsage(holder, privilege, object);
-  // Usage is recorded for whole tables.
-  if (grant.columns && own?.status === "used") {
-    return data.columnUsage;
-  }
-  if (own?.status === "used" || shared?.status !== "used") {
-    return own ?? shared;
-  }
-  // PostgreSQL attributes a statement after SET ROLE to the group, not to the login.
-  const active = chain.steps.find((step) => step.set && data.usages[step.group.usage].status === "used");
-  if (active) {
-    return {status: "unknown", detail: `statements ran as ${active.group.name} and cannot be attributed to one member`};
-  }
-  const overall = data.usages[role.usage];
-  if (own || (isLogin(role) && overall.status !== "used")) {
-    return own ?? overall;
-  }
-  return grant.columns ? data.columnUsage : {status: "unknown", detail: `${holder.name} or one of its members uses it`};
 }

@@ -2,8 +2,6 @@
 
 const VISIBLE_ROWS = 25;
 const VISIBLE_NAMES = 6;
-const MAIN_PRIVILEGES = ["SELECT", "INSERT", "UPDATE", "DELETE"];
-const USAGE_LABELS = {used: "Used", not_seen: "Not seen", unknown: "Unknown"};
 
 function create(tag, className, ...children) {
   const element = document.createElement(tag);
@@ -119,7 +117,6 @@ function mergeSources(sources, getKey) {
     ...same[0],
     privileges: listDistinct(same.flatMap((source) => source.privileges)),
     reasons: listDistinct(same.map((source) => source.grant.reason)),
-    isNew: same.every(({grant}) => grant.plan === "gained") || same[0].chain.steps.some((step) => step.inherit === "gained"),
   }));
 }
 
@@ -204,50 +201,6 @@ function describeExpiry({role, chain, until, plan}) {
   ];
 }
 
-function createUsageTag(usage) {
-  return create("span", `tag ${usage.status}`, USAGE_LABELS[usage.status]);
-}
-
-// Describes the usage of a row's privileges on objects, with one paragraph for each result.
-function describeUsage(row, targets) {
-  if (row.plan === "gained" || row.isNew) {
-    return create("span", "soft", data.planned ? "Not granted yet" : "Granted by this run");
-  }
-  const hasAll = row.grant.kind === "*" || row.privileges.includes("OWNER");
-  const results = new Map();
-  for (const privilege of hasAll ? [...MAIN_PRIVILEGES, "EXECUTE"] : row.privileges) {
-    for (const object of targets) {
-      const usage = findUsage(row, privilege, object);
-      if (usage) {
-        const key = `${usage.status} ${usage.detail}`;
-        results.set(key, results.get(key) ?? {usage, byPrivilege: new Map()});
-        addTo(results.get(key).byPrivilege, privilege, object);
-      }
-    }
-  }
-  if (results.size === 0) {
-    return [createUsageTag({status: "unknown"}), create("small", "", "not tracked")];
-  }
-  const order = Object.keys(USAGE_LABELS);
-  const sorted = [...results.values()].sort((a, b) => order.indexOf(a.usage.status) - order.indexOf(b.usage.status));
-  return sorted.map(({usage, byPrivilege}) => {
-    const parts = results.size > 1 && describeUsedParts(byPrivilege, targets);
-    return create("div", "", createUsageTag(usage), " ", parts, create("small", "", usage.detail));
-  });
-}
-
-function describeUsedParts(byPrivilege, targets) {
-  const byObjects = new Map();
-  for (const [privilege, used] of byPrivilege) {
-    addTo(byObjects, used.map((object) => object.id).join(), privilege);
-  }
-  const parts = [...byObjects.values()].map((privileges) => {
-    const used = byPrivilege.get(privileges[0]);
-    return [privileges.join(", "), used.length < targets.length && [" on ", createList(used, linkObject)]];
-  });
-  return separate(parts, "; ");
-}
-
 function createTitle(kind, name) {
   const print = create("button", "print-answer", "Print this answer");
   print.type = "button";
@@ -277,10 +230,9 @@ function answerObject(object) {
     [describeAccess(row, row.object.schema), row.object !== object && create("small", "", "on its parent ", linkObject(row.object))],
     describeSource(row),
     describeExpiry(row),
-    describeUsage(row, [row.object]),
   ];
   const getText = (row) => [row.role, ...row.chain.steps.map((step) => step.group)].map((role) => role.name).join("\n");
-  const headings = ["Access", "Why", "Until", "Do they use it?"];
+  const headings = ["Access", "Why", "Until"];
 
   const now = summarizeObject(object, logins, currentSide);
   const later = summarizeObject(object, logins, AFTER);
@@ -314,11 +266,9 @@ function describeRole(role) {
   const current = (membership) => exists(membership.inherit ?? membership.set ?? "unchanged", currentSide);
   const groups = role.memberships.filter(current).map((membership) => membership.group);
   const members = roles.filter((other) => other.memberships.some((item) => item.group === role && current(item)));
-  const seen = data.usages[role.usage];
   const facts = [
     ["Can connect", role !== publicRole && (role.connects[currentSide] ? "Yes" : "No")],
     ["Attributes", role.attributes.join(", ")],
-    ["Seen in this database", isLogin(role) && [createUsageTag(seen), create("small", "", seen.detail)]],
     ["Until", isLogin(role) && describeExpiry({role, until: role.until})],
     ["Member of", groups.length > 0 && createList(groups, linkRole)],
     ["Members", role === publicRole ? "Every role" : members.length > 0 && createList(members, linkRole)],
@@ -336,12 +286,12 @@ function answerRole(role) {
   const createCells = (row) => {
     const targets = listTargets(row.grant);
     const schema = row.grant.list === undefined ? undefined : targets[0].schema;
-    return [describeTargets(row), describeAccess(row, schema), describeSource(row), describeExpiry(row), describeUsage(row, targets)];
+    return [describeTargets(row), describeAccess(row, schema), describeSource(row), describeExpiry(row)];
   };
   const getText = (row) => listTargets(row.grant).map((object) => object.fullName).join("\n");
   return [
     createTitle(isLogin(role) ? "login" : "role", role.name),
     describeRole(role),
-    createTable("Access of the role", ["Objects", "Access", "Why", "Until", "Is it used?"], rows, createCells, getText),
+    createTable("Access of the role", ["Objects", "Access", "Why", "Until"], rows, createCells, getText),
   ];
 }

@@ -21,7 +21,7 @@ from .access import AccessReport
 from .graph import build_graph
 from .matrix import build_matrix
 from .names import NameLists
-from .search import describe_usage, format_search_data
+from .search import format_search_data
 from .wording import LEVELS, describe_skipped
 
 #: The files in ``assets/``. They are concatenated in this order.
@@ -49,7 +49,6 @@ def render_html(content: Mapping[str, Any], host: str) -> str:
         data=data,
         host=host,
         server=data["address"].removeprefix(f"{data['database']}@"),
-        usage_since=content["review"]["usage_since"],
         report=report,
         anchors={role["name"]: f"role-{number}" for number, role in enumerate(report.roles)},
         graph=build_graph(report),
@@ -59,7 +58,6 @@ def render_html(content: Mapping[str, Any], host: str) -> str:
         names=NameLists().format,
         describe_status=report.describe_status,
         describe_skipped=describe_skipped,
-        describe_usage=describe_usage,
         levels=LEVELS,
         explain=explain,
     )

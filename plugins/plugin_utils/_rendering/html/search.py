@@ -16,7 +16,6 @@ from markupsafe import Markup
 
 from ....module_utils._engine.common.escaping import escape_invisible
 from ....module_utils._engine.explain.model import UNCHANGED
-from ....module_utils._engine.usage.status import COLUMN_USAGE, NOT_SEEN, format_period
 from ..templating import format_time
 from .access import AccessReport, Item, ReportedMembership
 
@@ -42,24 +41,8 @@ def format_search_data(report: AccessReport) -> Markup:
         "lists": data["object_lists"],
         "parents": data["parents"],
         "rowSecurity": data["row_security"],
-        "usages": list(map(_summarize_usage, data["usages"])),
-        "columnUsage": _summarize_usage(COLUMN_USAGE.to_data()),
-        "privilegeUsage": [[numbers[role], *rest] for role, *rest in data["privilege_usage"]],
     }
     return Markup(json.dumps(content, separators=(",", ":")).translate(_ESCAPES))  # noqa: S704 - escaped above
-
-
-def describe_usage(usage: Item) -> str:
-    """Return the words that follow a usage status."""
-    if usage["status"] == NOT_SEEN:
-        return f"{format_period(usage)} (evidence, not proof)"
-    if usage["last_seen"]:
-        return f"last seen {format_time(usage['last_seen'])}"
-    return escape_invisible(usage["detail"])
-
-
-def _summarize_usage(usage: Item) -> dict[str, str]:
-    return {"status": usage["status"], "detail": describe_usage(usage)}
 
 
 def _show(text: str | None) -> str | None:
@@ -84,7 +67,6 @@ def _describe_role(role: Item, reasons: Mapping[str, str]) -> dict[str, Any]:
         "reason": _show(reasons.get(role["entry"])),
         "until": _show_time(role["until"]),
         "validUntil": _show_time(role["valid_until"]),
-        "usage": role["usage"],
     }
     return _omit_absent(values)
 

@@ -9,7 +9,7 @@
 from __future__ import annotations
 
 from ...validation.options import Options
-from .shared import CONNECTION_OPTIONS, MANIFEST_FORMAT, MANIFEST_SOURCES, STORE_OPTIONS, USAGE_OPTIONS
+from .shared import CONNECTION_OPTIONS, MANIFEST_FORMAT, MANIFEST_SOURCES, STORE_OPTIONS
 
 ACCESS_INFO_OPTIONS: Options = {
     "roles": {
@@ -49,7 +49,6 @@ ACCESS_INFO_OPTIONS: Options = {
         ],
     },
     **MANIFEST_FORMAT,
-    **USAGE_OPTIONS,
     **STORE_OPTIONS,
     **CONNECTION_OPTIONS,
 }

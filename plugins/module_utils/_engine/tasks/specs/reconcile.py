@@ -16,7 +16,6 @@ from .shared import (
     MANIFEST_SOURCES,
     STORE_OPTIONS,
     TIMEOUT_OPTIONS,
-    USAGE_OPTIONS,
 )
 
 #: The options that declare the desired state.
@@ -126,7 +125,6 @@ RUN_OPTIONS: Options = {
             "A relative path is relative to the playbook. This option cannot be combined with C(async).",
         ],
     },
-    **USAGE_OPTIONS,
     **STORE_OPTIONS,
     "passwords": {
         "type": "dict",

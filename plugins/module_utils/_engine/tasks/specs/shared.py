@@ -43,7 +43,7 @@ STORE_OPTIONS: Options = {
         "check": "name",
         "description": [
             "The database that contains the state store. This is the C(role_reconcile) schema, which records expiries,"
-            " temporary memberships, directory users, password fingerprints and usage snapshots.",
+            " temporary memberships, directory users and password fingerprints.",
             "Use the same value in all tasks for a cluster. The store is created when it is first needed.",
         ],
     },
@@ -60,19 +60,6 @@ STORE_OPTIONS: Options = {
     },
 }
 
-#: The options of every module that reads usage statistics.
-USAGE_OPTIONS: Options = {
-    "standbys": {
-        "type": "list",
-        "elements": "str",
-        "description": [
-            "The standby servers that applications query, each as C(host) or C(host:port). Their statement statistics"
-            " are combined with those of the primary to determine which privileges are used.",
-            "Use V([]) if applications query no standby. If this option is omitted and the cluster has standbys, the"
-            " usage of privileges that could be used on a standby is reported as unknown.",
-        ],
-    },
-}
 
 #: The options of every module that writes.
 TIMEOUT_OPTIONS: Options = {

@@ -110,7 +110,6 @@ SESSION_TIMEOUT_SECONDS = 7200 if TIER == "all" else 3600
 COLLECTION = f"{NAMESPACE}.{NAME}"
 DEV = VENVS / "dev" / "bin"
 PYTHON = toolchain.require_python()
-UNSUPPORTED_SERVER = servers.VERSIONS[0]
 OLDEST_SERVER = servers.SUPPORTED[0]
 
 CORES = read_core_releases()
@@ -335,12 +334,6 @@ def oldest_psycopg(session: nox.Session) -> None:
         record_skip(session, f"psycopg {OLDEST_PSYCOPG}: {error}")
         return
     run_pytest(session, *PSYCOPG_TESTS, "--pg", str(OLDEST_SERVER), bin_directory=bin_directory)
-
-
-@check(f"server-{UNSUPPORTED_SERVER}", tiers=ONLY_ALL, part="servers")
-def unsupported_server(session: nox.Session) -> None:
-    """Run the version-dependent server tests on the unsupported version of PostgreSQL that a run still accepts."""
-    run_pytest(session, "tests/server", "--pg", str(UNSUPPORTED_SERVER), "-m", "each_version and not slow")
 
 
 @check("awx")

@@ -14,7 +14,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        version: [14, 15, 16, 17, 18, 19]
+        version: [15, 16, 17, 18, 19]
     uses: ./.github/workflows/run-on-debian.yml
     with:
       make: test-all PART=server-${{ matrix.version }}

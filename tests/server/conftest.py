@@ -5,7 +5,7 @@
 """Choose the PostgreSQL versions for each test, and provide fixtures.
 
 A test that uses ``db`` runs on ``servers.DEFAULT``, or else on the newest version that it supports. Select others with
-``--pg 15,18`` or with a test name that contains a version. ``@pytest.mark.versions(min=15, max=16)`` limits a test to
+``--pg 15,18`` or with a test name that contains a version. ``@pytest.mark.versions(min=16, max=17)`` limits a test to
 some versions. With ``--tier``, the versions depend only on the test's marks and ID, and ``--pg`` narrows them.
 """
 
@@ -52,7 +52,7 @@ def _fits(version: int | None, marks: Iterable[pytest.Mark]) -> bool:
 def _requested(config: pytest.Config) -> list[int]:
     """Return the versions on the command line, including those in test IDs."""
     if config.getoption("--pg") == "all":
-        return list(servers.VERSIONS)
+        return list(servers.SUPPORTED)
     words = config.getoption("--pg") or " ".join(re.findall(r"\bpg\d+\b", " ".join(config.args)))
     return sorted({int(version) for version in re.findall(r"\d+", words)})
 

@@ -70,7 +70,7 @@ def databases(draw: st.DrawFn, version: int) -> list[str]:
             setup.append(f"ALTER {'VIEW' if kind == 'view' else word} {schema}.{name} OWNER TO {draw(role)}")
     setup += ["CREATE VIEW s2.w AS SELECT a FROM s1.v", f"ALTER VIEW s2.w OWNER TO {draw(role)}"]
     targets["view"].append("s2.w")
-    for view in targets["view"] if version >= 15 else ():
+    for view in targets["view"]:
         if draw(some):
             setup.append(f"ALTER VIEW {view.split()[-1]} SET (security_invoker = true)")
     for _number in range(draw(st.integers(0, 3))):

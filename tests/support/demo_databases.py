@@ -151,7 +151,7 @@ def read_facts(db: Database) -> set[Fact]:
         options = "bool_or(m.admin_option), bool_or(m.inherit_option), bool_or(m.set_option)"
     for group, member, *values in db.query(_MEMBERS.format(options=options)):
         facts.add(Fact("member", member, ("role", "", group, ""), "admin, inherit, set", str(values)))
-    sources = [*_ACLS, *([_PARAMETERS] if db.version >= 15 else [])]
+    sources = [*_ACLS, _PARAMETERS]
     for kind, schema, name, column, owner, entries in db.query(_ENTRIES.format(sources=" UNION ALL ".join(sources))):
         target = (kind, schema, name, column)
         if not column:

@@ -77,7 +77,6 @@ class FaultPlan:
         self.db = db
         self.admin_login = admin_login
         self.login = "postgres" if admin_login == "superuser" else "adm"
-        self.kinds = {name: kind for name, kind in KINDS.items() if name != "parameter" or db.version >= 15}
         self.options: dict[str, Any] = {
             "login_user": self.login,
             "fingerprint_key": KEY,
@@ -130,8 +129,7 @@ class FaultPlan:
             f"GRANT {word} ON {target} TO adm WITH GRANT OPTION;" for word, target in self._list_foreign_objects()
         )
         grants = "".join(
-            f"GRANT {word} ON {target.format(database=self.db.name)} TO e;"
-            for word, target, _object in self.kinds.values()
+            f"GRANT {word} ON {target.format(database=self.db.name)} TO e;" for word, target, _object in KINDS.values()
         )
         return f"""
             CREATE SCHEMA s AUTHORIZATION o; CREATE SCHEMA n AUTHORIZATION o; CREATE SCHEMA moved AUTHORIZATION o;
@@ -166,7 +164,7 @@ class FaultPlan:
     def _list_foreign_objects(self) -> list[tuple[str, str]]:
         if self.admin_login == "superuser":
             return []
-        return [self.kinds[name][:2] for name in FOREIGN if name in self.kinds]
+        return [KINDS[name][:2] for name in FOREIGN]
 
     # The plan
 
@@ -177,10 +175,10 @@ class FaultPlan:
         table, kept, chain = ({"schema": s, "name": n} for s, n in (("s", "t"), ("s", "k"), ("n", "c")))
         option = {"with_grant_option": True}
         grants = [
-            *(rule("app", word, kind, target) for kind, (word, _name, target) in self.kinds.items()),
+            *(rule("app", word, kind, target) for kind, (word, _name, target) in KINDS.items()),
             *(
                 rule("e", word, kind, target, state="absent")
-                for kind, (word, _name, target) in self.kinds.items()
+                for kind, (word, _name, target) in KINDS.items()
                 if kind in OUTSIDE
             ),
             rule("app", "UPDATE", "table", table, columns=["b"]),
@@ -219,9 +217,8 @@ class FaultPlan:
                     by_group[name] = memberships[-1]
                 by_group[name]["members"] = [*by_group[name]["members"], admin]
             for name in FOREIGN:
-                if name in self.kinds:
-                    word, _name, target = self.kinds[name]
-                    grants.append(rule("adm", word, name, target, **option))
+                word, _name, target = KINDS[name]
+                grants.append(rule("adm", word, name, target, **option))
         return {
             "roles": roles,
             "schemas": [

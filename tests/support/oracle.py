@@ -203,7 +203,7 @@ def read_catalog(connection: psycopg.Connection[Any]) -> Catalog:
     }
     for kind, schema, name, owner, raw, entries in select(
         f"SELECT kind, schema, name, owner, raw, {_EXPLODED.format('acl')}"
-        f" FROM ({_OBJECTS}{_PARAMETERS if version >= 15 else ''}) AS o(kind, schema, name, owner, raw, acl)"
+        f" FROM ({_OBJECTS}{_PARAMETERS}) AS o(kind, schema, name, owner, raw, acl)"
     ):
         catalog.objects[kind, schema, name] = OwnedObject(owner, _entries(entries), raw)
     for kind, schema, name, column, entries in select(
@@ -885,7 +885,7 @@ def _find_spared(catalog: Catalog, key: Key, column: str | None, who: str) -> se
     if who == PUBLIC:
         if key == ("schema", None, "public"):
             # Databases created before PostgreSQL 15 also have CREATE.
-            old = catalog.version < 15 or catalog.objects[key].owner == BOOTSTRAP
+            old = catalog.objects[key].owner == BOOTSTRAP
             return {"USAGE", "CREATE"} if old else {"USAGE"}
         return PUBLIC_DEFAULTS.get(kind, set()) if column is None else set()
     if kind == "schema" and who in catalog.find_owners(name):

@@ -37,9 +37,8 @@ from pathlib import Path
 _ROOT = Path(__file__).resolve().parents[2]
 _known = runpy.run_path(str(_ROOT / "plugins/module_utils/_engine/common/versions.py"))
 
-#: The supported major versions, and all versions that the collection works with.
+#: The supported major versions.
 SUPPORTED: tuple[int, ...] = tuple(_known["SUPPORTED_SERVERS"])
-VERSIONS: tuple[int, ...] = (_known["OLDEST_SERVER"], *SUPPORTED)
 
 #: The version for tests that need no particular one: the newest that can be installed without npm.
 DEFAULT = 18
@@ -553,7 +552,7 @@ def main() -> int:
     stop_on_signals()
     try:
         if options.command == "newest":
-            print(*map(find_newest, VERSIONS), sep="\n")
+            print(*map(find_newest, SUPPORTED), sep="\n")
             return 0
         if options.command == "run":
             server = start(options.version, options.settings)

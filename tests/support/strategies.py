@@ -289,8 +289,7 @@ class DatabaseBuilder:
         """Sometimes add objects outside of schemas."""
         if not _maybe(self.draw, 4):
             return
-        kinds = ["language", "foreign_data_wrapper", "foreign_server", "tablespace", "large_object"]
-        kinds += ["parameter"] if self.version >= 15 else []
+        kinds = ["language", "foreign_data_wrapper", "foreign_server", "tablespace", "large_object", "parameter"]
         for kind in _draw_some(self.draw, kinds, 1, 3):
             name, sql, spelled = {
                 "language": ("plpgsql", "plpgsql", "plpgsql"),

@@ -230,12 +230,10 @@ ALTER DEFAULT PRIVILEGES FOR ROLE hist_owner GRANT SELECT ON LARGE OBJECTS TO re
 -- from 17
 GRANT MAINTAIN ON hist.t TO lead;
 -- end
--- from 15
 GRANT SET ON PARAMETER log_min_duration_statement, Work_Mem TO reader;
 GRANT SET, ALTER SYSTEM ON PARAMETER log_statement TO lead WITH GRANT OPTION;
 GRANT SET ON PARAMETER plpgsql.check_asserts, "my.own" TO writer;
 GRANT ALTER SYSTEM ON PARAMETER jit TO PUBLIC;
--- end
 -- An ACL entry whose grantee was removed without PostgreSQL's dependency checks.
 UPDATE pg_class SET relacl = relacl || makeaclitem(99999, relowner, 'SELECT', false) WHERE oid = 'hist.dangling'::regclass;
 GRANT SELECT ON information_schema.sql_parts TO reader;

@@ -206,7 +206,7 @@ def test_every_privilege_path_is_reported(db: Database, setup: str, attempt: str
 #: Paths to superuser status, each with the first version in which it exists.
 PATHS_TO_SUPERUSER = {
     "function": (
-        14,
+        15,
         "CREATE FUNCTION api.run(text) RETURNS void LANGUAGE plpgsql SECURITY DEFINER AS $$ BEGIN EXECUTE $1; END $$",
         "SELECT api.run('ALTER ROLE etl SUPERUSER')",
         'EXECUTE on api.run(text) through PUBLIC, which runs as "postgres"',
@@ -220,7 +220,7 @@ PATHS_TO_SUPERUSER = {
         'can become a superuser through "boss"',
     ),
     "event_trigger": (
-        14,
+        15,
         "CREATE FUNCTION shop.react() RETURNS event_trigger LANGUAGE plpgsql AS 'BEGIN END';"
         "ALTER FUNCTION shop.react OWNER TO etl; GRANT CREATE ON SCHEMA shop TO etl;"
         "CREATE EVENT TRIGGER react ON ddl_command_end EXECUTE FUNCTION shop.react()",

@@ -261,10 +261,6 @@ def is_allowed(connection: Connection, statement: str) -> bool:
 @pytest.mark.each_version
 def test_each_type_of_dependency_agrees_with_the_server(connection: Connection) -> None:
     cases = {**BREAKING, **SURVIVING}
-    if connection.info.server_version < 150000:
-        # Functions in generated columns are not detected on PostgreSQL 14, which is unsupported.
-        del cases["generated column"]
-
     wrong = {}
     for name, case in cases.items():
         with connection.transaction(force_rollback=True):

@@ -275,10 +275,9 @@ grants:
   - {role: r, privileges: [USAGE], object: {type: foreign_data_wrapper, name: w}}
   - {role: r, privileges: [SELECT], object: {type: large_object, name: 4711}}
   - {role: r, privileges: [CREATE], object: {type: tablespace, name: pg_default}}
-PARAMETER
+  - {role: r, privileges: [SET], object: {type: parameter, name: work_mem}}
 default_privileges: [{owner: o, schema: s, grant: [{role: n2, privileges: [SELECT], on_type: table}]}]
 """
-PARAMETER = "  - {role: r, privileges: [SET], object: {type: parameter, name: work_mem}}"
 
 #: Objects of every type. REASSIGN OWNED and DROP OWNED lock only some of them.
 OWNED = """
@@ -303,7 +302,7 @@ RESET ROLE;
 
 @pytest.mark.each_version
 def test_lock_count_matches_the_server(server: Cluster, runner: Runner) -> None:
-    manifest = yaml.safe_load(ALL_KINDS.replace("PARAMETER", PARAMETER if server.version >= 15 else ""))
+    manifest = yaml.safe_load(ALL_KINDS)
     # With this many roles, the run warns about locks.
     manifest["roles"] += [{"name": f"more{number}", "comment": "x"} for number in range(MADE_FOR // 2)]
     with start_small_server(server.version, runner) as db:

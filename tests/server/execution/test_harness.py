@@ -27,8 +27,7 @@ def test_harness_removes_everything_after_a_test(server: Cluster, runner: Runner
         "CREATE SCHEMA s AUTHORIZATION g; CREATE TABLE s.t (a int); GRANT SELECT ON s.t TO PUBLIC",
     )
     db.connect(user='Odd "role').execute("CREATE DATABASE other")
-    if db.version >= 15:
-        db.sql("GRANT SET ON PARAMETER log_statement TO g")
+    db.sql("GRANT SET ON PARAMETER log_statement TO g")
     db.close()
     baseline = server.baseline
     assert server.state() == baseline

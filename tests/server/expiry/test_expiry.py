@@ -160,9 +160,7 @@ def test_every_object_type_expires_after_a_rename(db: Database) -> None:
         "foreign_data_wrapper": "w",
         "foreign_server": "x",
     }
-    outside.update(tablespace="pg_default", large_object="4711")
-    if db.version >= 15:
-        outside["parameter"] = "work_mem"
+    outside.update(tablespace="pg_default", large_object="4711", parameter="work_mem")
     objects = [{"type": kind, "schema": "s", "name": name} for kind, name in in_schema.items()]
     objects += [{"type": kind, "name": name} for kind, name in outside.items()]
     grants = [{"role": "guest", "privileges": "ALL", "object": target, "until": SOON} for target in objects]

@@ -202,7 +202,6 @@ def test_global_and_schema_default_privileges_are_exported(db: Database, tmp_pat
 
 
 @pytest.mark.each_version
-@pytest.mark.versions(min=15)
 def test_objects_outside_schemas_are_exported(db: Database, tmp_path: Path) -> None:
     db.sql(
         "CREATE ROLE r; CREATE ROLE own; CREATE FOREIGN DATA WRAPPER w; CREATE SERVER f FOREIGN DATA WRAPPER w",

@@ -35,7 +35,6 @@ def test_changed_privileges_of_public_are_exported(db: Database, tmp_path: Path)
 
 
 @pytest.mark.each_version
-@pytest.mark.versions(min=15)  # On 14, PUBLIC has CREATE on schema public.
 def test_export_of_a_new_database_is_empty(db: Database, tmp_path: Path) -> None:
     """PostgreSQL's own objects have thousands of ACLs, all unchanged."""
     result = db.export(tmp_path)

@@ -329,7 +329,7 @@ def test_failure_of_a_separate_process_is_one_json_object(db: Database) -> None:
 # An unsupported server
 
 
-@pytest.mark.parametrize("version", ["13.22", "9.6.24", "12beta1"])
+@pytest.mark.parametrize("version", ["14.23", "9.6.24", "12beta1"])
 @pytest.mark.versions(min=18)
 def test_unsupported_server_version_is_refused(db: Database, version: str) -> None:
     old = OldServer(version)
@@ -339,7 +339,7 @@ def test_unsupported_server_version_is_refused(db: Database, version: str) -> No
             result = db.reconcile(R, check=check, **connect_over_tcp(db, login_port=old.port))
             assert result.error_code == "unsupported_version", result
             assert version[:2].rstrip(".") in result.msg
-            assert "14" in result.msg
+            assert "15" in result.hint
     finally:
         old.listener.close()
     # The run sent nothing that such a server might not support.

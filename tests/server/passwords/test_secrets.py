@@ -897,7 +897,6 @@ def test_result_does_not_repeat_the_login_password(db: Database) -> None:
 
 
 @pytest.mark.each_version
-@pytest.mark.versions(min=15)
 def test_debug_messages_count_as_logging_of_nested_statements(db: Database) -> None:
     """Any debug message, such as one about a growing catalog cache, quotes the statement that is running."""
     options = {**db.create_admin(), "fingerprint_key": KEY}

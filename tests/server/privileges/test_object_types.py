@@ -30,7 +30,6 @@ class Kind:
     acl: str
     #: The default privileges of PUBLIC.
     public: str = ""
-    since: int = 14
 
     @property
     def listed(self) -> bool:
@@ -143,7 +142,6 @@ KINDS = {
         "PARAMETER work_mem",
         "sA",
         "SELECT max(paracl::text)::text[] FROM pg_parameter_acl WHERE parname = 'work_mem'",
-        since=15,
     ),
     "large_object": Kind(
         "SELECT lo_create(12345)",
@@ -165,7 +163,7 @@ class ObjectSet:
 
     def __init__(self, db: Database) -> None:
         self.db = db
-        self.kinds = {name: kind for name, kind in KINDS.items() if db.version >= kind.since}
+        self.kinds = dict(KINDS)
         self.letters = {name: db.full if kind.letters == TABLE else kind.letters for name, kind in self.kinds.items()}
         #: One privilege for each object type.
         self.letter = {name: letters[0] for name, letters in self.letters.items()}
@@ -312,7 +310,7 @@ def test_grants_to_public_are_revoked_and_restored_on_every_object_type(objects:
     assert not result.counts["managed"]
     objects.db.converge(absent)
     # PostgreSQL deletes a parameter's row when its last ACL entry is revoked.
-    gone = {"parameter": None} if "parameter" in objects.kinds else {}
+    gone = {"parameter": None}
     assert objects.read_acls() == {**without, **gone}
 
 
@@ -365,7 +363,7 @@ def test_absent_entry_applies_despite_additive_override(objects: ObjectSet) -> N
 
 def test_owner_regains_a_declared_privilege_on_every_object_type(objects: ObjectSet) -> None:
     """An empty ACL ({}) also has no entry for the owner."""
-    objects.kinds.pop("parameter", None)
+    objects.kinds.pop("parameter")
     objects.sql("REVOKE", "FROM postgres")
     before = objects.read_acls()
     roles = "{name: r}, {name: postgres, external: true}"
@@ -451,18 +449,6 @@ def test_types_with_odd_names_are_granted(db: Database) -> None:
 # Parameters in detail
 
 
-@pytest.mark.each_version
-@pytest.mark.versions(max=14)
-def test_grants_on_parameters_need_postgresql_15(db: Database) -> None:
-    db.fails(
-        "roles: [{name: r}]\ngrants: [{role: r, privileges: [SET], object: {type: parameter, name: work_mem}}]",
-        "unsupported_version",
-        "15",
-    )
-    assert db.roles() == set()
-
-
-@pytest.mark.versions(min=15)
 def test_parameter_names_are_case_insensitive(db: Database) -> None:
     db.sql("CREATE ROLE r")
     target = "object: {type: parameter, name: %s}"
@@ -476,7 +462,6 @@ def test_parameter_names_are_case_insensitive(db: Database) -> None:
     assert db.query("SELECT parname FROM pg_parameter_acl") == []
 
 
-@pytest.mark.versions(min=15)
 def test_custom_parameters_are_granted_in_lower_case(db: Database) -> None:
     db.converge(
         "roles: [{name: r}]\ngrants: [{role: r, privileges: [SET], object: {type: parameter, name: App.Tenant}}]"

@@ -104,10 +104,8 @@ def test_shared_objects_of_other_owners_are_reported(db: Database) -> None:
         format_entry("SELECT", "{type: large_object, name: '5'}"),
         format_entry("USAGE", "{type: foreign_data_wrapper, name: w}"),
         format_entry("CREATE", "{type: database, name: postgres}"),
+        format_entry("SET", "{type: parameter, name: work_mem}"),
     ]
-    words = ["pg_default", "plpgsql", "5", "w", "postgres"]
-    if db.version >= 15:
-        entries.append(format_entry("SET", "{type: parameter, name: work_mem}"))
-        words.append("work_mem")
+    words = ["pg_default", "plpgsql", "5", "w", "postgres", "work_mem"]
     result = db.fails("" + format_grants(*entries), "insufficient_privilege", *words, login_user="ex")
     assert len(result.problems) == len(entries)

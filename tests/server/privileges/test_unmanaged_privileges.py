@@ -60,7 +60,6 @@ def test_grant_option_stays_while_undeclared_access_depends_on_it(db: Database) 
 
 
 @pytest.mark.each_version
-@pytest.mark.versions(min=15)
 def test_privileges_that_no_entry_mentions_are_reported(db: Database, admin_login: AdminLogin) -> None:
     db.sql(
         SETUP,

@@ -38,7 +38,7 @@ def test_grant_on_the_schema_public_keeps_its_defaults(db: Database) -> None:
     db.sql("CREATE ROLE r")
     before = db.acl("public", "schema") or set()
     owner = db.value("SELECT nspowner::regrole::text FROM pg_namespace WHERE nspname = 'public'")
-    assert owner == ("pg_database_owner" if db.version >= 15 else "postgres")
+    assert owner == "pg_database_owner"
     db.converge(
         "roles: [{name: r}]\nschemas: [{name: public}]\ngrants: [{role: r, privileges: [CREATE], "
         "object: {type: schema, name: public}}]"

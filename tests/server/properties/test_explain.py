@@ -104,7 +104,7 @@ class ServerPrivileges:
 
     def __init__(self, db: Database) -> None:
         version = db.version
-        more = (PARAMETERS if version >= 15 else "") + (LARGE_OBJECTS if version >= 18 else "")
+        more = PARAMETERS + (LARGE_OBJECTS if version >= 18 else "")
         query = (OBJECTS + more).format(ours=OURS)
         words = [*TABLE, *(["MAINTAIN"] if version >= 17 else [])]
         # Keep these placeholders for a later query.

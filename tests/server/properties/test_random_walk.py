@@ -115,7 +115,7 @@ class Walk:
             return "schema", None, self.random.choice(SCHEMAS)
         if chance < 0.85:
             return "database", None, self.db.name
-        kind = self.random.choice(OUTSIDE if self.db.version >= 15 else OUTSIDE[:-1])
+        kind = self.random.choice(OUTSIDE)
         return kind, None, NAMES[kind]
 
     def choose_privileges(self, kind: str, column: bool) -> list[str]:

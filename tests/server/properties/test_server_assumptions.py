@@ -29,10 +29,7 @@ ACLDEFAULT = {
 
 @pytest.mark.each_version
 def test_computed_default_acl_equals_the_servers(server: Cluster) -> None:
-    compared = set()
-    for name, kind in KINDS.items():
-        if kind.since > server.version:
-            continue
+    for name in KINDS:
         for owner in (10, 16384, 2**31, 2**32 - 1):
             rows = server.connection.execute(
                 "SELECT grantee::int8, privilege_type, grantor::int8, is_grantable"
@@ -41,10 +38,6 @@ def test_computed_default_acl_equals_the_servers(server: Cluster) -> None:
             ).fetchall()
             entries = default_acl(name, owner, server.version).entries
             assert {(*entry, option) for entry, option in entries.items()} == set(rows), name
-        compared.add(name)
-    # Only object types with a type code support default privileges.
-    assert compared >= {"table", "view", "materialized_view", "sequence", "function", "schema", "database", "type"}
-    assert len(compared) == len(KINDS) - (server.version < 15)
 
 
 #: Types for CREATE FUNCTION, with other spellings. {s} is the schema of the routine.

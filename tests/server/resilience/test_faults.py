@@ -195,10 +195,9 @@ def test_plan_contains_every_change(db: Database) -> None:
             for change in planned
         )
 
-    kinds = {name for name, kind in KINDS.items() if kind.since <= db.version}
     for change_type in (changes.Grant, changes.Revoke):
         privileges = [change for change in planned if isinstance(change, change_type)]
-        assert {change.target.kind for change in privileges} == kinds
+        assert {change.target.kind for change in privileges} == set(KINDS)
         assert any(change.target.columns for change in privileges)
     for change_type in (changes.GrantDefault, changes.RevokeDefault):
         assert {change.schema for change in planned if isinstance(change, change_type)} == {None, "s"}

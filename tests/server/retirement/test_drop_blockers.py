@@ -23,7 +23,7 @@ class Dependency:
 
     name: str
     setup: tuple[str, ...]
-    since: int = 14
+    since: int = 15
     undo: tuple[str, ...] = ()
     managed: bool = False
 
@@ -128,7 +128,7 @@ DEPENDENCIES = [
     Dependency("privilege on this database", ("GRANT CONNECT ON DATABASE {db} TO {o}",)),
     Dependency("privilege on another database", ("GRANT CONNECT ON DATABASE postgres TO {o}",)),
     Dependency("privilege on a tablespace", ("GRANT CREATE ON TABLESPACE pg_default TO {o}",)),
-    Dependency("privilege on a parameter", ("GRANT SET ON PARAMETER work_mem TO {o}",), since=15),
+    Dependency("privilege on a parameter", ("GRANT SET ON PARAMETER work_mem TO {o}",)),
     Dependency("privilege from another grantor", (
         "CREATE TABLE {s}.t (a int)", "GRANT USAGE ON SCHEMA {s} TO grantor", "GRANT SELECT ON {s}.t TO grantor WITH GRANT OPTION",
         "SET ROLE grantor", "GRANT SELECT ON {s}.t TO {o}", "RESET ROLE",
@@ -383,7 +383,7 @@ def test_module_and_server_agree_on_missing_privileges(
     dropped = compare_with_server(dependent_roles, RETIREMENTS[retirement], codes, login_user="adm")
     # The November 2026 minor releases require SET on the new owner for any transfer, including the table of a policy.
     release = dependent_roles.value("SELECT current_setting('server_version_num')::int")
-    strict = release >= {14: 140025, 15: 150020, 16: 160016, 17: 170012, 18: 180007}.get(dependent_roles.version, 0)
+    strict = release >= {15: 150020, 16: 160016, 17: 170012, 18: 180007}.get(dependent_roles.version, 0)
     if admin_login == "all privileges":
         expected = {
             "reassign": {"table", "operator", "schema", "publication", "foreign server"},

@@ -195,13 +195,12 @@ def test_pg_database_owner_accepts_no_members(db: Database) -> None:
     db.rejects(
         "roles: [{name: r}]\nmemberships: [{role: pg_database_owner, members: [{name: r}]}]", "pg_database_owner"
     )
-    if db.version >= 15:
-        manifest = (
-            "schemas: [{name: public}]\ngrants: [{role: r, privileges: [CREATE], object: {type: schema, name: public}}]"
-        )
-        # Assumed roles may be missing in check mode, but this one exists.
-        db.converge(manifest, login_user="ex")
-        assert "r=C/pg_database_owner" in (db.acl("public", "schema") or ())
+    manifest = (
+        "schemas: [{name: public}]\ngrants: [{role: r, privileges: [CREATE], object: {type: schema, name: public}}]"
+    )
+    # Assumed roles may be missing in check mode, but this one exists.
+    db.converge(manifest, login_user="ex")
+    assert "r=C/pg_database_owner" in (db.acl("public", "schema") or ())
 
 
 def test_predefined_groups_keep_undeclared_members(db: Database) -> None:

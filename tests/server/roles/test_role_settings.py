@@ -255,13 +255,11 @@ def test_superuser_settings_need_superuser_or_a_grant(db: Database) -> None:
     result = db.fails(declare_config(config, comment="not written"), "insufficient_privilege", login_user="adm")
     assert [problem["object"] for problem in result.problems] == ["log_statement", "session_preload_libraries", "a.b"]
     assert all(problem["role"] == "r" for problem in result.problems)
-    if db.cluster.version >= 15:
-        assert 'GRANT SET ON PARAMETER "a"."b" TO "adm"' in result.text
+    assert 'GRANT SET ON PARAMETER "a"."b" TO "adm"' in result.text
     # The same applies to a new role.
     db.fails({"roles": [{"name": "n", "config": config}]}, "insufficient_privilege", "log_statement", login_user="adm")
 
 
-@pytest.mark.versions(min=15)
 def test_granted_parameters_can_be_set_without_superuser(db: Database) -> None:
     db.sql("CREATE ROLE adm LOGIN CREATEROLE; CREATE ROLE g; GRANT g TO adm")
     make_role(db, "adm")
@@ -297,7 +295,7 @@ def test_invalid_values_are_refused_before_changes(db: Database, user: str, conf
 
 def test_settings_of_loaded_libraries_are_validated(db: Database) -> None:
     db.sql(f"CREATE ROLE r; ALTER DATABASE {db.name} SET session_preload_libraries = 'plpgsql'")
-    config = {"plpgsql.extra_errors": "nonsense", **({"plpgsql.nope": "1"} if db.version >= 15 else {})}
+    config = {"plpgsql.extra_errors": "nonsense", "plpgsql.nope": "1"}
     result = db.fails(declare_config({**config, "app.token": "a b"}), "manifest_invalid", *config)
     assert [problem["object"] for problem in result.problems] == list(config)
     db.converge(declare_config({"plpgsql.extra_errors": "all", "app.token": "a b"}))

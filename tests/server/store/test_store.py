@@ -234,7 +234,6 @@ def test_retirement_neither_drops_the_store_nor_makes_it_trusted(db: Database) -
     assert not has(db, "login")
 
 
-@pytest.mark.versions(min=15)
 @pytest.mark.parametrize("scope", ["ALL TABLES", "TABLES IN SCHEMA role_reconcile"])
 def test_publication_stops_the_creation_of_the_store(db: Database, admin: dict[str, Any], scope: str) -> None:
     options = {"state_db": db.name, **admin}

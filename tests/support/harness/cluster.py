@@ -58,9 +58,7 @@ class Cluster:
 
     def state(self) -> Any:
         """Return the shared catalogs that a test can change, as a value to compare."""
-        parameter_acls = "NULL"
-        if self.version >= 15:
-            parameter_acls = "(SELECT array_agg((parname, paracl)::text ORDER BY oid) FROM pg_catalog.pg_parameter_acl)"
+        parameter_acls = "(SELECT array_agg((parname, paracl)::text ORDER BY oid) FROM pg_catalog.pg_parameter_acl)"
         return self.connection.execute(
             f"""SELECT
             (SELECT array_agg(r::text ORDER BY oid) FROM pg_catalog.pg_authid r WHERE rolname <> 'postgres'),
@@ -85,7 +83,7 @@ class Cluster:
     @property
     def template(self) -> str:
         """The options for CREATE DATABASE. Copying files takes half the time of the default strategy, WAL_LOG."""
-        return "TEMPLATE template0" + (" STRATEGY file_copy" if self.version >= 15 else "")
+        return "TEMPLATE template0 STRATEGY file_copy"
 
     def drop_database(self, name: str) -> None:
         """Drop the database if it exists, terminating its sessions."""

@@ -16,11 +16,7 @@ import yaml
 from tests.support import side_effects
 from tests.support.harness.results import Result
 from tests.support.harness.tasks import Manifest, TaskDatabase
-from tests.support.servers import DEFAULT, VERSIONS
-
-#: Versions on which `converge` also repeats check mode. The apply is repeated on all of them.
-CHECKED_AGAIN = frozenset({VERSIONS[0], DEFAULT})
-
+from tests.support.servers import DEFAULT
 
 #: For input that is rejected before connecting, the PostgreSQL version is irrelevant, so test only one.
 UNCONNECTED = pytest.mark.versions(min=DEFAULT, max=DEFAULT)
@@ -74,7 +70,8 @@ class Database(TaskDatabase):
             # Both runs saw this state and did not change it, so a third would add nothing.
             assert result.changed is False
             return result
-        for check in (True, False) if self.version in CHECKED_AGAIN else (False,):
+        # To save time, check mode is repeated on one version only.
+        for check in (True, False) if self.version == DEFAULT else (False,):
             again = self.reconcile(manifest, check=check, **options)
             assert not again.failed, again
             assert again.sql == [], "a second run was not a no-op"

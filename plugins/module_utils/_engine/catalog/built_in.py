@@ -31,9 +31,7 @@ CROSS JOIN LATERAL aclexplode(i.initprivs) AS e
 def add_built_in_objects(connection: Connection, snapshot: Snapshot) -> Snapshot:
     """Return the snapshot with all objects in system schemas, and with the large objects that have an ACL."""
     schemas = [schema.oid for schema in snapshot.schemas.values() if schema.name in _SYSTEM_SCHEMAS]
-    system_groups, schemaless = read_together(
-        connection, query_objects(schemas), query_schemaless_objects_with_acl(snapshot.server.version)
-    )
+    system_groups, schemaless = read_together(connection, query_objects(schemas), query_schemaless_objects_with_acl())
     other_groups = [group for group in snapshot.groups if group.schema not in schemas]
 
     known: set[int] = set()

@@ -18,7 +18,7 @@ from ..common.driver import Connection
 from ..common.privileges import HIDDEN_SETTINGS
 from ..common.timestamps import INFINITY, from_microseconds, parse_catalog_timestamp
 from ..db.database import Database
-from ..db.queries import EXPLODED, NESTED_LOGS, SYSTEM_IDENTIFIER, AclDecoder, Query, Reader, compose_can_set, fetch
+from ..db.queries import EXPLODED, NESTED_LOGS, SYSTEM_IDENTIFIER, AclDecoder, Query, Reader, fetch
 from ..model.dependencies import OpenSession
 from ..model.settings import fold_name, is_custom
 from ..model.snapshot import (
@@ -52,7 +52,7 @@ SELECT current_setting('server_version'),
        current_setting('createrole_self_grant', true),
        current_setting('password_encryption'),
        coalesce((SELECT has_language_privilege(oid, 'USAGE') FROM pg_language WHERE lanname = 'plpgsql'), false),
-       ARRAY(SELECT name FROM ({NESTED_LOGS}) AS logs WHERE NOT {{can_set}}),
+       ARRAY(SELECT name FROM ({NESTED_LOGS}) AS logs WHERE NOT has_parameter_privilege(name, 'SET')),
        has_column_privilege('pg_authid', 'rolpassword', 'SELECT'),
        has_table_privilege('pg_hba_file_rules', 'SELECT') AND has_function_privilege('pg_hba_file_rules()', 'EXECUTE'),
        ARRAY(SELECT json_build_array(pid, datname, application_name) FROM pg_stat_activity
@@ -165,7 +165,7 @@ def read_cluster(connection: Connection, databases: Iterable[str], verifiers_of:
     server_rows, role_rows, membership_rows, schema_rows, database_rows = fetch(
         connection,
         [
-            (_SERVER.format(can_set=compose_can_set(connection)), ()),
+            (_SERVER, ()),
             (_ROLES.format(comment=text.format("d.description"), item=text.format(_SHORTENED_ITEM)), ()),
             (_MEMBERSHIPS.format(options=option_columns), ()),
             (_SCHEMAS, ()),
@@ -306,16 +306,11 @@ def query_settings(names: Collection[str], server: Server) -> Reader[Mapping[str
     """
     if not names:
         return {}
-    version = server.version
-    if version >= 15:
-        rows, granted = yield [(_SETTINGS, ()), (_SETTING_GRANTS, (sorted(names), server.current_user))]
-    else:
-        (rows,) = yield [(_SETTINGS, ())]
-        granted = []
+    rows, granted = yield [(_SETTINGS, ()), (_SETTING_GRANTS, (sorted(names), server.current_user))]
 
     settings = {}
     for name, (context, since) in HIDDEN_SETTINGS.items():
-        if since <= version:
+        if since <= server.version:
             settings[fold_name(name)] = Setting(name, context)
     for name, context in rows:
         settings[fold_name(name)] = Setting(name, context)

@@ -314,7 +314,7 @@ def read_role_dependencies(
 def _compose_queries(roles: list[int], destroyed: list[int], version: int) -> dict[str, Query]:
     queries: dict[str, Query] = {
         "dependencies": (_GROUPED, (roles,)),
-        "acls": (_compose_acl_query(version), (roles,)),
+        "acls": (_compose_acl_query(), (roles,)),
         "default_acls": (_DEFAULT_ACLS, (roles,)),
         "policies": (_POLICIES, (roles, roles)),
         "sessions": (_SESSIONS, (roles,)),
@@ -331,11 +331,10 @@ def _compose_queries(roles: list[int], destroyed: list[int], version: int) -> di
     return queries
 
 
-def _compose_acl_query(version: int) -> str:
+def _compose_acl_query() -> str:
     branches = []
     for name, (acl, owner, catalog) in _ACLS.items():
-        if name != "pg_parameter_acl" or version >= 15:
-            branches.append(_ACLS_OF_OBJECTS.format(name=name, acl=acl, owner=owner, catalog=catalog))
+        branches.append(_ACLS_OF_OBJECTS.format(name=name, acl=acl, owner=owner, catalog=catalog))
     branches.append(_ACLS_OF_COLUMNS)
     return _ACL_GROUPS.format(acls="UNION ALL".join(branches))
 
@@ -349,9 +348,7 @@ def _compose_schema_query() -> str:
 
 def _compose_superuser_objects_query(version: int) -> str:
     """Compose the query for the publications and subscriptions that only a superuser can reassign."""
-    publishes_all = "puballtables"
-    if version >= 15:
-        publishes_all += " OR EXISTS (SELECT FROM pg_publication_namespace WHERE pnpubid = o.oid)"
+    publishes_all = "puballtables OR EXISTS (SELECT FROM pg_publication_namespace WHERE pnpubid = o.oid)"
     if version >= 19:
         publishes_all += " OR puballsequences"
     branches = [_select_owned(_DESCRIPTION, "pg_publication", f"({publishes_all})")]

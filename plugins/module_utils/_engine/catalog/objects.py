@@ -373,7 +373,7 @@ def query_schemaless_objects(names: Mapping[str, Sequence[str]]) -> Reader[tuple
     return _decode_schemaless(results), {name for (name,) in untrusted}
 
 
-def query_all_schemaless_objects(version: int) -> Reader[tuple[ObjectGroup, ...]]:
+def query_all_schemaless_objects() -> Reader[tuple[ObjectGroup, ...]]:
     """Return all objects outside schemas that accept grants.
 
     Large objects, and parameters without an ACL, are omitted.
@@ -381,24 +381,23 @@ def query_all_schemaless_objects(version: int) -> Reader[tuple[ObjectGroup, ...]
     conditions = dict.fromkeys(SCHEMALESS_CATALOGS, "true")
     conditions["language"] = "o.lanpltrusted"
     del conditions["large_object"]
-    return _query_schemaless_where(version, conditions)
+    return _query_schemaless_where(conditions)
 
 
-def query_schemaless_objects_with_acl(version: int) -> Reader[tuple[ObjectGroup, ...]]:
+def query_schemaless_objects_with_acl() -> Reader[tuple[ObjectGroup, ...]]:
     """Return all objects outside schemas that have an explicit ACL, including large objects."""
     conditions = {}
     for kind, catalog in SCHEMALESS_CATALOGS.items():
         conditions[kind] = f"o.{catalog.acl} IS NOT NULL"
-    return _query_schemaless_where(version, conditions)
+    return _query_schemaless_where(conditions)
 
 
-def _query_schemaless_where(version: int, conditions: Mapping[str, str]) -> Reader[tuple[ObjectGroup, ...]]:
+def _query_schemaless_where(conditions: Mapping[str, str]) -> Reader[tuple[ObjectGroup, ...]]:
     """Return the objects that satisfy the SQL condition for their type, and all parameters that have an ACL."""
     queries: list[Query] = []
     for kind, condition in conditions.items():
         queries.append((_compose_schemaless_query(kind, condition), ()))
-    if version >= 15:
-        queries.append((_ALL_PARAMETERS, ()))
+    queries.append((_ALL_PARAMETERS, ()))
     results = yield queries
     return _decode_schemaless(results)
 

@@ -122,9 +122,7 @@ def read_persistent_privileges(connection: Connection, roles: Sequence[int]) -> 
     This takes about 0.1 s for 10,000 tables.
     """
     version = connection.info.server_version // 10000
-    parameters = ""
-    if version >= 15:
-        parameters = _PARAMETERS.format("'SET'") + " " + _PARAMETERS.format("'ALTER SYSTEM'")
+    parameters = _PARAMETERS.format("'SET'") + " " + _PARAMETERS.format("'ALTER SYSTEM'")
     # Before PostgreSQL 16, every member can SET ROLE to the group and create a function that keeps its privileges.
     create = "CREATE" if version < 16 else ""
     query = _PERSISTENT_PRIVILEGES.replace("{parameters}", parameters).replace("{create}", create)

@@ -15,7 +15,6 @@ from __future__ import annotations
 from collections.abc import Collection
 
 from ..common.driver import Connection
-from ..common.privileges import KINDS
 from ..db.queries import EXPLODED, AclDecoder, fetch
 from ..model.snapshot import ObjectGroup, ObjectList, Snapshot, Uninspected
 from .objects import SCHEMALESS_CATALOGS, SchemalessCatalog
@@ -95,7 +94,7 @@ def read_uninspected(
         return Uninspected()
     schemas = sorted(schema.oid for schema in state.schemas.values() if schema.name not in inspected)
     role_oids = sorted(roles)
-    query = _compose_groups_query(state.server.version)
+    query = _compose_groups_query()
     rows, owners = fetch(
         connection, [(query, (role_oids, schemas, state.server.database_oid)), (_OWNERS, (role_oids, schemas))]
     )
@@ -116,11 +115,9 @@ def read_uninspected(
     return Uninspected(tuple(groups), frozenset(owners))
 
 
-def _compose_groups_query(version: int) -> str:
+def _compose_groups_query() -> str:
     branches = []
     for kind, catalog in _CATALOGS.items():
-        if version < KINDS[kind].since:
-            continue
         branch = _SCHEMALESS_BRANCH.format(
             kind=kind,
             catalog=catalog.table,

@@ -71,7 +71,7 @@ ERROR_CODES: Mapping[str, tuple[str, str]] = {
     ),
     "authentication_failed": ("The server rejected the login.", "Follow the hint."),
     "unsupported_version": (
-        "The server is older than PostgreSQL 14, or lacks a feature that the manifest uses.",
+        "The server is older than PostgreSQL 15, or lacks a feature that the manifest uses.",
         "Upgrade the server, or remove that feature from its manifest.",
     ),
     "not_supported": (

@@ -56,7 +56,6 @@ class Kind:
         in_schema: Whether its objects belong to a schema.
         column_privileges: The privileges that can also be granted on columns.
         public: The privileges that PUBLIC has while the ACL is NULL.
-        since: The first major version that has ACLs for the kind.
         default_since: The first major version that has default privileges for the kind.
     """
 
@@ -68,7 +67,6 @@ class Kind:
     in_schema: bool = False
     column_privileges: Set[str] = frozenset()
     public: Set[str] = frozenset()
-    since: int = OLDEST_SERVER
     default_since: int = OLDEST_SERVER
 
     @property
@@ -91,7 +89,7 @@ class Kind:
 
 
 #: The context and first major version of role-level parameters that pg_settings hides, at least from ordinary roles
-#: (GUC_NO_SHOW_ALL and GUC_SUPERUSER_ONLY in guc_tables.c; measured on PostgreSQL 14 to 18).
+#: (GUC_NO_SHOW_ALL and GUC_SUPERUSER_ONLY in guc_tables.c; measured on PostgreSQL 15 to 18).
 HIDDEN_SETTINGS: Mapping[str, tuple[str, int]] = {
     "role": ("user", OLDEST_SERVER),
     "session_authorization": ("user", OLDEST_SERVER),
@@ -130,7 +128,7 @@ _KINDS = (
     Kind("foreign_data_wrapper", "FOREIGN DATA WRAPPER", _since("USAGE")),
     Kind("foreign_server", "FOREIGN SERVER", _since("USAGE")),
     Kind("tablespace", "TABLESPACE", _since("CREATE")),
-    Kind("parameter", "PARAMETER", _since("SET", "ALTER SYSTEM"), since=15),
+    Kind("parameter", "PARAMETER", _since("SET", "ALTER SYSTEM")),
     Kind("large_object", "LARGE OBJECT", _since("SELECT", "UPDATE"), "LARGE OBJECTS", "L", default_since=18),
 )
 

@@ -41,7 +41,7 @@ _MD5_VERIFIER = re.compile(r"md5[0-9a-f]{32}")
 #: SCRAM-SHA-256$ITERATIONS:SALT$STORED_KEY:SERVER_KEY. The count is what strtol accepts in the C locale.
 _SCRAM_VERIFIER = re.compile(r"SCRAM-SHA-256\$([ \t\n\v\f\r]*[+-]?[0-9]+):([^$]+)\$([^:]*):(.*)", re.DOTALL)
 
-#: PostgreSQL 14 to 17 parse with strtok, so they find a verifier even behind leading dollar signs.
+#: PostgreSQL 15 to 17 parse with strtok, so they find a verifier even behind leading dollar signs.
 _LOOKALIKE = re.compile(r"md5[0-9a-f]{32}\Z|\$*SCRAM-SHA-256\$", re.ASCII | re.IGNORECASE)
 
 #: Characters that editors and clipboards leave around a string, and that str.strip() does not remove.

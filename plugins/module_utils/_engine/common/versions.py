@@ -11,5 +11,5 @@ from __future__ import annotations
 #: The supported versions. Unit tests compare the documentation with them.
 SUPPORTED_SERVERS = (15, 16, 17, 18, 19)
 
-#: The oldest version that a run accepts. PostgreSQL no longer maintains 14, but it still works and is still tested.
-OLDEST_SERVER = 14
+#: A run refuses older versions.
+OLDEST_SERVER = SUPPORTED_SERVERS[0]

@@ -55,14 +55,6 @@ SELECT 'log_min_messages', 'info' WHERE current_setting('log_min_messages') ~* '
 SYSTEM_IDENTIFIER = "SELECT system_identifier::text FROM pg_catalog.pg_control_system()"
 
 
-def compose_can_set(connection: Connection) -> str:
-    """Return the condition that the current role can change a setting that ``NESTED_LOGS`` selects."""
-    # Before PostgreSQL 15 there are no privileges on parameters, and these settings require a superuser.
-    if connection.info.server_version // 10000 < 15:
-        return "current_setting('is_superuser')::bool"
-    return "has_parameter_privilege(name, 'SET')"
-
-
 @contextlib.contextmanager
 def pipelined(connection: Connection) -> Iterator[None]:
     """Send the block's queries in one round trip, or one by one if libpq is older than 14 and has no pipeline mode."""

@@ -19,7 +19,7 @@ from __future__ import annotations
 import hashlib
 
 from ..common.driver import Connection
-from .queries import NESTED_LOGS, compose_can_set, fetch
+from .queries import NESTED_LOGS, fetch
 
 #: The setting that holds the key until the transaction ends.
 KEY_SETTING = "role_reconcile.key"
@@ -28,7 +28,7 @@ KEY_SETTING = "role_reconcile.key"
 #: the role has the SET privilege. In PostgreSQL 18 and later, the warning about MD5 verifiers would quote them too.
 PRELUDE = f"""
 WITH quiet AS (
-    SELECT name, value FROM ({NESTED_LOGS}) AS logs WHERE {{can_set}}
+    SELECT name, value FROM ({NESTED_LOGS}) AS logs WHERE has_parameter_privilege(name, 'SET')
     UNION ALL
     SELECT 'md5_password_warnings', 'off' WHERE current_setting('md5_password_warnings', true) = 'on'
 )
@@ -70,7 +70,7 @@ _DIGEST = """substring(varbit_send(
 
 def begin_sealing(connection: Connection) -> str:
     """Run ``PRELUDE`` in the open transaction, and return the hexadecimal key, which replaces any earlier one."""
-    (rows,) = fetch(connection, [(PRELUDE.format(can_set=compose_can_set(connection)), ())])
+    (rows,) = fetch(connection, [(PRELUDE, ())])
     return str(rows[0][0])
 
 

@@ -47,7 +47,7 @@ def read_catalog(connection: Connection) -> tuple[Snapshot, ExportCatalog]:
         connection,
         query_objects(state.schemas),
         query_default_acls(),
-        query_schemaless_objects_with_acl(state.server.version),
+        query_schemaless_objects_with_acl(),
     )
     parameters: set[str] = set()
     for role in state.roles.values():

@@ -37,7 +37,7 @@ _CATALOGS = {
 _FIRST_NORMAL_OID = 16384
 
 #: The relations in information_schema on which PUBLIC initially lacks SELECT, in addition to those whose names begin
-#: with ``_pg_`` (measured on PostgreSQL 14 to 19).
+#: with ``_pg_`` (measured on PostgreSQL 15 to 19).
 _HIDDEN_FROM_PUBLIC = frozenset({"sql_parts", "transforms"})
 
 

@@ -312,7 +312,7 @@ class SchemaExporter:
             return
 
         # Whether PUBLIC has CREATE on schema public depends on the version that created the database.
-        public_default = get_initial_public_privileges(self._context.state, schema, self._name) - {"CREATE"}
+        public_default = get_initial_public_privileges(schema, self._name) - {"CREATE"}
         self._writer.add_absent(schema, PUBLIC_OID, public_default - held_by_public.keys())
         for grantee, held in sorted(held_by_grantee.items()):
             if grantee == PUBLIC_OID:

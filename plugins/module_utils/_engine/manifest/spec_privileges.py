@@ -62,8 +62,7 @@ _OBJECT_TYPE: Option = {
     "description": [
         "The object type. Like ALL TABLES in SQL, V(table) includes views, materialized views, foreign tables and"
         " partitions. V(base_table) is the same without views and materialized views.",
-        "V(function) includes procedures and aggregates, and V(type) includes domains. V(parameter) requires"
-        " PostgreSQL 15 or later.",
+        "V(function) includes procedures and aggregates, and V(type) includes domains.",
     ],
 }
 

@@ -282,7 +282,7 @@ class Setting:
 
     Attributes:
         context: Its context in ``pg_settings``.
-        granted: Whether the admin login has the SET privilege on it (PostgreSQL 15 and later).
+        granted: Whether the admin login has the SET privilege on it.
     """
 
     name: str
@@ -327,7 +327,7 @@ class LockTable(NamedTuple):
 #: The minor releases of November 2026, by major version. Since then, REASSIGN OWNED requires the same privileges as
 #: ALTER ... OWNER TO (CVE-2026-120146), and DROP OWNED changes a table's policies only for a role that has the
 #: privileges of the table's owner (CVE-2026-116311).
-_CHECKS_OWNERSHIP = {14: 25, 15: 20, 16: 16, 17: 12, 18: 7}
+_CHECKS_OWNERSHIP = {15: 20, 16: 16, 17: 12, 18: 7}
 
 
 @dataclass(frozen=True)

@@ -146,8 +146,10 @@ FROM pg_class AS c, coalesce((SELECT rolname FROM pg_roles WHERE rolname = %s), 
 WHERE c.relname = ANY(%s) AND c.relnamespace = {_SCHEMA_OID}
 """
 
-_PUBLICATIONS = "SELECT pubname FROM pg_publication WHERE puballtables"
-_SCHEMA_PUBLICATIONS = f" OR oid IN (SELECT pnpubid FROM pg_publication_namespace WHERE pnnspid = {_SCHEMA_OID})"
+_PUBLICATIONS = f"""
+SELECT pubname FROM pg_publication
+WHERE puballtables OR oid IN (SELECT pnpubid FROM pg_publication_namespace WHERE pnnspid = {_SCHEMA_OID})
+"""
 
 
 class _Environment(NamedTuple):
@@ -196,15 +198,12 @@ def check_store(
         Failure: The connection leads to another cluster, as it can through a pooler.
         psycopg.Error: A query failed.
     """
-    publication_query = _PUBLICATIONS
-    if connection.info.server_version >= 150000:
-        publication_query += _SCHEMA_PUBLICATIONS
     admin = plan_for or AdminLogin("")
     names = list(TABLES)
     queries: list[Query] = [
         (SYSTEM_IDENTIFIER if cluster else "SELECT ''", ()),
         (_ENVIRONMENT, (state_owner or "", admin.name, admin.current_user)),
-        (publication_query, ()),
+        (_PUBLICATIONS, ()),
         (_OWNERS, ()),
         (_UNSAFE_GRANTS, (names,)),
         (_TABLES, (TRIGGER_SOURCE, admin.current_user, names)),

@@ -8,7 +8,7 @@
 
 DROP ROLE fails while pg_shdepend has dependencies on the role. ``model/dependencies.py`` defines which of them REASSIGN
 OWNED and DROP OWNED remove. In addition, DROP OWNED keeps ACL entries whose grantor is not the object's owner, and
-fails if other objects depend on those it would drop (measured on PostgreSQL 14 to 19).
+fails if other objects depend on those it would drop (measured on PostgreSQL 15 to 19).
 """
 
 from __future__ import annotations

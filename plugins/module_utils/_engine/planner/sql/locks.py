@@ -6,13 +6,13 @@
 
 """Estimate the locks that a plan holds until it commits, and compare them with the size of the shared lock table.
 
-The locks that each statement takes were measured with pg_locks on PostgreSQL 14 to 19. An object occupies one entry in
+The locks that each statement takes were measured with pg_locks on PostgreSQL 15 to 19. An object occupies one entry in
 the table, regardless of how often and in which mode it is locked. The estimate omits locks that do not grow with the
 plan: the advisory lock, the transaction's own locks and those on system catalogs.
 
 The table is sized for max_locks_per_transaction * (max_connections + max_prepared_transactions) locks, plus those of
 background processes. In PostgreSQL 18 and earlier, it can also grow into spare shared memory: SQLSTATE 53200 occurred
-at 1.65 times its size with 500 connections, at 1.85 (version 14) to 2.33 (version 18) times with 100, and much later
+at 1.65 times its size with 500 connections, at 1.85 to 2.33 times with 100, and much later
 with few connections. In PostgreSQL 19, it cannot grow. The estimate does not rely on fast-path locks, which stay out
 of the table (16 per session before PostgreSQL 18, then max_locks_per_transaction rounded up to a power of two).
 """

@@ -52,7 +52,7 @@ def _get_form(change: AddMember) -> _Form:
 
     with_clause = ""
     if options == ["ADMIN TRUE"]:
-        with_clause = " WITH ADMIN OPTION"  # PostgreSQL 14 and 15 accept only this spelling.
+        with_clause = " WITH ADMIN OPTION"  # PostgreSQL 15 accepts only this spelling.
     elif options:
         with_clause = " WITH " + ", ".join(options)
     return _Form(change.group, with_clause, change.grantor)

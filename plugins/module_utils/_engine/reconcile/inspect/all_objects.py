@@ -43,7 +43,7 @@ def add_unmanaged_objects(
     for schema in snapshot.schemas.values():
         if schema.name not in scope.inspected and not is_system_schema(schema.name):
             other_schemas.append(schema.oid)
-    readers: list[Reader[Any]] = [query_objects(other_schemas), query_all_schemaless_objects(snapshot.server.version)]
+    readers: list[Reader[Any]] = [query_objects(other_schemas), query_all_schemaless_objects()]
     if views_optional:
         other_groups, schemaless = read_together(connection, *readers)
         code_use = CodeUse()

@@ -20,7 +20,7 @@ from ...catalog.owners import ExpectedOwner, query_stray_objects, read_subscribe
 from ...common.driver import Connection
 from ...common.failure import Failure
 from ...common.findings import Finding
-from ...common.privileges import KINDS, NAMED_KINDS
+from ...common.privileges import NAMED_KINDS
 from ...db.queries import read_together
 from ...model.changes import Change, Plan
 from ...model.desired_state import DesiredState
@@ -125,7 +125,7 @@ def inspect_objects(connection: Connection, desired: DesiredState, snapshot: Sna
         query_objects(schemas),
         query_default_acls(),
         query_triggers(schemas),
-        query_schemaless_objects(_list_schemaless_names(desired, snapshot.server.version)),
+        query_schemaless_objects(_list_schemaless_names(desired)),
         query_settings(list_needed_settings(desired, snapshot), snapshot.server),
         query_stray_objects(expected_owners),
         query_columns(desired, snapshot),
@@ -167,11 +167,11 @@ def _list_databases(policy: Policy) -> set[str]:
     return names
 
 
-def _list_schemaless_names(policy: Policy, version: int) -> Mapping[str, Sequence[str]]:
+def _list_schemaless_names(policy: Policy) -> Mapping[str, Sequence[str]]:
     """Return the names of the objects outside schemas that grant entries refer to, by object type."""
     names: dict[str, set[str]] = {}
     for entry in policy.grants:
-        if entry.kind in NAMED_KINDS and entry.name is not None and KINDS[entry.kind].since <= version:
+        if entry.kind in NAMED_KINDS and entry.name is not None:
             names.setdefault(entry.kind, set()).add(entry.name)
     return {kind: sorted(of_kind) for kind, of_kind in names.items()}
 

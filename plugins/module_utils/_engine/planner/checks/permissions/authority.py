@@ -82,10 +82,8 @@ class Authority(Memberships):
         """Return whether a role has ADMIN OPTION on a group, directly or through any membership (is_admin_of_role)."""
         if self.is_superuser(role):
             return True
-        server = self._state.server
         if role == group:
-            # In PostgreSQL 14, a session can administer the role that it logged in as.
-            return server.version < 15 and role == server.session_user == server.current_user
+            return False
         return any(self.find_admin_rows(member, group) for member in self.find_groups(role))
 
     def has_ordinary_admin(self, group: int) -> bool:

@@ -13,7 +13,7 @@
   and CREATEDB for databases. DROP OWNED skips a policy unless the admin login has the privileges of the table's owner.
 - DROP ROLE requires CREATEROLE and, in PostgreSQL 16 and later, ADMIN OPTION.
 
-See user.c, pg_shdepend.c and alter.c in PostgreSQL. These rules were measured on versions 14 to 19.
+See user.c, pg_shdepend.c and alter.c in PostgreSQL. These rules were measured on versions 15 to 19.
 """
 
 from __future__ import annotations

@@ -26,8 +26,8 @@ from . import hints
 def check_setting_permissions(changes: Iterable[Change], state: Snapshot) -> list[Finding]:
     """Return a problem for each parameter that the admin login cannot set or reset.
 
-    Any role can set parameters with the context ``user``. The others require a superuser or, in PostgreSQL 15 and
-    later, the SET privilege on the parameter (validate_option_array_item in guc.c).
+    Any role can set parameters with the context ``user``. The others require a superuser or the SET privilege on
+    the parameter (validate_option_array_item in guc.c).
     """
     if state.roles[state.server.current_user].superuser:
         return []
@@ -45,9 +45,7 @@ def check_setting_permissions(changes: Iterable[Change], state: Snapshot) -> lis
 
 def _report_denied(change: SetConfig, state: Snapshot, *, is_known: bool) -> Finding:
     admin = state.ref(state.server.current_user)
-    hint = hints.RUN_AS_SUPERUSER
-    if state.server.version >= 15:
-        hint = Remedy.of(MissingPrivilege("SET", "PARAMETER", change.name, admin.name))
+    hint = Remedy.of(MissingPrivilege("SET", "PARAMETER", change.name, admin.name))
 
     verb = "set"
     if change.value is None:

@@ -66,13 +66,9 @@ def check_server_version(
         default: Whether the entry declares default privileges, which some kinds gained in a later version.
     """
     definition = KINDS[kind]
-    subject = f"privileges on {definition.keyword.lower()}s"
-    since = definition.since
-    if default:
-        subject = f"default {subject}"
-        since = definition.default_since
-    if since > version:
-        message = f"{subject} require PostgreSQL {since}, but the server is version {version}"
+    if default and definition.default_since > version:
+        subject = f"default privileges on {definition.keyword.lower()}s"
+        message = f"{subject} require PostgreSQL {definition.default_since}, but the server is version {version}"
         return Finding(path=source, message=message, code="unsupported_version")
 
     unsupported = {name for name in privileges - {ALL} if definition.privileges.get(name, 0) > version}

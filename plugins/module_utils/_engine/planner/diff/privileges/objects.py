@@ -153,7 +153,7 @@ def find_claims(group: ObjectGroup, schema: str | None, subset: Subset, scope: S
     return scope.shared.get((group.kind, name))
 
 
-def get_initial_public_privileges(snapshot: Snapshot, group: ObjectGroup, schema: str) -> Set[str]:
+def get_initial_public_privileges(group: ObjectGroup, schema: str) -> Set[str]:
     """Return the privileges that PUBLIC has on a schema in a new database. ``group`` holds the schema itself.
 
     Before PostgreSQL 15, the schema ``public`` was owned by the bootstrap superuser, and PUBLIC also had CREATE on it.
@@ -161,7 +161,7 @@ def get_initial_public_privileges(snapshot: Snapshot, group: ObjectGroup, schema
     """
     if schema != "public":
         return frozenset()
-    if snapshot.server.version < 15 or group.owner == BOOTSTRAP_OID:
+    if group.owner == BOOTSTRAP_OID:
         return frozenset({"USAGE", "CREATE"})
     return frozenset({"USAGE"})
 
@@ -264,7 +264,7 @@ class _Comparer:
             if name in self._scope.spares_public:
                 spared[PUBLIC_OID] = None
             else:
-                spared[PUBLIC_OID] = get_initial_public_privileges(self._snapshot, group, name)
+                spared[PUBLIC_OID] = get_initial_public_privileges(group, name)
             return spared
 
         schema = get_schema_name(group, self._snapshot)

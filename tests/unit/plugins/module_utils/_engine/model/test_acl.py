@@ -197,7 +197,7 @@ def test_default_acl_includes_the_public_privileges_of_the_object_type(kind: str
     assert all(entry.grantor == OWNER and not option for entry, option in found.entries.items())
 
 
-@pytest.mark.parametrize(("version", "there"), [(14, False), (16, False), (17, True), (18, True)])
+@pytest.mark.parametrize(("version", "there"), [(16, False), (17, True), (18, True)])
 def test_default_table_acl_includes_maintain_in_17_and_later(version: int, there: bool) -> None:
     assert ("MAINTAIN" in default_acl("table", OWNER, version).of(OWNER)) is there
 

@@ -8,7 +8,6 @@ from __future__ import annotations
 
 import pytest
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.versions import (
-    OLDEST_SERVER,
     SUPPORTED_SERVERS,
 )
 from ansible_collections.pg_access.reconcile.tests.support.unit.world import World
@@ -18,7 +17,7 @@ pytest.importorskip("psycopg")
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.reconcile.planning import _warn_about_server
 
 
-@pytest.mark.parametrize("version", [OLDEST_SERVER, *SUPPORTED_SERVERS])
+@pytest.mark.parametrize("version", SUPPORTED_SERVERS)
 def test_tested_version_causes_no_warning(version: int) -> None:
     assert list(_warn_about_server(World(version).state)) == []
 

@@ -521,7 +521,7 @@ def test_drop_owned_needs_permission_only_for_remaining_privileges() -> None:
     assert missing_privileges(world, [revoke, *changes], state) == []
 
 
-@pytest.mark.parametrize("version", [14, 15, 16, 18])
+@pytest.mark.parametrize("version", [15, 16, 18])
 def test_only_superusers_drop_superusers(version: int) -> None:
     world = admin(version)
     world.role("root", superuser=True)
@@ -533,7 +533,7 @@ def test_only_superusers_drop_superusers(version: int) -> None:
     assert missing_privileges(by_root, drops(by_root, "root", terminate_sessions=True)) == []
 
 
-@pytest.mark.parametrize(("version", "needed"), [(14, False), (15, False), (16, True), (18, True)])
+@pytest.mark.parametrize(("version", "needed"), [(15, False), (16, True), (18, True)])
 def test_drop_needs_admin_option_in_16_and_later(version: int, needed: bool) -> None:
     world = World(version, admin_login="adm")
     world.role("adm", createrole=True, login=True)

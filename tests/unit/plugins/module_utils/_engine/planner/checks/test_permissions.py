@@ -43,7 +43,7 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planne
 from ansible_collections.pg_access.reconcile.tests.support.unit.arguments import read_policy
 from ansible_collections.pg_access.reconcile.tests.support.unit.world import World, declared, default
 
-VERSIONS = [14, 15, 16, 17, 18, 19]
+VERSIONS = [15, 16, 17, 18, 19]
 
 
 def server(version: int = 18, **attributes: Any) -> World:
@@ -70,7 +70,7 @@ def test_a_role_can_change_its_own_password_and_settings(version: int) -> None:
     assert refused[0] == 'role "adm" cannot alter role "m" without CREATEROLE'
 
 
-@pytest.mark.parametrize(("version", "refused"), [(14, True), (15, True), (16, False), (18, False)])
+@pytest.mark.parametrize(("version", "refused"), [(15, True), (16, False), (18, False)])
 def test_replication_role_cannot_change_its_own_password_before_16(version: int, refused: bool) -> None:
     world = server(version, replication=True, createrole=True)
     assert bool(messages(world, SetPassword(world.ref("adm"), ""))) is refused
@@ -163,10 +163,10 @@ def test_removal_can_revoke_the_permission_for_the_next_one() -> None:
     assert members(world, first)[1]
 
 
-@pytest.mark.parametrize(("version", "allowed"), [(14, True), (15, False), (16, False)])
-def test_session_can_grant_its_own_role_in_14(version: int, allowed: bool) -> None:
+@pytest.mark.parametrize("version", [15, 16])
+def test_session_cannot_grant_its_own_role(version: int) -> None:
     world = server(version)
-    assert (members(world, add(world, "adm", "m"))[1] == []) is allowed
+    assert members(world, add(world, "adm", "m"))[1]
 
 
 def test_a_named_grantor_needs_admin_option() -> None:
@@ -246,7 +246,7 @@ def test_hints_quote_names() -> None:
     admin_login, group = world.ref('a "b"'), world.ref("g; h")
     authority = Authority(world.state)
     assert (
-        str(hints.suggest_admin_option(admin_login, group, 14, authority))
+        str(hints.suggest_admin_option(admin_login, group, 15, authority))
         == 'GRANT "g; h" TO "a ""b""" WITH ADMIN OPTION'
     )
     granted = 'GRANT "g; h" TO "a ""b""" WITH ADMIN TRUE, INHERIT FALSE, SET FALSE'

@@ -159,7 +159,7 @@ def connect(world: World, grantee: str, **flags: Any) -> Any:
     return world.revoke(target, grantee, "CONNECT", **flags)
 
 
-@pytest.mark.parametrize("version", [14, 16])
+@pytest.mark.parametrize("version", [15, 16])
 def test_admin_login_keeps_connect(version: int) -> None:
     world = World(version, admin_login="lo")
     world.role("lo", login=True)

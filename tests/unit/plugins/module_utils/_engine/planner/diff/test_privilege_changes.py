@@ -383,8 +383,7 @@ def test_untrusted_language_cannot_be_granted() -> None:
     [
         (rule("a", "MAINTAIN", "table", "public", "t"), 16, ["unsupported_version"]),
         (rule("a", "MAINTAIN", "table", "public", "t"), 17, []),
-        (rule("a", "SET", "parameter", None, "work_mem"), 14, ["unsupported_version"]),
-        (rule("a", "ALL", "table", "public", "t"), 14, []),
+        (rule("a", "ALL", "table", "public", "t"), 15, []),
     ],
 )
 def test_feature_unsupported_by_the_server_version_is_a_problem(grant: Any, version: int, codes: list[str]) -> None:

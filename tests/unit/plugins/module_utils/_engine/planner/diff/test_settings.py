@@ -313,9 +313,8 @@ def test_standard_conforming_strings_cannot_be_disabled_in_19_and_later(
     assert bool(texts(made, role({"standard_conforming_strings": value}), "unsupported_version")) is refused
 
 
-@pytest.mark.parametrize("version", [14, 15])
-def test_parameter_that_the_executor_cannot_set(version: int) -> None:
-    made = world({"app.old": "1", "jit": "off"}, version=version, admin_login="adm")
+def test_parameter_that_the_executor_cannot_set() -> None:
+    made = world({"app.old": "1", "jit": "off"}, admin_login="adm")
     made.role("adm", createrole=True)
     made.setting("app.granted", "custom", granted=True)
     raw = role({"log_statement": "all", "work_mem": "1MB", "app.new": 1, "app.granted": 1})
@@ -326,8 +325,8 @@ def test_parameter_that_the_executor_cannot_set(version: int) -> None:
         'roles[0]: role "adm" cannot reset parameter "app.old"',
     ]
     hint = made.outcome(raw).problems[1].full_hint
-    assert ('GRANT SET ON PARAMETER "app"."new" TO "adm"' in hint) is (version >= 15)
-    assert texts(world(version=version), raw, "insufficient_privilege") == []
+    assert 'GRANT SET ON PARAMETER "app"."new" TO "adm"' in hint
+    assert texts(world(), raw, "insufficient_privilege") == []
 
 
 # Reports

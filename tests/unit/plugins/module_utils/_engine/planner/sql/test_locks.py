@@ -153,7 +153,7 @@ def test_owned_objects_are_counted_with_their_dependent_objects() -> None:
         drop_locks={A.oid: 20},
     )
     handed = (ReassignOwned(A, O, ""), DropOwned(A, ""), DropRole(A, ""))
-    assert estimate(*handed, version=14, role_dependencies=found) == {None: Locks(reassigned=12, others=5 + 2)}
+    assert estimate(*handed, version=15, role_dependencies=found) == {None: Locks(reassigned=12, others=5 + 2)}
     # An object that is both named and reassigned needs one lock.
     named = grant(target(number=2, first=102), B)
     assert estimate(named, *handed, role_dependencies=found) == {None: Locks(named=1, reassigned=12, others=5 + 3)}

@@ -314,7 +314,7 @@ def test_standard_conforming_strings_cannot_be_disabled_in_19_and_later(
 
 
 def test_parameter_that_the_executor_cannot_set() -> None:
-    made = world({"app.old": "1", "jit": "off"}, admin_login="adm")
+    made = world({"app.old": "1", "jit": "off"}, admin_login="adm", version=15)
     made.role("adm", createrole=True)
     made.setting("app.granted", "custom", granted=True)
     raw = role({"log_statement": "all", "work_mem": "1MB", "app.new": 1, "app.granted": 1})

@@ -31,12 +31,14 @@ server:
       type: str
       sample: access_reader
 error_code:
-  description: The category of the failure. See C(docs/reference/messages.md) in the collection for the list of codes.
+  description:
+    - The category of the failure. See C(docs/reference/messages.md) in the collection for the list of codes.
+    - B(Stable.)
   returned: failure
   type: str
   sample: manifest_invalid
 findings:
-  description: The errors, warnings and notes of the task. After a failure, the errors come first.
+  description: The errors, warnings and notes of the task. After a failure, the errors come first. If RV(error_code) is V(partially_applied), they say why the task stopped.
   returned: always
   type: list
   elements: dict
@@ -46,7 +48,7 @@ findings:
       type: str
       sample: error
     code:
-      description: The stable identifier of the finding. See C(docs/reference/messages.md) in the collection for the list of codes.
+      description: The identifier of the finding. See C(docs/reference/messages.md) in the collection for the list of codes.
       type: str
       sample: insufficient_privilege
     address:
@@ -108,17 +110,6 @@ findings:
       description: A suggestion for fixing the problem.
       type: str
       sample: GRANT CREATE ON DATABASE "shop" TO "access_admin"
-planned_sql:
-  description: The statements of the plan that was rejected or rolled back.
-  returned: failure, if a plan was made
-  type: list
-  elements: str
-  sample: [GRANT SELECT ON TABLE "inventory"."items" TO "app"]
-cause:
-  description: The error code of the underlying failure, if RV(error_code) is V(partially_applied).
-  returned: failure, if some changes were committed
-  type: str
-  sample: lock_timeout
 sqlstate:
   description: The SQLSTATE code of the server's error.
   returned: failure, if the server reported an error
@@ -134,8 +125,3 @@ detail:
   returned: failure, if the server sent one
   type: str
   sample: Key (rolname)=(app) already exists.
-hint:
-  description: A suggestion for fixing the failure, from the server or the module.
-  returned: failure, if there is one
-  type: str
-  sample: Connect to the primary.

@@ -92,4 +92,7 @@ notes:
     variable is treated as omitted.
   - With a local connection, the module runs in a subprocess on the controller if possible. Otherwise, it runs on the
     managed host like any other module.
+  - Semantic versioning covers the options, the manifest keys, the error codes and the return values that are marked
+    B(Stable). The other return values, the codes of warnings and notes, and all printed text are informational, and can
+    change in any release.
 """

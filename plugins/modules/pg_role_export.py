@@ -144,7 +144,9 @@ EXAMPLES = r"""
 
 RETURN = r"""
 changed:
-  description: Whether O(dest) was written or its permissions were changed. In check mode, whether that would happen.
+  description:
+    - Whether O(dest) was written or its permissions were changed. In check mode, whether that would happen.
+    - B(Stable.)
   returned: always
   type: bool
   sample: true
@@ -157,6 +159,7 @@ manifest:
   description:
     - The manifest, as a dictionary of sections. Empty sections are omitted.
     - The dictionary is empty if RV(truncated) is true.
+    - B(Stable.)
   returned: success
   type: dict
   sample:
@@ -171,7 +174,7 @@ yaml:
   sample: "roles:\n  - {name: app, login: true}\n"
 databases:
   description:
-    - RV(manifest), RV(yaml), RV(not_exported) and RV(counts) for each database, by name. Those at the top level describe
+    - RV(manifest), RV(yaml) and RV(not_exported) for each database, by name. Those at the top level describe
       the roles, memberships and shared objects.
     - The dictionary is empty if RV(truncated) is true.
   returned: success, if O(databases) is set
@@ -257,39 +260,6 @@ summary:
   type: list
   elements: str
   sample: [/etc/access/shop.yml was written]
-counts:
-  description: The number of entries in the manifest, by type.
-  returned: success
-  type: dict
-  contains:
-    roles:
-      description: The number of declared roles, excluding external ones.
-      type: int
-      sample: 14
-    external_roles:
-      description: The number of external roles.
-      type: int
-      sample: 1
-    memberships:
-      description: The number of memberships, counting each member of each group.
-      type: int
-      sample: 9
-    schemas:
-      description: The number of schemas.
-      type: int
-      sample: 3
-    grants:
-      description: The number of C(grants) entries.
-      type: int
-      sample: 12
-    default_privileges:
-      description: The number of default privilege entries.
-      type: int
-      sample: 4
-    not_exported:
-      description: The number of items in RV(not_exported).
-      type: int
-      sample: 2
 diff:
   description: The changes to O(dest).
   returned: in diff mode, if O(dest) is set
@@ -297,7 +267,9 @@ diff:
   elements: dict
   sample: [{before_header: /etc/access/shop.yml, after_header: /etc/access/shop.yml, before: '', after: '...'}]
 truncated:
-  description: True if the result would have exceeded 500,000 characters, so the manifest is only in O(dest).
+  description:
+    - True if the result would have exceeded 500,000 characters, so the manifest is only in O(dest).
+    - B(Stable.)
   returned: if the result was shortened
   type: bool
   sample: true
@@ -339,12 +311,15 @@ server:
       type: str
       sample: access_reader
 error_code:
-  description: The category of the failure. See C(docs/reference/messages.md) in the collection for the list of codes.
+  description:
+    - The category of the failure. See C(docs/reference/messages.md) in the collection for the list of codes.
+    - B(Stable.)
   returned: failure
   type: str
   sample: manifest_invalid
 findings:
-  description: The errors, warnings and notes of the task. After a failure, the errors come first.
+  description: The errors, warnings and notes of the task. After a failure, the errors come first. If RV(error_code) is
+    V(partially_applied), they say why the task stopped.
   returned: always
   type: list
   elements: dict
@@ -354,8 +329,7 @@ findings:
       type: str
       sample: error
     code:
-      description: The stable identifier of the finding. See C(docs/reference/messages.md) in the collection for the list
-        of codes.
+      description: The identifier of the finding. See C(docs/reference/messages.md) in the collection for the list of codes.
       type: str
       sample: insufficient_privilege
     address:
@@ -419,18 +393,6 @@ findings:
       description: A suggestion for fixing the problem.
       type: str
       sample: GRANT CREATE ON DATABASE "shop" TO "access_admin"
-planned_sql:
-  description: The statements of the plan that was rejected or rolled back.
-  returned: failure, if a plan was made
-  type: list
-  elements: str
-  sample:
-    - GRANT SELECT ON TABLE "inventory"."items" TO "app"
-cause:
-  description: The error code of the underlying failure, if RV(error_code) is V(partially_applied).
-  returned: failure, if some changes were committed
-  type: str
-  sample: lock_timeout
 sqlstate:
   description: The SQLSTATE code of the server's error.
   returned: failure, if the server reported an error
@@ -446,11 +408,6 @@ detail:
   returned: failure, if the server sent one
   type: str
   sample: Key (rolname)=(app) already exists.
-hint:
-  description: A suggestion for fixing the failure, from the server or the module.
-  returned: failure, if there is one
-  type: str
-  sample: Connect to the primary.
 # Generated: end
 """
 

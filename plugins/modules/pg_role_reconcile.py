@@ -295,23 +295,19 @@ EXAMPLES = r"""
 
 RETURN = r"""
 changed:
-  description: Whether the plan has statements or changes to the state store. Suppressed and skipped changes do not count.
-    In check mode, it is also true if there are RV(missing_databases).
+  description:
+    - Whether the plan has statements or changes to the state store. Suppressed and skipped changes do not count.
+      In check mode, it is also true if there are RV(missing_databases).
+    - B(Stable.)
   returned: always
   type: bool
   sample: true
-check_mode:
-  description:
-    - Whether the task ran in check mode. Unlike C(ansible_check_mode), this reflects the C(check_mode) keyword of the
-      task.
-  returned: success
-  type: bool
-  sample: false
 missing_databases:
   description:
     - The databases that do not exist, in check mode. The task reports a change for them, but saves no plan and evaluates
       nothing, not even assertions. Their other return values are empty.
     - Outside check mode, a missing database fails the task, so the list is empty.
+    - B(Stable.)
   returned: success
   type: list
   elements: str
@@ -321,6 +317,7 @@ sql:
     - The statements that were run, or in check mode would be run, in order. Passwords are masked. Transaction control,
       session settings and queries are not included.
     - After a failure, this lists only the statements that were committed. See RV(planned_sql) for the plan.
+    - B(Stable.)
   returned: always
   type: list
   elements: str
@@ -333,6 +330,7 @@ suppressed_revokes:
       entries and sorted by role."
     - "Copy the entries that a role needs into the manifest, and add C(state: absent) to the others. Entries for future
       objects belong in C(default_privileges), and all others in C(grants)."
+    - B(Stable.)
   returned: success
   type: list
   elements: dict
@@ -381,16 +379,12 @@ suppressed_revokes:
       elements: dict
       sample: [{role: pgloader_pg, privileges: [SELECT], on_type: table}]
 suppressed_revoke_count:
-  description: The number of suppressed revokes. A privilege counts once for each object or column.
+  description:
+    - The number of suppressed revokes. A privilege counts once for each object or column.
+    - B(Stable.)
   returned: success
   type: int
   sample: 52
-expired:
-  description: The manifest entries whose C(until) has passed. They no longer grant access, and can be removed.
-  returned: success
-  type: list
-  elements: str
-  sample: ["grants[3]"]
 temporary_access:
   description: The active temporary memberships, ordered by expiry.
   returned: success
@@ -638,7 +632,6 @@ summary:
       that the run leaves in place.
     - Above 150,000 characters, the summary is truncated and marked INCOMPLETE. The HTML report in O(output_dir) contains the
       full summary.
-    - The wording can change between releases. In scripts, use RV(access_changes).
   returned: success
   type: list
   elements: str
@@ -700,6 +693,7 @@ stopped_by_guard:
   description:
     - In check mode, whether an apply would stop at a guard. To apply the plan anyway, pass RV(plan_digest) in the extra variable
       C(pg_access_approve).
+    - B(Stable.)
   returned: success
   type: bool
   sample: false
@@ -711,20 +705,17 @@ plan_digest:
       roles are connected.
     - Logins that are affected only through a group and match a wildcard pattern in C(ignore_roles), other than V(*) alone,
       are identified by that pattern instead of by name.
+    - B(Stable.)
   returned: success
   type: str
   sample: sha256:2d711642b726b04401627ca9fbac32f5c8530fb1903cc4db02258717921a4881
-timings:
-  description: The time spent in each phase, in seconds.
-  returned: success
-  type: dict
-  sample: {begin: 0.001, inspect: 0.012, plan: 0.004, guard: 0.0, apply: 0.021, verify: 0.013, commit: 0.002}
 truncated:
   description:
     - True if RV(summary) or lists such as RV(sql), RV(access_changes) and RV(counts.managed) were shortened to keep
       the result under 500,000 characters. After a failure, the shortened lists are RV(planned_sql) and RV(findings).
     - RV(plan_digest) and the numbers in RV(counts) still cover the whole plan. Set O(output_dir) to save the full plan as an
       HTML report and an SQL script.
+    - B(Stable.)
   returned: when the result was shortened
   type: bool
   sample: true
@@ -761,7 +752,9 @@ diff:
         grants:
           - {role: loader, privileges: [DELETE], object: table inventory.stock}
 ansible_facts:
-  description: Facts about the most recent successful run on this host. They are omitted if O(facts=false).
+  description:
+    - Facts about the most recent successful run on this host. They are omitted if O(facts=false).
+    - B(Stable.)
   returned: success
   type: dict
   contains:
@@ -784,7 +777,7 @@ databases:
 cluster:
   description:
     - The return values for the cluster part of the plan, in the form of an item of RV(databases).
-    - Besides the totals, the top level then has only RV(check_mode), RV(server), RV(state_store), RV(findings), and
+    - Besides the totals, the top level then has only RV(server), RV(state_store), RV(findings), and
       RV(plan_digest), RV(needs_attention) and RV(stopped_by_guard) for the whole plan.
   returned: if O(databases) has several keys or a pattern, or if O(exclude_databases) is set
   type: dict
@@ -797,6 +790,12 @@ committed_databases:
   type: list
   elements: str
   sample: [billing]
+planned_sql:
+  description: The statements of the plan that was rejected or rolled back.
+  returned: failure, if a plan was made
+  type: list
+  elements: str
+  sample: [GRANT SELECT ON TABLE "inventory"."items" TO "app"]
 # Generated by tools/generate.py from tools/return_values.yml: begin
 server:
   description: The server and database that the module connected to.
@@ -829,12 +828,15 @@ server:
       type: str
       sample: access_reader
 error_code:
-  description: The category of the failure. See C(docs/reference/messages.md) in the collection for the list of codes.
+  description:
+    - The category of the failure. See C(docs/reference/messages.md) in the collection for the list of codes.
+    - B(Stable.)
   returned: failure
   type: str
   sample: manifest_invalid
 findings:
-  description: The errors, warnings and notes of the task. After a failure, the errors come first.
+  description: The errors, warnings and notes of the task. After a failure, the errors come first. If RV(error_code) is
+    V(partially_applied), they say why the task stopped.
   returned: always
   type: list
   elements: dict
@@ -844,8 +846,7 @@ findings:
       type: str
       sample: error
     code:
-      description: The stable identifier of the finding. See C(docs/reference/messages.md) in the collection for the list
-        of codes.
+      description: The identifier of the finding. See C(docs/reference/messages.md) in the collection for the list of codes.
       type: str
       sample: insufficient_privilege
     address:
@@ -909,18 +910,6 @@ findings:
       description: A suggestion for fixing the problem.
       type: str
       sample: GRANT CREATE ON DATABASE "shop" TO "access_admin"
-planned_sql:
-  description: The statements of the plan that was rejected or rolled back.
-  returned: failure, if a plan was made
-  type: list
-  elements: str
-  sample:
-    - GRANT SELECT ON TABLE "inventory"."items" TO "app"
-cause:
-  description: The error code of the underlying failure, if RV(error_code) is V(partially_applied).
-  returned: failure, if some changes were committed
-  type: str
-  sample: lock_timeout
 sqlstate:
   description: The SQLSTATE code of the server's error.
   returned: failure, if the server reported an error
@@ -936,11 +925,6 @@ detail:
   returned: failure, if the server sent one
   type: str
   sample: Key (rolname)=(app) already exists.
-hint:
-  description: A suggestion for fixing the failure, from the server or the module.
-  returned: failure, if there is one
-  type: str
-  sample: Connect to the primary.
 # Generated: end
 """
 

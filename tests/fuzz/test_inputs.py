@@ -25,7 +25,7 @@ def test_bad_options(call: Call) -> None:
     check_paths(call.arguments, answer)
     if answer.seconds < 0.2:
         repeated = call_module(call)
-        require(repeated.comparable == answer.comparable, "the same again gives another answer", (answer, repeated))
+        require(repeated.result == answer.result, "the same again gives another answer", (answer, repeated))
 
 
 @st.composite
@@ -57,7 +57,7 @@ def _run_files(contents: list[bytes], call: Call, directory: Path, kind: str, ha
         require(file is None or len(file) > 400 or label in (Path(file).name, file), "a path without its file", problem)
     if answer.seconds < 0.2:
         again = call_module(call)
-        require(again.comparable == answer.comparable, "the same again gives another answer", (answer, again))
+        require(again.result == answer.result, "the same again gives another answer", (answer, again))
 
 
 @examples()

@@ -136,6 +136,16 @@ def test_supported_postgresql_versions() -> None:
     assert f"| PostgreSQL | {', '.join(map(str, SUPPORTED_SERVERS))} |" in page
 
 
+def test_reference_lists_the_return_values_that_are_marked_stable() -> None:
+    marked = set()
+    for module in (ROOT / "plugins/modules").glob("pg_*.py"):
+        returns = module.read_text(encoding="utf-8").partition('RETURN = r"""')[2].partition('"""')[0]
+        marked |= {name for name, value in yaml.safe_load(returns).items() if "B(Stable.)" in value["description"]}
+    section = (ROOT / "docs/reference/messages.md").read_text(encoding="utf-8").partition("## Return values")[2]
+    first_cells = " ".join(re.findall(r"^\| (`.*?) \|", section, re.M))
+    assert marked == set(re.findall(r"`(\w+)`", first_cells)) >= {"changed", "sql", "suppressed_revokes"}
+
+
 def test_examples_exist() -> None:
     names = " ".join(name for name, _manifest in _list_manifests())
     assert "README.md" in names and "docs/reference/manifest.md" in names and names.count("EXAMPLES") > 3

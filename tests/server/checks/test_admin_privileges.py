@@ -430,7 +430,7 @@ def test_lost_grant_option_rolls_back_the_plan(db: Database, first: str, code: A
     result = db.fails(manifest, code, "the plan was rolled back", check_too=False, **options)
     assert (result.sqlstate, result.statement) == (sqlstate, 'GRANT SELECT ON TABLE "s"."t" TO "r"')
     assert result.planned_sql == ['CREATE SCHEMA "made"', result.statement]
-    assert "grant option" in result.hint
+    assert "grant option" in result.msg.partition("Hint: ")[2]
 
 
 TABLE = "{type: table, schema: s, name: t}"

@@ -414,4 +414,4 @@ def test_service_that_rejects_verifiers_gets_a_hint(db: Database) -> None:
     """An event trigger stands in for Neon, which sends this message at COMMIT."""
     db.add_event_trigger("RAISE 'Neon only supports being given plaintext passwords'")
     result = db.reconcile("grants: [{role: PUBLIC, privileges: CREATE, object: {type: schema, name: public}}]")
-    assert "password_encryption: server" in result.hint
+    assert "password_encryption: server" in result.msg.partition("Hint: ")[2]

@@ -66,7 +66,6 @@ def test_wildcards_for_many_roles_need_few_statements(db: Database) -> None:
     assert len([statement for statement in result.sql if statement.startswith("GRANT")]) <= 3
     again = db.reconcile(manifest)
     assert again.sql == []
-    assert sum(again.timings.values()) < 5
 
 
 def test_grants_on_thousands_of_tables_need_few_statements(db: Database) -> None:

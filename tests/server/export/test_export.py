@@ -488,7 +488,7 @@ def test_privileges_on_toast_tables_are_listed(db: Database, tmp_path: Path) -> 
         )
     ]
     assert [grant for grant in get_entries(result) if grant[2] == "pg_toast"] == []
-    assert db.run_export(roles=["n"])["counts"]["not_exported"] == 1
+    assert len(db.run_export(roles=["n"])["not_exported"]) == 1
 
 
 def test_temporary_tables_of_other_sessions_are_omitted(db: Database, tmp_path: Path) -> None:
@@ -539,6 +539,6 @@ def test_missing_catalog_privileges_are_reported_with_a_hint(db: Database) -> No
     ):
         assert (result.failed, result.error_code, result.sqlstate) == (True, "insufficient_privilege", "42501")
         assert "pg_settings" in result.msg
-        assert "PUBLIC" in result.hint
+        assert "PUBLIC" in result.msg.partition("Hint: ")[2]
     db.sql("GRANT SELECT ON pg_settings TO plain")
     assert not db.run_export(login_user="plain").failed

@@ -39,7 +39,6 @@ def test_export_of_a_new_database_is_empty(db: Database, tmp_path: Path) -> None
     """PostgreSQL's own objects have thousands of ACLs, all unchanged."""
     result = db.export(tmp_path)
     assert (result["manifest"], result["not_exported"]) == ({"roles": []}, [])
-    assert set(result["counts"].values()) == {0}
 
 
 def test_changed_privileges_of_predefined_roles_are_exported(db: Database, tmp_path: Path) -> None:

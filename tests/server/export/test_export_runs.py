@@ -193,7 +193,6 @@ def test_result_is_documented(db: Database, tmp_path: Path, documented: Mapping[
         "yaml",
         "not_exported",
         "summary",
-        "counts",
         "server",
         "diff",
         "dest",
@@ -303,7 +302,6 @@ def test_manifest_that_is_too_large_for_the_result_is_in_the_file(db: Database, 
     file = tmp_path / "access.yml"
     result = db.run_export(dest=str(file))
     assert (result["manifest"], result["yaml"], result["truncated"]) == ({}, "", True)
-    assert result["counts"]["grants"] == 1
     (line,) = yaml.safe_load(file.read_text())["grants"]
     assert len(line["object"]["name"]) == 5000
     (warning,) = result.warnings
@@ -324,7 +322,7 @@ def test_ten_thousand_tables_are_exported_quickly(db: Database, tmp_path: Path) 
     result = db.run_export()
     seconds = time.monotonic() - start
     assert not result.failed, result
-    assert result["counts"]["grants"] == 3
+    assert len(result["manifest"]["grants"]) == 3
     # With a query for each table it would take much longer.
     assert seconds < 15, f"{seconds:.1f} s"
     print(f"10,000 tables: {seconds:.2f} s")

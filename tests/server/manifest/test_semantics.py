@@ -323,7 +323,6 @@ def test_access_expires(db: Database) -> None:
     """
     result = db.converge(lines.replace("@", "2099-12-31"), approve=True)
     assert result.next_expiry == "2100-01-01 00:00:00+00"
-    assert result.expired == []
     assert {"+ schema new was created", "~ the run set an expiry on role guest at 2100-01-01 00:00:00+00"} <= {
         *list_lines(result)
     }
@@ -336,7 +335,6 @@ def test_access_expires(db: Database) -> None:
     assert db.members("editor") == {"web"}
     assert db.acl("shop.orders") == {f"boss={db.full}/boss", "editor=d/boss", "web=r/boss"}
     assert db.attribute("guest", "rolcanlogin") is False
-    assert len(result.expired) == 3
     assert (
         "  = expired entries that can be removed from the manifest: roles[1], memberships[0].members[1], grants[0]"
         in result.summary

@@ -34,12 +34,9 @@ SUCCESS |= {
     "state_store",
     "access_changes",
     "findings",
-    "expired",
     "temporary_access",
     "next_expiry",
-    "check_mode",
     "server",
-    "timings",
     "diff",
     "ansible_facts",
 }

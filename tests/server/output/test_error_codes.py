@@ -247,7 +247,11 @@ def server_error(db: Database) -> Result:
     )
     result = grant_on_schema(db)
     assert result.msg == "grants are frozen, said ********\nHint: Ask ********."
-    assert (result.sqlstate, result.detail, result.hint) == ("P0042", "until Monday ********", "Ask ********.")
+    assert (result.sqlstate, result.detail, result.problems[0]["hint"]) == (
+        "P0042",
+        "until Monday ********",
+        "Ask ********.",
+    )
     assert result.statement == 'GRANT USAGE ON SCHEMA "s" TO "app"'
     assert "ALTER ROLE \"app\" PASSWORD '********'" in result.planned_sql
     return result
@@ -338,7 +342,7 @@ def test_server_warning_rolls_back_and_names_its_statement(db: Database, numbers
     warned = [f"s{number:03}" for number in numbers]
     assert result.msg.endswith(f"because a statement raised a warning: frost on {warned[0]}, ********\nHint: Wait.")
     assert result.statement == f'CREATE SCHEMA "{warned[0]}"'
-    assert (result.sqlstate, result.detail, result.hint) == ("P0042", "it is cold", "Wait.")
+    assert (result.sqlstate, result.detail) == ("P0042", "it is cold")
     assert [problem["message"] for problem in result.problems] == [
         f'P0042: frost on {name}, ******** (in: CREATE SCHEMA "{name}")' for name in warned
     ]

@@ -98,8 +98,9 @@ def test_hint_matches_the_cause(db: Database, cause: str) -> None:
     result = db.reconcile(R, **connect_over_tcp(db, **options))
     assert result.error_code == ("authentication_failed" if password else "connection_failed"), result
     assert result.msg.startswith("could not connect: "), result.msg
-    assert result.msg.endswith(f"Hint: {result.hint}"), result.msg
-    assert result.msg.count(result.hint) == 1
+    hint = result.problems[0]["hint"]
+    assert result.msg.endswith(f"Hint: {hint}"), result.msg
+    assert result.msg.count(hint) == 1
     assert re.sub(r"\s+Hint: ", " ", result.msg).endswith(end), result.msg
     assert "  " not in result.msg and "?." not in result.msg and ".." not in result.msg
 
@@ -339,7 +340,7 @@ def test_unsupported_server_version_is_refused(db: Database, version: str) -> No
             result = db.reconcile(R, check=check, **connect_over_tcp(db, login_port=old.port))
             assert result.error_code == "unsupported_version", result
             assert version[:2].rstrip(".") in result.msg
-            assert "15" in result.hint
+            assert "15" in result.msg.partition("Hint: ")[2]
     finally:
         old.listener.close()
     # The run sent nothing that such a server might not support.

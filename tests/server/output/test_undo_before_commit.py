@@ -59,7 +59,7 @@ def test_script_is_on_disk_before_the_commit(table: Database, output: OutputFile
 def test_run_without_changes_needs_no_second_call(table: Database, output: OutputFiles) -> None:
     assert apply_with_interference(table, output, READER).apply_calls == 1
     result = apply_with_interference(table, output, READER)
-    assert (result.apply_calls, result.failed, result.changed, result.check_mode) == (0, False, False, False)
+    assert (result.apply_calls, result.failed, result.changed) == (0, False, False)
 
 
 @pytest.mark.parametrize(

@@ -694,7 +694,7 @@ WORDS = [
 
 
 def comparable(result: dict[str, Any]) -> dict[str, Any]:
-    return {key: value for key, value in result.items() if key not in ("timings", "warnings", "invocation")}
+    return {key: value for key, value in result.items() if key not in ("warnings", "invocation")}
 
 
 def test_ordinary_words_as_passwords_do_not_change_the_result(db: Database) -> None:
@@ -805,7 +805,7 @@ def test_result_does_not_confirm_a_guess_at_the_logins_password(db: Database, tm
             (tmp_path / "access.yml").write_text(json.dumps(manifest))
             manifest = [str(tmp_path / "access.yml")]
         result = db.reconcile(manifest, check=True, diff=True, login_password=password)
-        results.append(json.dumps({name: value for name, value in result.items() if name != "timings"}))
+        results.append(json.dumps(result))
     assert results[0].replace("Winter", "Sommer") == results[1].replace("Winter", "Sommer")
     assert ("Sommer" in results[0]) is (how != "wrong")
 

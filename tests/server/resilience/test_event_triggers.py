@@ -73,7 +73,7 @@ def test_event_trigger_without_privileges_is_reported(db: Database) -> None:
     failed = db.fails(
         {"roles": [{"name": "r"}], "grants": [entry]}, "insufficient_privilege", check_too=False, **options
     )
-    assert "event trigger audit, which fires for this statement" in failed.hint
+    assert "event trigger audit, which fires for this statement" in failed.msg.partition("Hint: ")[2]
 
 
 @pytest.fixture

@@ -91,7 +91,7 @@ def test_session_timeout_of_the_database_is_reported(db: Database) -> None:
     db.sql(f"ALTER DATABASE {db.name} SET idle_session_timeout = '1ms'")
     result = db.reconcile(APP, patch=partial(preludes.pause_after_connecting, 0.1))
     assert result.error_code == "connection_failed", result
-    assert "timeout" in result.hint
+    assert "timeout" in result.msg.partition("Hint: ")[2]
 
 
 def test_lock_report_avoids_the_traps(hostile: Database) -> None:

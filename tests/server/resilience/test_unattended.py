@@ -192,7 +192,7 @@ def test_blocking_prepared_transaction_is_reported(server: Cluster, runner: Runn
         result = db.reconcile({"roles": [{"name": "eve", "login": False}]})
         assert result.error_code == "lock_timeout", result
         assert "prepared transaction 'a' of eve" in result.msg
-        assert "ROLLBACK PREPARED 'a'" in result.hint
+        assert "ROLLBACK PREPARED 'a'" in result.msg.partition("Hint: ")[2]
         assert any("prepared transaction 'a' of eve holds the reconciliation" in text for text in result.warnings)
         db.sql("ROLLBACK PREPARED 'a'")
 
@@ -209,7 +209,7 @@ def test_session_that_the_login_cannot_terminate_is_reported(db: Database) -> No
     )
     result = db.reconcile({"roles": [{"name": "bob", "login": False}]}, **options)
     assert result.error_code == "lock_timeout", result
-    assert f"SELECT pg_terminate_backend({other.info.backend_pid})" in result.hint
+    assert f"SELECT pg_terminate_backend({other.info.backend_pid})" in result.msg.partition("Hint: ")[2]
     other.execute("SELECT 1")
 
 
@@ -310,7 +310,12 @@ def test_trial_apply_verifies_the_plan_and_changes_nothing(db: Database) -> None
     assert not result.failed, result
     assert result.changed
     assert db.snapshot() == before
-    assert result.timings["verify"] > 0
+
+    db.sql("CREATE SCHEMA s", "CREATE ROLE reader")
+    db.add_event_trigger("REVOKE USAGE ON SCHEMA s FROM reader")
+    manifest = {"grants": [{"role": "reader", "privileges": "USAGE", "object": {"type": "schema", "name": "s"}}]}
+    assert db.reconcile(manifest, check=True).changed
+    assert db.reconcile(manifest, check=True, trial_apply=True).error_code == "not_converged"
 
 
 def test_trial_apply_reports_server_errors(db: Database) -> None:

@@ -71,10 +71,6 @@ class Answer:
     def outcome(self) -> str:
         return str(self.result.get("error_code", "success"))
 
-    @property
-    def comparable(self) -> dict[str, Any]:
-        return {key: value for key, value in self.result.items() if key != "timings"}
-
 
 class Connects:
     """A stand-in for psycopg.connect that validates the parameters and then fails."""

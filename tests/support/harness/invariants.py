@@ -40,7 +40,7 @@ _COUNTS = {
 
 _REQUIRED_KEYS = (
     "changed", "sql", "suppressed_revokes", "suppressed_revoke_count", "skipped_changes", "summary", "counts",
-    "plan_digest", "server", "timings",
+    "plan_digest", "server",
 )  # fmt: skip
 
 

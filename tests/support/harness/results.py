@@ -42,6 +42,11 @@ class Result(dict[str, Any]):
         """The findings with which the task has failed."""
         return [item for item in self.findings if item["severity"] == "error" and item["address"] is None]
 
+    @property
+    def cause(self) -> str:
+        """The code of the first problem, which says why a task stopped after it had committed something."""
+        return str(self.problems[0]["code"])
+
     def find_findings(self, code: str) -> list[dict[str, Any]]:
         """Return the findings that have this code."""
         return [item for item in self.findings if item["code"] == code]
@@ -49,7 +54,7 @@ class Result(dict[str, Any]):
     @property
     def text(self) -> str:
         """The message, detail, hint and problems of a failure, joined for searching."""
-        texts = [self.get("msg"), self.get("detail"), self.get("hint")]
+        texts = [self.get("msg"), self.get("detail")]
         for problem in self.problems:
             texts.extend(problem[key] for key in ("path", "file", "line", "role", "object", "message", "hint"))
         return "\n".join(str(text) for text in texts if text)

@@ -41,7 +41,6 @@ class Failure(Exception):
         plan: The planned statements, if planning had finished.
         databases: The databases in which part of the plan was committed.
         sql: The statements that were committed before the failure.
-        cause: For ``partially_applied``, the code of the original failure.
         more: The remaining lines of the error message.
         blockers: The sessions that have caused a lock timeout, if they are known.
     """
@@ -59,7 +58,6 @@ class Failure(Exception):
         plan: Sequence[str] | None = None,
         databases: Sequence[str] = (),
         sql: Sequence[str] = (),
-        cause: str | None = None,
         more: Sequence[str] = (),
         blockers: Sequence[str] = (),
     ) -> None:
@@ -74,7 +72,6 @@ class Failure(Exception):
         self.plan = plan
         self.databases = databases
         self.sql = sql
-        self.cause = cause
         self.more = more
         self.blockers = blockers
 
@@ -174,7 +171,6 @@ class Failure(Exception):
             message=f"{progress}; {self.message}",
             problems=self.problems or [self.to_problem()],
             sql=sql,
-            cause=self.cause or self.code,
             **changes,
         )
 
@@ -200,10 +196,10 @@ class Failure(Exception):
     def as_result(self) -> dict[str, Any]:
         """Return the keys of a failed result other than ``msg``.
 
-        A failure without problems is listed as its only problem, without repeating the hint. If a list had to be
-        shortened, the result has ``truncated``.
+        A failure without problems is listed as its only problem. If a list had to be shortened, the
+        result has ``truncated``.
         """
-        problems = self.problems or (Finding(message=self.message, code=self.code),)
+        problems = self.problems or (self.to_problem(),)
         listed, incomplete = limit_findings(problems, MAX_PROBLEMS_SIZE)
         omitted = len(problems) - len(listed)
         if omitted:
@@ -215,10 +211,9 @@ class Failure(Exception):
         sql = _limit_size(self.sql, MAX_SQL_SIZE)
         truncated = incomplete or len(sql) < len(self.sql)
         result: dict[str, Any] = {"error_code": self.code, "findings": listed, "sql": sql}
-        if self.cause:
+        if self.code == "partially_applied":
             result["committed_databases"] = list(self.databases)
-            result["cause"] = self.cause
-        details = {"sqlstate": self.sqlstate, "statement": self.statement, "detail": self.detail, "hint": self.hint}
+        details = {"sqlstate": self.sqlstate, "statement": self.statement, "detail": self.detail}
         for key, text in details.items():
             if text is not None:
                 result[key] = truncate_text(text, MAX_TEXT_LENGTH)

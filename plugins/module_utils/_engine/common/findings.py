@@ -75,7 +75,7 @@ class Finding:
         object: The object concerned.
         message: A statement of fact that is understandable without the hint.
         hint: How to fix the problem.
-        code: The stable identifier under which ``docs/reference/messages.md`` lists it.
+        code: The identifier under which ``docs/reference/messages.md`` lists it.
         line: The line number in ``file``.
         brief: Replaces the message in a plan summary, which already lists the details. Problems with the same
             ``brief`` share a line.

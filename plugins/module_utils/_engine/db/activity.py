@@ -8,7 +8,7 @@
 
 from __future__ import annotations
 
-#: The description of each phase. The pipeline's phases are the keys of the ``timings`` return value.
+#: The description of each phase.
 _PHASES = {
     "connect": "connecting",
     "begin": "starting a transaction",

@@ -13,7 +13,7 @@ reported, and is omitted in such a way that reconciliation preserves it.
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Callable, Iterator, Mapping, Set
+from collections.abc import Callable, Iterator, Set
 from typing import Any, NamedTuple
 
 from ..common.durations import format_duration
@@ -68,22 +68,6 @@ def build_manifest(
         # Children cannot rely on the entries for their parents in a schema that was not exported after all.
         schemas = builder.exported_schemas
         omissions = [omission for omission in exported.omissions if omission.kind == "schema"]
-
-
-def count_entries(manifest: Mapping[str, Any]) -> dict[str, int]:
-    """Return the number of roles, memberships, schemas, grants and default privileges in an exported manifest."""
-    counts = dict.fromkeys(("roles", "external_roles", "memberships", "schemas", "grants", "default_privileges"), 0)
-    for role in manifest.get("roles", ()):
-        section = "external_roles" if role.get("external") else "roles"
-        counts[section] += 1
-    for entry in manifest.get("memberships", ()):
-        counts["memberships"] += _count_names(entry["role"]) * len(entry["members"])
-    for entry in manifest.get("schemas", ()):
-        counts["schemas"] += _count_names(entry["name"])
-    counts["grants"] = len(manifest.get("grants", ()))
-    for entry in manifest.get("default_privileges", ()):
-        counts["default_privileges"] += len(entry["grant"])
-    return counts
 
 
 class _ManifestBuilder:
@@ -269,10 +253,6 @@ class _ManifestBuilder:
 
 def _unwrap_single(names: list[str] | tuple[str, ...]) -> Any:
     return names[0] if len(names) == 1 else names
-
-
-def _count_names(value: str | list[str]) -> int:
-    return len(value) if isinstance(value, list) else 1
 
 
 def _get_sort_key(omission: Omission) -> tuple[str, ...]:

@@ -74,7 +74,6 @@ class Outcome:
         unrevoked: Why some access may remain although the plan is committed. This fails the task afterward.
         unterminated_roles: After the commit, the roles with a planned termination that affected no session.
         findings: The findings for the result, without the database's address.
-        timings: The seconds spent in each phase.
         locks: The locks that ``statements`` take, by database. None stands for the connected database.
     """
 
@@ -92,7 +91,6 @@ class Outcome:
     unrevoked: tuple[Finding, ...] = ()
     unterminated_roles: frozenset[str] = frozenset()
     findings: tuple[Finding, ...] = ()
-    timings: Mapping[str, float] = field(default_factory=dict)
     locks: Mapping[str | None, Locks] = field(default_factory=dict)
 
     @property

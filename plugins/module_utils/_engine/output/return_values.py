@@ -63,7 +63,7 @@ def build_return_values(
         summary_size: The number of characters to reserve for the summary.
     """
     main = outcomes[-1]
-    values = _describe_database(outcomes, applied=applied)
+    values = _describe_database(outcomes)
     values["access_changes"] = [make_item(line, applied=applied) for line in lines]
     values["needs_attention"] = list(attention)
     values["state_changes"] = list_all_state_changes(outcomes)
@@ -110,23 +110,20 @@ def list_temporary_memberships(memberships: Iterable[TemporaryMembership]) -> li
     return items
 
 
-def _describe_database(outcomes: Sequence[Outcome], *, applied: bool) -> dict[str, Any]:
+def _describe_database(outcomes: Sequence[Outcome]) -> dict[str, Any]:
     *earlier, main = outcomes
     counts = count_plan(main.plan, [outcome.plan for outcome in earlier])
     return {
         "changed": any(outcome.changed for outcome in outcomes),
-        "check_mode": not applied,
         "missing_databases": [],
         "suppressed_revoke_count": sum(counts["suppressed_revokes"].values()),
         "counts": counts,
         "temporary_access": list_temporary_memberships(main.temporary_access),
-        "expired": list(main.desired.expired_entries),
         "next_expiry": _find_next_expiry(main),
         "plan_digest": main.digest,
         "stopped_by_guard": bool(main.verdict.guards) and not main.verdict.overridden,
         "server": describe_server(main.snapshot),
         "state_store": _describe_store(main.records.status),
-        "timings": dict(main.timings),
     }
 
 

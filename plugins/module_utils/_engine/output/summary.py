@@ -8,7 +8,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Any
 
 from ..common.display_names import format_count, quote_role
@@ -19,7 +19,9 @@ from .layout import Body
 from .rows import Row
 
 
-def write_header(result: Mapping[str, Any], address: str, statement_count: int, subject: str = "") -> str:
+def write_header(
+    result: Mapping[str, Any], address: str, statement_count: int, subject: str = "", *, applied: bool
+) -> str:
     """Return the first line of a summary.
 
     Args:
@@ -27,6 +29,7 @@ def write_header(result: Mapping[str, Any], address: str, statement_count: int, 
         address: The host or socket directory, followed by a colon and the port.
         statement_count: The number of statements, which a truncated result does not list in full.
         subject: What the plan is for, by default the database.
+        applied: Whether the plan has been applied.
     """
     host = "localhost" if address.startswith("/") else address.removesuffix(":5432")
     server = result["server"]
@@ -47,25 +50,34 @@ def write_header(result: Mapping[str, Any], address: str, statement_count: int, 
     else:
         work = "session terminations"
         verb = "perform"
-    if result["check_mode"]:
+    if not applied:
         return f"Plan for {location}: {work} to {verb}"
     return f"Applied to {location}: {work}"
 
 
 def list_rows(
-    result: Mapping[str, Any], body: Body, remaining: Iterable[Row], most: int = MAX_LISTED_NAMES
+    result: Mapping[str, Any],
+    body: Body,
+    expired: Sequence[str],
+    remaining: Iterable[Row],
+    most: int = MAX_LISTED_NAMES,
 ) -> list[Row]:
     """Return the rows between the header and the footer.
 
     Args:
         result: The module's result for the database.
         body: The rendered plan lines.
+        expired: The manifest entries that have expired.
         remaining: The rows about skipped changes, notes and temporary memberships.
         most: The maximum number of names in a line about remaining differences.
     """
     rows = list(body.rows)
     for text in _describe_remaining(result, most):
         rows.append(Row("=", text))
+    if expired:
+        rows.append(
+            Row("=", f"expired entries that can be removed from the manifest: {join_names(expired, most=most)}")
+        )
     rows += remaining
     return [*rows, *body.failures]
 
@@ -113,8 +125,6 @@ def _describe_remaining(result: Mapping[str, Any], most: int) -> Iterator[str]:
     if result["counts"]["suppressed_revokes"]:
         yield _describe_backlog(result, most)
     yield from _describe_missing_objects(result, most)
-    if result["expired"]:
-        yield f"expired entries that can be removed from the manifest: {join_names(result['expired'], most=most)}"
 
 
 def _describe_backlog(result: Mapping[str, Any], most: int) -> str:

@@ -36,7 +36,7 @@ def reconcile(db: Database, store: Store, goal: Goal, options: Options, progress
         store: The cluster's state store.
         goal: Supplies the desired state and the changes to the store.
         options: The mode, the planner's options and the guards.
-        progress: Receives the timings and the commits in other databases. Retries share one instance.
+        progress: Receives the phases and the commits in other databases. Retries share one instance.
 
     Returns:
         The outcome, even if the plan is rejected. The caller decides whether its findings fail the task.

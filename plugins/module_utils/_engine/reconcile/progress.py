@@ -8,7 +8,6 @@
 
 from __future__ import annotations
 
-import time
 from collections.abc import Sequence
 from dataclasses import dataclass, field
 
@@ -21,11 +20,10 @@ from ..model.changes import Change
 
 @dataclass
 class Progress:
-    """The time spent so far, and the commits in other databases, which a retry does not undo.
+    """The current phase, and the commits in other databases, which a retry does not undo.
 
     Attributes:
         activity: Receives each phase, for progress reports.
-        timings: The seconds spent in each finished phase.
         databases: The other databases in which REASSIGN OWNED and DROP OWNED are committed.
         changes: The changes committed there.
         sql: The statements committed there.
@@ -34,29 +32,15 @@ class Progress:
     """
 
     activity: Activity = field(default_factory=Activity)
-    timings: dict[str, float] = field(default_factory=dict)
     databases: list[str] = field(default_factory=list)
     changes: list[Change] = field(default_factory=list)
     sql: list[str] = field(default_factory=list)
     warnings: list[Finding] = field(default_factory=list)
     planned_sql: list[str] = field(default_factory=list)
-    _phase: str | None = None
-    _phase_start: float = 0
 
     def start(self, phase: str) -> None:
-        """Finish the current phase and start another."""
-        self.finish()
+        """Report that the transaction has reached a phase."""
         self.activity.phase = phase
-        self._phase = phase
-        self._phase_start = time.monotonic()
-
-    def finish(self) -> None:
-        """Add the current phase's duration to ``timings``."""
-        if self._phase is None:
-            return
-        elapsed = time.monotonic() - self._phase_start
-        self.timings[self._phase] = round(self.timings.get(self._phase, 0) + elapsed, 4)
-        self._phase = None
 
     def add_commit(
         self, database: str, changes: Sequence[Change], sql: Sequence[str], warnings: Sequence[Finding]

@@ -8,8 +8,6 @@
 
 from __future__ import annotations
 
-from dataclasses import replace
-
 from ..common.failure import Failure, as_failure, internal_failure
 from ..db.blockers import name_read_blockers
 from ..db.database import Database
@@ -50,9 +48,8 @@ def reconcile_with_retries(db: Database, store: Store, goal: Goal, options: Opti
             raise
         # Even a bug must not hide the commits in other databases.
         raise progress.add_commits_to(internal_failure(bug, "")) from None
-    progress.finish()
     progress.activity.phase = "result"
-    return replace(outcome, timings=progress.timings)
+    return outcome
 
 
 def _retry(db: Database, store: Store, goal: Goal, options: Options, progress: Progress) -> Outcome:

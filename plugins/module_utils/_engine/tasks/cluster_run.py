@@ -279,7 +279,6 @@ class ClusterRun:
             "cluster": own,
             "server": own["server"],
             "state_store": own["state_store"],
-            "check_mode": own["check_mode"],
             "changed": any(part["changed"] for part in parts),
             "state_changes": [change for part in parts for change in part["state_changes"]],
             "plan_digest": self._whole.digest,
@@ -293,7 +292,8 @@ class ClusterRun:
             values["truncated"] = True
         subject = f"the cluster and {format_count(len(results), 'database')}" if results else "the cluster"
         statements = sum(each.statement_count for each in (cluster.rendered, *rendered))
-        header = write_header(values, self._previews[0].db.address.rpartition("@")[2], statements, subject)
+        address = self._previews[0].db.address.rpartition("@")[2]
+        header = write_header(values, address, statements, subject, applied=not self._task.request.check_mode)
         return combine_results(values, results, [header, *map(str, add_footer(values, body.rows, body.notice))])
 
 

@@ -25,7 +25,7 @@ from ..common.privileges import is_system_schema
 from ..common.yaml_text import to_yaml
 from ..db.connection import format_address
 from ..db.database import Database
-from ..export.build import build_manifest, count_entries
+from ..export.build import build_manifest
 from ..export.catalog import read_catalog, verify_export
 from ..export.cluster import select_cluster_part, select_database_part
 from ..export.model import ExportedManifest, ExportPatterns
@@ -194,7 +194,6 @@ def _describe_export(snapshot: Snapshot, exports: Mapping[str, ExportedManifest]
             "manifest": exported.manifest,
             "yaml": to_yaml(exported.manifest),
             "not_exported": [_escape_strings(omission._asdict()) for omission in exported.omissions],
-            "counts": dict(count_entries(exported.manifest), not_exported=len(exported.omissions)),
         }
     result = {"changed": False, **described.pop(""), "summary": [], "server": describe_server(snapshot)}
     if described:

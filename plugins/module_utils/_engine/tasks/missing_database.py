@@ -52,7 +52,6 @@ class MissingDatabase:
         """Return all return values of ``pg_role_reconcile`` for one database, so that later tasks can read them."""
         values: dict[str, Any] = {
             "changed": True,
-            "check_mode": True,
             "missing_databases": [self.name],
             "summary": [escape_invisible(f"{self.name}: the database does not exist, so nothing was evaluated")],
             "server": {**self.server, "database": self.name},
@@ -68,9 +67,7 @@ class MissingDatabase:
             "suppressed_revokes": [],
             "suppressed_revoke_count": 0,
             "temporary_access": [],
-            "expired": [],
             "next_expiry": None,
-            "timings": {},
         }
         if diff:
             values["diff"] = []

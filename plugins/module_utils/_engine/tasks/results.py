@@ -62,6 +62,7 @@ class DatabaseResult:
         self._lines = self._collect_lines(outcomes, problems)
         self._outcomes = outcomes
         self._body = render(self._lines, outcomes, applied=self._applied, limit=MAX_SUMMARY_LENGTH)
+        self._expired = main.desired.expired_entries
         self._remaining = list_remaining_rows(main.plan, main.snapshot, complete=False)
         attention = [escape_invisible(row.text) for row in self._body.rows if row.sign == "!"]
         self.values = build_return_values(
@@ -78,7 +79,9 @@ class DatabaseResult:
             db.report(Finding.warning("summary_incomplete", f"the summary is {self._body.notice}"))
 
         self.statement_count = sum(len(outcome.sql) for outcome in outcomes)
-        self._header = write_header(self.values, db.address.rpartition("@")[2], self.statement_count)
+        self._header = write_header(
+            self.values, db.address.rpartition("@")[2], self.statement_count, applied=self._applied
+        )
         self.values["summary"] = self._format_summary([])
         self._exempt_plan_from_masking()
 
@@ -88,7 +91,9 @@ class DatabaseResult:
 
     def list_own_rows(self) -> list[Row]:
         """Return the summary without its header and footer, as a section in that of several databases."""
-        rows = list_rows(self.values, self._body, [*self._remaining, *list_temporary_access(self.values)])
+        rows = list_rows(
+            self.values, self._body, self._expired, [*self._remaining, *list_temporary_access(self.values)]
+        )
         return rows if self._body.notice is None else [Row("!", self._body.notice), *rows]
 
     def list_all_rows(self) -> list[Row]:
@@ -96,7 +101,7 @@ class DatabaseResult:
         body = render(self._lines, self._outcomes, applied=self._applied)
         main = self._outcomes[-1]
         remaining = list_remaining_rows(main.plan, main.snapshot, complete=True)
-        rows = self._add_footer(list_rows(self.values, body, remaining, most=sys.maxsize), None)
+        rows = self._add_footer(list_rows(self.values, body, self._expired, remaining, most=sys.maxsize), None)
         self._redactor.allow(lambda: [escape_invisible(row.text) for row in rows])
         return [*rows, *list_temporary_access(self.values)]
 
@@ -108,7 +113,7 @@ class DatabaseResult:
         return collect_lines(outcomes, masked)
 
     def _format_summary(self, temporary_access: Sequence[Row]) -> list[str]:
-        rows = list_rows(self.values, self._body, [*self._remaining, *temporary_access])
+        rows = list_rows(self.values, self._body, self._expired, [*self._remaining, *temporary_access])
         return [self._header, *map(str, self._add_footer(rows, self._body.notice))]
 
     def _add_footer(self, rows: Sequence[Row], notice: str | None) -> list[Row]:

@@ -41,7 +41,7 @@ def inspect_database(
         goal: The goal of the transaction.
         assumed: Uncommitted changes to simulate, so that check mode plans from the same state as an apply.
         options: The transaction's options.
-        progress: Receives the timings.
+        progress: Receives the phases.
 
     Raises:
         Failure: The cluster is the wrong one, the goal is invalid for it, or the goal needs an unusable store.

@@ -267,19 +267,15 @@ def test_failure_after_a_partial_commit() -> None:
         "w",
     ]
     result = progress.add_commits_to(failure).masked(str.upper).as_result()
-    assert {
-        name: result[name]
-        for name in ("error_code", "committed_databases", "sql", "planned_sql", "cause", "sqlstate", "hint")
-    } == {
+    assert {name: result[name] for name in ("error_code", "committed_databases", "sql", "planned_sql", "sqlstate")} == {
         "error_code": "partially_applied",
         "committed_databases": ["b"],
         "sql": ["first"],
         "planned_sql": ["first", "second"],
-        "cause": "server_error",
         "sqlstate": "P0001",
-        "hint": "H",
     }
-    assert result["findings"][0]["message"] == "NOT TODAY"
+    (finding,) = result["findings"]
+    assert (finding["code"], finding["message"], finding["hint"]) == ("server_error", "NOT TODAY", "H")
 
 
 def test_internal_error_after_a_partial_commit_reports_that_commit() -> None:

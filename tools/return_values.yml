@@ -38,7 +38,9 @@ error_code:
   type: str
   sample: manifest_invalid
 findings:
-  description: The errors, warnings and notes of the task. After a failure, the errors come first. If RV(error_code) is V(partially_applied), they say why the task stopped.
+  description:
+    - The errors, warnings and notes of the task. After a failure, the errors come first.
+    - If RV(error_code) is V(partially_applied), they say why the task stopped.
   returned: always
   type: list
   elements: dict

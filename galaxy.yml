@@ -36,6 +36,7 @@ build_ignore:
   - .venv
   - Makefile
   - benchmarks
+  - demo
   - noxfile.py
   - pyproject.toml
   - tools
@@ -46,14 +47,21 @@ build_ignore:
   - docs/_static
   - docs/conf.py
   - docs/contributing
-  # The tests. ansible-test sanity needs tests/config.yml, and the demo needs tests/support/servers.py.
-  - tests/[!cs]*
+  # The tests, except for tests/config.yml, which ansible-test sanity needs.
+  - tests/awx
+  - tests/browser
   - tests/conftest.py
+  - tests/data
+  - tests/fuzz
+  - tests/integration
+  - tests/output
+  - tests/packaging
+  - tests/real_databases
+  - tests/runner
   - tests/server
   - tests/site
-  - tests/support/[!s]*
-  - tests/support/s[!e]*
-  - tests/support/selection.py
+  - tests/support
+  - tests/unit
   # Build output and bytecode.
   - "*.tar.gz"
   - "__pycache__"

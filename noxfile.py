@@ -19,7 +19,6 @@ import shlex
 import shutil
 import signal
 import sys
-import tempfile
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from functools import wraps
@@ -435,31 +434,12 @@ def run_galaxy_importer(session: nox.Session, archive: Path) -> None:
         session.run(DEV / "python", "-m", "galaxy_importer.main", archive, env=variables)
 
 
-def run_installed_demo(session: nox.Session, archive: Path) -> None:
-    """Install the archive, run its demo, and check that the demo writes nothing next to the collection."""
-    bin_directory = VENVS / "demo" / "bin"
-    with tempfile.TemporaryDirectory(prefix="pg-access-installed-") as scratch, session.chdir(scratch):
-        directory = Path(scratch)
-        home = directory / "home"
-        home.mkdir()
-        variables = build_variables(home, bin_directory)
-        install_arguments = ("collection", "install", "--offline", "--collections-path", directory, archive)
-        session.run(bin_directory / "ansible-galaxy", *install_arguments, env=variables)
-
-        installed = set(directory.rglob("*"))
-        session.run(directory / "ansible_collections" / NAMESPACE / NAME / "demo" / "run", env=variables)
-        created = set(directory.rglob("*")) - installed - set(home.rglob("*"))
-        if created:
-            session.error(f"the demo wrote outside its home directory: {', '.join(map(str, sorted(created)))}")
-
-
-@check("package", requires=("dev", "demo"))
+@check("package", requires=("dev",))
 def package(session: nox.Session) -> None:
-    """Test the archive, check it as Ansible Galaxy does, and run the demo from it."""
+    """Test the archive, and check it as Ansible Galaxy does."""
     run_pytest(session, "tests/packaging")
     archive = build_archive(session, BUILD / "archives")
     run_galaxy_importer(session, archive)
-    run_installed_demo(session, archive)
 
 
 @check("runner", requires=("dev", "job"))

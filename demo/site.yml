@@ -5,7 +5,6 @@
   vars:
     # Selects the legacy login's manifest: unreviewed, reviewed or enforced.
     stage: unreviewed
-    # Not the playbook's directory, because the demo also runs from an installed collection.
     output_dir: "{{ lookup('ansible.builtin.env', 'DEMO_OUTPUT_DIR', default=undef()) }}"
   tasks:
     - name: Reconcile roles and privileges

@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""The demo's directories and environment variables, in a checkout or in an installed collection."""
+"""The demo's directories and environment variables."""
 
 from __future__ import annotations
 
@@ -13,17 +13,8 @@ from pathlib import Path
 DEMO_DIR = Path(__file__).resolve().parent
 COLLECTION_DIR = DEMO_DIR.parent
 
-#: The demo must not write into an installed collection, so it uses the user's cache directory instead of .build.
-IS_INSTALLED = COLLECTION_DIR.parent.parent.name == "ansible_collections" and not (COLLECTION_DIR / "Makefile").exists()
-CACHE_DIR = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache") / "pg_access.reconcile"
-
-if IS_INSTALLED:
-    WORK_DIR = CACHE_DIR / "demo"
-    COLLECTIONS_PATH = COLLECTION_DIR.parents[2]
-else:
-    WORK_DIR = COLLECTION_DIR / ".build" / "demo"
-    COLLECTIONS_PATH = WORK_DIR / "collections"
-
+WORK_DIR = COLLECTION_DIR / ".build" / "demo"
+COLLECTIONS_PATH = WORK_DIR / "collections"
 ANSIBLE_HOME = WORK_DIR / "ansible"
 OUTPUT_DIR = WORK_DIR / "output"
 
@@ -33,16 +24,8 @@ DSA_WARNING_FILTER = "ignore:DSA is deprecated"
 
 
 def prepare_workspace() -> None:
-    """Create the working directories, and make the collection and the PostgreSQL binaries available."""
+    """Create the working directories, and link the checkout into the layout in which Ansible finds collections."""
     OUTPUT_DIR.mkdir(parents=True, exist_ok=True)
-    if IS_INSTALLED:
-        os.environ.setdefault("PG_SERVERS_DIR", str(CACHE_DIR / "postgresql"))
-    else:
-        _link_checkout()
-
-
-def _link_checkout() -> None:
-    """Link the checkout into the directory layout in which Ansible looks for collections."""
     link = COLLECTIONS_PATH / "ansible_collections" / "pg_access" / "reconcile"
     if link.resolve() == COLLECTION_DIR:
         return

@@ -32,6 +32,7 @@ CHECKOUT_ONLY = (
     "Makefile",
     "benchmarks/",
     "changelogs/fragments/",
+    "demo/",
     "docs/_static/",
     "docs/conf.py",
     "docs/contributing/",
@@ -40,9 +41,6 @@ CHECKOUT_ONLY = (
     "pyproject.toml",
     "tools/",
 )
-
-#: The configuration of ansible-test sanity, and the code with which the demo starts its server.
-SHIPPED_TESTS = ("tests/config.yml", "tests/support/servers.py")
 
 #: In bytes. Galaxy allows twenty times as much, but every image build and project update downloads the archive.
 LARGEST = 2_000_000
@@ -70,7 +68,7 @@ def list_names(archive: Path) -> set[str]:
 
 def is_shipped(name: str) -> bool:
     if name.startswith("tests/"):
-        return name.startswith(SHIPPED_TESTS)
+        return name == "tests/config.yml"  # For ansible-test sanity.
     return not name.startswith(CHECKOUT_ONLY)
 
 

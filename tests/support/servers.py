@@ -182,8 +182,8 @@ def _get_home(version: int) -> Path:
 
 
 def _choose_release(version: int) -> str:
-    """Return the release that `make update-tools` chose. An installed collection has no locks and gets the newest."""
-    lines = LOCK.read_text(encoding="utf-8").splitlines() if LOCK.is_file() else []
+    """Return the release that `make update-tools` chose."""
+    lines = LOCK.read_text(encoding="utf-8").splitlines()
     return next((line for line in lines if line.startswith(f"{version}.")), str(version))
 
 

@@ -49,7 +49,7 @@ class Differences:
     with_roles: Snapshot
     prepared: Snapshot
     retiring: RetiringRoles
-    roles: tuple[Change, ...]
+    roles: tuple[RoleChange, ...]
     members: tuple[Change, ...]
     schemas: tuple[Change, ...]
     privileges: tuple[Change, ...]

@@ -276,9 +276,9 @@ class _PrivilegePlanner:
             _defaults, missing_anyway = bind_defaults(desired, self._before_drop_owned)
             default_problems = explain_missing(default_problems, missing_anyway, prepared, self._retiring)
 
-        changes, filtered = apply_filters(differences, FilterContext(desired, prepared, self._options))
+        kept, filtered = apply_filters(differences, FilterContext(desired, prepared, self._options))
         skipped = _exclude_retired(filtered, self._retiring)
-        changes, waiting = wait_for_owner(changes, skipped_schemas)
+        changes, waiting = wait_for_owner(kept, skipped_schemas)
         skipped += waiting
         skipped += [SkippedChange(change, OBJECT_MISSING) for change in entries.skipped]
         skipped += find_unmanaged_privileges(desired, prepared, self._scope, entries, defaults, self._retiring)
@@ -310,8 +310,8 @@ class _PrivilegePlanner:
             additive=self._additive,
             only_schemas=True,
         )
-        changes, _skipped = apply_filters(comparison.changes, FilterContext(desired, self._prepared, self._options))
-        changes, _suppressed = suppress_revokes(changes, reduced)
+        kept, _skipped = apply_filters(comparison.changes, FilterContext(desired, self._prepared, self._options))
+        changes, _suppressed = suppress_revokes(kept, reduced)
 
         return predict(snapshot, changes)
 

@@ -13,6 +13,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 from dataclasses import dataclass, replace
+from typing import TypeVar
 
 from ...common.patterns import matches_any
 from ...common.privileges import API_ROLES, BOOTSTRAP_OID, KINDS, PUBLIC_OID, SHARED_KINDS, is_predefined, is_provider
@@ -44,6 +45,9 @@ GLOBAL_DEFAULT = "global_default"
 ADDITIVE_OWNER = "additive_owner"
 
 
+_Kind = TypeVar("_Kind", bound=Change)
+
+
 @dataclass(frozen=True)
 class FilterContext:
     """The inputs that determine whether a change is skipped.
@@ -59,12 +63,12 @@ class FilterContext:
     options: PolicyOptions
 
 
-def apply_filters(changes: Iterable[Change], context: FilterContext) -> tuple[list[Change], list[SkippedChange]]:
+def apply_filters(changes: Iterable[_Kind], context: FilterContext) -> tuple[list[_Kind], list[SkippedChange]]:
     """Return the changes to make, and the changes to skip with their reasons.
 
     Changes that affect an ignored role or belong to another part of the plan appear in neither list.
     """
-    kept: list[Change] = []
+    kept: list[_Kind] = []
     skipped: list[SkippedChange] = []
     for change in changes:
         if not context.desired.part.has_change(change) or names_ignored_role(change, context):

@@ -13,13 +13,12 @@ require ADMIN OPTION on the role, and allow some attributes to be changed only b
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from typing import Union
 
 from ....common.findings import Finding
 from ....common.remedies import (
     Remedy,
 )
-from ....model.changes import AlterRole, Change, CommentRole, CreateRole, SetConfig, SetPassword
+from ....model.changes import AlterRole, CreateRole, RoleChange, SetConfig, SetPassword
 from ....model.snapshot import Snapshot
 from . import hints
 from .authority import Authority
@@ -30,14 +29,12 @@ _SUPERUSER_ONLY = ("superuser", "replication", "bypassrls")
 #: The attributes that, in PostgreSQL 16 and later, a role can change only if it has them itself.
 _HOLDER_ONLY = ("createdb", "replication", "bypassrls")
 
-_RoleChange = Union[CreateRole, AlterRole, CommentRole, SetConfig, SetPassword]
 
-
-def check_roles(changes: Sequence[Change], state: Snapshot, authority: Authority) -> list[Finding]:
+def check_roles(changes: Sequence[RoleChange], state: Snapshot, authority: Authority) -> list[Finding]:
     """Return a problem for each privilege that the admin login lacks to create or alter a role.
 
     Args:
-        changes: The planned role changes.
+        changes: The planned role changes. Every kind needs the privileges of ALTER ROLE unless it is excepted below.
         state: The snapshot before the plan.
         authority: The authority with the plan's roles.
     """
@@ -47,8 +44,7 @@ def check_roles(changes: Sequence[Change], state: Snapshot, authority: Authority
     for change in changes:
         if isinstance(change, (CreateRole, AlterRole)):
             found += _check_attributes(change, state, authority)
-        if isinstance(change, (CreateRole, AlterRole, CommentRole, SetConfig, SetPassword)):
-            found += _check_role(change, state, authority)
+        found += _check_role(change, state, authority)
 
     # If a role requires a superuser, its other problems are irrelevant.
     superuser_required = {problem.role for problem in found if problem.hint == hints.RUN_AS_SUPERUSER}
@@ -73,7 +69,7 @@ def _check_attributes(change: CreateRole | AlterRole, state: Snapshot, authority
             yield _report(change, message, hints.suggest_attribute(admin, attribute))
 
 
-def _check_role(change: _RoleChange, state: Snapshot, authority: Authority) -> Iterator[Finding]:
+def _check_role(change: RoleChange, state: Snapshot, authority: Authority) -> Iterator[Finding]:
     """Yield a problem for each missing privilege on the role itself."""
     name = change.role.name
     admin = state.ref(state.server.current_user)
@@ -115,5 +111,5 @@ def _suggest_createrole(state: Snapshot, authority: Authority) -> Remedy:
     return hint
 
 
-def _report(change: _RoleChange, message: str, hint: Remedy) -> Finding:
+def _report(change: RoleChange, message: str, hint: Remedy) -> Finding:
     return hints.report_denied(change.role, f"role {change.role.name}", message, hint, change.source)

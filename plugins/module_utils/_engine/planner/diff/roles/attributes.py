@@ -16,7 +16,7 @@ from datetime import datetime
 from ....common.findings import Finding
 from ....common.privileges import BOOTSTRAP_OID, is_predefined
 from ....common.timestamps import MINUS_INFINITY, is_past
-from ....model.changes import AlterRole, Change, CommentRole, CreateRole, Value
+from ....model.changes import AlterRole, CommentRole, CreateRole, RoleChange, Value
 from ....model.policy import ATTRIBUTE_DEFAULTS, DesiredRole, Policy
 from ....model.snapshot import Role, RoleRef, Snapshot
 from .settings import compare_settings
@@ -85,9 +85,9 @@ def find_declared_roles(policy: Policy, snapshot: Snapshot) -> set[int]:
     return oids
 
 
-def find_role_changes(policy: Policy, snapshot: Snapshot) -> list[Change]:
+def find_role_changes(policy: Policy, snapshot: Snapshot) -> list[RoleChange]:
     """Return the changes that create and alter roles, excluding passwords. New roles get negative placeholder OIDs."""
-    changes: list[Change] = []
+    changes: list[RoleChange] = []
     placeholder_oid = 0
     for declared in policy.roles.values():
         oid = snapshot.role_oid(declared.name)
@@ -99,7 +99,7 @@ def find_role_changes(policy: Policy, snapshot: Snapshot) -> list[Change]:
     return changes
 
 
-def _create_role(declared: DesiredRole, ref: RoleRef, snapshot: Snapshot) -> Iterator[Change]:
+def _create_role(declared: DesiredRole, ref: RoleRef, snapshot: Snapshot) -> Iterator[RoleChange]:
     attributes = {name: value for name, value in declared.attributes.items() if value != ATTRIBUTE_DEFAULTS[name]}
     yield CreateRole(ref, attributes, declared.source)
     for change in compare_settings(declared, Role(ref.oid, ref.name), snapshot):
@@ -108,7 +108,7 @@ def _create_role(declared: DesiredRole, ref: RoleRef, snapshot: Snapshot) -> Ite
         yield CommentRole(ref, declared.comment, None, declared.source, created=True)
 
 
-def _compare_role(declared: DesiredRole, role: Role, snapshot: Snapshot) -> Iterator[Change]:
+def _compare_role(declared: DesiredRole, role: Role, snapshot: Snapshot) -> Iterator[RoleChange]:
     external = is_external(declared, role.oid)
     yield from _compare_attributes(declared, role)
     for change in compare_settings(declared, role, snapshot):

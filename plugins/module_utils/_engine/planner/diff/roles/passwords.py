@@ -12,7 +12,7 @@ import hmac
 from collections.abc import Iterable, Iterator, Sequence
 
 from ....common.verifiers import MD5, SCRAM, detect_verifier_kind, fingerprint, matches
-from ....model.changes import Change, DropRole, SetPassword
+from ....model.changes import Change, DropRole, RoleChange, SetPassword
 from ....model.options import PasswordOptions
 from ....model.policy import DesiredRole, Password, Policy
 from ....model.records import Records
@@ -28,7 +28,7 @@ def get_declared_passwords(policy: Policy) -> dict[str, Password]:
 
 def find_password_changes(
     policy: Policy, snapshot: Snapshot, options: PasswordOptions, created: Iterable[RoleRef]
-) -> list[Change]:
+) -> list[RoleChange]:
     """Return the changes that set or remove passwords.
 
     Args:
@@ -38,7 +38,7 @@ def find_password_changes(
         created: The roles that the plan creates.
     """
     new_roles = {role.name: role for role in created}
-    changes: list[Change] = []
+    changes: list[RoleChange] = []
     for declared in policy.roles.values():
         password = declared.password
         oid = snapshot.role_oid(declared.name)

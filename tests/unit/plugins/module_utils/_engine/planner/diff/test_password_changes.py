@@ -17,7 +17,7 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.secrets import Secrets
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.changes import (
     AlterRole,
-    Change,
+    RoleChange,
     SetPassword,
 )
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.desired_state import DesiredState
@@ -100,7 +100,7 @@ class Case:
         self.facts = replace(self.facts, verifiers={self.app.oid: verifier}, encryption=encryption)
         return self
 
-    def changes(self, options: PasswordOptions = KEYED) -> list[Change]:
+    def changes(self, options: PasswordOptions = KEYED) -> list[RoleChange]:
         return find_password_changes(self.policy, self.state, options, [])
 
     def sent(self, options: PasswordOptions = KEYED) -> bool:
@@ -108,7 +108,7 @@ class Case:
         assert changes in ([], [SetPassword(self.app, "passwords.app")])
         return bool(changes)
 
-    def plan(self, options: PasswordOptions = KEYED, **policy: Any) -> tuple[list[Change], dict[str, str]]:
+    def plan(self, options: PasswordOptions = KEYED, **policy: Any) -> tuple[list[RoleChange], dict[str, str]]:
         """Return the planned password changes, and the skipped ones with their reasons."""
         scope = self.world.scope(self.policy)
         outcome = make_plan(self.policy, self.state, scope, Lookups(), PolicyOptions(**policy), passwords=options)

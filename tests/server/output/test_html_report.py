@@ -359,3 +359,15 @@ def test_unchanged_access_from_another_grantor_is_not_marked(roles_and_tables: D
     assert roles_and_tables.value("SELECT has_table_privilege('u0', 's0.theirs', 'SELECT WITH GRANT OPTION')")
     _result, access = run_with_report(roles_and_tables, tmp_path, manifest, reconciliation_mode="authoritative")
     assert {row["sign"] for row in access.data["summary"]} <= {"="}
+
+
+def test_answer_gives_the_reason_of_a_grant_in_a_profile(db: Database, chromium: Chromium, tmp_path: Path) -> None:
+    db.sql("CREATE SCHEMA s; CREATE TABLE s.pay ()")
+    grant = {"privileges": "SELECT", "object": {"type": "table", "name": "pay"}, "reason": "Audit"}
+    manifest = {
+        "profiles": {"reader": {"login": True, "grants": [grant]}},
+        "schemas": [{"name": "s", "profiles": "reader"}],
+    }
+    run_with_report(db, tmp_path, manifest, check=True)
+    rows = {row.subject: row for row in search(Tab(chromium, tmp_path / "report.html"), "s.pay")}
+    assert "Audit" in rows["s_reader"].why

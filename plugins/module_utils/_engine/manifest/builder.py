@@ -149,6 +149,7 @@ class Builder:
         grants = []
         for entry in fields.elements("grants"):
             grants += self._privileges.read_grants(entry, (), in_profile=True)
+            self._record_reason(entry)
         defaults = []
         for entry in fields.elements("default_privileges"):
             defaults += self._privileges.read_default_privileges(entry, ("",), parent=None)

@@ -80,7 +80,11 @@ class StatusWording:
         text = prefix + entry.removeprefix(prefix)
         if status != explain.DECLARED:
             return text
-        reasons = [self._reasons[location] for location in entry.split(", ") if location in self._reasons]
+        reasons = []
+        for location in entry.split(", "):
+            # The location of a profile's grant ends in " for" and the generated role.
+            if reason := self._reasons.get(location) or self._reasons.get(location.rpartition(" for ")[0]):
+                reasons.append(reason)
         if not reasons:
             return text
         return f"\u201c{'; '.join(reasons)}\u201d, {text}"

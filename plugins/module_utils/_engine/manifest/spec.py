@@ -136,6 +136,7 @@ _ASSERTION_OPTIONS: Options = {
         "of_dict": {
             "name": {"type": "str", "required": True, "check": "role", "description": ["The name of the role."]},
             **EXPIRY_OPTIONS,
+            "reason": {**EXPIRY_OPTIONS["reason"], "description": ["The justification, for readers of the manifest."]},
         },
         "description": [
             "The allowed roles, including their members. V([]) means none. With O(assertions[].tables_have), the roles"

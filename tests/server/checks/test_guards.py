@@ -169,8 +169,7 @@ def test_membership_that_changes_the_authentication_method_is_guarded(db: Databa
     result = db.reconcile(declare("ann"), check=True, login_user="master")
     text = "ann will become subject to the pg_hba.conf rules for members of rds_iam"
     assert f"- {text}" in list_lines(result)
-    # A superuser can read pg_hba.conf, which does not mention the role here.
-    assert text not in str(db.reconcile(declare("ann"), check=True))
+    assert result.stopped_by_guard
 
 
 def test_pg_hba_conf_is_read(db: Database) -> None:

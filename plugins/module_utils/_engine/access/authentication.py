@@ -4,98 +4,185 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Find the logins that ``pg_hba.conf`` treats differently because their memberships change."""
+"""Find the logins that ``pg_hba.conf`` or a cloud service treats differently because their memberships change."""
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence, Set
-from typing import NamedTuple
+from collections.abc import Collection, Iterable, Sequence, Set
+from functools import lru_cache
+from ipaddress import ip_address, ip_network
+from itertools import product
+from typing import Any, NamedTuple, Optional
 
 from ..model.memberships import Memberships
 from ..model.snapshot import HbaRule, Snapshot
 
-#: Groups whose members authenticate with tokens or tickets on cloud services, which do not expose pg_hba.conf.
-_MANAGED_SERVICE_GROUPS = ("rds_iam", "rds_ad", "cloudsqliamuser", "alloydbiamuser")
+#: Marks a role as a Cloud SQL IAM group. It cannot log in itself, but its present and future members do through it.
+_IAM_GROUP_MARKER = "cloudsqliamgroup"
+
+#: The groups by which cloud services decide how a login authenticates, whatever pg_hba.conf shows.
+_PROVIDER_MARKERS = frozenset(
+    {
+        "alloydbiamgroupuser",
+        "alloydbiamuser",
+        _IAM_GROUP_MARKER,
+        "cloudsqliamgroupserviceaccount",
+        "cloudsqliamgroupuser",
+        "cloudsqliamserviceaccount",
+        "cloudsqliamuser",
+        "cloudsqlinactiveuser",
+        "rds_ad",
+        "rds_iam",
+    }
+)
+
+#: The database keywords that match the databases named like a login's groups.
+_SAME_ROLE = frozenset({"samerole", "samegroup"})
+
+#: The database keyword for physical replication, which no other keyword or name matches.
+_REPLICATION = "replication"
+
+#: The connection types that match a Unix socket, and TCP with SSL, with GSSAPI encryption, and with neither.
+_TRANSPORTS = (
+    {"local"},
+    {"host", "hostssl", "hostnogssenc"},
+    {"host", "hostgssenc", "hostnossl"},
+    {"host", "hostnossl", "hostnogssenc"},
+)
+
+#: An authentication method with its options, or None if the connection is rejected.
+_Method = Optional[tuple[str, ...]]
 
 
 class AuthenticationChange(NamedTuple):
     """The membership change that makes a login authenticate differently.
 
     Attributes:
-        joined: Whether the login joins a group that pg_hba.conf names.
+        joined: Whether the login joins a group on which authentication depends.
         groups: The groups that it joins or, if it joins none, those that it leaves.
+        locks_out: Whether a way to log in that works today stops working, although the role keeps LOGIN.
     """
 
     joined: bool
     groups: tuple[str, ...]
+    locks_out: bool
 
 
 def find_authentication_changes(
-    rules: Sequence[HbaRule] | None, before: Snapshot, after: Snapshot, logins: Iterable[str]
+    rules: Sequence[HbaRule], databases: Collection[str], before: Snapshot, after: Snapshot
 ) -> dict[str, AuthenticationChange]:
-    """Return the logins that will authenticate differently, by name.
+    """Return the existing logins and IAM groups that will authenticate differently, by name.
 
     Args:
-        rules: The records of pg_hba.conf. If they are None, only the known groups of cloud services count.
+        rules: The records of pg_hba.conf. If they are unknown, only the groups of cloud services count.
+        databases: The names of all databases, because a membership applies to the whole cluster.
         before: The snapshot before the plan.
         after: The snapshot after the plan.
-        logins: The names of the logins to examine.
     """
-    hba_groups = _list_hba_groups(rules)
-    if not hba_groups:
+    hba_groups = _list_hba_groups(rules, databases)
+    if all(after.role_oid(name) is None and before.role_oid(name) is None for name in hba_groups | _PROVIDER_MARKERS):
         return {}
     memberships_before = Memberships(before)
     memberships_after = Memberships(after)
-    database = before.server.database
+    marker = before.role_oid(_IAM_GROUP_MARKER)
+    iam_groups = {row.member for row in before.memberships if row.group == marker}
 
     changes = {}
-    for login in logins:
-        old_groups = _find_groups(before, memberships_before, login)
-        new_groups = _find_groups(after, memberships_after, login)
-        changed = hba_groups & (old_groups ^ new_groups)
-        if not changed:
+    for role in before.roles.values():
+        if role.oid not in after.roles or not (role.login or role.oid in iam_groups):
             continue
-        if rules is not None:
-            old_methods = _find_methods(rules, login, old_groups, database)
-            if old_methods == _find_methods(rules, login, new_groups, database):
-                continue
-        joined = changed & new_groups
-        changes[login] = AuthenticationChange(bool(joined), tuple(sorted(joined or changed)))
+        old_groups = {before.ref(oid).name for oid in memberships_before.find_groups(role.oid)}
+        new_groups = {after.ref(oid).name for oid in memberships_after.find_groups(role.oid)}
+        moved = old_groups ^ new_groups
+        changed = _PROVIDER_MARKERS & moved
+        locks_out = bool(changed)
+        if not changed and role.login and hba_groups & moved:
+            targets = [*databases, _REPLICATION] if role.replication or role.superuser else databases
+            if replaced := _find_replaced_methods(rules, targets, role.name, old_groups, new_groups):
+                changed = hba_groups & moved
+                locks_out = replaced != {None}
+        if changed:
+            joined = changed & new_groups
+            loses_login = role.login and not after.roles[role.oid].login
+            groups = tuple(sorted(joined or changed))
+            changes[role.name] = AuthenticationChange(bool(joined), groups, locks_out and not loses_login)
     return changes
 
 
-def _list_hba_groups(rules: Sequence[HbaRule] | None) -> set[str]:
-    if rules is None:
-        return set(_MANAGED_SERVICE_GROUPS)
-    groups = set()
+def _list_hba_groups(rules: Iterable[HbaRule], databases: Collection[str]) -> frozenset[str]:
+    groups: set[str] = set()
     for rule in rules:
-        for name in rule.users:
-            if name.startswith("+"):
-                groups.add(name[1:])
-    return groups
+        groups.update(name[1:] for name in rule.users if name.startswith("+"))
+        if rule.databases & _SAME_ROLE:
+            groups.update(databases)
+    return frozenset(groups)
 
 
-def _find_groups(state: Snapshot, memberships: Memberships, login: str) -> set[str]:
-    """Return the login and all of its groups, regardless of membership options (is_member_of_role_nosuper)."""
-    role = state.role_oid(login)
-    if role is None:
-        return set()
-    return {state.ref(oid).name for oid in memberships.find_groups(role)}
+def _find_replaced_methods(
+    rules: Sequence[HbaRule], databases: Iterable[str], login: str, old_groups: Set[str], new_groups: Set[str]
+) -> set[_Method]:
+    """Return the current methods of the connections that will be treated differently once a login's groups change."""
+    old_rules = _select_for_login(rules, login, old_groups)
+    new_rules = _select_for_login(rules, login, new_groups)
+    replaced: set[_Method] = set()
+    for database in databases:
+        replaced |= _compare_rules(
+            _select_for_database(old_rules, database, login, old_groups),
+            _select_for_database(new_rules, database, login, new_groups),
+        )
+    return replaced
 
 
-def _find_methods(rules: Iterable[HbaRule], login: str, groups: Set[str], database: str) -> set[tuple[str, ...]]:
-    """Return the authentication methods that apply to a login. The first matching record for each client wins."""
-    database_names = {"all", database}
-    if login == database:
-        database_names.add("sameuser")
+def _select_for_login(rules: Iterable[HbaRule], login: str, groups: Set[str]) -> list[HbaRule]:
+    """Membership options do not matter, and neither does SUPERUSER (is_member_of_role_nosuper in acl.c)."""
+    names = {"all", login, *(f"+{group}" for group in groups)}
+    return [rule for rule in rules if rule.users & names]
+
+
+def _select_for_database(rules: Iterable[HbaRule], database: str, login: str, groups: Set[str]) -> tuple[HbaRule, ...]:
+    names = {database}
+    if database != _REPLICATION:
+        names.add("all")
+    if database == login:
+        names.add("sameuser")
     if database in groups:
-        database_names.add("samerole")
-    user_names = {"all", login}
-    for group in groups:
-        user_names.add(f"+{group}")
+        names |= _SAME_ROLE
+    return tuple(rule for rule in rules if rule.databases & names)
 
-    methods: dict[tuple[str | None, ...], tuple[str, ...]] = {}
+
+@lru_cache(maxsize=1000)  # Most logins and databases match the same rules.
+def _compare_rules(old: tuple[HbaRule, ...], new: tuple[HbaRule, ...]) -> frozenset[_Method]:
+    """Return the methods that ``old`` has for the clients that ``new`` treats differently.
+
+    Networks are nested or disjoint, so one client from each network of a rule represents all. A host name, ``samehost``
+    or ``samenet`` can match a client in any of them.
+    """
+    addresses = {rule.client[1:] for rule in (*old, *new)}
+    networks = {(address, mask): _parse_network(address, mask) for address, mask in addresses if address and mask}
+    everywhere = {("all", None), (None, None)}  # A local record has no address.
+    by_network = []
+    for inner in (ip_network("0.0.0.0/0"), ip_network("::/0"), *networks.values()):
+        same_family = [(address, outer) for address, outer in networks.items() if outer.version == inner.version]
+        by_network.append(everywhere | {address for address, outer in same_family if inner.subnet_of(outer)})
+    by_name = [set(), *({address} for address in addresses - networks.keys())]
+
+    replaced = set()
+    for types, in_network, with_name in product(_TRANSPORTS, by_network, by_name):
+        matched = in_network | with_name
+        method = _find_method(old, types, matched)
+        if method != _find_method(new, types, matched):
+            replaced.add(method)
+    return frozenset(replaced)
+
+
+def _parse_network(address: str, netmask: str) -> Any:
+    prefix_length = bin(int(ip_address(netmask))).count("1")
+    return ip_network(f"{address.partition('%')[0]}/{prefix_length}", strict=False)
+
+
+def _find_method(rules: Iterable[HbaRule], types: Set[str], addresses: Set[tuple[str | None, ...]]) -> _Method:
+    """Return the method of the first record that has one of these connection types and addresses."""
     for rule in rules:
-        if rule.databases & database_names and rule.users & user_names:
-            methods.setdefault(rule.client, rule.method)
-    return set(methods.values())
+        if rule.client[0] in types and rule.client[1:] in addresses:
+            return None if rule.method[0] == "reject" else rule.method
+    return None

@@ -18,9 +18,16 @@ SELECT has_table_privilege(role, 'pg_hba_file_rules', 'SELECT')
 FROM CAST(%s AS oid) AS role
 """
 
+# From PostgreSQL 16, a name that begins with a slash is a regular expression, which the server expands best itself.
+_EXPANDED = """{names} || ARRAY(
+    SELECT {column}::text FROM {catalog} WHERE {column} ~ ANY(
+        ARRAY(SELECT substr(name, 2) FROM unnest({names}) AS name WHERE starts_with(name, '/'))
+    )
+)"""
+
 _RULES = """
-SELECT type, database, user_name, address, netmask, auth_method, options FROM pg_hba_file_rules
-WHERE error IS NULL AND database <> '{replication}' ORDER BY %s
+SELECT type, {databases}, {users}, address, netmask, auth_method, options FROM pg_hba_file_rules
+WHERE error IS NULL ORDER BY {position}
 """
 
 
@@ -34,8 +41,14 @@ def are_hba_rules_hidden(connection: Connection, server: Server) -> bool:
 
 def read_hba_rules(connection: Connection) -> list[HbaRule]:
     """Return the records of pg_hba.conf in order. This requires ``Server.can_read_hba``."""
-    sort_column = "rule_number" if connection.info.server_version >= 160000 else "line_number"
-    (rows,) = fetch(connection, [(_RULES % sort_column, ())])
+    query = _RULES.format(databases="database", users="user_name", position="line_number")
+    if connection.info.server_version >= 160000:
+        query = _RULES.format(
+            databases=_EXPANDED.format(names="database", catalog="pg_database", column="datname"),
+            users=_EXPANDED.format(names="user_name", catalog="pg_roles", column="rolname"),
+            position="rule_number",
+        )
+    (rows,) = fetch(connection, [(query, ())])
 
     rules = []
     for connection_type, databases, users, address, netmask, method, options in rows:

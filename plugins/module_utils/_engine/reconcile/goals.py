@@ -80,9 +80,12 @@ class Goal:
         """Return the snapshot with everything that effective access depends on."""
         return add_unmanaged_objects(db.connection, snapshot, scope, changes)
 
-    def check_losses(self, losses: AccessLossGuard) -> tuple[list[Finding], RoleMarks]:
-        """Return the guards that lost access trips, and the facts about its roles for the summary."""
-        return losses.find_guards(), losses.get_marks()
+    def check_losses(self, losses: AccessLossGuard, lockouts: list[Finding]) -> tuple[list[Finding], RoleMarks]:
+        """Return the guards that lost access trips, and the facts about its roles for the summary.
+
+        ``lockouts`` are the guards for the logins that will authenticate differently.
+        """
+        return [*lockouts, *losses.find_guards()], losses.get_marks()
 
     def check_changes(self, proposal: Proposal, outcome: Outcome, options: Options) -> list[Finding]:
         """Return the guards that the changes trip regardless of effective access."""
@@ -274,7 +277,7 @@ class RevokeRecorded(Goal):
         # A locked view must not delay an expiry, for which the analysis only adds detail to the summary.
         return add_unmanaged_objects(db.connection, snapshot, scope, changes, views_optional=True)
 
-    def check_losses(self, losses: AccessLossGuard) -> tuple[list[Finding], RoleMarks]:
+    def check_losses(self, losses: AccessLossGuard, lockouts: list[Finding]) -> tuple[list[Finding], RoleMarks]:
         # The desired state comes from the state store, so it says nothing about which roles the manifest declares.
         marks = losses.get_marks()
         return [], RoleMarks(connected_here=marks.connected_here, connected=marks.connected)

@@ -12,6 +12,8 @@ from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from datetime import datetime, timedelta
 
+from ..analysis.guards.access_loss import AccessLossGuard
+from ..analysis.impact.impact import RoleMarks
 from ..catalog import temporary_access as catalog
 from ..common.driver import Connection
 from ..common.failure import as_failure
@@ -86,6 +88,11 @@ class GrantTemporaryAccess(Goal):
             renews=any(map(_is_active, history)),
         )
         return replace(decision.plan, state_changes=(change,))
+
+    def check_losses(self, losses: AccessLossGuard, lockouts: list[Finding]) -> tuple[list[Finding], RoleMarks]:
+        # A request cannot override a guard.
+        hint = "Request a group that pg_hba.conf does not treat differently."
+        return super().check_losses(losses, [replace(lockout, hint=hint) for lockout in lockouts])
 
     def _is_satisfied(self, records: Records, now: datetime) -> bool:
         """Return whether an existing membership satisfies the request. One that is due for revocation does not."""

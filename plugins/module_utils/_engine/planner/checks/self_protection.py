@@ -223,13 +223,13 @@ def _report_lockout(login: RoleRef, label: str, action: str, hint: str) -> Findi
 
 
 def check_admin_authentication(changes: Mapping[str, AuthenticationChange], state: Snapshot) -> list[Finding]:
-    """Return a problem if the admin login is among the logins that pg_hba.conf would treat differently.
+    """Return a problem if the admin login is among the logins that a change in authentication would lock out.
 
     ``state`` is the snapshot after the plan.
     """
     login = state.ref(state.server.session_user)
     change = changes.get(login.name)
-    if change is None:
+    if change is None or not change.locks_out:
         return []
     groups = ", ".join(change.groups)
     verb = "become" if change.joined else "no longer be"

@@ -17,10 +17,12 @@ from ...access.authentication import AuthenticationChange, find_authentication_c
 from ...access.changes import AccessChange
 from ...access.planned import PlannedAccess, select_reverted
 from ...analysis.guards.access_loss import AccessLossGuard
+from ...analysis.guards.authentication import find_authentication_guards
 from ...analysis.impact.effective import list_effective_facts
 from ...analysis.impact.grouping import merge_facts
 from ...analysis.impact.impact import Impact, RoleMarks, assess_impact
 from ...analysis.impact.wording import describe
+from ...catalog.databases import list_databases
 from ...catalog.hba_rules import read_hba_rules
 from ...catalog.object_links import read_object_links
 from ...catalog.objects import read_role_usage
@@ -196,7 +198,8 @@ def _assess_losses(
         access.changes = _select_for_part(access.changes, desired.part)
     problems = find_lockout(access)
     authentication: Mapping[str, AuthenticationChange] = {}
-    if any(isinstance(change, (AddMember, RemoveMember, DropRole)) for change in plan.changes):
+    changes_members = any(isinstance(change, (AddMember, RemoveMember, DropRole)) for change in plan.changes)
+    if changes_members and desired.part.has_roles:
         authentication = _compare_authentication(connection, access.before.state, access.after.state)
         problems += check_admin_authentication(authentication, access.after.state)
 
@@ -205,20 +208,17 @@ def _assess_losses(
         guard = AccessLossGuard(access, plan, desired, *usage)
     else:
         guard = AccessLossGuard(access, plan, desired, {}, {})
-    guards, marks = goal.check_losses(guard)
+    guards, marks = goal.check_losses(guard, find_authentication_guards(authentication))
     return _Losses(guards, problems, guard.list_notes(), marks, authentication)
 
 
 def _compare_authentication(
     connection: Connection, before: Snapshot, after: Snapshot
 ) -> Mapping[str, AuthenticationChange]:
-    """Return the logins that will match different ``pg_hba.conf`` lines because their memberships change."""
-    logins = []
-    for role in before.roles.values():
-        if role.login and after.role_oid(role.name) is not None:
-            logins.append(role.name)
-    rules = read_hba_rules(connection) if before.server.can_read_hba else None
-    return find_authentication_changes(rules, before, after, logins)
+    """Return the logins that will authenticate differently because their memberships change."""
+    if not before.server.can_read_hba:
+        return find_authentication_changes((), (), before, after)
+    return find_authentication_changes(read_hba_rules(connection), list(list_databases(connection)), before, after)
 
 
 def _collect_expiries(inspection: Inspection, plan: Plan) -> dict[Subject, datetime]:

@@ -24,6 +24,7 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.reconc
     other_databases,
     pipeline,
     planning,
+    remaining_sessions,
 )
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.reconcile.apply import commit as commit_plan
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.reconcile.apply import sessions as termination
@@ -108,7 +109,17 @@ def export_invalid_privilege(privilege: str) -> None:
 
 
 def break_termination_query() -> None:
-    _replace(sessions, "_TERMINATE", "SELECT 1 / 0, %s::int, %s::oid")
+    _replace(sessions, "_TERMINATE", "SELECT 1 / 0, %s::int8, %s::int, %s::oid")
+
+
+def lock_before_terminating(key: int) -> None:
+    """Wait for an advisory lock between finding the sessions that have outlasted an expiry and signaling them."""
+
+    def terminate(db: Any, reasons: Any) -> Any:
+        db.connection.execute("SELECT pg_advisory_xact_lock(%s)", [key])
+        return sessions.terminate_sessions(db, reasons)
+
+    _replace(remaining_sessions, "terminate_sessions", terminate)
 
 
 # Signals and crashes

@@ -10,12 +10,16 @@ import os
 import signal
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing
+from functools import partial
 from typing import Any
 
 import psycopg
 import pytest
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.db.sessions import read_sessions
 
-from tests.support.harness import Database, Result
+from tests.support import patches
+from tests.support.harness import Cluster, Database, Result, Runner
+from tests.support.harness.cluster import start_another_server
 from tests.support.state_store import (
     EXPIRED_ONLY,
     REVOKE_TEMPORARY_ACCESS,
@@ -329,10 +333,83 @@ def test_expiry_of_a_groups_membership_warns_about_its_sessions(db: Database, ad
     assert finding["roles"] == ["team"]
 
 
-def test_repeated_revocation_terminates_an_untracked_transaction(db: Database) -> None:
-    db.sql(f"ALTER DATABASE {db.name} SET track_activities = off")
+def check_unknown_age_is_reported(db: Database, admin: dict[str, Any], session: Session) -> None:
+    """The session is older than the revocation, and the server does not report that its transaction is not."""
+    assert db.changes_nothing({}, **EXPIRED_ONLY, **admin).warnings == []
+    session.execute("BEGIN")
+    result = db.reconcile({}, **EXPIRED_ONLY, **admin)
+    assert (result.failed, result.changed) == (False, False)
+    assert [finding["code"] for finding in result.findings] == ["session_age_unknown"]
+    check_spared(result, session)
+
+
+@pytest.mark.versions(min=16)
+def test_untracked_transaction_is_terminated_only_by_the_revocation(db: Database, admin: dict[str, Any]) -> None:
+    grant_temporary_access(db, admin)
+    db.sql("ALTER ROLE ann SET track_activities = off")
+    idle, busy = db.connect("ann"), db.connect("ann")
+    busy.execute("BEGIN")
+    check_terminated(db.reconcile(REVOKE_TEMPORARY_ACCESS, **admin), busy)
+    check_unknown_age_is_reported(db, admin, idle)
+
+
+@pytest.mark.versions(min=16)
+def test_walsender_is_terminated_only_for_a_transaction_of_its_client(server: Cluster, runner: Runner) -> None:
+    with start_another_server(server.version, "wal_level = logical\nmax_wal_senders = 3\n") as cluster:
+        db = Database(cluster, runner)
+        admin = create_shop(db, db.create_admin)
+        db.sql("ALTER ROLE ann REPLICATION; CREATE PUBLICATION p FOR TABLE s.t")
+        grant_temporary_access(db, admin)
+        streaming, idle, busy = (db.connect("ann", replication="database") for _number in range(3))
+        streaming.execute("CREATE_REPLICATION_SLOT slot TEMPORARY LOGICAL pgoutput")
+        streaming.pgconn.send_query(
+            b"START_REPLICATION SLOT slot LOGICAL 0/0 (proto_version '1', publication_names 'p')"
+        )
+        # The client reads nothing, so the walsender stays in the transaction in which it decodes these rows.
+        db.sql("INSERT INTO s.t SELECT n, repeat('x', 1000) FROM generate_series(1, 5000) AS n")
+        decoding = "SELECT FROM pg_locks WHERE locktype = 'virtualxid' AND pid = %s"
+        wait_until(lambda: db.query(decoding, streaming.info.backend_pid))
+        busy.execute("BEGIN")
+        check_terminated(db.reconcile(REVOKE_TEMPORARY_ACCESS, **admin), busy)
+        check_unknown_age_is_reported(db, admin, idle)
+        assert db.query(decoding, streaming.info.backend_pid)
+        streaming.close()
+
+
+@pytest.mark.versions(min=16)
+def test_session_is_spared_if_its_transaction_ends_before_the_signal(db: Database) -> None:
     admin, ann = survive_expiry(db, "temporary")
-    check_terminated(db.reconcile(REVOKE_TEMPORARY_ACCESS, **admin), ann)
+    db.sql("SELECT pg_advisory_lock(7)")
+    with ThreadPoolExecutor() as pool:
+        run = pool.submit(db.reconcile, {}, patch=partial(patches.lock_before_terminating, 7), **EXPIRED_ONLY, **admin)
+        wait_until(lambda: db.query("SELECT FROM pg_locks WHERE NOT granted"))
+        ann.commit()
+        ann.execute("SELECT 1")
+        db.sql("SELECT pg_advisory_unlock(7)")
+        result = run.result()
+    assert (result.failed, result.changed) == (False, False), result
+    assert is_alive(ann)
+
+
+@pytest.mark.versions(min=16)
+def test_busy_session_is_never_given_a_transaction_without_an_age(db: Database) -> None:
+    """Such a transaction would be one that began between the reads of two views."""
+    db.sql("CREATE ROLE ann LOGIN")
+    role = db.value("SELECT 'ann'::regrole::int8")
+    pool = [db.connect("ann") for _number in range(4)]
+    sessions = []
+    for _round in range(200):
+        for client in pool:
+            client.pgconn.send_query(b"SELECT pg_sleep(random() / 500)")
+        with db.connection.transaction():
+            sessions += read_sessions(db.connection, [role])
+        for client in pool:
+            while client.pgconn.get_result():
+                pass
+    assert {(session.in_transaction, session.transaction_start is not None) for session in sessions} <= {
+        (True, True),
+        (False, False),
+    }
 
 
 def test_session_from_a_reinstatement_is_spared(db: Database) -> None:

@@ -24,10 +24,15 @@ SESSION_DESCRIPTION = """
     || CASE a.wait_event WHEN 'SyncRep' THEN ', waits for a synchronous standby (SyncRep)' ELSE '' END
 """
 
-# Every transaction locks its virtual ID. Unlike xact_start, that lock is visible without pg_read_all_stats.
+# pg_locks is read at another instant than pg_stat_activity, so it is consulted only if the server withholds xact_start:
+# from a login without pg_read_all_stats, if track_activities is off, and for a walsender. Every transaction locks its
+# virtual ID. Those in which a walsender decodes changes do not count, because they use none of the role's privileges.
 _SESSIONS = f"""
 SELECT a.pid, a.usesysid::int8, {SESSION_DESCRIPTION},
-       a.pid IN (SELECT pid FROM pg_locks WHERE locktype = 'virtualxid'),
+       CASE WHEN a.backend_type = 'walsender' AND a.state = 'active' AND a.query ~ '^START_REPLICATION' THEN false
+            WHEN a.backend_start IS NULL OR a.state = 'disabled' OR a.backend_type = 'walsender'
+            THEN a.pid IN (SELECT pid FROM pg_locks WHERE locktype = 'virtualxid')
+            ELSE a.xact_start IS NOT NULL END,
        (extract(epoch FROM a.backend_start) * 1000000)::int8, (extract(epoch FROM a.xact_start) * 1000000)::int8
 FROM pg_stat_activity AS a
 WHERE a.usesysid = ANY(%s::oid[]) AND a.pid <> pg_backend_pid()
@@ -35,7 +40,11 @@ ORDER BY a.pid
 """
 
 # Comparing the role protects a new session that has been given the same process ID.
-_TERMINATE = "SELECT pg_terminate_backend(pid) FROM pg_stat_activity WHERE pid = %s AND usesysid = %s::oid"
+_TERMINATE = """
+SELECT pg_terminate_backend(pid) FROM pg_stat_activity, CAST(%s AS int8) AS planned (xact_start)
+WHERE pid = %s AND usesysid = %s::oid
+  AND (planned.xact_start IS NULL OR planned.xact_start = extract(epoch FROM pg_stat_activity.xact_start) * 1000000)
+"""
 
 #: Without this, a transaction keeps seeing pg_stat_activity as it was on first access.
 REFRESH_STATISTICS = "SELECT pg_stat_clear_snapshot()"
@@ -50,7 +59,8 @@ class Session(NamedTuple):
         description: Its process ID, role and application, for messages.
         in_transaction: Whether it has an open transaction.
         start: When it began, in microseconds since the epoch, or None if the admin login cannot see that.
-        transaction_start: The same for its transaction. It is also None if ``track_activities`` is off.
+        transaction_start: The same for its transaction. It is also None if ``track_activities`` is off, and for a
+            walsender. If it is set, the session is terminated only while that transaction is open.
     """
 
     process: int
@@ -59,6 +69,10 @@ class Session(NamedTuple):
     in_transaction: bool = True
     start: int | None = None
     transaction_start: int | None = None
+
+    def in_any_state(self) -> Session:
+        """Return the session as one to terminate even if its current transaction ends first."""
+        return self._replace(transaction_start=None)
 
 
 def read_sessions(connection: Connection, role_oids: list[int]) -> list[Session]:
@@ -85,7 +99,10 @@ def terminate_sessions(db: Database, reasons: Mapping[Session, str]) -> list[Ses
     signaled = []
     # One query per session, because an error would hide which of several sessions had already been signaled.
     for session, reason in reasons.items():
-        queries = [(REFRESH_STATISTICS, ()), (_TERMINATE, (session.process, session.role_oid))]
+        queries = [
+            (REFRESH_STATISTICS, ()),
+            (_TERMINATE, (session.transaction_start, session.process, session.role_oid)),
+        ]
         try:
             _refreshed, rows = fetch(db.connection, queries, recover=True)
         except psycopg.errors.InsufficientPrivilege:

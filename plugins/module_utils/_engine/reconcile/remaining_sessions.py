@@ -18,16 +18,16 @@ from dataclasses import replace
 from ..catalog.cluster import read_cluster
 from ..common.findings import ERROR, INSUFFICIENT_PRIVILEGE, Finding, join_names
 from ..common.grouping import group_by
-from ..common.timestamps import to_microseconds
+from ..common.timestamps import format_timestamp, to_microseconds
 from ..db.database import Database
-from ..db.sessions import Session, read_sessions
+from ..db.sessions import Session, read_sessions, terminate_sessions
 from ..model.changes import Plan
 from ..model.memberships import Memberships
 from ..model.records import Revocation
 from ..model.snapshot import Snapshot
 from ..output.outcome import Outcome
 from ..planner.checks.permissions.hints import suggest_predefined_roles
-from .apply.sessions import report_survivor, terminate_and_wait
+from .apply.sessions import find_survivors, report_survivor, wait_for_exit
 
 
 def terminate_remaining_sessions(db: Database, revocations: Sequence[Revocation]) -> Outcome | None:
@@ -49,6 +49,7 @@ def terminate_remaining_sessions(db: Database, revocations: Sequence[Revocation]
         memberships = Memberships(snapshot)
         reasons = {}
         undecided = []
+        untracked = {}
         for session, revocation in candidates:
             role = revocation.role.name
             if _is_reinstated(revocation, snapshot, memberships):
@@ -57,15 +58,17 @@ def terminate_remaining_sessions(db: Database, revocations: Sequence[Revocation]
                 reasons[session] = f'role "{role}" has expired'
             elif session.start is None:
                 undecided.append(revocation)
+            elif _affects_only_transactions(revocation) and session.transaction_start is None:
+                untracked[session.process] = revocation
             else:
                 reasons[session] = f'role "{role}" could keep using its membership in "{revocation.group.name}"'
 
         survivors = []
         if not db.settings.check_mode:
-            missed = terminate_and_wait(db, reasons)
-            current = read_sessions(db.connection, [session.role_oid for session in reasons])
-            survivors = [session for session in current if session.process in missed]
-            reasons = {session: reason for session, reason in reasons.items() if session.process not in missed}
+            signaled = terminate_sessions(db, reasons)
+            wait_for_exit(db, signaled)
+            survivors = find_survivors(db.connection, reasons.keys() - signaled)
+            reasons = {session: reasons[session] for session in signaled}
 
     problems = [report_survivor(session, snapshot) for session in survivors]
     if undecided:
@@ -75,6 +78,7 @@ def terminate_remaining_sessions(db: Database, revocations: Sequence[Revocation]
             problems.append(replace(warning, severity=ERROR, code=INSUFFICIENT_PRIVILEGE))
         else:
             db.report(warning)
+    db.report(*(_warn_about_untracked(process, revocation) for process, revocation in untracked.items()))
     roles = {revocation.role.name for session, revocation in candidates if session in reasons}
     return Outcome(snapshot, Plan(remaining_sessions=tuple(sorted(roles))), unrevoked=tuple(problems))
 
@@ -86,7 +90,18 @@ def _warn_about_unknown_age(revocations: Sequence[Revocation], snapshot: Snapsho
     return Finding.warning("session_age_unknown", message, roles=roles, hint=remedy)
 
 
+def _warn_about_untracked(process: int, revocation: Revocation) -> Finding:
+    role = revocation.role.name
+    message = f"cannot tell whether session {process} of {role} has outlasted a revoked membership"
+    hint = (
+        "The server does not report when its transaction began. If that was before "
+        f"{format_timestamp(revocation.revoked_at)}, run: SELECT pg_terminate_backend({process})"
+    )
+    return Finding.warning("session_age_unknown", message, roles=[role], hint=hint)
+
+
 def _find_older_sessions(db: Database, revocations: Sequence[Revocation]) -> list[tuple[Session, Revocation]]:
+    """Return the sessions that are not known to be newer than a revocation, each with that revocation."""
     if not revocations:
         return []
     by_role = group_by(revocations, lambda revocation: revocation.role.oid)
@@ -94,17 +109,22 @@ def _find_older_sessions(db: Database, revocations: Sequence[Revocation]) -> lis
         sessions = read_sessions(db.connection, list(by_role))
     found = []
     for session in sessions:
-        found += [(session, each) for each in by_role[session.role_oid] if _may_outlast(session, each)]
+        for revocation in by_role[session.role_oid]:
+            if not _affects_only_transactions(revocation):
+                if _may_predate(session.start, revocation):
+                    found.append((session.in_any_state(), revocation))
+            # A transaction of unknown age is at most as old as its session.
+            elif session.in_transaction and _may_predate(session.transaction_start or session.start, revocation):
+                found.append((session, revocation))
     return found
 
 
-def _may_outlast(session: Session, revocation: Revocation) -> bool:
-    """Apply the rule of ``plan_terminations`` to a session, as it was at the time of the revocation."""
-    start = session.start
-    if revocation.group is not None and not revocation.allowed_set_role:
-        if not session.in_transaction:
-            return False
-        start = session.transaction_start or start
+def _affects_only_transactions(revocation: Revocation) -> bool:
+    """Apply the rule of ``plan_terminations``."""
+    return revocation.group is not None and not revocation.allowed_set_role
+
+
+def _may_predate(start: int | None, revocation: Revocation) -> bool:
     return start is None or start < to_microseconds(revocation.revoked_at)
 
 

@@ -9,7 +9,7 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
 from contextlib import ExitStack
 
 from ...common.driver import Connection
@@ -92,14 +92,8 @@ def terminate_after_commit(
         with ExitStack() as stack:
             if db.connection.closed:
                 db = stack.enter_context(db.reconnect())
-            # A login that was accepted just before the commit needs a moment to appear in pg_stat_activity.
-            time.sleep(_POLL_INTERVAL)
             with db.read_only():
-                refused = terminate_and_wait(db, _find_sessions(db.connection, terminations), signaled)
-                # A transaction that has ended in the meantime no longer has the access.
-                return [
-                    session for session in _find_sessions(db.connection, terminations) if session.process in refused
-                ]
+                return _terminate_planned(db, terminations, signaled)
     except Failure as failure:
         names = ", ".join(sorted(termination.role.name for termination in terminations.values()))
         reason = "the connection was lost" if failure.code == "connection_failed" else failure.message
@@ -107,14 +101,52 @@ def terminate_after_commit(
         return []
 
 
-def terminate_and_wait(db: Database, reasons: Mapping[Session, str], signaled: Sequence[Session] = ()) -> set[int]:
-    """Terminate sessions, and wait briefly for them and for ``signaled``. Return the process IDs not signaled."""
-    signaled = [*signaled, *terminate_sessions(db, reasons)]
-    for session in _wait_for_exit(db.connection, signaled):
+def _terminate_planned(
+    db: Database, terminations: Mapping[int, Termination], signaled: Sequence[Session]
+) -> list[Session]:
+    def find_remaining(*, only_in_transaction: bool) -> dict[Session, str]:
+        selected = {oid: each for oid, each in terminations.items() if each.only_in_transaction == only_in_transaction}
+        exiting = {session.process for session in signaled}
+        found = _find_sessions(db.connection, selected)
+        return {session: reason for session, reason in found.items() if session.process not in exiting}
+
+    # These come first, because a transaction that begins after the commit does not have the access.
+    transactions = find_remaining(only_in_transaction=True)
+    signaled = [*signaled, *terminate_sessions(db, transactions)]
+    # A login that was accepted just before the commit needs a moment to appear in pg_stat_activity.
+    time.sleep(_POLL_INTERVAL)
+    sessions = find_remaining(only_in_transaction=False)
+    signaled += terminate_sessions(db, sessions)
+    wait_for_exit(db, signaled)
+
+    # A transaction that has ended in the meantime no longer has the access.
+    survivors = find_survivors(db.connection, {*transactions, *sessions}.difference(signaled))
+    return [each for each in survivors if each.in_transaction or not terminations[each.role_oid].only_in_transaction]
+
+
+def wait_for_exit(db: Database, signaled: Sequence[Session]) -> None:
+    """Wait for signaled sessions to exit, and warn about those that still exist after ``EXIT_TIMEOUT``."""
+    deadline = time.monotonic() + EXIT_TIMEOUT
+    role_oids = [session.role_oid for session in signaled]
+    while signaled and time.monotonic() < deadline:
+        time.sleep(_POLL_INTERVAL)
+        running = {session.process for session in read_sessions(db.connection, role_oids)}
+        signaled = [session for session in signaled if session.process in running]
+    for session in signaled:
         db.report(
             Finding.warning("session_not_exited", f"{session.description} did not exit within {EXIT_TIMEOUT} seconds")
         )
-    return {session.process for session in reasons} - {session.process for session in signaled}
+
+
+def find_survivors(connection: Connection, missed: Collection[Session]) -> list[Session]:
+    """Return the current state of sessions that were not signaled, unless they or their transactions have ended."""
+    if not missed:
+        return []
+    starts = {session.process: session.transaction_start for session in missed}
+    current = read_sessions(connection, [session.role_oid for session in missed])
+    return [
+        each for each in current if each.process in starts and starts[each.process] in (None, each.transaction_start)
+    ]
 
 
 def report_survivor(session: Session, snapshot: Snapshot) -> Finding:
@@ -133,17 +165,8 @@ def _find_sessions(connection: Connection, terminations: Mapping[int, Terminatio
     reasons = {}
     for session in read_sessions(connection, list(terminations)):
         termination = terminations[session.role_oid]
-        if session.in_transaction or not termination.only_in_transaction:
+        if not termination.only_in_transaction:
+            reasons[session.in_any_state()] = termination.reason
+        elif session.in_transaction:
             reasons[session] = termination.reason
     return reasons
-
-
-def _wait_for_exit(connection: Connection, sessions: list[Session]) -> list[Session]:
-    """Return the sessions that still exist after ``EXIT_TIMEOUT``."""
-    deadline = time.monotonic() + EXIT_TIMEOUT
-    role_oids = [session.role_oid for session in sessions]
-    while sessions and time.monotonic() < deadline:
-        time.sleep(_POLL_INTERVAL)
-        running = {session.process for session in read_sessions(connection, role_oids)}
-        sessions = [session for session in sessions if session.process in running]
-    return sessions

@@ -140,7 +140,8 @@ notes:
   - The admin login needs C(ADMIN OPTION) on the group, membership in C(pg_signal_backend) and C(pg_read_all_stats),
     and write access to the state store.
   - A request is denied if the group would let the member keep access, for example because it owns objects or holds a grant
-    option.
+    option. It can hold only the privileges to read and write rows, to use schemas, sequences and routines, to connect, and to
+    create objects. C(docs/reference/expiry.md) in the collection lists them.
   - Revoking the membership terminates the member's sessions that are in a transaction. On PostgreSQL 15, where a member can
     C(SET ROLE) to the group, it terminates all of the member's sessions.
   - If the membership has expired but has not been revoked yet, O(state=present) renews it, subject to C(max_duration).

@@ -355,6 +355,76 @@ def test_group_whose_members_could_keep_access_is_refused(shop: Database, sql: s
     assert not may_update(shop)
 
 
+@pytest.mark.each_version
+def test_privileges_outside_the_allow_list_are_refused_by_name(shop: Database, login: dict[str, Any]) -> None:
+    shop.sql(
+        "CREATE TYPE shop.mood AS ENUM (); CREATE FOREIGN DATA WRAPPER w; CREATE SERVER srv FOREIGN DATA WRAPPER w",
+        "SELECT lo_create(4711); CREATE ROLE team ROLE shop_editor",
+    )
+    refused = {
+        "REFERENCES ON shop.orders": "REFERENCES on table shop.orders",
+        "USAGE ON TYPE shop.mood": "USAGE on type shop.mood",
+        "USAGE ON LANGUAGE plpgsql": "USAGE on language plpgsql",
+        "USAGE ON FOREIGN DATA WRAPPER w": "USAGE on foreign data wrapper w",
+        "USAGE ON FOREIGN SERVER srv": "USAGE on foreign server srv",
+        "UPDATE ON LARGE OBJECT 4711": "UPDATE on large object 4711",
+        "SET ON PARAMETER log_statement": "SET on parameter log_statement",
+        f"TEMPORARY ON DATABASE {shop.name}": f"TEMPORARY on database {shop.name}",
+    }
+    if shop.version >= 17:
+        refused["MAINTAIN ON shop.orders"] = "MAINTAIN on table shop.orders"
+    shop.sql(*(f"GRANT {privilege} TO shop_editor" for privilege in refused))
+    shop.sql(
+        "GRANT REFERENCES (id) ON shop.orders TO team; ALTER DEFAULT PRIVILEGES GRANT REFERENCES ON TABLES TO team"
+    )
+    own, inherited = sorted(problem["message"] for problem in grant(shop, **login).problems)
+    assert [name for name in refused.values() if name not in own] == []
+    assert "REFERENCES on future tables, REFERENCES on table shop.orders" in inherited
+    assert not may_update(shop)
+
+
+def test_privilege_in_an_unknown_catalog_is_refused(shop: Database) -> None:
+    """The row imitates a kind of object on which a later PostgreSQL can grant privileges."""
+    shop.sql("""
+        CREATE COLLATION shop.c FROM "C";
+        INSERT INTO pg_shdepend SELECT d.oid, c.tableoid, c.oid, 0, 'pg_authid'::regclass, 'shop_editor'::regrole, 'a'
+        FROM pg_database AS d, pg_collation AS c WHERE datname = current_database() AND collname = 'c'
+    """)
+    assert "privileges on collation shop.c" in grant(shop).text
+
+
+@pytest.mark.each_version
+def test_allowed_privileges_end_with_the_membership(shop: Database) -> None:
+    shop.sql(
+        "CREATE SEQUENCE shop.n; CREATE FUNCTION shop.f() RETURNS int LANGUAGE plpgsql AS 'BEGIN RETURN 1; END'",
+        "REVOKE EXECUTE ON FUNCTION shop.f FROM PUBLIC; GRANT EXECUTE ON FUNCTION shop.f TO shop_editor",
+        "GRANT INSERT, DELETE, TRUNCATE ON shop.orders TO shop_editor; GRANT ALL ON SEQUENCE shop.n TO shop_editor",
+        f"GRANT CONNECT ON DATABASE {shop.name} TO shop_editor; GRANT CREATE ON TABLESPACE pg_default TO shop_editor",
+        "GRANT USAGE ON SCHEMA shop TO alice",
+    )
+    if shop.version >= 16:
+        shop.sql(f"GRANT CREATE ON SCHEMA shop TO shop_editor; GRANT CREATE ON DATABASE {shop.name} TO shop_editor")
+    statements = [
+        "INSERT INTO shop.orders VALUES (1)",
+        "DELETE FROM shop.orders",
+        "TRUNCATE shop.orders",
+        "SELECT nextval('shop.n')",
+        "SELECT setval('shop.n', 7)",
+        "SELECT last_value FROM shop.n",
+        "SELECT shop.f()",
+    ]
+    assert grant(shop).changed
+    alice = shop.connect("alice")
+    for statement in statements:
+        alice.execute(statement, prepare=True)
+    assert revoke(shop).changed
+    if shop.version < 16:
+        alice = shop.connect("alice")
+    for statement in statements:
+        with pytest.raises(psycopg.errors.InsufficientPrivilege):
+            alice.execute(statement, prepare=True)
+
+
 def test_assertions_apply_to_temporary_access(shop: Database) -> None:
     with_assertion = MANIFEST + "assertions: [{only: [], may: write, object: {schema: shop}}]"
     result = grant(shop, "1h", with_assertion)
@@ -613,7 +683,7 @@ def test_login_without_privileges_cannot_prevent_a_grant(shop: Database) -> None
     bob.execute("ALTER DEFAULT PRIVILEGES GRANT TRIGGER ON TABLES TO shop_editor; CREATE TEMPORARY TABLE t ()")
     assert grant(shop).changed
     shop.sql("GRANT CREATE ON SCHEMA shop TO bob")
-    assert "could keep access" in grant(shop).text
+    assert "SELECT with grant option on large object 4711" in grant(shop).text
 
 
 def test_manually_altered_membership_still_expires(shop: Database) -> None:

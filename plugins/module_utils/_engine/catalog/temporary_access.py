@@ -4,16 +4,16 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Read the ownerships and privileges through which a member could retain temporary access after it expires."""
+"""Read what a temporary group owns and holds, and what its member has created."""
 
 from __future__ import annotations
 
 from collections.abc import Sequence
-from typing import NamedTuple
 
 from ..common.driver import Connection
-from ..common.privileges import STORE_SCHEMA
+from ..common.privileges import DEFAULT_ACL_KINDS, STORE_SCHEMA
 from ..db.queries import fetch
+from ..model.temporary_access import HeldPrivilege
 
 # An owner can grant permanent access to its objects. pg_shdepend covers all databases. Default privileges are excluded,
 # because a temporary member can define them for the group, and would thereby block the next request.
@@ -31,47 +31,46 @@ WHERE s.refclassid = 'pg_authid'::regclass AND s.refobjid = ANY(%s::oid[]) AND s
 ORDER BY 1
 """
 
-# The privileges whose effects outlast a revoke: triggers and foreign tables keep working, role settings persist, and so
-# do privileges that were granted to others. Every login can grant privileges on its temporary objects, large objects
-# and future objects. That must not block a request, so the first are ignored, and the other two count only if their
-# owner can create tables. Any privilege but SELECT on a system catalog or a state table could obstruct the revocation.
-_PERSISTENT_PRIVILEGES = f"""
-WITH permanent AS (SELECT oid FROM pg_namespace WHERE nspname !~ '^pg_temp_')
-SELECT DISTINCT ON (grantee) grantee::int8, privilege, grantable, kind, name
+# Every login can grant privileges on its temporary objects, large objects and future objects. That must not block a
+# request, so the first are ignored, and the other two count only if their owner can create tables. The last branch
+# finds the ACLs in catalogs that a later PostgreSQL may add.
+_PRIVILEGES = f"""
+WITH permanent AS (SELECT oid FROM pg_namespace WHERE nspname !~ '^pg_temp_'),
+relations AS (
+    SELECT c.oid, relacl, CASE WHEN nspname IN ('pg_catalog', '{STORE_SCHEMA}') THEN 'system_table'
+                               WHEN relkind = 'S' THEN 'sequence' ELSE 'table' END AS kind
+    FROM pg_class AS c JOIN pg_namespace AS n ON n.oid = relnamespace WHERE relpersistence <> 't'
+)
+SELECT grantee::int8, privilege, grantable, kind, min(name)
 FROM (
-    SELECT (aclexplode(relacl)).*, 'table', oid::regclass::text, 'TRIGGER' FROM pg_class
-        WHERE relpersistence <> 't'
-    UNION ALL SELECT (aclexplode(attacl)).*, 'table', attrelid::regclass::text, '' FROM pg_attribute
-        WHERE attrelid NOT IN (SELECT oid FROM pg_class WHERE relpersistence = 't')
-    UNION ALL SELECT (aclexplode(proacl)).*, 'function', oid::regprocedure::text,
-        CASE WHEN prosecdef AND prorettype = 'trigger'::regtype THEN 'EXECUTE' ELSE '' END FROM pg_proc
-        WHERE pronamespace IN (TABLE permanent)
-    UNION ALL SELECT (aclexplode(srvacl)).*, 'foreign_server', srvname::text, 'USAGE' FROM pg_foreign_server
-    UNION ALL SELECT (aclexplode(fdwacl)).*, 'foreign_data_wrapper', fdwname::text, 'USAGE'
-        FROM pg_foreign_data_wrapper
-    UNION ALL SELECT (aclexplode(nspacl)).*, 'schema', nspname::text, '{{create}}' FROM pg_namespace
-    UNION ALL SELECT (aclexplode(datacl)).*, 'database', datname::text, '{{create}}' FROM pg_database
-    UNION ALL SELECT (aclexplode(spcacl)).*, 'tablespace', spcname::text, '' FROM pg_tablespace
-    UNION ALL SELECT (aclexplode(typacl)).*, 'type', format_type(oid, NULL), '' FROM pg_type
+    SELECT (aclexplode(relacl)).*, kind, oid::regclass::text FROM relations
+    UNION ALL SELECT (aclexplode(attacl)).*, kind, attrelid::regclass::text
+        FROM pg_attribute JOIN relations ON oid = attrelid WHERE attacl IS NOT NULL
+    UNION ALL SELECT (aclexplode(proacl)).*,
+        CASE WHEN prosecdef AND prorettype = 'trigger'::regtype THEN 'trigger_function' ELSE 'function' END,
+        oid::regprocedure::text FROM pg_proc WHERE pronamespace IN (TABLE permanent)
+    UNION ALL SELECT (aclexplode(srvacl)).*, 'foreign_server', srvname::text FROM pg_foreign_server
+    UNION ALL SELECT (aclexplode(fdwacl)).*, 'foreign_data_wrapper', fdwname::text FROM pg_foreign_data_wrapper
+    UNION ALL SELECT (aclexplode(nspacl)).*, 'schema', nspname::text FROM pg_namespace
+    UNION ALL SELECT (aclexplode(datacl)).*, 'database', datname::text FROM pg_database
+    UNION ALL SELECT (aclexplode(spcacl)).*, 'tablespace', spcname::text FROM pg_tablespace
+    UNION ALL SELECT (aclexplode(typacl)).*, 'type', format_type(oid, NULL) FROM pg_type
         WHERE typnamespace IN (TABLE permanent)
-    UNION ALL SELECT (aclexplode(lanacl)).*, 'language', lanname::text, '' FROM pg_language
-    UNION ALL SELECT (aclexplode(lomacl)).*, 'large_object', oid::text, '' FROM pg_largeobject_metadata
+    UNION ALL SELECT (aclexplode(lanacl)).*, 'language', lanname::text FROM pg_language
+    UNION ALL SELECT (aclexplode(paracl)).*, 'parameter', parname FROM pg_parameter_acl
+    UNION ALL SELECT (aclexplode(lomacl)).*, 'large_object', oid::text FROM pg_largeobject_metadata
         WHERE lomacl IS NOT NULL AND EXISTS (SELECT FROM permanent WHERE has_schema_privilege(lomowner, oid, 'CREATE'))
-    UNION ALL SELECT (aclexplode(defaclacl)).*, 'default_acl', NULL, 'TRIGGER' FROM pg_default_acl
+    UNION ALL SELECT (aclexplode(defaclacl)).*, defaclobjtype::text, NULL FROM pg_default_acl
         WHERE EXISTS (SELECT FROM permanent WHERE has_schema_privilege(defaclrole, oid, 'CREATE'))
-    UNION ALL SELECT e.*, 'table', c.oid::regclass::text, nullif(e.privilege_type, 'SELECT')
-        FROM pg_class AS c JOIN pg_namespace AS n ON n.oid = c.relnamespace,
-             LATERAL (SELECT c.relacl UNION ALL SELECT attacl FROM pg_attribute WHERE attrelid = c.oid) AS acls (acl),
-             aclexplode(acl) AS e
-        WHERE n.nspname IN ('pg_catalog', '{STORE_SCHEMA}')
-    {{parameters}}
-) AS a (grantor, grantee, privilege, grantable, kind, name, persistent)
-WHERE grantee = ANY(%s::oid[]) AND (grantable OR privilege = persistent)
-ORDER BY grantee, privilege, grantable, kind, name
+    UNION ALL SELECT 0::oid, refobjid, 'privileges', false, '', pg_describe_object(classid, objid, 0) FROM pg_shdepend
+        WHERE deptype = 'a' AND dbid IN (0, (SELECT oid FROM pg_database WHERE datname = current_database()))
+          AND classid <> ALL('{{pg_class, pg_proc, pg_foreign_server, pg_foreign_data_wrapper, pg_namespace,
+                               pg_database, pg_tablespace, pg_type, pg_language, pg_parameter_acl, pg_largeobject,
+                               pg_default_acl, pg_auth_members}}'::regclass[])
+) AS a (grantor, grantee, privilege, grantable, kind, name)
+WHERE grantee = ANY(%s::oid[])
+GROUP BY grantee, privilege, grantable, kind
 """
-
-_PARAMETERS = "UNION ALL SELECT (aclexplode(paracl)).*, 'parameter', parname, {} FROM pg_parameter_acl"
-
 
 _GRANTORS = "SELECT pg_get_userbyid(grantor) FROM pg_auth_members WHERE roleid = %s AND member = %s ORDER BY 1"
 
@@ -94,40 +93,23 @@ WHERE o.identity IS NOT NULL ORDER BY 1
 """
 
 
-class PersistentPrivilege(NamedTuple):
-    """A privilege whose effects remain after it is revoked.
-
-    Attributes:
-        privilege: The SQL keyword.
-        grantable: Whether it includes the grant option.
-        kind: The object type, or ``default_acl`` for a default privilege.
-        name: The name of the object, or None for a default privilege.
-    """
-
-    privilege: str
-    grantable: bool
-    kind: str
-    name: str | None
-
-
 def read_databases(connection: Connection, roles: Sequence[int]) -> list[str]:
     """Return the names of the other databases in which any of these roles has privileges."""
     (rows,) = fetch(connection, [(_OTHER_DATABASES, (list(roles),))])
     return [name for (name,) in rows]
 
 
-def read_persistent_privileges(connection: Connection, roles: Sequence[int]) -> dict[int, PersistentPrivilege]:
-    """Return one persistent privilege in the connected database for each of these roles that has any.
+def read_privileges(connection: Connection, roles: Sequence[int]) -> list[HeldPrivilege]:
+    """Return the privileges that these roles hold in the connected database or on shared objects.
 
     This takes about 0.1 s for 10,000 tables.
     """
-    version = connection.info.server_version // 10000
-    parameters = _PARAMETERS.format("'SET'") + " " + _PARAMETERS.format("'ALTER SYSTEM'")
-    # Before PostgreSQL 16, every member can SET ROLE to the group and create a function that keeps its privileges.
-    create = "CREATE" if version < 16 else ""
-    query = _PERSISTENT_PRIVILEGES.replace("{parameters}", parameters).replace("{create}", create)
-    (rows,) = fetch(connection, [(query, (list(roles),))])
-    return {row[0]: PersistentPrivilege(*row[1:]) for row in rows}
+    (rows,) = fetch(connection, [(_PRIVILEGES, (list(roles),))])
+    held = []
+    for role, privilege, grantable, kind, name in rows:
+        known_kind = DEFAULT_ACL_KINDS.get(kind, "object") if name is None else kind
+        held.append(HeldPrivilege(role, privilege, grantable, known_kind, name))
+    return held
 
 
 def count_owned(connection: Connection, roles: Sequence[int]) -> dict[int, int]:

@@ -4,12 +4,13 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""A request for temporary access."""
+"""A request for temporary access, and the privileges that it would convey."""
 
 from __future__ import annotations
 
 from dataclasses import dataclass
 from datetime import timedelta
+from typing import NamedTuple
 
 
 @dataclass(frozen=True)
@@ -33,3 +34,24 @@ class AccessRequest:
     renew: bool = False
     requested_by: str | None = None
     approved_by: str | None = None
+
+
+class HeldPrivilege(NamedTuple):
+    """A privilege that a role holds on at least one object of a kind.
+
+    Attributes:
+        role: The role's OID.
+        privilege: The SQL keyword.
+        grantable: Whether it includes the grant option.
+        kind: The object type, or an empty string if it is unknown. ``system_table`` stands for system catalogs and
+            state tables, and ``trigger_function`` for trigger functions with SECURITY DEFINER.
+        name: One of the objects, or None for a default privilege.
+        database: The database of that object, or an empty string for the connected one and for shared objects.
+    """
+
+    role: int
+    privilege: str
+    grantable: bool
+    kind: str
+    name: str | None
+    database: str = ""

@@ -15,7 +15,6 @@ from datetime import datetime, timedelta
 from ..analysis.guards.access_loss import AccessLossGuard
 from ..analysis.impact.impact import RoleMarks
 from ..catalog import temporary_access as catalog
-from ..common.driver import Connection
 from ..common.failure import as_failure
 from ..common.findings import INSUFFICIENT_PRIVILEGE, Finding, join_names
 from ..db.database import Database
@@ -27,7 +26,7 @@ from ..model.policy import DesiredMembership, Policy
 from ..model.records import Records, TemporaryAccess
 from ..model.snapshot import Snapshot
 from ..model.state_changes import OpenTemporaryAccess
-from ..model.temporary_access import AccessRequest
+from ..model.temporary_access import AccessRequest, HeldPrivilege
 from ..planner.checks.access_requests import RequestContext, check_request
 from ..planner.checks.permissions.hints import suggest_predefined_roles
 from ..planner.decision import Decision
@@ -120,7 +119,7 @@ class GrantTemporaryAccess(Goal):
             is_temporary_member=any(map(_is_active, history)),
             series_start=series_start,
             owned_objects=catalog.count_owned(db.connection, granted),
-            persistent_privileges=_read_persistent_privileges(db, granted, other_databases),
+            privileges=_read_privileges(db, granted, other_databases),
         )
 
         problems: list[Finding] = []
@@ -185,27 +184,13 @@ def _find_series_start(history: Sequence[TemporaryAccess], now: datetime) -> dat
     return None
 
 
-def _read_persistent_privileges(db: Database, roles: list[int], other_databases: Sequence[str]) -> dict[int, str]:
-    """Describe one privilege of each role, in any database, that would let a temporary member retain access."""
-    descriptions = _describe_persistent_privileges(db.connection, roles)
+def _read_privileges(db: Database, roles: list[int], other_databases: Sequence[str]) -> list[HeldPrivilege]:
+    """Return the privileges of these roles in all databases."""
+    held = catalog.read_privileges(db.connection, roles)
     for database in other_databases:
         with db.connect_to(database) as other, other.read_only():
-            for role, privilege in _describe_persistent_privileges(other.connection, roles).items():
-                descriptions.setdefault(role, f'{privilege} in database "{database}"')
-    return descriptions
-
-
-def _describe_persistent_privileges(connection: Connection, roles: list[int]) -> dict[int, str]:
-    descriptions = {}
-    for role, found in catalog.read_persistent_privileges(connection, roles).items():
-        privilege = found.privilege
-        if found.grantable:
-            privilege += " with grant option"
-        target = "future objects"
-        if found.name is not None:
-            target = f"{found.kind.replace('_', ' ')} {found.name}"
-        descriptions[role] = f"{privilege} on {target}"
-    return descriptions
+            held += [each._replace(database=database) for each in catalog.read_privileges(other.connection, roles)]
+    return held
 
 
 def _check_admin_login(snapshot: Snapshot) -> Iterator[Finding]:

@@ -8,19 +8,20 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterator, Mapping
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 
 from ...common.durations import format_duration
 from ...common.findings import Finding, join_names
+from ...common.grouping import group_by
 from ...common.patterns import matches_any
 from ...common.privileges import is_predefined, is_provider_here
 from ...common.timestamps import format_timestamp
 from ...model.memberships import Memberships
 from ...model.policy import Policy, TemporaryAccessPolicy
 from ...model.snapshot import Role, Snapshot
-from ...model.temporary_access import AccessRequest
+from ...model.temporary_access import AccessRequest, HeldPrivilege
 from ..diff.roles.memberships import is_eligible
 
 #: The only reserved roles that temporary access can include. Their members cannot obstruct a revocation, because they
@@ -37,6 +38,19 @@ _ALLOWED_RESERVED_ROLES = frozenset(
     }
 )
 
+#: The only privileges that temporary access can include, by ``HeldPrivilege.kind``, and never with the grant option.
+#: Others can leave something behind that keeps working, such as a trigger, a foreign key or a role setting. Add one
+#: only together with a case in test_allowed_privileges_end_with_the_membership.
+_ALLOWED_PRIVILEGES = {
+    "database": {"CONNECT", "CREATE"},
+    "function": {"EXECUTE"},
+    "schema": {"USAGE", "CREATE"},
+    "sequence": {"USAGE", "SELECT", "UPDATE"},
+    "system_table": {"SELECT"},
+    "table": {"SELECT", "INSERT", "UPDATE", "DELETE", "TRUNCATE"},
+    "tablespace": {"CREATE"},
+}
+
 
 @dataclass(frozen=True)
 class RequestContext:
@@ -47,14 +61,14 @@ class RequestContext:
         is_temporary_member: Whether the member already has a temporary membership in the group.
         series_start: The first grant of the series that a new expiry would continue, if any.
         owned_objects: The number of objects that the group and each of its groups own, by role OID.
-        persistent_privileges: For the same roles, a privilege whose effects would outlast the membership.
+        privileges: The privileges of the same roles, beginning with those in the connected database.
     """
 
     recorded_policy: TemporaryAccessPolicy | None
     is_temporary_member: bool
     series_start: datetime | None
     owned_objects: Mapping[int, int]
-    persistent_privileges: Mapping[int, str]
+    privileges: Sequence[HeldPrivilege]
 
 
 def check_request(
@@ -178,6 +192,7 @@ def _check_escalation(
     """Yield a problem for each granted role with which the member could make its access permanent."""
     administrators = {row.member for row in state.memberships if row.admin}
     names = {role.name for role in state.roles.values()}
+    privileges = group_by(context.privileges, lambda held: held.role)
     for oid in granted:
         role = state.roles[oid]
         is_reserved = is_predefined(role.name) or is_provider_here(role.name, names)
@@ -190,6 +205,35 @@ def _check_escalation(
             message = f'role "{role.name}" {join_names(risks)}, so "{request.member}" could keep access indefinitely'
             hint = "Remove that from the role, or request another group."
             yield Finding(path="group", role=request.group, message=message, hint=hint)
+        # An owner has every privilege on its objects, and revoking those would not help.
+        if oid in context.owned_objects:
+            continue
+        if refused := _list_refused_privileges(privileges.get(oid, ()), state.server.version):
+            message = f'role "{role.name}" has {join_names(refused)}, which temporary access cannot include'
+            hint = "Revoke each such privilege from the role, on all objects, or request another group."
+            yield Finding(path="group", role=request.group, message=message, hint=hint)
+
+
+def _list_refused_privileges(privileges: Iterable[HeldPrivilege], version: int) -> list[str]:
+    """Describe each privilege that is not on the allow list, with one of its objects."""
+    refused: dict[tuple[object, ...], str] = {}
+    for held in privileges:
+        is_allowed = held.privilege in _ALLOWED_PRIVILEGES.get(held.kind, ()) and not held.grantable
+        # Before PostgreSQL 16, every member can SET ROLE to the group and create a function that keeps its privileges.
+        if version < 16 and held.privilege == "CREATE" and held.kind != "tablespace":
+            is_allowed = False
+        if not is_allowed:
+            key = (held.privilege, held.grantable, held.kind, held.name is None)
+            refused.setdefault(key, _describe_privilege(held))
+    return sorted(refused.values())
+
+
+def _describe_privilege(held: HeldPrivilege) -> str:
+    noun = held.kind.replace("_", " ")
+    target = f"future {noun}s" if held.name is None else f"{noun} {held.name}".lstrip()
+    option = " with grant option" if held.grantable else ""
+    location = f' in database "{held.database}"' if held.database else ""
+    return f"{held.privilege}{option} on {target}{location}"
 
 
 def _list_risks(role: Role, context: RequestContext, version: int, *, has_admin_option: bool) -> list[str]:
@@ -199,8 +243,6 @@ def _list_risks(role: Role, context: RequestContext, version: int, *, has_admin_
         risks.append("owns 1 object")
     elif owned:
         risks.append(f"owns {owned} objects")
-    if role.oid in context.persistent_privileges:
-        risks.append(f"has {context.persistent_privileges[role.oid]}")
     if has_admin_option:
         risks.append("has ADMIN OPTION on a role")
     # Before PostgreSQL 16, every member can SET ROLE to the group, and thereby use its role attributes.

@@ -218,7 +218,7 @@ def test_subscription_in_another_database_is_reassigned_to_the_new_owner(db: Dat
     other.execute(f"ALTER ROLE old SUPERUSER; ALTER SUBSCRIPTION {name} OWNER TO old; ALTER ROLE new_owner SUPERUSER")
     try:
         manifest = {**MANIFEST, "roles": [{"name": "new_owner", "superuser": True}]}
-        db.converge(manifest)
+        assert f"subscription {name}" in str(db.converge(manifest).summary)
         assert db.value("SELECT subowner::regrole::text FROM pg_subscription") == "new_owner"
     finally:
         other.execute(f"DROP SUBSCRIPTION {name}")
@@ -852,3 +852,77 @@ def test_state_store_survives_its_owner(db: Database, others: Others, how: dict[
     db.converge(manifest, approve=True, **key)
     assert "old" not in db.roles()
     assert db.records() == records
+
+
+# ---- shared objects --------------------------------------------------------------------------------------------------
+
+
+def list_transferred(result: Result) -> list[str]:
+    """Return the lines that need attention because they transfer something from old to new_owner."""
+    lines = [item for item in result.access_changes if item["dangerous"] and item["action"] == "alter"]
+    return [item["text"].partition(":")[0] for item in lines if item["roles"] == ["old", "new_owner"]]
+
+
+@pytest.mark.each_version
+def test_plan_names_the_shared_objects_that_it_transfers(db: Database, others: Others) -> None:
+    create_objects(others("_b"))
+    others("_payroll")
+    db.sql("SET allow_in_place_tablespaces = on", "CREATE TABLESPACE fast LOCATION ''", "GRANT new_owner TO old")
+    try:
+        named = [f"database {db.name}_payroll", "tablespace fast"]
+        for name in named:
+            digest = db.reconcile(MANIFEST, check=True).plan_digest
+            db.sql(f"ALTER {name} OWNER TO old")
+            db.fails(MANIFEST, "not_approved", approve=digest, check_too=False)
+        result = db.converge(MANIFEST, approve=True, diff=True)
+        assert list_transferred(result) == [", ".join(named)]
+        assert "tablespace fast" in str(result["diff"])
+    finally:
+        db.sql("DROP TABLESPACE fast")
+
+
+def test_cluster_plan_names_a_transferred_database_that_it_does_not_manage(db: Database, others: Others) -> None:
+    others("_payroll")
+    options = db.create_admin()
+    db.sql("ALTER ROLE adm CREATEDB; GRANT old, new_owner TO adm WITH ADMIN OPTION; GRANT new_owner TO old")
+    options["databases"] = {db.name: {}}
+    digest = db.reconcile(MANIFEST, check=True, **options).plan_digest
+    db.sql(f"ALTER DATABASE {db.name}_payroll OWNER TO old")
+    planned = db.reconcile(MANIFEST, check=True, **options)
+    assert planned.plan_digest != digest
+    assert len([text for text in planned.needs_attention if f"database {db.name}_payroll" in text]) == 1
+
+
+def test_retry_keeps_the_shared_objects_that_another_database_has_transferred(db: Database, others: Others) -> None:
+    create_objects(others("_b"))
+    db.sql(
+        f"ALTER DATABASE {db.name}_b OWNER TO old; CREATE SEQUENCE public.attempts",
+        """CREATE FUNCTION public.refuse() RETURNS event_trigger LANGUAGE plpgsql AS
+           $$BEGIN IF nextval('public.attempts') = 1 THEN RAISE USING ERRCODE = 'XX000'; END IF; END$$;
+           CREATE EVENT TRIGGER refuse ON ddl_command_start WHEN TAG IN ('DROP OWNED') EXECUTE FUNCTION refuse()""",
+    )
+    result = db.reconcile(MANIFEST, approve=True)
+    assert not result.failed, result
+    assert db.value("SELECT last_value FROM attempts") == 2
+    assert list_transferred(result) == [f"database {db.name}_b"]
+
+
+@pytest.mark.parametrize("elsewhere", [False, True], ids=["here", "in another database"])
+def test_database_that_the_role_acquires_during_the_run_is_not_transferred(
+    db: Database, others: Others, elsewhere: bool
+) -> None:
+    other = others("_b")
+    if elsewhere:
+        create_objects(other)
+    db.sql("CREATE ROLE app; GRANT new_owner TO old")
+    manifest = {**MANIFEST, "roles": [*MANIFEST["roles"], {"name": "app", "login": True}]}
+    digest = db.reconcile(manifest, check=True).plan_digest
+    # Either lock stops the run after it has planned, and before its first REASSIGN OWNED.
+    waiting = db.connect(dbname=f"{db.name}_b", autocommit=False)
+    waiting.execute(ACQUIRE_RUN_LOCK if elsewhere else "ALTER ROLE app CONNECTION LIMIT -1")
+    run = db.start_reconcile(manifest, approve=digest)
+    wait_for_lock(db, run)
+    db.sql(f"ALTER DATABASE {db.name}_b OWNER TO old")
+    waiting.rollback()
+    assert run.result().error_code == "not_approved"
+    assert db.value("SELECT pg_get_userbyid(datdba) FROM pg_database WHERE datname = %s", f"{db.name}_b") == "old"

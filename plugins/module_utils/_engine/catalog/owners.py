@@ -179,6 +179,20 @@ WHERE refclassid = 'pg_authid'::regclass AND refobjid = ANY(%s::oid[]) AND depty
   AND dbid IN (0, (SELECT oid FROM pg_database WHERE datname = current_database()))
 """
 
+# pg_shdepend omits the objects of the bootstrap superuser. From PostgreSQL 19, REASSIGN OWNED treats a subscription as
+# an object of its database.
+_SHARED_OBJECTS = """
+SELECT catalog, object::int8
+FROM (
+    SELECT 'pg_database', oid, datdba FROM pg_database
+    UNION ALL SELECT 'pg_tablespace', oid, spcowner FROM pg_tablespace
+    UNION ALL SELECT 'pg_subscription', oid, subowner FROM pg_subscription
+        WHERE current_setting('server_version_num')::int4 < 190000
+) AS shared (catalog, object, owner)
+JOIN pg_roles AS r ON r.oid = owner
+WHERE rolname = ANY(%s)
+"""
+
 
 class _Row(NamedTuple):
     """The columns of ``_STRAY_OBJECTS``."""
@@ -210,6 +224,12 @@ def read_subscribed_tables(connection: Connection) -> tuple[SubscribedTable, ...
 def read_owned_objects(connection: Connection, roles: Sequence[int]) -> set[tuple[str, int]]:
     """Return the catalog and OID of the objects that these roles own, in the connected database or shared."""
     (rows,) = fetch(connection, [(_OWNED_OBJECTS, (list(roles),))])
+    return set(rows)
+
+
+def read_shared_objects(connection: Connection, owners: Sequence[str]) -> set[tuple[str, int]]:
+    """Return the catalog and OID of the shared objects that the roles with these names own."""
+    (rows,) = fetch(connection, [(_SHARED_OBJECTS, (list(owners),))])
     return set(rows)
 
 

@@ -130,6 +130,7 @@ class RetirementEffect(NamedTuple):
     Attributes:
         objects: The descriptions of the dropped objects.
         policies: The descriptions of the dropped row security policies.
+        shared: The descriptions of the shared objects that go to ``new_owner``, whichever ``database`` this is.
     """
 
     role: RoleRef
@@ -137,6 +138,7 @@ class RetirementEffect(NamedTuple):
     new_owner: str = ""
     objects: tuple[str, ...] = ()
     policies: tuple[str, ...] = ()
+    shared: tuple[str, ...] = ()
 
 
 Effect = Union[

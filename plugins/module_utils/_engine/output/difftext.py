@@ -208,6 +208,8 @@ def _diff_retirements(effects: Sequence[Effect]) -> _Sides:
         key = (effect.database, effect.role.name)
         if effect.new_owner:
             after[key]["reassign_owned_to"] = effect.new_owner
+        if effect.shared and not effect.database:
+            before[key]["shared_objects"] = effect.shared
         if effect.policies:
             before[key]["policies"] = effect.policies
         if effect.objects:

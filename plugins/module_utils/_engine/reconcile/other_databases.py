@@ -19,7 +19,7 @@ from dataclasses import replace
 from ..catalog.admin_login import assume_admin_login
 from ..catalog.cluster import read_cluster
 from ..catalog.dependencies import read_role_dependencies
-from ..catalog.owners import read_subscribed_tables
+from ..catalog.owners import read_shared_objects, read_subscribed_tables
 from ..common.failure import Failure
 from ..common.findings import Finding
 from ..common.grouping import select
@@ -29,6 +29,7 @@ from ..db.database import Database
 from ..db.queries import fetch
 from ..db.send import concurrent_update, run_plan
 from ..model.changes import Change, DropOwned, DropRole, Plan, ReassignOwned
+from ..model.dependencies import group_by_role
 from ..model.policy import Policy
 from ..model.snapshot import RoleRef, Snapshot
 from ..planner.checks.other_databases import exclude_shared_objects, find_databases_to_clean, plan_database_cleanup
@@ -105,8 +106,36 @@ def _run_and_verify(
         raise concurrent_update("the dependencies of a retired role have changed")
 
     count = other.journal.activity.count_statement
-    run_watched(other, current, all_changes, database, lambda: run_plan(other.connection, sql, {}, count))
+    with verifying_shared_transfers(other, proposal, database):
+        run_watched(other, current, all_changes, database, lambda: run_plan(other.connection, sql, {}, count))
     _check_nothing_remains(_read_dependencies(other, database, roles, policy), proposal.plan)
+
+
+@contextmanager
+def verifying_shared_transfers(db: Database, proposal: Proposal, database: str | None) -> Iterator[None]:
+    """Raise Failure if the block's REASSIGN OWNED transfers a shared object that the plan does not name.
+
+    A retired role can create or receive a database at any time after the inspection.
+
+    Args:
+        db: The connection on which the block runs the plan's statements.
+        proposal: The whole plan.
+        database: The ``database`` of the changes that the statements make.
+    """
+    dependencies = group_by_role(proposal.inspection.snapshot.role_dependencies.dependencies)
+    reassignments = [change for change in select(proposal.plan.changes, ReassignOwned) if change.database == database]
+    if not reassignments:
+        yield
+        return
+    new_owners = [change.new_owner.name for change in reassignments]
+    expected = read_shared_objects(db.connection, new_owners)
+    for change in reassignments:
+        for dependency in dependencies[change.role.oid]:
+            if dependency.database is None and dependency.is_reassigned:
+                expected.update((dependency.catalog, oid) for oid, _column in dependency.objects)
+    yield
+    if not read_shared_objects(db.connection, new_owners) <= expected:
+        raise concurrent_update("a retired role has received or created a shared object")
 
 
 @contextmanager

@@ -65,6 +65,7 @@ def list_events(changes: Sequence[Change], snapshot: Snapshot) -> list[EventLine
         *_list_terminations(changes, snapshot),
         *_list_temporary_memberships(select(effects, MembershipEffect)),
         *_list_retirements(select(effects, RetirementEffect), snapshot),
+        *_list_shared_transfers(select(effects, RetirementEffect)),
         *list_transfers(select(effects, TransferEffect), snapshot),
     ]
 
@@ -223,6 +224,17 @@ def _list_retirements(retirements: Sequence[RetirementEffect], snapshot: Snapsho
             else:
                 names = {snapshot.ref(row.member).name for row in members.get(effect.role.oid, ())}
                 yield from _describe_drop_owned(effect, own, sorted(names))
+
+
+def _list_shared_transfers(retirements: Sequence[RetirementEffect]) -> Iterator[EventLine]:
+    """Yield one line for each role whose databases, tablespaces or subscriptions get a new owner."""
+    transfers = {(effect.role.name, effect.new_owner, effect.shared) for effect in retirements if effect.shared}
+    for old, new, shared in sorted(transfers):
+        objects = ", ".join(shared)
+        owners = f"from {quote_role(old)} to {quote_role(new)}"
+        predicate = Tenses(f"will change {owners}", f"changed {owners}")
+        line = EventLine(Action.ALTER, f"{objects}: owner", predicate, (old, new), dangerous=True)
+        yield replace(line, entry=f"takes ownership of {objects} from {quote_role(old)}", blocks=(new,))
 
 
 def _describe_reassignment(effect: RetirementEffect, dependencies: Sequence[Dependency]) -> EventLine:

@@ -6,8 +6,8 @@
 
 """The three steps that retire a role: REASSIGN OWNED, DROP OWNED and DROP ROLE.
 
-These statements do not name the objects that they affect. SQL comments list those objects, so that the plan digest
-covers them too.
+These statements do not name the objects that they affect. SQL comments list the dropped objects, so that the plan
+digest covers them too.
 """
 
 from __future__ import annotations
@@ -56,6 +56,8 @@ class ReassignOwned(_OwnedObjectsChange):
     Attributes:
         owns_objects: Whether the role owns any such object.
         routines: The descriptions of the routines among them.
+        shared: The descriptions of the shared objects among them. The role's first REASSIGN OWNED transfers these,
+            wherever it runs, so the changes for all databases list them.
     """
 
     role: RoleRef
@@ -65,6 +67,7 @@ class ReassignOwned(_OwnedObjectsChange):
     relation: OwnerRelation = field(default=OwnerRelation())
     owns_objects: bool = False
     routines: tuple[str, ...] = ()
+    shared: tuple[str, ...] = ()
 
     result_name = "reassign_owned"
     locks = ("new_owner",)
@@ -90,10 +93,13 @@ class ReassignOwned(_OwnedObjectsChange):
         return replace(self, owns_objects=bool(owned), routines=tuple(sorted(routines)))
 
     def describe_irreversible(self) -> str:
-        return f"the objects of role {self.role.name}{self._describe_database()} belong to {self.new_owner.name}"
+        objects = f"the objects of role {self.role.name}{self._describe_database()}"
+        if self.shared and not self.database:
+            objects += f", including {', '.join(self.shared)},"
+        return f"{objects} belong to {self.new_owner.name}"
 
     def describe(self) -> Iterator[Effect]:
-        yield RetirementEffect(self.role, self.database or "", self.new_owner.name)
+        yield RetirementEffect(self.role, self.database or "", self.new_owner.name, shared=self.shared)
 
 
 @dataclass(frozen=True)

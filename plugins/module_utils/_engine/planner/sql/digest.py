@@ -63,7 +63,7 @@ def compute_digest(
 
 
 def _list_transfer_risks(changes: Iterable[Change]) -> list[tuple[str, ...]]:
-    """Return what the guards on transfers depend on. The digest overrides them, but the statements omit this."""
+    """Return what the statements omit about transfers: the shared objects, and what the guards depend on."""
     risks: set[tuple[str, ...]] = set()
     for change in changes:
         if isinstance(change, AlterOwner) and not change.relation.trusted:
@@ -71,6 +71,8 @@ def _list_transfer_risks(changes: Iterable[Change]) -> list[tuple[str, ...]]:
         elif isinstance(change, ReassignOwned):
             if change.owns_objects and not change.relation.trusted:
                 risks.add(("untrusted", change.role.name, change.new_owner.name))
+            if change.shared:
+                risks.add(("shared", change.role.name, change.new_owner.name, *change.shared))
             risks.update(("routine", change.database or "", routine) for routine in change.routines)
     return sorted(risks)
 

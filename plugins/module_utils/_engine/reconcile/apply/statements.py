@@ -25,7 +25,7 @@ from ...model.snapshot import Snapshot
 from ...output.outcome import Outcome
 from ...planner.checks.acl_size import explain_acl_overflow
 from ...planner.sql.locks import explain_lock_exhaustion
-from ..other_databases import clean_up_database, open_transaction_in
+from ..other_databases import clean_up_database, open_transaction_in, verifying_shared_transfers
 from ..progress import Progress
 from ..proposal import Proposal
 from .passwords import compose_password_statements
@@ -64,6 +64,7 @@ def apply_plan(db: Database, proposal: Proposal, outcome: Outcome, progress: Pro
 
     progress.start("apply")
     with ExitStack() as stack:
+        stack.enter_context(verifying_shared_transfers(db, proposal, None))
         # Each of these adds its diagnosis to a failed statement's error.
         stack.enter_context(_naming_event_triggers(db))
         stack.enter_context(explain_lock_exhaustion(outcome.locks, None, lock_table))

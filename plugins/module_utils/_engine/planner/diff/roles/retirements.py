@@ -14,7 +14,7 @@ from dataclasses import replace
 
 from ....common.findings import Finding
 from ....model.changes import DropOwned, DropRole, ReassignOwned, RoleChange
-from ....model.dependencies import find_destroyed_objects, group_by_role
+from ....model.dependencies import Dependency, find_destroyed_objects, group_by_role
 from ....model.policy import Policy
 from ....model.prediction.retirements import RetiringRoles
 from ....model.snapshot import ObjectGroup, Schema, Snapshot
@@ -67,7 +67,7 @@ def find_retirement_changes(policy: Policy, snapshot: Snapshot) -> list[RoleChan
         if retirement.new_owner is not None:
             new_owner = snapshot.role_oid(retirement.new_owner)
         if new_owner is not None:
-            reassignment = ReassignOwned(role, snapshot.ref(new_owner), source)
+            reassignment = ReassignOwned(role, snapshot.ref(new_owner), source, shared=_list_reassigned(shared[oid]))
             changes.append(reassignment.with_objects([*dependencies[oid], *shared[oid]]))
         if retirement.drop_owned:
             policies = snapshot.role_dependencies.policies.get(oid, ())
@@ -78,6 +78,11 @@ def find_retirement_changes(policy: Policy, snapshot: Snapshot) -> list[RoleChan
         )
         changes.append(drop)
     return changes
+
+
+def _list_reassigned(dependencies: Iterable[Dependency]) -> tuple[str, ...]:
+    reassigned = [dependency for dependency in dependencies if dependency.is_reassigned]
+    return tuple(sorted(label for dependency in reassigned for _address, label in dependency.describe()))
 
 
 def exclude_dropped_objects(

@@ -574,6 +574,11 @@ planner/sql/defaults.py:
     tests: tests/unit/plugins/module_utils/_engine/planner/sql/test_statements.py::test_equivalent_default_privileges_are_merged_except_global_ones
 
 planner/sql/digest.py:
+  - fault: An approved retirement also transfers a database that the role acquired later
+    in: _list_transfer_risks
+    replace: if change.shared
+    with: if False
+    tests: tests/server/retirement/test_retirements_in_all_databases.py::test_plan_names_the_shared_objects_that_it_transfers
   - fault: Removing a password needs no approval
     in: needs_approval
     replace: ' or change.clear'
@@ -843,7 +848,26 @@ store/writes.py:
     with: '"transaction_id")'
     tests: tests/unit/plugins/module_utils/_engine/store/test_store.py::test_a_fingerprint_is_invalidated_before_the_main_commit
 
+access/authentication.py:
+  - fault: A login loses the group that pg_hba.conf requires, and no guard stops the plan
+    in: find_authentication_changes
+    replace: replaced != {None}
+    with: 'False'
+    tests: tests/server/checks/test_authentication.py::test_samerole_is_a_group_rule
+
+planner/checks/access_requests.py:
+  - fault: A temporary member can leave a foreign key behind
+    in: _ALLOWED_PRIVILEGES
+    replace: '"TRUNCATE"'
+    with: '"TRUNCATE", "REFERENCES"'
+    tests: tests/server/expiry/test_temporary_access.py::test_privileges_outside_the_allow_list_are_refused_by_name
+
 db/sessions.py:
+  - fault: A pooled session is terminated although the transaction that had the access has ended
+    in: terminate_sessions
+    replace: session.transaction_start
+    with: None
+    tests: tests/server/expiry/test_termination.py::test_session_is_spared_if_its_transaction_ends_before_the_signal
   - fault: A trial apply terminates sessions
     in: terminate_sessions
     replace: if db.settings.check_mode

@@ -2,10 +2,11 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Report event triggers that change privileges while a plan runs."""
+"""Report event triggers that fail, or that change privileges while a plan runs."""
 
 from __future__ import annotations
 
+import re
 from typing import Any
 
 import pytest
@@ -79,6 +80,41 @@ def test_event_trigger_without_privileges_is_reported(db: Database) -> None:
 @pytest.fixture
 def admin(db: Database, admin_login: AdminLogin) -> dict[str, Any]:
     return create_shop(db, admin_login)
+
+
+@pytest.mark.parametrize(
+    ("action", "tag", "sqlstate", "remedy"),
+    [
+        ("INSERT INTO ddl_log VALUES (1)", "GRANT", "42P01", "ALTER FUNCTION"),
+        ("INSERT INTO public.ddl_log VALUES (1), (1)", "GRANT", "23505", "ALTER EVENT TRIGGER"),
+        # Only the creation of the state store fires this one.
+        ("INSERT INTO ddl_log VALUES (1)", "CREATE SCHEMA", "42P01", "ALTER FUNCTION"),
+    ],
+)
+def test_failing_trigger_is_named_with_a_remedy_that_works(
+    db: Database, admin: dict[str, Any], action: str, tag: str, sqlstate: str, remedy: str
+) -> None:
+    db.sql(
+        "CREATE TABLE public.ddl_log (id int UNIQUE)",
+        "CREATE FUNCTION public.idle() RETURNS event_trigger LANGUAGE plpgsql AS 'BEGIN END'",
+        "CREATE EVENT TRIGGER bystander ON ddl_command_end EXECUTE FUNCTION public.idle()",
+        f"GRANT CREATE ON DATABASE {db.name} TO PUBLIC",
+    )
+    db.add_event_trigger(action, tag, definer=True)
+    manifest = declare("privilege", SOON)
+    result = db.reconcile(manifest, **admin, state_db=db.name)
+    assert (result.error_code, result.sqlstate) == ("server_error", sqlstate), result
+    assert "event trigger react," in result.msg, result
+    assert not re.search("another session|task again|bystander", result.text), result
+
+    db.sql(result.hint[result.hint.index(remedy) :])
+    assert db.reconcile(manifest, **admin, state_db=db.name).changed
+    assert has(db, "privilege")
+
+
+def test_conflict_that_the_server_reports_stays_a_concurrent_update(db: Database, admin: dict[str, Any]) -> None:
+    db.add_event_trigger("RAISE 'tuple concurrently updated' USING ERRCODE = 'XX000'")
+    db.fails(declare("privilege", None), "concurrent_update", check_too=False, **admin)
 
 
 def react_once(db: Database, statement: str, tag: str = "GRANT") -> None:

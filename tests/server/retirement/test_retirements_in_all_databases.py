@@ -467,11 +467,11 @@ def test_concurrent_update_in_the_connected_database_is_retried(db: Database, ot
 def test_repeated_concurrent_updates_report_completed_databases(db: Database, others: Others) -> None:
     first = others("_b")
     create_objects(first)
-    refuse_statements(db.connection, sqlstate="XX000")
+    refuse_statements(db.connection, sqlstate="40001")
     result = db.reconcile(MANIFEST)
     check_partial_result(result, db, cause="concurrent_update")
     assert result.sql == expect_statements(first)
-    assert (result.sqlstate, result.detail) == ("XX000", "it is Friday")
+    assert (result.sqlstate, result.detail) == ("40001", "it is Friday")
 
 
 def test_new_objects_in_another_database_need_a_new_approval(db: Database, others: Others) -> None:
@@ -926,3 +926,10 @@ def test_database_that_the_role_acquires_during_the_run_is_not_transferred(
     waiting.rollback()
     assert run.result().error_code == "not_approved"
     assert db.value("SELECT pg_get_userbyid(datdba) FROM pg_database WHERE datname = %s", f"{db.name}_b") == "old"
+
+
+def test_failing_trigger_in_another_database_is_named(db: Database, others: Others) -> None:
+    first = others("_b")
+    create_objects(first)
+    refuse_statements(first, sqlstate="42P01")
+    db.fails(MANIFEST, "server_error", "not today", "event trigger refuse,", check_too=False)

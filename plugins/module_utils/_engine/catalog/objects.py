@@ -269,11 +269,6 @@ SELECT EXISTS (
 )
 """
 
-_EVENT_TRIGGERS = """
-SELECT quote_ident(evtname), evttags FROM pg_event_trigger
-WHERE evtenabled <> 'D' AND evtevent IN ('ddl_command_start', 'ddl_command_end', 'sql_drop') ORDER BY evtname
-"""
-
 # Triggers that partitions inherit are represented by the trigger on the partitioned table.
 _TRIGGERS = """
 SELECT p.proowner::int8, p.oid::regprocedure::text, c.oid::int8,
@@ -481,16 +476,6 @@ def query_serial_sequences(schemas: Sequence[int]) -> Reader[Mapping[int, tuple[
     for table, oids in rows:
         sequences[table] = tuple(sorted(set(json.loads(oids))))
     return sequences
-
-
-def query_event_triggers(statements: Sequence[str]) -> Reader[list[str]]:
-    """Return the quoted names of the event triggers that fire for any of these statements."""
-    (rows,) = yield [(_EVENT_TRIGGERS, ())]
-    names = []
-    for name, tags in rows:
-        if tags is None or any(statement.startswith(tuple(tags)) for statement in statements):
-            names.append(name)
-    return names
 
 
 def has_user_objects(connection: Connection) -> bool:

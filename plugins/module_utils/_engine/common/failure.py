@@ -43,6 +43,7 @@ class Failure(Exception):
         sql: The statements that were committed before the failure.
         more: The remaining lines of the error message.
         blockers: The sessions that have caused a lock timeout, if they are known.
+        context: The call stack of the server's error. It can contain parameter values, so it must never be shown.
     """
 
     def __init__(
@@ -60,6 +61,7 @@ class Failure(Exception):
         sql: Sequence[str] = (),
         more: Sequence[str] = (),
         blockers: Sequence[str] = (),
+        context: str = "",
     ) -> None:
         super().__init__(message)
         self.code = code
@@ -74,6 +76,7 @@ class Failure(Exception):
         self.sql = sql
         self.more = more
         self.blockers = blockers
+        self.context = context
 
     @property
     def text(self) -> str:

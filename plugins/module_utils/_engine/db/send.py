@@ -26,6 +26,10 @@ _PLAN_CONFLICTS = _CONFLICTS | frozenset(
     {"XX000", "23505", "42710", "42704", "42P01", "42725", "42883", "3F000", "0LP01"}
 )
 
+#: The errors among these that only another session can cause: it has changed or inserted the same catalog row. The
+#: server translates neither the first message nor the name of the index.
+_CATALOG_CONFLICT = re.compile(r"tuple concurrently |\bpg_\w+_index\b")
+
 _CODES = {
     "42501": "insufficient_privilege",
     "2BP01": "dependent_privileges",
@@ -71,6 +75,20 @@ def concurrent_update(detail: str, *, problems: Sequence[Finding] = (), plan: Se
 
 def _describe_conflict(detail: str) -> str:
     return f"another session made a conflicting change: {detail}"
+
+
+def is_presumed_conflict(failure: Failure) -> bool:
+    """Return whether a statement's error counts as a conflict only because the plan was valid when it was made."""
+    if failure.code != "concurrent_update" or failure.sqlstate not in _PLAN_CONFLICTS - _CONFLICTS:
+        return False
+    return not _CATALOG_CONFLICT.search(failure.message)
+
+
+def as_server_error(failure: Failure) -> Failure:
+    """Return a presumed conflict as the error that the server has reported."""
+    message = failure.message.replace(_describe_conflict(""), "", 1)
+    hint = None if failure.hint == _RETRY_HINT else failure.hint
+    return failure.as_problem(Finding(message=message, hint=hint, code="server_error"))
 
 
 def run_plan(
@@ -259,7 +277,7 @@ def failure_from_error(
     statement: str | None = None,
     plan: list[str] | None = None,
 ) -> Failure:
-    """Return the failure for a database error. It omits the error's context, which can contain parameter values.
+    """Return the failure for a database error.
 
     Args:
         exc: The error.
@@ -305,4 +323,5 @@ def failure_from_error(
         detail=exc.diag.message_detail or None,
         hint=hint,
         plan=plan,
+        context=exc.diag.context or "",
     )

@@ -19,6 +19,7 @@ from dataclasses import replace
 from ..catalog.admin_login import assume_admin_login
 from ..catalog.cluster import read_cluster
 from ..catalog.dependencies import read_role_dependencies
+from ..catalog.event_triggers import naming_event_triggers
 from ..catalog.owners import read_shared_objects, read_subscribed_tables
 from ..common.failure import Failure
 from ..common.findings import Finding
@@ -106,7 +107,7 @@ def _run_and_verify(
         raise concurrent_update("the dependencies of a retired role have changed")
 
     count = other.journal.activity.count_statement
-    with verifying_shared_transfers(other, proposal, database):
+    with verifying_shared_transfers(other, proposal, database), naming_event_triggers(other):
         run_watched(other, current, all_changes, database, lambda: run_plan(other.connection, sql, {}, count))
     _check_nothing_remains(_read_dependencies(other, database, roles, policy), proposal.plan)
 

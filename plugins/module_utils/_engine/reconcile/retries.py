@@ -8,10 +8,12 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
+
 from ..common.failure import Failure, as_failure, internal_failure
 from ..db.blockers import name_read_blockers
 from ..db.database import Database
-from ..db.send import concurrent_update
+from ..db.send import as_server_error, concurrent_update, is_presumed_conflict
 from ..db.signals import Interrupted
 from ..model.options import Options
 from ..output.outcome import Outcome
@@ -61,11 +63,14 @@ def _retry(db: Database, store: Store, goal: Goal, options: Options, progress: P
             if db.connection.closed or failure.code not in _RETRYABLE:
                 raise name_read_blockers(failure, db) from None
             failures.append(failure)
-    raise _attribute_failure(failures[-1], failures[-2])
+    raise _attribute_failure(failures)
 
 
-def _attribute_failure(last: Failure, previous: Failure) -> Failure:
-    """Treat a plan that did not converge as a concurrent update, unless it failed twice in the same way."""
+def _attribute_failure(failures: Sequence[Failure]) -> Failure:
+    """Return the failure for all attempts. It blames another session unless the same problem has recurred."""
+    *_earlier, previous, last = failures
+    if is_presumed_conflict(last) and len({(each.statement, each.message) for each in failures}) == 1:
+        return as_server_error(last)
     if last.code != "not_converged":
         return last
     if (previous.code, previous.plan, previous.problems) == (last.code, last.plan, last.problems):

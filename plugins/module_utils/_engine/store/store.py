@@ -12,6 +12,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from typing import Any
 
+from ..catalog.event_triggers import naming_event_triggers
 from ..common.driver import Connection
 from ..common.failure import Failure, as_failure
 from ..common.findings import Finding
@@ -147,7 +148,8 @@ class Store:
                 if CreateStore(self._database, status.publications) not in write.changes:
                     raise concurrent_update("the store or its publications have changed")
                 self._last_status = None
-                self._create(db.connection, status)
+                with naming_event_triggers(db):
+                    self._create(db.connection, status)
             send(db.connection, statements)
             try:
                 _commit(db, interruptible=True)

@@ -8,16 +8,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
-from contextlib import ExitStack, contextmanager, suppress
+from collections.abc import Sequence
+from contextlib import ExitStack
 from dataclasses import replace
 
-from ...catalog.objects import query_event_triggers
+from ...catalog.event_triggers import naming_event_triggers
 from ...catalog.owners import read_owned_objects
-from ...common.failure import Failure
 from ...common.grouping import select
 from ...db.database import Database
-from ...db.queries import read
 from ...db.send import concurrent_update, run_plan
 from ...model.changes import Change, ReassignOwned
 from ...model.dependencies import OWNER
@@ -66,7 +64,7 @@ def apply_plan(db: Database, proposal: Proposal, outcome: Outcome, progress: Pro
     with ExitStack() as stack:
         stack.enter_context(verifying_shared_transfers(db, proposal, None))
         # Each of these adds its diagnosis to a failed statement's error.
-        stack.enter_context(_naming_event_triggers(db))
+        stack.enter_context(naming_event_triggers(db))
         stack.enter_context(explain_lock_exhaustion(outcome.locks, None, lock_table))
         stack.enter_context(explain_acl_overflow(changes, snapshot))
         count = progress.activity.count_statement
@@ -100,20 +98,3 @@ def _check_nothing_was_reassigned(db: Database, changes: Sequence[Change], befor
     with open_transaction_in(db, before.server.database, read_only=True) as observer:
         if not read_owned_objects(observer.connection, sorted(roles)) <= known:
             raise concurrent_update("a retired role has received or created an object")
-
-
-@contextmanager
-def _naming_event_triggers(db: Database) -> Iterator[None]:
-    """Add a hint to a statement's error if an event trigger fires for it, because the trigger may be the cause."""
-    try:
-        yield
-    except Failure as failure:
-        triggers: list[str] = []
-        unexplained = failure.code in ("insufficient_privilege", "server_error") and failure.hint is None
-        if unexplained and failure.statement and not db.connection.closed:
-            with suppress(Failure), db.read_only():
-                triggers = read(db.connection, query_event_triggers([failure.statement]))
-        if not triggers:
-            raise
-        hint = f"The error may come from event trigger {', '.join(triggers)}, which fires for this statement."
-        raise failure.with_hint(hint) from None

@@ -13,7 +13,8 @@ from contextlib import suppress
 from dataclasses import replace
 
 from ...catalog.cluster import read_cluster
-from ...catalog.objects import query_default_acls, query_event_triggers, query_objects, query_schemaless_objects
+from ...catalog.event_triggers import query_event_triggers
+from ...catalog.objects import query_default_acls, query_objects, query_schemaless_objects
 from ...common.driver import Connection
 from ...common.failure import Failure
 from ...common.findings import Finding, join_names
@@ -55,10 +56,11 @@ def verify_plan(
     before = assessment.access.before.state
     predicted = assessment.access.after.state
     session_role = db.settings.session_role
-    login_access, triggers = read_together(
+    login_access, fired = read_together(
         db.connection, query_login_access(before.server.version, session_role), query_event_triggers(outcome.sql)
     )
     _check_login_access(login_access, session_role, outcome.sql)
+    triggers = [trigger.name for trigger in fired]
 
     # A statement changes only the objects that it names, unless it fires an event trigger.
     unaffected = set() if triggers else set(map(id, (*before.groups, *before.named)))

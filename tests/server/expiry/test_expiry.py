@@ -90,6 +90,18 @@ def test_recorded_expiry_ignores_an_unapproved_edit(db: Database, admin: dict[st
     assert not has(db, kind)
 
 
+def test_guard_refuses_in_the_same_way_after_an_expiry(db: Database, admin: dict[str, Any]) -> None:
+    db.converge(declare("membership", SOON), **admin)
+    db.sql("CREATE ROLE old LOGIN; SET ROLE owner; GRANT USAGE ON SCHEMA s TO old; RESET ROLE")
+    manifest = {"schemas": [{"name": "s"}], "ignore_roles": ["ann", "ben", "editors"]}
+    before = db.fails(manifest, "unsafe_plan", check_too=False, **admin)
+    pass_expiries(db)
+    result = db.reconcile(manifest, **admin)
+    assert (result.error_code, result.changed, len(result.sql)) == ("unsafe_plan", True, 1), result
+    assert result.msg.splitlines()[:-1] == before.msg.splitlines()
+    assert not has(db, "membership")
+
+
 @pytest.mark.slow
 @EACH_KIND
 def test_check_mode_predicts_a_late_extension(db: Database, admin: dict[str, Any], kind: str) -> None:

@@ -247,8 +247,9 @@ def test_removed_user_is_disabled_while_other_changes_await_approval(db: Databas
     assert any(text.endswith("still disable the logins of removed directory users: bob") for text in planned.warnings)
     assert db.reconcile(build_manifest("alice", "carol", "dave", "webshop"), plan={}).error_code == "not_approved"
     result = db.reconcile(build_manifest("alice", "carol", "dave", "webshop"))
-    assert (result.error_code, result.sql) == ("partially_applied", ['ALTER ROLE "bob" NOLOGIN'])
+    assert (result.error_code, result.changed, result.sql) == ("unsafe_plan", True, ['ALTER ROLE "bob" NOLOGIN'])
     assert 'role "webshop" already exists' in result.text
+    assert result.msg.endswith("directory user removals were applied.")
     assert not db.reconcile(build_manifest("alice", "carol", "dave"), approve=True).failed
     assert not db.query("SELECT FROM pg_auth_members WHERE member = 'bob'::regrole")
 

@@ -26,6 +26,9 @@ MAX_PROBLEMS_SIZE = 250_000
 MAX_PLAN_SIZE = 150_000
 MAX_SQL_SIZE = 50_000
 
+#: The codes with which a guard or a limit refuses a plan.
+_REFUSALS = ("unsafe_plan", "plan_too_large")
+
 
 class Failure(Exception):
     """The task cannot continue. The methods return modified copies.
@@ -42,6 +45,7 @@ class Failure(Exception):
         databases: The databases in which part of the plan was committed.
         sql: The statements that were committed before the failure.
         more: The remaining lines of the error message.
+        note: A sentence that ends the error message, after the hint.
         blockers: The sessions that have caused a lock timeout, if they are known.
         context: The call stack of the server's error. It can contain parameter values, so it must never be shown.
     """
@@ -60,6 +64,7 @@ class Failure(Exception):
         databases: Sequence[str] = (),
         sql: Sequence[str] = (),
         more: Sequence[str] = (),
+        note: str = "",
         blockers: Sequence[str] = (),
         context: str = "",
     ) -> None:
@@ -75,6 +80,7 @@ class Failure(Exception):
         self.databases = databases
         self.sql = sql
         self.more = more
+        self.note = note
         self.blockers = blockers
         self.context = context
 
@@ -89,9 +95,11 @@ class Failure(Exception):
         if len(self.problems) == 1 and not self.more:
             text = _move_hint_to_own_line(text, self.problems[0])
         hint = escape_invisible(self.hint or "")
-        if hint in text:
-            return text
-        return f"{text}\nHint: {hint}"
+        if hint not in text:
+            text += f"\nHint: {hint}"
+        if self.note:
+            text += f"\nNote: {self.note}"
+        return text
 
     def _copy(self, **changes: Any) -> Failure:
         attributes = {**vars(self), **changes}
@@ -155,9 +163,14 @@ class Failure(Exception):
         return self._after_commit(progress, sql, plan=plan, databases=databases)
 
     def after_expiries(self, databases: Sequence[str], sql: Sequence[str]) -> Failure:
-        """Return the failure of a task that has already committed ``sql`` to revoke expired access."""
-        progress = "only expiries and directory user removals were applied"
-        return self._after_commit(progress, [*sql, *self.sql], databases=[*databases, *self.databases])
+        """Return the failure of a task that has already committed ``sql`` to revoke expired access.
+
+        Every run does that whatever its plan, so the message still begins with the cause, and a refusal keeps its code.
+        """
+        note = "Before this error, expiries or directory user removals were applied."
+        if self.code in _REFUSALS:
+            return self._copy(sql=sql, note=note)
+        return self._after_commit("", [*sql, *self.sql], databases=[*databases, *self.databases], note=note)
 
     def after_parts(self, parts: Sequence[str], sql: Sequence[str]) -> Failure:
         """Return the failure of a task that has already committed ``sql`` in these parts of its plan."""
@@ -171,7 +184,7 @@ class Failure(Exception):
     def _after_commit(self, progress: str, sql: Sequence[str], **changes: Any) -> Failure:
         return self._copy(
             code="partially_applied",
-            message=f"{progress}; {self.message}",
+            message=f"{progress}; {self.message}" if progress else self.message,
             problems=self.problems or [self.to_problem()],
             sql=sql,
             **changes,

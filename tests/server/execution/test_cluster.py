@@ -331,7 +331,18 @@ def test_five_hundred_tenants(db: Database) -> None:
         assert len(json.dumps(result)) < 600_000 and len(result.summary) < 30
 
 
-def test_last_lines_say_that_an_earlier_part_would_fail(db: Database) -> None:
+def test_plan_begins_with_everything_that_would_stop_an_apply(db: Database) -> None:
     tenants = Tenants(db, db.create_admin())
-    db.connect(dbname="t_a").execute("ALTER TABLE s.t OWNER TO postgres")
-    assert tenants.run(READER, check=True).summary[-2].startswith("An apply would fail")
+    for name in ("t_a", "t_b"):
+        db.connect(dbname=name).execute("ALTER TABLE s.t OWNER TO postgres")
+    tenants.execute("t_c", "CREATE ROLE old LOGIN; GRANT USAGE ON SCHEMA s TO old")
+    manifest = {"roles": [*READER["roles"], {"name": "boss", "createrole": True}]}
+    result = tenants.run(manifest, {"t_*": TENANT, "t_d": {}}, check=True)
+    _header, failure, missing, stopped, _blank, _heading, guard, danger, *rest = result.summary
+    assert failure.startswith("An apply would fail: in t_a, t_b") and "s.t" in failure
+    assert missing.endswith("t_d") and stopped == "An apply would stop at a guard."
+    assert guard.startswith("  ! in t_c: guard: ") and "boss" in danger
+    assert not [line for line in rest if "would" in line]
+
+    _header, failure, *_rest = tenants.run(manifest, {"t_a": TENANT}, check=True).summary
+    assert failure.startswith("An apply would fail: ") and "s.t" in failure

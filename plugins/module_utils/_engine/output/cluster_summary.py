@@ -17,7 +17,7 @@ from ..common.display_names import pluralize, quote_name
 from ..common.findings import join_names
 from ..common.grouping import group_by
 from .layout import Body, limit_rows
-from .rows import ATTENTION, BLANK, Row
+from .rows import ATTENTION, BLANK, STOPPED, Row, put_guards_first
 
 _PLACEHOLDER = "{database}"
 
@@ -25,7 +25,7 @@ _PLACEHOLDER = "{database}"
 def list_cluster_rows(
     cluster: Sequence[Row], databases: Mapping[str, Sequence[Row]], missing: Sequence[str], limit: int
 ) -> Body:
-    """Return the dangerous changes of all parts, and then a section for each part that has any other rows.
+    """Return the obstacles and the dangerous changes of all parts, and a section for each part with any other rows.
 
     Args:
         cluster: The rows of the cluster part.
@@ -33,6 +33,7 @@ def list_cluster_rows(
         missing: The databases that do not exist.
         limit: The maximum length in characters.
     """
+    failures = _list_failures(cluster, databases, missing)
     attention = [row for row in cluster if row.sign == "!"]
     dangers: dict[Row, list[str]] = defaultdict(list)
     sections = _make_section("Cluster", cluster)
@@ -50,16 +51,41 @@ def list_cluster_rows(
                 dangers[row] += quoted
 
     attention += [row._replace(text=f"in {join_names(sorted(names))}: {row.text}") for row, names in dangers.items()]
+    return limit_rows(
+        [ATTENTION, *put_guards_first(attention), *sections] if attention else sections[1:], failures, limit
+    )
+
+
+def _list_failures(cluster: Sequence[Row], databases: Mapping[str, Sequence[Row]], missing: Sequence[str]) -> list[Row]:
+    """Return the rows about what would stop an apply. Databases with the same obstacle share a row."""
+    failures = list(filter(_is_failure, cluster))
+    shared: dict[Row, dict[str, Row]] = defaultdict(dict)
+    for name, rows in databases.items():
+        own = list(filter(_is_failure, rows))
+        for template, row in zip(_generalize(own, name), own):
+            shared[template][name] = row
+    for template, originals in shared.items():
+        location = join_names(list(map(quote_name, originals)))
+        row, *different = set(originals.values())
+        if different:
+            row = template
+            location += f" ({_PLACEHOLDER} stands for each name)"
+        failures.append(Row("", f"{WOULD_FAIL} in {location}:{row.text.removeprefix(WOULD_FAIL)}"))
     if missing:
-        sections += [BLANK, Row("", f"Not evaluated, because they do not exist: {', '.join(map(quote_name, missing))}")]
-    if any(row.text.startswith(WOULD_FAIL) for row in sections[:-1]):
-        # As for one database, the last lines must tell whether the plan can run.
-        sections += [BLANK, Row("", f"{WOULD_FAIL} see above")]
-    return limit_rows([ATTENTION, *attention, *sections] if attention else sections[1:], [], limit)
+        failures.append(Row("", f"Not evaluated, because they do not exist: {', '.join(map(quote_name, missing))}"))
+    if any(STOPPED in rows for rows in (cluster, *databases.values())):
+        failures.append(STOPPED)
+    return failures
+
+
+def _is_failure(row: Row) -> bool:
+    return not row.sign and row.text.startswith(WOULD_FAIL)
 
 
 def _make_section(title: str, rows: Sequence[Row]) -> list[Row]:
-    entries = [row for row in rows if row.sign != "!" and row not in (ATTENTION, BLANK)]
+    entries = [
+        row for row in rows if row.sign != "!" and row not in (ATTENTION, BLANK, STOPPED) and not _is_failure(row)
+    ]
     return [BLANK, Row("", f"{title}:"), *entries] if entries else []
 
 

@@ -23,7 +23,7 @@ from .attention import list_attention
 from .blocks import BlockContext, list_blocks
 from .entries import get_sign
 from .outcome import Outcome
-from .rows import ATTENTION, BLANK, Row, shorten
+from .rows import ATTENTION, BLANK, STOPPED, Row, put_guards_first, shorten
 
 #: The maximum length of a sentence in a result that is too large.
 _LONGEST_TEXT = 1_000
@@ -36,7 +36,7 @@ class Body(NamedTuple):
 
     Attributes:
         rows: The dangerous changes, the blocks, and the changes that belong to no role.
-        failures: The rows about what would make an apply fail.
+        failures: The rows about what would stop an apply, which come first.
         notice: The warning that rows were shortened or omitted, or None if the plan is complete.
     """
 
@@ -127,7 +127,7 @@ def render(lines: Sequence[PlanLine], outcomes: Sequence[Outcome], *, applied: b
         return Body([], [])
     rows = list_attention(lines, applied=applied)
     if rows:
-        rows = [ATTENTION, *rows, BLANK]
+        rows = [ATTENTION, *put_guards_first(rows), BLANK]
     rows += list_blocks(lines, _make_context(outcomes, complete=limit is None))
     failures = []
     for line in select(lines, EventLine):
@@ -135,6 +135,9 @@ def render(lines: Sequence[PlanLine], outcomes: Sequence[Outcome], *, applied: b
             failures.append(Row("", describe(line)))
         elif not (line.blocks or line.dangerous):
             rows.append(Row(get_sign(line), describe(line, applied=applied)))
+    verdict = outcomes[-1].verdict
+    if verdict.guards and not (verdict.overridden or applied):
+        failures.append(STOPPED)
 
     return limit_rows(rows, failures, limit)
 

@@ -8,6 +8,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable, Sequence
 from typing import NamedTuple
 
 from ..common.escaping import escape_invisible
@@ -34,6 +35,20 @@ class Row(NamedTuple):
 
 BLANK = Row("", "")
 ATTENTION = Row("", "Needs attention:")
+STOPPED = Row("", "An apply would stop at a guard.")
+
+#: The label of a guard's finding.
+GUARD = "guard:"
+
+
+def put_guards_first(rows: Iterable[Row]) -> list[Row]:
+    """Return the rows about dangerous changes, beginning with those that stop an apply."""
+    return sorted(rows, key=lambda row: GUARD not in row.text)
+
+
+def join_paragraphs(first: Sequence[Row], second: Sequence[Row]) -> list[Row]:
+    """Return all rows, with a blank one in between unless either list is empty."""
+    return [*first, BLANK, *second] if first and second else [*first, *second]
 
 
 def shorten(text: str, longest: int) -> str:

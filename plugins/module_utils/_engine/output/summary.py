@@ -16,7 +16,7 @@ from ..common.escaping import escape_invisible
 from ..common.findings import MAX_LISTED_NAMES, join_names
 from ..planner.diff.filters import OBJECT_MISSING
 from .layout import Body
-from .rows import Row
+from .rows import Row, join_paragraphs
 
 
 def write_header(
@@ -79,7 +79,7 @@ def list_rows(
             Row("=", f"expired entries that can be removed from the manifest: {join_names(expired, most=most)}")
         )
     rows += remaining
-    return [*rows, *body.failures]
+    return join_paragraphs(body.failures, rows)
 
 
 def add_footer(result: Mapping[str, Any], rows: Iterable[Row], notice: str | None) -> list[Row]:
@@ -91,7 +91,7 @@ def add_footer(result: Mapping[str, Any], rows: Iterable[Row], notice: str | Non
         # The notice is repeated at the end, where the reader of a long plan looks for the digest.
         rows = [Row("", notice), *rows, Row("", notice)]
     if result["stopped_by_guard"] and result["plan_digest"]:
-        rows.append(Row("", "An apply would stop at a guard. To apply this plan anyway, add:"))
+        rows.append(Row("", "To override the guard and apply this plan, add:"))
         rows.append(Row("", f"-e pg_access_approve={result['plan_digest']}", 1))
     elif result["changed"] and result["plan_digest"]:
         rows.append(Row("", f"Plan digest: {result['plan_digest']}"))

@@ -27,6 +27,7 @@ from ..model.policy import DesiredRole
 from ..model.state_changes import CreateStore
 from ..output.cluster_summary import list_cluster_rows
 from ..output.outcome import Outcome
+from ..output.rows import join_paragraphs
 from ..output.server import describe_server
 from ..output.summary import add_footer, write_header
 from ..planner.diff.schema_patterns import expand_schema_patterns
@@ -294,7 +295,8 @@ class ClusterRun:
         statements = sum(each.statement_count for each in (cluster.rendered, *rendered))
         address = self._previews[0].db.address.rpartition("@")[2]
         header = write_header(values, address, statements, subject, applied=not self._task.request.check_mode)
-        return combine_results(values, results, [header, *map(str, add_footer(values, body.rows, body.notice))])
+        rows = add_footer(values, join_paragraphs(body.failures, body.rows), body.notice)
+        return combine_results(values, results, [header, *map(str, rows)])
 
 
 def _find_unneeded_overrides(outcome: Outcome) -> set[str]:

@@ -346,3 +346,39 @@ def test_plan_begins_with_everything_that_would_stop_an_apply(db: Database) -> N
 
     _header, failure, *_rest = tenants.run(manifest, {"t_a": TENANT}, check=True).summary
     assert failure.startswith("An apply would fail: ") and "s.t" in failure
+
+
+@pytest.mark.parametrize("key", ["t_*", "t_a"])
+def test_every_login_and_database_is_accounted_for(tenants: Tenants, key: str) -> None:
+    db = tenants.db
+    logins = ("outside", "leaver", "v-lease", "v-named", "rdsadmin", "grantee", "pgbouncer")
+    tenants.execute("t_a", "; ".join(f'CREATE ROLE "{name}" LOGIN' for name in logins))
+    db.sql("CREATE ROLE no_login; CREATE ROLE zero LOGIN SUPERUSER")
+    for definition in ("rdsadmin", "closed ALLOW_CONNECTIONS false"):
+        db.sql(f"CREATE DATABASE {definition} {db.cluster.template}")
+    # Another task synchronizes the directory.
+    directory = {
+        "roles": [{"name": "staff"}],
+        "memberships": [{"role": "staff", "members": "ann", "manage_logins": True}],
+    }
+    assert db.reconcile(directory, **tenants.admin).changed
+    manifest = {
+        "roles": [*READER["roles"], {"name": "outside", "external": True}],
+        "retirements": [{"role": "leaver"}],
+        "ignore_roles": ["v-*"],
+    }
+    databases = {key: {"grants": [grant(["grantee", "v-named"], "SELECT", "s", "t")]}}
+
+    for check in (True, False):
+        result = tenants.run(manifest, databases, check=check)
+        assert result.changed and not result.failed, result
+        (roles,) = result.find_findings("logins_undeclared")
+        assert roles["roles"] == ["zero", "grantee", "pgbouncer"]
+        (others,) = result.find_findings("databases_undeclared")
+        assert others["objects"] == [db.name, "closed", "postgres", *(["t_b", "t_c"] if key == "t_a" else [])]
+        for name, remedy in (("zero", "ignore_roles"), ("closed", "exclude_databases")):
+            assert [remedy in line for line in result.summary if name in line] == [True]
+
+    manifest["ignore_roles"] = ["v-*", *roles["roles"]]
+    assert tenants.run(manifest, databases, exclude_databases=others["objects"]).findings == []
+    assert db.reconcile(READER, check=True, **tenants.admin).findings == []

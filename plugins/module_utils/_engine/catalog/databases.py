@@ -73,6 +73,11 @@ def select_databases(
     return sorted(name for name in selected if not matches_any(name, excluded)), warnings
 
 
+def list_undeclared(databases: Iterable[str], selected: Iterable[str], excluded: Collection[str]) -> list[str]:
+    """Return the sorted names of the databases that are not selected, excluded, or reserved for the server's use."""
+    return sorted(name for name in set(databases).difference(selected, _RESERVED) if not matches_any(name, excluded))
+
+
 def check_names(databases: Collection[ListedDatabase], shared_names: Iterable[str]) -> None:
     """Raise Failure unless these databases agree on their own names and on those of roles and other shared objects.
 

@@ -8,8 +8,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
-from dataclasses import dataclass, field
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field, replace
 
 from ..analysis.impact.impact import Impact
 from ..analysis.impact.lines import Action, EventLine, PlanLine
@@ -107,6 +107,11 @@ class Outcome:
     def changed(self) -> bool:
         """Whether the plan has statements, state changes or sessions to terminate."""
         return bool(self.sql or self.plan.state_changes or self.plan.remaining_sessions)
+
+    def with_notes(self, notes: Sequence[Finding]) -> Outcome:
+        """Return the outcome with further notes, which come first in the summary and do not affect the digest."""
+        plan = replace(self.plan, findings=(*notes, *self.plan.findings))
+        return replace(self, plan=plan, findings=(*notes, *self.findings))
 
     def should_report(self, line: PlanLine) -> bool:
         """Return False for a line that announced terminations, if the apply then terminated none of those sessions."""

@@ -12,7 +12,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from typing import Any, NamedTuple, TypeVar
 
-from ..catalog.databases import ListedDatabase, check_names, list_databases, select_databases
+from ..catalog.databases import ListedDatabase, check_names, list_databases, list_undeclared, select_databases
 from ..common.display_names import format_count
 from ..common.escaping import escape_invisible
 from ..common.failure import Failure, as_failure
@@ -69,6 +69,7 @@ class ClusterRun:
         self._excluded = list(task.params["exclude_databases"] or ())
         self._cluster = ManifestRun(task, task.get_maintenance_database(), options)
         self.runs = [self._cluster]
+        self._undeclared: list[str] = []
         self._previews: list[_Preview] = []
         self._whole: Outcome | None = None
 
@@ -84,6 +85,7 @@ class ClusterRun:
                 listed = list_databases(db.connection)
             names, warnings = select_databases(listed, self._manifest.keys, self._excluded)
             db.report(*warnings)
+            self._undeclared = list_undeclared(listed, names, self._excluded)
             # Without the entries of its pattern, a skipped database would lose privileges.
             self._excluded += [name for each in warnings if each.code == "databases_skipped" for name in each.objects]
             cluster.warn_if_empty(db)
@@ -257,6 +259,8 @@ class ClusterRun:
             plan=replace(outcome.plan, findings=select_own(outcome.plan.findings)),
             verdict=replace(outcome.verdict, overridden=preview.goal.overridden),
         )
+        if preview is first:
+            outcome = preview.run.note_undeclared(outcome, self._undeclared)
         preview.run.render(db, store, preview.goal, preview.run.accept(db, outcome))
 
     def _count(self, items: Sequence[_Item]) -> Iterator[_Item]:

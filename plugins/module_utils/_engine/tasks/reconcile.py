@@ -13,6 +13,7 @@ from contextlib import suppress
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
+from ..catalog.databases import list_databases, list_undeclared
 from ..common.failure import Failure, as_failure
 from ..common.findings import FINGERPRINT_KEY_MISSING, MANIFEST_INVALID
 from ..common.grouping import select
@@ -99,7 +100,13 @@ class ReconcileTask(WritingTask):
             run.handle_overdue(db, store, run.enforce_expiries(db, store))
             options = run.complete_options(db, run.database)
             goal = ObservedManifest(run.policy, run.get_cutoff(), report=options.report)
-            outcome = run.run_main(db, store, goal, options)
+            if "" in self.request.policies:
+                outcome = run.run_main(db, store, goal, options)
+            else:
+                # With the databases option, the task is for a cluster even if it needs only one transaction.
+                with db.read_only():
+                    others = list_undeclared(list_databases(db.connection), [run.database], ())
+                outcome = run.accept(db, run.note_undeclared(run.attempt(db, store, goal, options), others))
             run.warn_if_empty(db)
             run.render(db, store, goal, outcome)
 

@@ -3,7 +3,7 @@
 #
 #   ansible-playbook pg_access.reconcile.check_assertions -e manifest=access/shop.yml
 - name: Check the assertions of a manifest
-  hosts: localhost
+  hosts: "{{ 'localhost' | pg_access.reconcile._require_hosts(groups) }}"
   connection: local
   gather_facts: false
   vars:
@@ -19,10 +19,9 @@
         msg: Undeclared privileges, table owners, functions, views and foreign keys are not evaluated without a server.
 
     - name: Evaluate the assertions
-      ansible.builtin.assert:
-        that: _failures | length == 0
-        fail_msg: "{{ _failures }}"
-        success_msg: "All assertions passed ({{ _assertions | length }})."
+      ansible.builtin.debug:
+        msg: "{{ _failures or 'All assertions passed (%d).' | format(_assertions | length) }}"
+      failed_when: _failures | length > 0
       vars:
         _assertions: "{{ _contents.values() | map('from_yaml') | map(attribute='assertions', default=[]) | flatten }}"
         _failures: "{{ _contents | pg_access.reconcile.failed_assertions }}"

@@ -1,19 +1,12 @@
 ---
-# Write the plan as a Markdown comment, and fail if the manifest is invalid or an assertion fails.
+# Write the plan as a Markdown comment, and fail if an assertion fails or if more than a guard would stop an apply.
 # This playbook changes nothing in the database.
 #
 #   ansible-playbook pg_access.reconcile.check_pull_request -e login_db=shop -e manifest=access/shop.yml
 #
 # To run it on inventory hosts, add: -e pg_access_hosts=PATTERN --become --become-user postgres
-- name: Check the host pattern
-  hosts: localhost
-  gather_facts: false
-  tasks:
-    - name: Require a matching host
-      ansible.builtin.import_tasks: tasks/require_hosts.yml
-
 - name: Check a pull request
-  hosts: "{{ pg_access_hosts | default('localhost') }}"
+  hosts: "{{ pg_access_hosts | default('localhost') | pg_access.reconcile._require_hosts(groups) }}"
   gather_facts: false
   vars:
     # Resolve relative paths against the current directory, because the playbook is inside the collection.
@@ -27,8 +20,9 @@
         _inputs: [plan]
 
     - name: Check the name of the plan file, which is replaced
-      ansible.builtin.fail:
-        msg: plan must be a file name that ends in .plan, without a directory
+      ansible.builtin.import_tasks: tasks/fail.yml
+      vars:
+        _error: plan must be a file name that ends in .plan, without a directory
       when: plan is defined and plan is not match('[^/$]+[.]plan$')
 
     - name: Discard files that this job did not write  # noqa: run-once[task]
@@ -60,10 +54,7 @@
         ansible_become: false
         _results: "{{ ansible_play_hosts_all | map('extract', hostvars) | map(attribute='_check', default={}) | list }}"
 
-    - name: Fail unless the manifest is valid, the databases exist and all assertions hold
-      ansible.builtin.fail:
-        msg: "{{ _problems | join(_newline) }}"
+    - name: Fail unless the plan can be applied and all assertions hold
+      ansible.builtin.import_tasks: tasks/fail.yml
       vars:
-        _newline: "\n"
-        _problems: "{{ _check | pg_access.reconcile._check_problems }}"
-      when: _problems | length > 0
+        _error: "{{ _check | pg_access.reconcile._check_problems }}"

@@ -6,7 +6,7 @@
 #
 # To run it on inventory hosts, add: -e pg_access_hosts=PATTERN --become --become-user postgres
 - name: Export a PostgreSQL database as a manifest
-  hosts: "{{ pg_access_hosts | default('localhost') }}"
+  hosts: "{{ pg_access_hosts | default('localhost') | pg_access.reconcile._require_hosts(groups) }}"
   gather_facts: false
   vars:
     # Resolve relative paths against the current directory, because the playbook is inside the collection.
@@ -39,3 +39,8 @@
         ignore_roles: "{{ ignore_roles | default(omit) }}"
         wildcards: "{{ wildcards | default(omit) }}"
         dest: "{{ _dest if _dest is match('[/~]') else _cwd ~ _dest }}"
+      register: _result
+      failed_when: _result is failed and _result.error_code is undefined
+
+    - name: Fail if the module has reported an error
+      ansible.builtin.import_tasks: tasks/report_failure.yml

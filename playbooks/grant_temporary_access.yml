@@ -6,7 +6,7 @@
 #
 # To run it on inventory hosts, add: -e pg_access_hosts=PATTERN --become --become-user postgres
 - name: Grant temporary access
-  hosts: "{{ pg_access_hosts | default('localhost') }}"
+  hosts: "{{ pg_access_hosts | default('localhost') | pg_access.reconcile._require_hosts(groups) }}"
   gather_facts: false
   vars:
     # Resolve relative paths against the current directory, because the playbook is inside the collection.
@@ -47,3 +47,8 @@
              else reason | default('', true) | string }}
         requested_by: "{{ requested_by | default(lookup('ansible.builtin.env', 'USER')) }}"
         approved_by: "{{ approved_by | default(omit) }}"
+      register: _result
+      failed_when: _result is failed and _result.error_code is undefined
+
+    - name: Fail if the module has reported an error
+      ansible.builtin.import_tasks: tasks/report_failure.yml

@@ -6,7 +6,7 @@
 #
 # To run it on inventory hosts, add: -e pg_access_hosts=PATTERN --become --become-user postgres
 - name: Synchronize PostgreSQL roles with an LDAP directory
-  hosts: "{{ pg_access_hosts | default('localhost') }}"
+  hosts: "{{ pg_access_hosts | default('localhost') | pg_access.reconcile._require_hosts(groups) }}"
   gather_facts: false
   vars:
     # Resolve relative paths against the current directory, because the playbook is inside the collection.
@@ -67,3 +67,8 @@
           {{ _search.results
              | pg_access.reconcile.ldap_manifest(ldap_groups, ldap_users_group, ignore=ldap_ignore | default([]),
                                                  terminate_sessions=ldap_terminate_sessions | default(false) | bool) }}
+      register: _result
+      failed_when: _result is failed and _result.error_code is undefined
+
+    - name: Fail if the module has reported an error
+      ansible.builtin.import_tasks: tasks/report_failure.yml

@@ -6,7 +6,7 @@
 #
 # To run it on inventory hosts, add: -e pg_access_hosts=PATTERN --become --become-user postgres
 - name: Revoke expired access
-  hosts: "{{ pg_access_hosts | default('localhost') }}"
+  hosts: "{{ pg_access_hosts | default('localhost') | pg_access.reconcile._require_hosts(groups) }}"
   gather_facts: false
   tasks:
     - name: Reject facts that are named like variables
@@ -24,3 +24,8 @@
         state_db: "{{ state_db | default(omit) }}"
         state_owner: "{{ state_owner | default(omit) }}"
         reconciliation_mode: expired_only
+      register: _result
+      failed_when: _result is failed and _result.error_code is undefined
+
+    - name: Fail if the module has reported an error
+      ansible.builtin.import_tasks: tasks/report_failure.yml

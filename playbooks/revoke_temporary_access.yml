@@ -5,7 +5,7 @@
 #
 # To run it on inventory hosts, add: -e pg_access_hosts=PATTERN --become --become-user postgres
 - name: Revoke temporary access
-  hosts: "{{ pg_access_hosts | default('localhost') }}"
+  hosts: "{{ pg_access_hosts | default('localhost') | pg_access.reconcile._require_hosts(groups) }}"
   gather_facts: false
   tasks:
     - name: Reject facts that are named like variables
@@ -28,3 +28,8 @@
           {{ member | default('') if awx_job_id is defined
              else member | mandatory('The member variable is required. Add -e member=LOGIN.') }}
         state: absent
+      register: _result
+      failed_when: _result is failed and _result.error_code is undefined
+
+    - name: Fail if the module has reported an error
+      ansible.builtin.import_tasks: tasks/report_failure.yml

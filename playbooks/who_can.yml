@@ -6,7 +6,7 @@
 #
 # To run it on inventory hosts, add: -e pg_access_hosts=PATTERN --become --become-user postgres
 - name: Show effective access
-  hosts: "{{ pg_access_hosts | default('localhost') }}"
+  hosts: "{{ pg_access_hosts | default('localhost') | pg_access.reconcile._require_hosts(groups) }}"
   gather_facts: false
   tasks:
     - name: Reject facts that are named like variables
@@ -24,3 +24,8 @@
         state_owner: "{{ state_owner | default(omit) }}"
         roles: "{{ role | default(omit, true) }}"
         tables: "{{ table | default(omit, true) }}"
+      register: _result
+      failed_when: _result is failed and _result.error_code is undefined
+
+    - name: Fail if the module has reported an error
+      ansible.builtin.import_tasks: tasks/report_failure.yml

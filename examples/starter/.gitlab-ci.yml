@@ -2,6 +2,8 @@
 stages: [plan, apply]
 
 variables:
+  # The Docker executor's checkout is world-writable, so Ansible would otherwise ignore this file.
+  ANSIBLE_CONFIG: ansible.cfg
   PGSSLMODE: verify-full
 
 .each-cluster:

@@ -14,4 +14,6 @@ clusters:
     state_db: access_state
     manifest: [access/cluster.yml, access/pipeline.yml]
     databases: access/databases
+    # The drift check fails for any database that is neither listed here nor has a file in that directory.
+    exclude_databases: [postgres, access_state]
     plan: access.plan

@@ -1,7 +1,10 @@
 ---
 # Save a plan with --check, or apply the saved plan.
 - name: Manage access to PostgreSQL
-  hosts: clusters
+  # With "hosts: clusters", Ansible would succeed even if the inventory or --limit left no cluster.
+  hosts: >-
+    {{ groups.clusters | default([]) | select('in', query('inventory_hostnames', ansible_limit | default('all', true)))
+       | list or undef(hint='no host matches. Check the inventory and --limit.') }}
   gather_facts: false
   tasks:
     - name: Reconcile roles, privileges and passwords
@@ -12,6 +15,7 @@
         state_db: "{{ state_db }}"
         manifest: "{{ manifest }}"
         databases: "{{ databases }}"
+        exclude_databases: "{{ exclude_databases }}"
         plan: "{{ plan }}"
         output_dir: output
         # Any lookup plugin works here, such as amazon.aws.secretsmanager_secret.

@@ -1,10 +1,10 @@
 ---
 DOCUMENTATION:
   name: _check_problems
-  short_description: List the reasons why a check fails (private)
+  short_description: Explain why a check fails (private)
   version_added: 1.0.0
   description:
-    - Lists the error, the missing databases and the failed assertions in a result.
+    - Returns the error in a result, or refers to the findings that fail the check. It is empty if the check passes.
     - This filter is private to the playbooks of the collection and may change in any release.
   author:
     - The pg_access.reconcile authors (!UNKNOWN)
@@ -13,6 +13,10 @@ DOCUMENTATION:
       description: A result of M(pg_access.reconcile.pg_role_reconcile) in check mode.
       type: dict
       required: true
+    drift:
+      description: Whether pending changes and undeclared logins or databases fail the check too.
+      type: bool
+      default: false
 
 EXAMPLES: |
   - name: Check a pull request
@@ -20,6 +24,5 @@ EXAMPLES: |
 
 RETURN:
   _value:
-    description: The lines of the messages.
-    type: list
-    elements: str
+    description: The message.
+    type: str

@@ -15,9 +15,10 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common
 from ansible_collections.pg_access.reconcile.plugins.plugin_utils._awx_job import check_job
 from ansible_collections.pg_access.reconcile.plugins.plugin_utils._awx_variables import validate_variables
 from ansible_collections.pg_access.reconcile.plugins.plugin_utils._check_results import (
+    describe_failed_check,
     format_comment,
-    list_check_problems,
 )
+from ansible_collections.pg_access.reconcile.plugins.plugin_utils._hosts import require_hosts
 from ansible_collections.pg_access.reconcile.plugins.plugin_utils._ldap import InvalidSearchResults, build_manifest
 from ansible_collections.pg_access.reconcile.plugins.plugin_utils.offline_assertions import evaluate_assertions
 
@@ -57,8 +58,9 @@ class FilterModule:
         return {
             "_awx_problems": validate_variables,
             "_check_awx_job": check_awx_job,
-            "_check_problems": list_check_problems,
+            "_check_problems": describe_failed_check,
             "_pull_request_comment": format_comment,
+            "_require_hosts": require_hosts,
             "failed_assertions": failed_assertions,
             "ldap_manifest": ldap_manifest,
         }

@@ -8,7 +8,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import Any
 
 from ..module_utils._engine.common.escaping import escape_invisible
@@ -20,31 +20,69 @@ _COMMENT_SIZE = 64_000
 _SECTION_SIZE = 10_000
 _LONGEST_LINE = 1_000
 
-#: The warnings that fail a check.
-_FAILING_CODES = ("assertion_failed", "database_missing")
+#: The codes of the findings that fail both checks, each with its reason.
+_FAILING_CODES = {
+    "apply_would_fail": "an apply would fail",
+    "database_missing": "a database does not exist",
+    "assertion_failed": "an assertion does not hold",
+}
+
+_GUARD_CODE = "apply_would_stop"
+
+#: The codes of the findings that fail only the drift check.
+_DRIFT_CODES = {
+    "logins_undeclared": "the cluster has undeclared logins",
+    "databases_undeclared": "the cluster has undeclared databases",
+}
 
 
-def list_check_problems(result: Mapping[str, Any]) -> list[str]:
-    """Return why a check fails regardless of pending changes: an error, a missing database or a failed assertion."""
+def describe_failed_check(result: Mapping[str, Any], drift: bool = False) -> str:
+    """Return why a check fails, or an empty string if it passes.
+
+    The task has already printed its plan and its warnings, so this repeats neither.
+
+    Args:
+        result: The task's result.
+        drift: Whether every difference from the manifest fails the check.
+    """
+    if _has_failed(result):
+        return "\n".join(_list_problems(result))
+    codes = {item["code"] for item in result["findings"]}
+    failing = {**_FAILING_CODES, **_DRIFT_CODES} if drift else _FAILING_CODES
+    reasons = [reason for code, reason in failing.items() if code in codes]
+    if drift and result["changed"]:
+        reasons.append("drift found")
+    return f"{'; '.join(reasons)} (see the plan and the warnings above)" if reasons else ""
+
+
+def _has_failed(result: Mapping[str, Any]) -> bool:
     # The playbooks use failed_when, which overwrites "failed".
-    if "error_code" in result or "summary" not in result:
-        problems = str(result.get("msg", "there is no plan")).splitlines()
-    else:
-        failures = [item for item in result["findings"] if item["code"] in _FAILING_CODES]
-        problems = [f"{item['address']}: {item['message']}" for item in failures]
-    return list(map(escape_invisible, problems))
+    return "error_code" in result or "summary" not in result
+
+
+def _list_problems(result: Mapping[str, Any]) -> list[str]:
+    """Return the lines of the task's error or, if it has a plan, the findings that fail a pull request."""
+    if _has_failed(result):
+        return list(map(escape_invisible, str(result.get("msg", "there is no plan")).splitlines()))
+    return _list_warnings(result, _FAILING_CODES)
+
+
+def _list_warnings(result: Mapping[str, Any], codes: Collection[str]) -> list[str]:
+    return [f"{item['address']}: {item['message']}" for item in result.get("findings", ()) if item["code"] in codes]
 
 
 def format_comment(results: Mapping[str, Mapping[str, Any]]) -> str:
     """Return a Markdown comment for the results of all inventory hosts. It says so wherever it is incomplete."""
     problems = []
+    guards = []
     warnings = []
     plans = []
     for host, result in results.items():
         label = f"[{host}] " if len(results) > 1 else ""
-        problems += [label + problem for problem in list_check_problems(result)]
+        problems += [label + problem for problem in _list_problems(result)]
+        guards += [label + guard for guard in _list_warnings(result, [_GUARD_CODE])]
         for item in result.get("findings", ()):
-            if item["severity"] == "warning" and item["code"] not in _FAILING_CODES:
+            if item["severity"] == "warning" and item["code"] not in (*_FAILING_CODES, _GUARD_CODE):
                 warnings.append(label + ": ".join(filter(None, (item["address"], item["path"], item["message"]))))
         if "summary" in result:
             plans.append(result)
@@ -52,8 +90,9 @@ def format_comment(results: Mapping[str, Mapping[str, Any]]) -> str:
     top = "### Database access\n" + _format_section("The check failed", problems, _SECTION_SIZE)
     bottom = _format_section("Warnings", warnings, _SECTION_SIZE)
     summaries = [line for plan in plans for line in plan["summary"]]
-    # A single plan that fits already begins with its dangerous changes, and ends with its verdict.
+    # A single plan that fits already begins with its guards and its dangerous changes, and ends with the override.
     if len(plans) > 1 or _measure([top, *_indent(summaries), bottom]) > _COMMENT_SIZE:
+        top += _format_section("An apply would stop at a guard", guards, _SECTION_SIZE)
         top += _format_section("Needs attention", _list_attention(plans), _SECTION_SIZE)
         digests = [plan["plan_digest"] for plan in plans if plan["stopped_by_guard"]]
         if digests:

@@ -41,7 +41,7 @@ def check_guard(db: Database, manifest: Any, *words: str) -> Result:
     assert check.changed
     result = db.fails(manifest, "unsafe_plan", *words, check_too=False)
     assert result.planned_sql == check.sql
-    assert check.stopped_by_guard and check.find_findings("apply_would_fail")
+    assert check.stopped_by_guard and check.find_findings("apply_would_stop")
     predicted = " ".join(f"{item['message']} {item['hint']}" for item in check.find_findings("unsafe_plan"))
     for word in words:
         assert word in predicted, f"{word} is not in {predicted}"

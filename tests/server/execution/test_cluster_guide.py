@@ -72,7 +72,8 @@ def test_cluster_is_exported_extended_and_rebuilt(db: Database, project: Path) -
     create_database(db, "wiki")
     export(db, project, "dest=scratch")
     shutil.copy(project / "scratch/databases/wiki.yml", project / "access/databases")
-    run(db, project, "pg_access.reconcile.check_drift", "-e", "manifest=access/cluster.yml databases=access/databases")
+    files = "manifest=access/cluster.yml databases=access/databases"
+    run(db, project, "pg_access.reconcile.check_drift", "-e", files, *excluded)
     assert [
         name for name, text in read_files(project / "access").items() if "leaver" in text or "pg_default" in text
     ] == ["cluster.yml"]

@@ -129,7 +129,7 @@ def test_playbook_checks_every_variable_that_it_reads(path: Path) -> None:
     (only_play,) = yaml.safe_load(path.read_text(encoding="utf-8"))
     # Facts override neither Ansible's special variables nor those that the play defines, which begin with an underscore.
     # reject_facts.yml always checks omit.
-    special = {"omit", "inventory_hostname", "ansible_playbook_python"}
+    special = {"omit", "groups", "inventory_hostname", "ansible_playbook_python"}
     read = {name for name in list_variables(only_play) - special if not name.startswith("_")}
     first = only_play["tasks"][0]
     assert first["ansible.builtin.import_tasks"] == "tasks/reject_facts.yml"

@@ -137,6 +137,28 @@ def test_pull_request_fails_with_a_comment(db: Database, project: Project, fault
     assert words in project.read_comment()[title]
 
 
+@pytest.mark.parametrize(
+    ("change", "variables", "title", "words"),
+    [
+        ("ALTER TABLE sales.orders OWNER TO postgres", {}, "The check failed", "sales.orders"),
+        ("SELECT", {"max_revokes": "0"}, "The check failed", "max_revokes"),
+        ("SELECT", {"max_member_removals": "0"}, "Plan", "would stop at a guard"),
+    ],
+)
+def test_pull_request_fails_if_more_than_a_guard_would_stop_the_apply(
+    db: Database, project: Project, change: str, variables: dict[str, str], title: str, words: str
+) -> None:
+    create_shop(db)
+    db.connect("access_admin").execute(
+        "CREATE ROLE dashboard LOGIN; CREATE ROLE old LOGIN IN ROLE dashboard; GRANT USAGE ON SCHEMA sales TO old"
+    )
+    db.sql(change)
+    project.run("pull-request.yml", succeeds=title == "Plan", **variables)
+    (first, text), *_rest = project.read_comment().items()
+    assert first == title
+    assert words in "".join(text.splitlines()[:2])
+
+
 def test_comment_on_large_plans_fits_and_begins_with_the_dangers(db: Database, project: Project) -> None:
     other = db.cluster.create_database()
     db.connect(dbname=other).execute("CREATE TABLE pay ()")
@@ -178,14 +200,7 @@ def test_drift_check(db: Database, project: Project, change: str, words: str | N
     if words is None:
         assert "legacy keeps 1 undeclared privilege" in played.output
     else:
-        message = " ".join(played.output.partition("FAILED! =>")[2].split())
-        assert words in message and len(message) < 1_000, played.output
-
-
-@pytest.mark.parametrize("playbook", ["check_drift", "check_pull_request"])
-def test_check_fails_if_no_host_matches(project: Project, playbook: str) -> None:
-    played = project.run(f"pg_access.reconcile.{playbook}", succeeds=False, pg_access_hosts="typo")
-    assert "pg_access_hosts matches no host" in played.output
+        assert " ".join(played.output.split()).count(words) == 1, played.output
 
 
 def test_pull_request_cannot_bring_its_own_approval(db: Database, project: Project) -> None:

@@ -46,6 +46,7 @@ class Project:
         self.path = shutil.copytree(STARTER, directory / "project")
         self.edit("inventory.yml", "staging.db.example.com", str(db.server.socket_directory))
         self.edit("inventory.yml", "login_port: 5432", f"login_port: {db.server.port}")
+        self.edit("inventory.yml", "exclude_databases: [", f"exclude_databases: [{db.name}, ")
         self.output = ""
         self._admin = {
             "PGHOST": str(db.server.socket_directory),
@@ -91,9 +92,11 @@ class Project:
     def run_job(self, system: str, name: str, override: str = "") -> bool:
         file, job_name = JOBS[name]
         if system == "gitlab":
-            job = yaml.safe_load((self.path / ".gitlab-ci.yml").read_bytes())[job_name]
+            pipeline = yaml.safe_load((self.path / ".gitlab-ci.yml").read_bytes())
+            job = pipeline[job_name]
             secrets = {"READER_PASSWORD": SECRETS["READER_PASSWORD"]} if job["stage"] == "plan" else SECRETS
-            return all(self.run(command, CLUSTER="staging", OVERRIDE=override, **secrets) for command in job["script"])
+            variables = {**pipeline["variables"], **secrets, "CLUSTER": "staging", "OVERRIDE": override}
+            return all(self.run(command, **variables) for command in job["script"])
 
         workflow = yaml.safe_load((self.path / f".github/workflows/{file}.yml").read_bytes())
         job = workflow["jobs"][job_name]
@@ -123,6 +126,7 @@ def project(db: Database, tmp_path: Path) -> Project:
 def test_change_goes_through_the_pipeline(db: Database, project: Project, system: str) -> None:
     project.follow_readme(3)
     assert db.logs_in("shop_app", SECRETS["SHOP_APP_PASSWORD"])
+    project.path.chmod(0o777)  # As GitLab's Docker executor does.
     shop = db.connect(dbname="shop")
     shop.execute("CREATE ROLE intern LOGIN; SET ROLE shop_owner; GRANT USAGE ON SCHEMA sales TO intern")
     assert not project.run_job(system, "drift")
@@ -141,6 +145,9 @@ def test_change_goes_through_the_pipeline(db: Database, project: Project, system
     assert "unsafe_plan" in project.output
     assert project.run_job(system, "apply", digest), project.output
     assert {"bob", "contractor"} <= db.members("analysts")
+    assert not project.run_job(system, "drift")
+    assert "undeclared logins: intern." in project.output
+    db.sql("DROP ROLE intern")
     assert project.run_job(system, "drift"), project.output
 
     db.connect(dbname="access_state").execute("UPDATE role_reconcile.entry_expiry SET until = '2020-01-01'")
@@ -159,3 +166,15 @@ def test_export_replaces_the_sample(db: Database, project: Project) -> None:
     project.follow_readme(3)
     assert project.run_job("github", "drift"), project.output
     assert db.connect("shop_app", dbname="shop").execute("SELECT count(*) FROM orders").fetchone() == (0,)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("playbook", ["site.yml", "plan.yml", "drift.yml", "expire.yml"])
+def test_playbook_fails_without_a_cluster(db: Database, tmp_path: Path, playbook: str) -> None:
+    project = Project(db, tmp_path)
+    project.edit("inventory.yml", "clusters:", "web: {hosts: {frontend: }}\nclusters:")
+    assert not project.run(f"ansible-playbook {playbook} --limit frontend")
+    assert "no host matches" in project.output
+    project.path.chmod(0o777)  # Ansible now ignores ansible.cfg, and has no inventory.
+    assert not project.run(f"ansible-playbook {playbook} --limit staging")
+    assert "no host matches" in project.output

@@ -210,3 +210,8 @@ def test_directory_that_does_not_answer_fails_the_run(db: Database, directory: s
         uri = f"ldap://127.0.0.1:{silent.getsockname()[1]}"
         output = play(db, directory, tmp_path, "-e", f"ldap_uri={uri} ldap_timeout=2")
     assert "failed=1" in output and "timedout" in output, output
+
+
+@pytest.mark.slow
+def test_run_without_a_host_fails(db: Database, directory: slapd.Directory, tmp_path: Path) -> None:
+    assert "no host matches" in play(db, directory, tmp_path, "-e", "pg_access_hosts=typo")

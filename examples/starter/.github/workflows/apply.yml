@@ -24,6 +24,7 @@ jobs:
     environment: ${{ matrix.cluster }}-plan
     env:
       CLUSTER: ${{ matrix.cluster }}
+      ANSIBLE_CONFIG: ansible.cfg
       PGSSLMODE: verify-full
     steps:
       - uses: actions/checkout@v4
@@ -51,6 +52,7 @@ jobs:
     environment: ${{ matrix.cluster }}-apply
     env:
       CLUSTER: ${{ matrix.cluster }}
+      ANSIBLE_CONFIG: ansible.cfg
       PGSSLMODE: verify-full
     steps:
       - uses: actions/checkout@v4

@@ -19,6 +19,7 @@ jobs:
     environment: ${{ matrix.cluster }}-plan
     env:
       CLUSTER: ${{ matrix.cluster }}
+      ANSIBLE_CONFIG: ansible.cfg
       PGSSLMODE: verify-full
     steps:
       - uses: actions/checkout@v4

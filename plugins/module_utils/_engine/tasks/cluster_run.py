@@ -186,7 +186,7 @@ class ClusterRun:
             first.db.report(*warn_about_removed_users(whole, options.planning.policy.mode))
             if stops and first.goal.overridden:
                 message = "an apply would fail here: pg_access_approve does not have the digest of this plan"
-                first.db.report(Finding.warning("apply_would_fail", message))
+                first.db.report(Finding.warning("apply_would_stop", message))
         elif problems := check_approval_of_parts(whole, parts, options) or stops:
             raise as_failure(problems, plan=[text for part in parts for text in part.sql])
         for preview in self._previews:

@@ -157,15 +157,16 @@ def _announce_findings(outcome: Outcome, options: Options) -> Outcome:
     failures = [*_summarize_missing_privileges(verdict.problems, outcome.snapshot, options), *verdict.limits]
     lines = list_findings(Action.FAILURE, WOULD_FAIL, failures)
     lines += verdict.lines
-    if not verdict.overridden:
-        # The summary lists each loss, so one warning is enough for all findings of a guard.
-        for same in group_by(verdict.guards, lambda guard: guard.brief or guard.text).values():
-            failures.append(replace(same[0], message=same[0].brief or same[0].message))
 
     warnings = list(outcome.findings)
     warnings += [
         Finding.warning("apply_would_fail", f"an apply would fail here: {problem.text}") for problem in failures
     ]
+    if not verdict.overridden:
+        # The summary lists each loss, so one warning is enough for all findings of a guard.
+        for same in group_by(verdict.guards, lambda guard: guard.brief or guard.text).values():
+            text = replace(same[0], message=same[0].brief or same[0].message).text
+            warnings.append(Finding.warning("apply_would_stop", f"an apply would fail here: {text}"))
     warnings += [*verdict.problems, *verdict.stops]
     if verdict.overridden:
         warnings += [replace(guard, severity=INFO) for guard in verdict.guards]

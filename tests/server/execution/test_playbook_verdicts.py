@@ -1,0 +1,76 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""A bundled playbook fails if it has not done its work, and prints the reason once."""
+
+from __future__ import annotations
+
+import json
+import sys
+from pathlib import Path
+
+import pytest
+
+from tests.support.harness import Database
+from tests.support.paths import CHECKOUT
+from tests.support.playbooks import play
+
+#: check_awx_job has no tasks, so its hosts do not matter. ldap_sync needs another collection: see test_ldap_sync.py.
+PLAYBOOKS = sorted({path.stem for path in CHECKOUT.glob("playbooks/*.yml")} - {"check_awx_job", "ldap_sync"})
+
+INVENTORY = "[clusters]\nstaging\n[web]\nfrontend\n[all:vars]\nansible_connection=local\n"
+
+
+@pytest.fixture(autouse=True)
+def _inventory(tmp_path: Path) -> None:
+    (tmp_path / "hosts.ini").write_text(f"{INVENTORY}ansible_python_interpreter={sys.executable}\n", encoding="utf-8")
+
+
+@pytest.mark.parametrize("name", PLAYBOOKS)
+def test_playbook_fails_if_the_limit_leaves_no_host(db: Database, tmp_path: Path, name: str) -> None:
+    played = play(db, tmp_path, f"pg_access.reconcile.{name}", "-i", "hosts.ini", "--limit", "staging")
+    assert played.status != 0 and played.output.count("no host matches") == 1, played.output
+
+
+@pytest.mark.parametrize(
+    ("words", "runs"),
+    [
+        ("-e pg_access_hosts=clusters", False),
+        ("-e pg_access_hosts=clusters --limit staging", False),
+        ("-i hosts.ini -e pg_access_hosts=typo --limit staging", False),
+        ("-i hosts.ini -e pg_access_hosts=clusters --limit frontend", False),
+        ("-i hosts.ini -e pg_access_hosts=clusters --limit @retry", True),
+        ("-i hosts.ini --limit frontend,localhost", True),
+    ],
+)
+def test_playbook_succeeds_only_if_it_runs(db: Database, tmp_path: Path, words: str, runs: bool) -> None:
+    (tmp_path / "retry").write_text("frontend\nstaging\n", encoding="utf-8")
+    played = play(db, tmp_path, "pg_access.reconcile.revoke_expired", *words.split())
+    assert (played.status == 0, "no changes" in played.output) == (runs, runs), played.output
+
+
+@pytest.mark.parametrize("name", sorted(set(PLAYBOOKS) - {"check_assertions"}))
+def test_error_is_printed_once(db: Database, tmp_path: Path, name: str) -> None:
+    (tmp_path / "access.yml").write_text("roles: [{name: app}]", encoding="utf-8")
+    request = {"group": "app", "member": "ann", "duration": "1h", "reason": "INC-1"}
+    variables = {"manifest": "access.yml", "login_db": db.name, "login_user": "nobody", **request}
+    played = play(db, tmp_path, f"pg_access.reconcile.{name}", "-e", json.dumps(variables))
+    output = " ".join(played.output.split())
+    assert played.status == 2 and output.count('role "nobody" does not exist') == 1, played.output
+
+
+def test_undeclared_login_or_database_is_drift(db: Database, tmp_path: Path) -> None:
+    (tmp_path / "databases").mkdir()
+    (tmp_path / "databases" / f"{db.name}.yml").write_text("grants: []", encoding="utf-8")
+    check = ("pg_access.reconcile.check_drift", "-e", "databases=databases")
+    played = play(db, tmp_path, *check)
+    assert played.status == 2 and "undeclared databases: postgres." in played.output, played.output
+    excluded = ("-e", "exclude_databases=postgres")
+    assert play(db, tmp_path, *check, *excluded).status == 0
+
+    db.sql("CREATE ROLE backdoor LOGIN SUPERUSER")
+    played = play(db, tmp_path, *check, *excluded)
+    assert played.status == 2 and played.output.count("backdoor") == 1, played.output
+    assert play(db, tmp_path, "pg_access.reconcile.check_pull_request", *check[1:]).status == 0
+    assert "backdoor" in (tmp_path / "comment.md").read_text(encoding="utf-8")

@@ -51,6 +51,7 @@ def test_patterns_skip_special_databases(db: Database) -> None:
     assert {item["code"]: item["objects"] for item in result.findings} == {
         "no_match": [],
         "databases_skipped": ["closed", "model"],
+        "databases_undeclared": ["closed", "model"],
     }
 
 
@@ -76,7 +77,7 @@ def test_identical_databases_share_a_section_below_the_dangers(db: Database) -> 
     ]
     assert any(text.startswith("in t_c") and "DELETE on s.t" in text for text in result.needs_attention)
     assert sum("login app (new)" in line for line in result.summary) == 1
-    assert len(tenants.run(READER, {"t_*": tenant}).summary) == 1
+    assert len(tenants.run(READER, {"t_*": tenant}, exclude_databases=[db.name, "postgres"]).summary) == 1
 
 
 def test_membership_is_shown_by_its_effect_in_each_database(tenants: Tenants) -> None:
@@ -253,9 +254,10 @@ def test_lost_connection_does_not_delay_other_expiries(tenants: Tenants) -> None
 
 def test_override_is_unneeded_only_if_no_database_has_a_backlog(tenants: Tenants) -> None:
     manifest = {"roles": [{"name": "readers", "privilege_reconciliation": "additive"}]}
-    assert [item["code"] for item in tenants.converge(manifest).findings] == ["override_unneeded"]
+    others = {"exclude_databases": [tenants.db.name, "postgres"]}
+    assert [item["code"] for item in tenants.converge(manifest, **others).findings] == ["override_unneeded"]
     tenants.execute("t_b", "GRANT DELETE ON s.t TO readers")
-    result = tenants.run(manifest)
+    result = tenants.run(manifest, **others)
     assert (result.findings, result.suppressed_revoke_count) == ([], 1)
 
 

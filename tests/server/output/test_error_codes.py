@@ -246,12 +246,9 @@ def server_error(db: Database) -> Result:
         f" USING DETAIL = 'until Monday {SECRET}', HINT = 'Ask {SECRET}.', ERRCODE = 'P0042'"
     )
     result = grant_on_schema(db)
-    assert result.msg == "grants are frozen, said ********\nHint: Ask ********."
-    assert (result.sqlstate, result.detail, result.problems[0]["hint"]) == (
-        "P0042",
-        "until Monday ********",
-        "Ask ********.",
-    )
+    hint = "The error comes from event trigger react, which fires for this statement. Ask ********."
+    assert result.msg == f"grants are frozen, said ********\nHint: {hint}"
+    assert (result.sqlstate, result.detail, result.problems[0]["hint"]) == ("P0042", "until Monday ********", hint)
     assert result.statement == 'GRANT USAGE ON SCHEMA "s" TO "app"'
     assert "ALTER ROLE \"app\" PASSWORD '********'" in result.planned_sql
     return result

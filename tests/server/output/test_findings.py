@@ -21,7 +21,7 @@ def test_every_module_returns_findings(db: Database) -> None:
     db.sql("CREATE ROLE app LOGIN; CREATE ROLE team")
     for result in (
         db.reconcile("roles: [{name: team}]"),
-        db.reconcile(databases={db.name: {"roles": [{"name": "team"}]}}, login_db=None),
+        db.reconcile(databases={"*": {"roles": [{"name": "team"}], "ignore_roles": ["app"]}}, login_db=None),
         db.run_export(),
         db.access_info(roles="app"),
         db.temporary_access(group="team", member="app", state="absent"),

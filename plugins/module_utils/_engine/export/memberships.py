@@ -16,8 +16,8 @@ from typing import Any
 from ..common.grouping import group_by
 from ..common.names import describe_object
 from ..common.privileges import is_predefined
+from ..model.memberships import is_creator_row
 from ..model.snapshot import Membership, Role, Snapshot
-from ..planner.diff.roles.memberships import is_creator_row
 from .model import Omission
 from .role_filter import RoleFilter
 

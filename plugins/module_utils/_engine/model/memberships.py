@@ -13,7 +13,7 @@ functions here make no exception for superusers, so callers must check that attr
 from __future__ import annotations
 
 from collections import defaultdict, deque
-from collections.abc import Collection, Mapping, Set
+from collections.abc import Collection, Mapping, Sequence, Set
 from typing import NamedTuple
 
 from ..common.privileges import BOOTSTRAP_OID
@@ -191,6 +191,20 @@ class Memberships:
                     pending.append(group)
         self._reached[role, by] = reached
         return reached
+
+
+def is_creator_row(row: Membership, rows: Sequence[Membership]) -> bool:
+    """Return whether a row looks as if its member obtained it by creating the group (PostgreSQL 16 and later).
+
+    Such a row has only ADMIN OPTION, or is a self-grant that accompanies one, as createrole_self_grant produces.
+
+    Args:
+        row: The row to test.
+        rows: All rows with the same group and member.
+    """
+    if row.automatic:
+        return True
+    return row.self_granted and any(other.automatic for other in rows)
 
 
 def index_inheriting(snapshot: Snapshot) -> dict[int, list[int]]:

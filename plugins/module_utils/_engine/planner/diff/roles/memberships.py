@@ -21,7 +21,7 @@ from ....common.findings import Finding
 from ....common.privileges import is_predefined, is_provider
 from ....model.changes import AddMember, MemberChange, RemoveMember
 from ....model.desired_state import DesiredState
-from ....model.memberships import Memberships
+from ....model.memberships import Memberships, is_creator_row
 from ....model.policy import DesiredMembership, Policy, TemporaryAccessPolicy
 from ....model.prediction.memberships import (
     get_row_key,
@@ -233,20 +233,6 @@ def _manages_members(group: Role, policy: Policy) -> bool:
         return False  # A profile can name such a role to manage its privileges, which says nothing about its members.
     declared = policy.roles.get(group.name)
     return declared is not None and not declared.login_only and not is_external(declared, group.oid)
-
-
-def is_creator_row(row: Membership, rows: Sequence[Membership]) -> bool:
-    """Return whether a row looks as if its member obtained it by creating the group (PostgreSQL 16 and later).
-
-    Such a row has only ADMIN OPTION, or is a self-grant that accompanies one, as createrole_self_grant produces.
-
-    Args:
-        row: The row to test.
-        rows: All rows with the same group and member.
-    """
-    if row.automatic:
-        return True
-    return row.self_granted and any(other.automatic for other in rows)
 
 
 def collect_options(rows: Iterable[Membership]) -> set[str]:

@@ -297,6 +297,12 @@ def read_identity(db: Database) -> Identity:
     return Identity(system_identifier, database, database_oid, from_microseconds(clock))
 
 
+def query_database_owners() -> Reader[Mapping[str, int]]:
+    """Return the OID of each database's owner, by name."""
+    (rows,) = yield [("SELECT datname, datdba::int8 FROM pg_database", ())]
+    return dict(rows)
+
+
 def query_settings(names: Collection[str], server: Server) -> Reader[Mapping[str, Setting]]:
     """Return the server's configuration parameters by case-folded name.
 

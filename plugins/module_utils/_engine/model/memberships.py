@@ -14,8 +14,10 @@ from __future__ import annotations
 
 from collections import defaultdict, deque
 from collections.abc import Collection, Mapping, Sequence, Set
+from dataclasses import replace
 from typing import NamedTuple
 
+from ..common.grouping import group_by
 from ..common.privileges import BOOTSTRAP_OID
 from .snapshot import Membership, Snapshot
 
@@ -205,6 +207,24 @@ def is_creator_row(row: Membership, rows: Sequence[Membership]) -> bool:
     if row.automatic:
         return True
     return row.self_granted and any(other.automatic for other in rows)
+
+
+def omit_creator_rows(snapshot: Snapshot, kept: Set[tuple[int, int]] = frozenset()) -> Snapshot:
+    """Return the snapshot without the memberships that roles obtained by creating their groups, for display.
+
+    If there are none, the result is the same object. ``kept`` has the group and the member of self-grants to retain.
+    """
+    remaining = []
+    for (group, member), rows in group_by(snapshot.memberships, lambda row: (row.group, row.member)).items():
+        # A login without CREATEROLE can preview a plan, and then appears as the creator of its new roles.
+        is_previewing = group < 0 and member == snapshot.server.current_user
+        may_be_creator = is_previewing or (member in snapshot.roles and snapshot.roles[member].createrole)
+        for row in rows:
+            if not (may_be_creator and is_creator_row(row, rows)) or (row.self_granted and (group, member) in kept):
+                remaining.append(row)
+    if len(remaining) == len(snapshot.memberships):
+        return snapshot
+    return replace(snapshot, memberships=tuple(remaining))
 
 
 def index_inheriting(snapshot: Snapshot) -> dict[int, list[int]]:

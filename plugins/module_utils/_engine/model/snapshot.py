@@ -438,6 +438,7 @@ class Snapshot:
         memberships: All memberships.
         schemas: All schemas, by OID.
         databases: The connected database and those that the manifest names, by OID.
+        database_owners: The owner's OID of every database, by name. It is read only to assess a plan.
         groups: The objects in the inspected schemas.
         named: The objects outside schemas that entries name, other than schemas and databases, in one group each.
         stray_objects: The objects that do not belong to the declared owner of their schema.
@@ -481,6 +482,7 @@ class Snapshot:
     subscribed_tables: tuple[SubscribedTable, ...] = ()
     inheritance: Inheritance = field(default_factory=Inheritance, compare=False)
     extension_schemas: frozenset[int] = frozenset()
+    database_owners: Mapping[str, int] = field(default_factory=dict)
     _names: dict[str, int] = field(default_factory=dict, compare=False, repr=False)
     _schema_names: dict[str, int] = field(default_factory=dict, compare=False, repr=False)
 

@@ -11,7 +11,7 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Sequence
 
-from ..analysis.impact.lines import ATTRIBUTE, MEMBERSHIP, EventLine, PlanLine, PrivilegeLine
+from ..analysis.impact.lines import ATTRIBUTE, Action, EventLine, PlanLine, PrivilegeLine
 from ..analysis.impact.wording import describe, list_remarks, name_objects, name_privileges
 from ..common.display_names import join_roles
 from ..common.grouping import group_by, select
@@ -27,18 +27,22 @@ def list_attention(lines: Sequence[PlanLine], *, applied: bool) -> list[Row]:
     """Return a row for each dangerous change, or none for a routine plan."""
     dangerous = [line for line in lines if line.dangerous]
     gains = select(dangerous, PrivilegeLine)
-    capabilities = [line for line in gains if line.form.kind in (ATTRIBUTE, MEMBERSHIP)]
-    on_objects = [line for line in gains if line.form.danger and line.form.kind not in (ATTRIBUTE, MEMBERSHIP)]
+    attributes = [line for line in gains if line.form.danger and line.form.kind == ATTRIBUTE]
+    on_objects = [line for line in gains if line.form.danger and line.form.kind != ATTRIBUTE]
     of_public = [line for line in gains if not line.form.danger]
+    events = select(dangerous, EventLine)
 
-    texts = _describe_dangers(capabilities, applied=applied)
+    urgent = _describe_dangers(attributes, applied=applied)
+    urgent += [describe(line, applied=applied) for line in events if line.action is Action.PRIVILEGED]
+    texts = []
     for same in group_by(on_objects, lambda line: line.objects[0].schema in ("", "pg_catalog")).values():
         texts += _limit(_describe_dangers(same, applied=applied))
     subject = f"every role (PUBLIC) {'gained' if applied else 'will gain'}"
     texts += _limit([f"{subject} {shorten(row.text, _LONGEST_LIST)}" for row in list_entries(of_public, None)])
     # These lines appear nowhere else, so they are complete, and the longest come last.
-    texts += sorted((describe(line, applied=applied) for line in select(dangerous, EventLine)), key=len)
-    return [Row("!", text) for text in texts]
+    others = [line for line in events if line.action is not Action.PRIVILEGED]
+    texts += sorted((describe(line, applied=applied) for line in others), key=len)
+    return [*(Row("!", text, urgent=True) for text in urgent), *(Row("!", text) for text in texts)]
 
 
 def _describe_dangers(lines: Sequence[PrivilegeLine], *, applied: bool) -> list[str]:

@@ -20,11 +20,13 @@ class Row(NamedTuple):
     Attributes:
         sign: One of ``!-+~=``, or empty for plain text.
         depth: 0 at the top level, 1 in a block, and 2 under a membership.
+        urgent: Whether it is about a privileged role, and so precedes the other dangerous changes of all databases.
     """
 
     sign: str
     text: str
     depth: int = 0
+    urgent: bool = False
 
     def __str__(self) -> str:
         text = escape_invisible(self.text)
@@ -42,8 +44,8 @@ GUARD = "guard:"
 
 
 def put_guards_first(rows: Iterable[Row]) -> list[Row]:
-    """Return the rows about dangerous changes, beginning with those that stop an apply."""
-    return sorted(rows, key=lambda row: GUARD not in row.text)
+    """Return the rows about dangerous changes, beginning with those that stop an apply and the urgent ones."""
+    return sorted(rows, key=lambda row: (GUARD not in row.text, not row.urgent))
 
 
 def join_paragraphs(first: Sequence[Row], second: Sequence[Row]) -> list[Row]:

@@ -136,7 +136,7 @@ class DatabaseGoal(PartGoal):
 
     def as_previewed(self, outcome: Outcome) -> Outcome:
         preview = self.preview
-        if preview is None or not (self._cluster.changes and outcome.changed):
+        if preview is None or not ((self._cluster.changes or self._cluster.state_changes) and outcome.changed):
             return outcome
         findings = tuple(dict.fromkeys((*preview.findings, *outcome.findings)))
         return replace(

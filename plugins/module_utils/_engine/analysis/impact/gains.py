@@ -11,44 +11,16 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Iterable, Iterator
 
-from ...access.changes import ADMIN, CONNECTION_LIMIT, INDIRECT
+from ...access.changes import INDIRECT
 from ...access.grants import TABLE_KINDS, GroupKey
 from ...access.obstacles import NO_POLICY
 from ...access.role_sets import IMMEDIATE, PUBLIC_BIT, RoleSet
 from ...common.display_names import quote_name, quote_role
 from ...common.grouping import group_by
-from ...common.privileges import API_ROLES, is_predefined, is_provider
 from .grouping import Fact
 from .holdings import Holdings
-from .lines import ATTRIBUTE, MEMBERSHIP, Action, Form
-
-_ATTRIBUTE_DANGERS = {
-    "SUPERUSER": "do anything on the server",
-    "CREATEROLE": "create and administer roles",
-    "REPLICATION": "copy all data in the cluster",
-    "BYPASSRLS": "bypass row security",
-}
-
-_GROUP_DANGERS = {
-    "pg_execute_server_program": "run programs on the server",
-    "pg_read_server_files": "read files on the server",
-    "pg_write_server_files": "write files on the server",
-    "pg_read_all_data": "read every table in the cluster",
-    "pg_write_all_data": "modify every table in the cluster",
-}
-
-#: Membership in any other predefined role or role of a cloud service needs attention.
-_ROUTINE_GROUPS = API_ROLES | {
-    "cloudsqliamserviceaccount",
-    "cloudsqliamuser",
-    "pg_database_owner",
-    "pg_monitor",
-    "pg_read_all_settings",
-    "pg_read_all_stats",
-    "pg_stat_scan_tables",
-    "pg_use_reserved_connections",
-    "rds_iam",
-}
+from .lines import ATTRIBUTE, Action, Form
+from .privileged import ATTRIBUTE_DANGERS, RESTRICTED_FEATURES
 
 
 def classify_gains(facts: Iterable[Fact], before: Holdings, after: Holdings) -> list[Fact]:
@@ -67,43 +39,14 @@ def _mark_dangers(fact: Fact, before: Holdings, after: Holdings) -> Iterator[Fac
     form = fact.form
     if form.kind == ATTRIBUTE:
         (attribute,) = fact.privileges
-        for danger, roles in group_by(fact.roles, lambda role: _find_attribute_danger(attribute, role, after)).items():
-            yield fact._replace(form=form._replace(danger=danger), roles=frozenset(roles))
-    elif form.kind == MEMBERSHIP:
-        find_danger = _find_reachable_danger if ADMIN in fact.privileges else _find_group_danger
-        yield fact._replace(form=form._replace(danger=find_danger(fact.names[0], after)))
+        yield fact._replace(form=form._replace(danger=ATTRIBUTE_DANGERS.get(attribute, "")))
     elif form.kind == "parameter" or fact.schema == "pg_catalog":
-        yield fact._replace(form=form._replace(danger="use restricted features of the server"))
+        yield fact._replace(form=form._replace(danger=RESTRICTED_FEATURES))
     elif form.kind == "function" and "EXECUTE" in fact.privileges:
         for marked, names in group_by(fact.names, lambda name: _mark_function(fact, name, before, after)).items():
             yield fact._replace(form=marked, names=tuple(names))
     else:
         yield fact
-
-
-def _find_attribute_danger(attribute: str, role: str, after: Holdings) -> str:
-    if attribute in ("LOGIN", CONNECTION_LIMIT):
-        return _find_reachable_danger(role, after)
-    return _ATTRIBUTE_DANGERS.get(attribute, "")
-
-
-def _find_reachable_danger(name: str, after: Holdings) -> str:
-    """Return a danger of a role or of its groups. Whoever can log in as the role, or grant it, may obtain those."""
-    state = after.access.state
-    oid = state.role_oid(name)
-    roles = [] if oid is None else [state.roles[group] for group in after.access.roles.memberships.find_groups(oid)]
-    for attribute, danger in _ATTRIBUTE_DANGERS.items():
-        if any(getattr(role, attribute.lower()) for role in roles):
-            return danger
-    return min(filter(None, (_find_group_danger(role.name, after) for role in roles)), default="")
-
-
-def _find_group_danger(group: str, after: Holdings) -> str:
-    if after.get_bit(group) & after.access.roles.superusers[IMMEDIATE]:
-        return "use the privileges of a superuser"
-    if (is_predefined(group) or is_provider(group)) and group not in _ROUTINE_GROUPS:
-        return _GROUP_DANGERS.get(group, "use administrative privileges")
-    return ""
 
 
 def _mark_function(fact: Fact, name: str, before: Holdings, after: Holdings) -> Form:

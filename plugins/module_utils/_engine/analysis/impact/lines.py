@@ -35,6 +35,8 @@ class Action(str, Enum):
     HOLD = "hold"
     ALTER = "alter"
     RECORD = "record"
+    #: Another line's change opens a way to act as a privileged role.
+    PRIVILEGED = "privileged"
     GUARD = "guard"
     FAILURE = "failure"
 

@@ -21,6 +21,7 @@ from ...analysis.guards.authentication import find_authentication_guards
 from ...analysis.impact.effective import list_effective_facts
 from ...analysis.impact.grouping import merge_facts
 from ...analysis.impact.impact import Impact, RoleMarks, assess_impact
+from ...analysis.impact.openings import list_privileged_lines, list_state_openings
 from ...analysis.impact.wording import describe
 from ...catalog.databases import list_databases
 from ...catalog.hba_rules import read_hba_rules
@@ -107,6 +108,7 @@ def assess_plan(
         scheduled_revokes=(*preceding.scheduled_revokes, *own.scheduled_revokes),
     )
     is_needed = bool(plan.changes or plan.scheduled_revokes or options.report or inspection.desired.assertions)
+    is_needed = is_needed or any(list_state_openings(plan.state_changes))
     # A plan that another login could apply is assessed too, so that check mode and an apply find the same problems.
     is_feasible = all(problem.code in PREREQUISITES for problem in decision.problems)
     if not (is_needed and is_feasible):
@@ -121,8 +123,10 @@ def assess_plan(
     connection = db.connection
     desired = inspection.desired
     assessment = Assessment(access=access)
+    authentication: Mapping[str, AuthenticationChange] = {}
     if plan.changes:
         losses = _assess_losses(connection, access, plan, desired, goal)
+        authentication = losses.authentication
         assessment.impact = assess_impact(
             own.changes,
             (access.before, access.after),
@@ -134,6 +138,12 @@ def assess_plan(
         assessment.guards += losses.guards
         assessment.problems += losses.problems
         assessment.notes += losses.notes
+    if plan.changes or plan.state_changes:
+        lines = assessment.impact.lines
+        sides = (access.before.state, access.after.state)
+        policies = inspection.records.temporary_access_policies
+        privileged = list_privileged_lines(plan, sides, policies, authentication, desired.part, lines)
+        assessment.impact = replace(assessment.impact, lines=(*lines, *privileged))
     if plan.scheduled_revokes:
         guards, problems = _assess_scheduled_revokes(connection, access, plan, desired, goal)
         assessment.guards += guards

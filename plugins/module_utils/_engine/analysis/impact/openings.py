@@ -1,0 +1,259 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+# These utilities are private to the collection: their names and signatures may change in any release.
+
+"""Find the new ways to act as a privileged role that a plan opens."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence, Set
+from dataclasses import replace
+from datetime import datetime
+from typing import NamedTuple
+
+from ...access.authentication import AuthenticationChange
+from ...common.display_names import join_roles, pluralize, quote_name, quote_role
+from ...common.grouping import group_by, select
+from ...common.timestamps import AFTER_RANGE, INFINITY, is_past
+from ...model.changes import AddMember, AlterRole, Change, Plan, ReassignOwned, SetPassword
+from ...model.memberships import find_inheriting, omit_creator_rows
+from ...model.parts import Part
+from ...model.policy import TemporaryAccessPolicy
+from ...model.records import MEMBERSHIP, ROLE
+from ...model.snapshot import Snapshot
+from ...model.state_changes import (
+    CloseTemporaryAccess,
+    OpenTemporaryAccess,
+    SetExpiry,
+    SetTemporaryAccessPolicy,
+    StateChange,
+)
+from .lines import Action, EventLine, PlanLine, PrivilegeLine, Tenses
+from .privileged import CAPABILITY, OBJECTS, Power, PrivilegedRoles, list_owners, select_strongest
+from .wording import join_schemas
+
+#: More lines than this about owners and one kind of opening become one, so that tenants cannot fill the screen.
+_MAX_LINES = 10
+
+
+class Opening(NamedTuple):
+    """A change that lets a role, or whoever logs in as it, use powers that it may have.
+
+    Attributes:
+        role: The role.
+        kind: The kind of change. With a ``group``, these are the words that precede its name.
+        group: The group whose powers the role and its members obtain. If empty, they are the role's own.
+        admin: Whether the change grants ADMIN OPTION.
+    """
+
+    role: str
+    kind: str
+    group: str = ""
+    admin: bool = False
+
+    @property
+    def text(self) -> str:
+        """The change, as it appears after its consequence."""
+        return f"{self.kind} {quote_role(self.group)}" if self.group else self.kind
+
+
+_TRANSFER = Opening("", "a transfer of ownership")
+
+#: The roles that obtain powers, by the kind of opening and those powers.
+_Exposed = dict[tuple[Opening, frozenset[Power]], set[str]]
+
+
+def list_state_openings(changes: Sequence[StateChange]) -> Iterator[Opening]:
+    """Yield the state changes that prolong a role or a membership, or that allow temporary access."""
+    for expiry in select(changes, SetExpiry):
+        if expiry.before in (None, expiry.until) or expiry.shortens:
+            continue
+        kind = "no expiry" if expiry.until is None else "a later expiry"
+        if expiry.subject.kind == ROLE:
+            yield Opening(expiry.subject.role, kind)
+        elif expiry.subject.kind == MEMBERSHIP:
+            yield Opening(expiry.subject.role, f"{kind} for membership in", expiry.subject.name)
+    for opened in select(changes, OpenTemporaryAccess):
+        if opened.renews:
+            yield Opening(opened.member, "a later expiry for membership in", opened.group)
+    for closed in select(changes, CloseTemporaryAccess):
+        if closed.declared:
+            yield Opening(closed.record.member, "no expiry for membership in", closed.record.group)
+    for change in select(changes, SetTemporaryAccessPolicy):
+        for name in _list_newly_eligible(change):
+            yield Opening(name, "eligibility for temporary membership in", change.group)
+
+
+def _list_newly_eligible(change: SetTemporaryAccessPolicy) -> Sequence[str]:
+    """Return the roles that become eligible, or eligible for a longer time."""
+    if change.policy is None:
+        return ()
+    if change.before is None or change.before.max_duration < change.policy.max_duration:
+        return change.policy.eligible
+    return sorted(set(change.policy.eligible) - set(change.before.eligible))
+
+
+def list_reopened_logins(changes: Sequence[Change], before: Snapshot) -> Iterator[Opening]:
+    """Yield the changes that remove an obstacle to logging in as an existing role."""
+    now = before.server.clock
+    for change in select(changes, AlterRole):
+        old, new = change.before, change.attributes
+        if new.get("login"):
+            yield Opening(change.role.name, "LOGIN")
+        if old.get("connection_limit") == 0:
+            yield Opening(change.role.name, "CONNECTION LIMIT is no longer 0")
+        if is_past(old.get("valid_until"), now) and not is_past(new["valid_until"], now):
+            yield Opening(change.role.name, "VALID UNTIL revives its expired password")
+
+
+def _list_role_openings(changes: Sequence[Change], before: Snapshot) -> Iterator[Opening]:
+    """Yield the changes to memberships and credentials. A new role has only the powers that other lines state."""
+    for added in select(changes, AddMember):
+        if added.options.get("admin") and (not added.exists or "admin" in added.raised):
+            yield Opening(added.member.name, "ADMIN OPTION on", added.group.name, admin=True)
+        elif not added.exists or added.raised:
+            yield Opening(added.member.name, "membership in", added.group.name)
+    yield from list_reopened_logins(changes, before)
+    for change in select(changes, AlterRole):
+        old, new = change.before.get("valid_until"), change.attributes.get("valid_until")
+        if isinstance(old, datetime) and old > before.server.clock:
+            if new in (INFINITY, AFTER_RANGE):
+                yield Opening(change.role.name, "VALID UNTIL is removed")
+            elif isinstance(new, datetime) and new > old:
+                yield Opening(change.role.name, "a later VALID UNTIL")
+    for password in select(changes, SetPassword):
+        if not (password.clear or password.created):
+            yield Opening(password.role.name, "a new password")
+
+
+def list_privileged_lines(
+    plan: Plan,
+    sides: tuple[Snapshot, Snapshot],
+    policies: Mapping[str, TemporaryAccessPolicy],
+    authentication: Mapping[str, AuthenticationChange],
+    part: Part,
+    known: Iterable[PlanLine],
+) -> list[EventLine]:
+    """Return a line for each new way to act as a privileged role.
+
+    Args:
+        plan: The plan. For a database's part, it includes the cluster part, which does not know the database's owners.
+        sides: The snapshots before and after the plan, with the objects of all schemas.
+        policies: The recorded policies for temporary access, by group.
+        authentication: The logins that ``pg_hba.conf`` will treat differently.
+        part: The part of the plan whose powers to report.
+        known: The plan's other lines. A new membership is not reported for a danger that they already state.
+    """
+    before, after = sides
+    new_owners = {change.role.oid: change.new_owner.oid for change in select(plan.changes, ReassignOwned)}
+    owners = {name: new_owners.get(owner, owner) for name, owner in before.database_owners.items()}
+    after = replace(after, database_owners=owners)
+
+    openings = [*_list_role_openings(plan.changes, before), *list_state_openings(plan.state_changes)]
+    openings += [Opening(name, "other pg_hba.conf rules") for name, change in authentication.items() if change.joined]
+    roles = PrivilegedRoles(after, _update_policies(policies, plan.state_changes))
+    members = _index_members(after)
+    stated = {(role, line.form.danger) for line in select(known, PrivilegeLine) for role in line.roles}
+
+    exposed: _Exposed = defaultdict(set)
+
+    def expose(opening: Opening, oids: Collection[int], powers: Set[Power]) -> None:
+        shown = frozenset(power for power in powers if (part.has_local_objects if power.local else part.has_roles))
+        if shown:
+            exposed[opening._replace(role=""), shown].update(after.ref(oid).name for oid in oids)
+
+    for opening in openings:
+        role = after.role_oid(opening.role)
+        group = after.role_oid(opening.group or opening.role)
+        if role is None or group is None:
+            continue
+        powers = roles.find_powers(group)
+        if powers and not opening.admin:
+            powers &= roles.find_powers(role)
+        strongest = select_strongest(powers)
+        if opening.group:
+            strongest = {power for power in strongest if (opening.role, power.name) not in stated}
+        if strongest:
+            expose(opening, find_inheriting(members, {role}) if opening.group else [role], strongest)
+    for owner, gained in _find_new_owners(before, after).items():
+        expose(_TRANSFER, find_inheriting(members, {owner}), gained)
+    return _describe(_fold(exposed))
+
+
+def _update_policies(
+    recorded: Mapping[str, TemporaryAccessPolicy], changes: Sequence[StateChange]
+) -> dict[str, TemporaryAccessPolicy]:
+    policies = {**recorded, **{change.group: change.policy for change in select(changes, SetTemporaryAccessPolicy)}}
+    return {group: policy for group, policy in policies.items() if policy is not None}
+
+
+def _index_members(state: Snapshot) -> dict[int, list[int]]:
+    """Return the direct members of each group, whatever their options."""
+    members = defaultdict(list)
+    for row in omit_creator_rows(state).memberships:
+        members[row.group].append(row.member)
+    return members
+
+
+def _find_new_owners(before: Snapshot, after: Snapshot) -> dict[int, set[Power]]:
+    """Return what roles take over, except for empty schemas and for objects in a schema that they already own."""
+    old = set(list_owners(before))
+    new = set(list_owners(after))
+    occupied = {power.name for _owner, power in new if power.kind == OBJECTS}
+    gained = defaultdict(set)
+    for owner, power in new - old:
+        is_empty = power.kind == "schema" and power.name not in occupied
+        owned_schema = power.kind == OBJECTS and (owner, power._replace(kind="schema")) in old
+        if not (is_empty or owned_schema or owner not in after.roles or after.roles[owner].superuser):
+            gained[owner].add(power)
+    return gained
+
+
+def _fold(exposed: _Exposed) -> _Exposed:
+    """Merge the numerous items of a kind that concern only owners. Each role then has only some of the powers."""
+    folded: _Exposed = {}
+    for (kind, only_owners), keys in group_by(exposed, _get_kind).items():
+        if only_owners and len(keys) > _MAX_LINES:
+            text = f"{kind} their owners" if keys[0][0].group else kind
+            powers = frozenset(power for _opening, own in keys for power in own)
+            roles = {role for key in keys for role in exposed[key]}
+            folded[Opening("", f"{text} (see below for which role gets which)"), powers] = roles
+        else:
+            folded.update((key, exposed[key]) for key in keys)
+    return folded
+
+
+def _get_kind(key: tuple[Opening, frozenset[Power]]) -> tuple[str, bool]:
+    opening, powers = key
+    return opening.kind, all(power.kind != CAPABILITY for power in powers)
+
+
+def _describe(exposed: _Exposed) -> list[EventLine]:
+    """Return a line for each set of roles and powers, with the shortest first."""
+    texts = defaultdict(set)
+    for (opening, powers), names in exposed.items():
+        texts[tuple(sorted(names)), _describe_powers(powers)].add(opening.text)
+    lines = []
+    for (roles, consequence), same in texts.items():
+        text = f"{consequence}: {'; '.join(sorted(same))}"
+        predicate = Tenses(f"will be able to {text}", f"can now {text}")
+        lines.append(EventLine(Action.PRIVILEGED, join_roles(roles), predicate, roles, dangerous=True))
+    return sorted(lines, key=lambda line: (len(line.subject + line.predicate.planned), line.roles, line.predicate))
+
+
+def _describe_powers(powers: Set[Power]) -> str:
+    names = {kind: [power.name for power in same] for kind, same in group_by(sorted(powers), lambda p: p.kind).items()}
+    phrases = list(dict.fromkeys(names.pop(CAPABILITY, ())))
+    occupied = names.pop(OBJECTS, [])
+    owned = []
+    for kind, same in names.items():
+        listed = join_schemas(same) if kind == "schema" else ", ".join(map(quote_name, same))
+        owned.append(f"{pluralize(kind.replace('_', ' '), len(same))} {listed}")
+    if occupied:
+        owned.append(f"objects in {join_schemas(occupied)}")
+    if owned:
+        phrases.append(f"act as the owner of {' and '.join(owned)}")
+    return ", and ".join(phrases)

@@ -1,0 +1,166 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+# These utilities are private to the collection: their names and signatures may change in any release.
+
+"""Determine which roles are privileged: those that can reach a superuser-like capability or an owner."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Collection, Iterator, Mapping, Set
+from typing import NamedTuple
+
+from ...common.privileges import API_ROLES, PUBLIC_OID, SHARED_KINDS, is_predefined, is_provider_here
+from ...model.acl_lookup import list_shared_groups
+from ...model.memberships import DATABASE_OWNER, Memberships
+from ...model.policy import TemporaryAccessPolicy
+from ...model.snapshot import Snapshot
+
+#: What each role attribute allows.
+ATTRIBUTE_DANGERS = {
+    "SUPERUSER": "do anything on the server",
+    "CREATEROLE": "create and administer roles",
+    "REPLICATION": "copy all data in the cluster",
+    "BYPASSRLS": "bypass row security",
+}
+
+#: What privileges on parameters or in ``pg_catalog`` allow.
+RESTRICTED_FEATURES = "use restricted features of the server"
+
+_GROUP_DANGERS = {
+    "pg_execute_server_program": "run programs on the server",
+    "pg_write_server_files": "write files on the server",
+    "pg_read_server_files": "read files on the server",
+    "pg_write_all_data": "modify every table in the cluster",
+    "pg_read_all_data": "read every table in the cluster",
+}
+_INHERITED_SUPERUSER = "use the privileges of a superuser"
+_ADMINISTRATIVE = "use administrative privileges"
+
+#: Any other predefined role or role of a cloud service is privileged.
+_ROUTINE_GROUPS = API_ROLES | {
+    "cloudsqliamserviceaccount",
+    "cloudsqliamuser",
+    "pg_database_owner",
+    "pg_monitor",
+    "pg_read_all_settings",
+    "pg_read_all_stats",
+    "pg_stat_scan_tables",
+    "pg_use_reserved_connections",
+    "rds_iam",
+}
+
+#: The capabilities of administrators, next to which the others are not worth stating, with the strongest first.
+SUPREME = (ATTRIBUTE_DANGERS["SUPERUSER"], _INHERITED_SUPERUSER, ATTRIBUTE_DANGERS["CREATEROLE"])
+
+#: The values of ``Power.kind`` that are not object types.
+CAPABILITY, OBJECTS = "capability", "objects"
+
+
+class Power(NamedTuple):
+    """Something that makes a role privileged.
+
+    Attributes:
+        kind: CAPABILITY, OBJECTS for owning objects in a schema, or the type of an owned object outside schemas.
+        name: What the capability allows, the name of the schema, or the name of the object.
+        local: Whether it is limited to the connected database.
+    """
+
+    kind: str
+    name: str
+    local: bool = False
+
+
+class PrivilegedRoles:
+    """The powers of the roles in a snapshot, by OID. Objects that the plan creates confer none.
+
+    Args:
+        state: The snapshot, with the objects of all schemas.
+        policies: The policies for temporary access, by group.
+    """
+
+    def __init__(self, state: Snapshot, policies: Mapping[str, TemporaryAccessPolicy]) -> None:
+        self._state = state
+        self._memberships = Memberships(state)
+        self._inheritable: dict[int, set[Power]] = defaultdict(set)
+        for oid, power in (*_list_reserved_roles(state), *_list_restricted_grantees(state), *list_owners(state)):
+            self._inheritable[oid].add(power)
+        self._requestable: dict[str, list[int]] = defaultdict(list)
+        for group, policy in policies.items():
+            if (group_oid := state.role_oid(group)) is not None:
+                for name in policy.eligible:
+                    self._requestable[name].append(group_oid)
+        self._powers: dict[int, frozenset[Power]] = {}
+
+    def find_powers(self, role: int) -> frozenset[Power]:
+        """Return the powers that a role has, or can obtain through SET ROLE, ADMIN OPTION or temporary access."""
+        if role not in self._powers:
+            self._powers[role] = frozenset(self._list_powers(role))
+        return self._powers[role]
+
+    def _list_powers(self, role: int) -> Iterator[Power]:
+        memberships = self._memberships
+        starts = {role}
+        for group in memberships.find_groups(role):
+            starts.update(self._requestable.get(self._state.ref(group).name, ()))
+        starts.update(*map(memberships.find_self_grantable, starts))
+        usable: set[int] = set()
+        settable: set[int] = set()
+        for start in starts:
+            usable |= memberships.find_reached(start)[1]
+            settable |= memberships.find_settable(start)
+        for oid in usable:
+            yield from self._inheritable.get(oid, ())
+        # Attributes are never inherited.
+        for oid in settable & self._state.roles.keys():
+            for attribute, danger in ATTRIBUTE_DANGERS.items():
+                if getattr(self._state.roles[oid], attribute.lower()):
+                    yield Power(CAPABILITY, danger)
+
+
+def select_strongest(powers: Collection[Power]) -> Set[Power]:
+    """Return only an administrator's strongest capability, and all powers of any other role."""
+    for name in SUPREME:
+        if Power(CAPABILITY, name) in powers:
+            return {Power(CAPABILITY, name)}
+    strongest = set(powers)
+    if any(power.kind == CAPABILITY and power.name in _GROUP_DANGERS.values() for power in powers):
+        strongest.discard(Power(CAPABILITY, _ADMINISTRATIVE))
+    return strongest
+
+
+def list_owners(state: Snapshot) -> Iterator[tuple[int, Power]]:
+    """Yield the owners of all databases and of the snapshot's existing objects, each with what it owns."""
+    for name, owner in state.database_owners.items():
+        yield owner, Power("database", name)
+    # Its only member is the owner of the database.
+    alias = state.role_oid(DATABASE_OWNER)
+    for group in state.groups:
+        if group.schema is not None and group.owner != alias:
+            yield group.owner, Power(OBJECTS, state.schemas[group.schema].name, local=True)
+    for group in list_shared_groups(state):
+        for item in group.members.objects():
+            if item.oid > 0 and group.owner != alias and group.kind != "database":
+                yield group.owner, Power(group.kind, item.name, local=group.kind not in SHARED_KINDS)
+
+
+def _list_reserved_roles(state: Snapshot) -> Iterator[tuple[int, Power]]:
+    names = {role.name for role in state.roles.values()}
+    for oid, role in state.roles.items():
+        if role.superuser:
+            yield oid, Power(CAPABILITY, _INHERITED_SUPERUSER)
+        elif (is_predefined(role.name) or is_provider_here(role.name, names)) and role.name not in _ROUTINE_GROUPS:
+            yield oid, Power(CAPABILITY, _GROUP_DANGERS.get(role.name, _ADMINISTRATIVE))
+
+
+def _list_restricted_grantees(state: Snapshot) -> Iterator[tuple[int, Power]]:
+    """Yield the roles that have been granted privileges on parameters or in ``pg_catalog``."""
+    uninspected = state.uninspected.groups if state.uninspected else ()
+    for group in (*state.groups, *state.named, *uninspected):
+        in_catalog = group.schema is not None and state.schemas[group.schema].name == "pg_catalog"
+        if in_catalog or group.kind == "parameter":
+            for grantee, _privilege, _grantor in group.acl.entries:
+                if grantee != PUBLIC_OID and not is_predefined(state.ref(grantee).name):
+                    yield grantee, Power(CAPABILITY, RESTRICTED_FEATURES, local=in_catalog)

@@ -1,0 +1,196 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Test that each new way to act as a privileged role needs attention, and that routine plans do not."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import pytest
+
+from tests.support.harness import Database, Result
+from tests.support.state_store import LATER, PAST, SOON, AdminLogin
+from tests.support.summaries import grant, list_attention
+from tests.support.tenants import Tenants
+
+pytestmark = pytest.mark.smoke
+
+ANN = {"name": "ann", "login": True}
+KEY = {"fingerprint_key": "k" * 32}
+
+#: The statement that makes the role x privileged, and what a line then says about it.
+POWERS = {
+    "ALTER TABLE s.t OWNER TO x": "owner of objects in s",
+    "GRANT o TO x": "owner of schema s and objects in s",
+    "ALTER DATABASE postgres OWNER TO x": "owner of database postgres",
+    "GRANT pg_read_all_data TO x": "read every table",
+    "GRANT pg_signal_backend TO x": "administrative privileges",
+    "ALTER ROLE x SUPERUSER": "do anything",
+    "GRANT EXECUTE ON FUNCTION pg_read_file(text) TO x": "restricted features",
+    "GRANT ALTER SYSTEM ON PARAMETER archive_command TO x": "restricted features",
+}
+
+
+@pytest.fixture(autouse=True)
+def shop(db: Database) -> None:
+    db.sql("CREATE ROLE o; CREATE ROLE x; CREATE ROLE team; CREATE ROLE ann LOGIN; CREATE SCHEMA s AUTHORIZATION o")
+    db.sql("SET ROLE o; CREATE TABLE s.t (); GRANT USAGE ON SCHEMA s TO team; GRANT SELECT ON s.t TO team; RESET ROLE")
+
+
+def list_exposed(result: Result) -> list[list[str]]:
+    """Return the roles of each item about a privileged role."""
+    assert not result.failed, result.text
+    return [item["roles"] for item in result.access_changes if item["action"] == "privileged"]
+
+
+def join(group: str, member: str = "ann", **options: Any) -> dict[str, Any]:
+    return {"memberships": [{"role": group, "members": [{"name": member, **options}]}]}
+
+
+def allow_requests(*eligible: str, hours: int = 1) -> dict[str, Any]:
+    policy = {"eligible": list(eligible), "max_duration": f"{hours}h"}
+    return {"roles": [{"name": "x", "temporary_access": policy}]}
+
+
+@pytest.mark.parametrize("statement", POWERS)
+def test_role_is_privileged_by_what_it_can_reach(db: Database, statement: str) -> None:
+    manifest = {"roles": [{**ANN, "password": "un-guess-able-1"}]}
+    db.sql("GRANT x TO team; GRANT team TO ann")
+    assert list_attention(db.reconcile(manifest, check=True, **KEY)) == []
+    db.sql(statement)
+    try:
+        plan = db.reconcile(manifest, check=True, **KEY)
+    finally:
+        db.sql("REASSIGN OWNED BY x TO postgres; DROP OWNED BY x")
+    assert list_exposed(plan) == [["ann"]] and POWERS[statement] in plan.summary[2], plan.summary
+
+
+@pytest.mark.each_version
+def test_each_way_to_act_as_an_owner_needs_attention(db: Database, admin_login: AdminLogin) -> None:
+    def login(name: str, **keys: Any) -> dict[str, Any]:
+        return {"name": name, "login": True, **keys}
+
+    obstacles = {
+        "disabled": "NOLOGIN",
+        "limited": "LOGIN CONNECTION LIMIT 0",
+        "expired": f"LOGIN VALID UNTIL '{PAST}'",
+        "forever": f"LOGIN VALID UNTIL '{SOON}'",
+        "rotated": "LOGIN",
+        "shortened": f"LOGIN VALID UNTIL '{LATER}'",
+    }
+    db.sql("GRANT o TO x", *(f"CREATE ROLE {name} {text} IN ROLE x" for name, text in obstacles.items()))
+    db.sql("CREATE ROLE crew; GRANT crew TO ann; CREATE ROLE staff IN ROLE x; CREATE ROLE promoted LOGIN IN ROLE x")
+    manifest = {
+        "roles": [
+            *map(login, ("disabled", "limited", "forever")),
+            login("expired", password_valid_until=f"{SOON}T00:00:00Z"),
+            login("shortened", password_valid_until=f"{SOON}T00:00:00Z"),
+            login("rotated", password="un-guess-able-1"),
+            login("reader", password="un-guess-able-2", member_of="team"),
+        ],
+        "memberships": [
+            {"role": "x", "members": ["crew", {"name": "promoted", "admin": True}]},
+            {"role": "staff", "members": ["hire"], "manage_logins": True},
+        ],
+    }
+    plan = db.reconcile(manifest, check=True, **KEY, **admin_login("x", "team", "staff", *obstacles))
+    exposed = {name for names in list_exposed(plan) for name in names}
+    assert exposed == {*obstacles, "crew", "ann", "promoted", "hire"} - {"shortened"}, plan.summary
+    assert len(list_attention(plan)) == len(list_exposed(plan)), plan.summary
+
+
+@pytest.mark.versions(min=16)
+@pytest.mark.parametrize(("inner", "outer"), [("set", "set"), ("admin", "inherit"), ("inherit", "admin")])
+def test_one_option_in_each_membership_is_enough(db: Database, inner: str, outer: str) -> None:
+    options = ("admin", "inherit", "set")
+    db.sql(f"GRANT o TO x WITH {', '.join(f'{name} {name == inner}' for name in options)}")
+    plan = db.reconcile(join("x", **{name: name == outer for name in options}), check=True)
+    assert list_exposed(plan) == [["ann"]]
+
+
+@pytest.mark.parametrize(
+    ("first", "second", "exposed"),
+    [
+        (join("x", until=SOON), join("x"), [["ann"]]),
+        (join("x", until=SOON), join("x", until=LATER), [["ann"]]),
+        (join("x", until=LATER), join("x", until=SOON), []),
+        (join("team", until=SOON), join("team"), []),
+        ({"roles": [{"name": "x", "until": SOON}]}, {"roles": [{"name": "x"}]}, [["x"]]),
+        (allow_requests("team"), allow_requests("team", "ann"), [["ann"]]),
+        (allow_requests("ann"), allow_requests("ann", hours=2), [["ann"]]),
+        (allow_requests("ann", "team", hours=2), allow_requests("ann"), []),
+        (allow_requests("team"), join("team"), [["ann"]]),
+    ],
+)
+def test_expiries_and_eligibility(db: Database, first: Any, second: Any, exposed: list[list[str]]) -> None:
+    db.sql("GRANT pg_read_all_data TO x")
+    db.converge(first)
+    plan = db.reconcile(second, check=True)
+    assert plan.changed and list_exposed(plan) == exposed, plan.summary
+
+
+def test_temporary_membership_needs_attention_whenever_it_is_prolonged(db: Database) -> None:
+    db.sql("GRANT pg_read_all_data TO x")
+    manifest = allow_requests("ann", hours=8)
+    db.converge(manifest)
+    for request in ({"duration": "1h"}, {"duration": "2h", "renew": True}):
+        result = db.temporary_access(manifest, group="x", member="ann", reason="test", **request)
+        assert [text.split()[0] for text in list_attention(result)] == ["ann"], result.summary
+    assert list_exposed(db.reconcile({**manifest, **join("x")}, check=True)) == [["ann"]]
+
+
+def test_new_role_that_takes_over_existing_objects_needs_attention(db: Database) -> None:
+    roles = [{"name": "heir"}, {**ANN, "member_of": "heir"}]
+    plan = db.reconcile({"roles": roles, "schemas": [{"name": "s", "owner": "heir"}]}, check=True)
+    assert sorted(list_exposed(plan)) == [["ann"], ["ann", "heir"]]
+
+
+@pytest.mark.each_version
+def test_new_reader_and_new_tenant_are_routine(db: Database, admin_login: AdminLogin) -> None:
+    config = {"search_path": "acme", "default_transaction_read_only": True, "statement_timeout": "5s"}
+    manifest = {
+        "roles": [
+            {"name": "reader", "login": True, "member_of": "team", "password": "un-guess-able-1", "config": config},
+            {"name": "acme_owner"},
+            {"name": "acme_migrations", "login": True, "member_of": "acme_owner", "config": {"role": "acme_owner"}},
+        ],
+        "schemas": [{"name": "acme", "owner": "acme_owner"}],
+        "grants": [grant("reader", "SELECT", "acme")],
+        **join("acme_owner"),
+    }
+    plan = db.reconcile(manifest, check=True, **KEY, **admin_login("team"))
+    assert plan.changed and list_attention(plan) == [], plan.summary
+
+
+def test_many_owners_share_a_line(db: Database) -> None:
+    owners = [f"t{number}" for number in range(1, 13)]
+    db.sql(*(f"CREATE ROLE {name}; CREATE SCHEMA {name} AUTHORIZATION {name}" for name in owners))
+    plan = db.reconcile({"roles": [{**ANN, "member_of": [*owners, "pg_read_all_data"]}]}, check=True)
+    assert list_exposed(plan) == [["ann"], ["ann"]] and "t1 through t12" in plan.summary[3], plan.summary
+
+
+def test_cluster_plan_begins_with_the_owners_in_any_database(db: Database, admin_login: AdminLogin) -> None:
+    db.sql("CREATE ROLE etl LOGIN IN ROLE x; CREATE ROLE dba LOGIN; CREATE ROLE contractor LOGIN")
+    tenants = Tenants(db, admin_login("x", "etl", "dba"))
+    with db.connect(dbname="t_c") as connection:
+        connection.execute("CREATE TABLE public.pay (); ALTER TABLE public.pay OWNER TO x")
+    db.sql(f"CREATE DATABASE unmanaged OWNER dba {db.cluster.template}")
+    public = {"t_*": {}, "t_a": {"grants": [grant("PUBLIC", "SELECT", "s", "t")]}}
+
+    manifest = {
+        "roles": [{"name": "etl", "login": True, "password": "un-guess-able-1"}],
+        "memberships": [
+            {"role": "dba", "members": "ann"},
+            {"role": "x", "members": [{"name": "contractor", "until": SOON}]},
+        ],
+    }
+    attention = list_attention(tenants.converge(manifest, public, **KEY))
+    assert [text.partition(" can now act as the owner of ")[::2] for text in attention[:3]] == [
+        ("ann", "database unmanaged: membership in dba"),
+        ("in t_c: etl", "objects in public: a new password"),
+        ("in t_c: contractor", "objects in public: membership in x"),
+    ]
+    (text,) = list_attention(tenants.converge(join("x", "contractor"), public))
+    assert text.startswith("in t_c: contractor")

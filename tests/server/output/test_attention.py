@@ -194,3 +194,33 @@ def test_cluster_plan_begins_with_the_owners_in_any_database(db: Database, admin
     ]
     (text,) = list_attention(tenants.converge(join("x", "contractor"), public))
     assert text.startswith("in t_c: contractor")
+
+
+@pytest.mark.parametrize(
+    ("name", "old", "new", "dangerous", "shown"),
+    [
+        ("statement_timeout", "8s", "15s", False, True),
+        ("work_mem", "8MB", None, False, True),
+        ("search_path", "s", "public", True, True),
+        ("log_statement", "all", None, True, True),
+        ("role", "team", "x", True, True),
+        ("app.token", "t0ken", "other", True, False),
+        ("application_name", "t0ken", None, True, False),
+        ("search_path", "un_guess_able_1", None, True, False),
+    ],
+)
+def test_setting(db: Database, name: str, old: str, new: str | None, dangerous: bool, shown: bool) -> None:
+    db.sql(f"GRANT team, x TO ann; ALTER ROLE ann SET {name} = '{old}'")
+    role = {**ANN, "password": "un_guess_able_1", "config": {name: new} if new else {}}
+    plan = db.reconcile({"roles": [role]}, check=True, **KEY)
+    (item,) = [item for item in plan.access_changes if f"setting {name}" in item["text"]]
+    assert (item["dangerous"], old in "".join(plan.summary)) == (dangerous, shown)
+    assert list_attention(plan) == ([item["text"]] if dangerous else [])
+
+
+def test_many_changes_of_one_setting_share_a_line(db: Database) -> None:
+    names = [f"t{number}" for number in range(6)]
+    db.sql(*(f"CREATE ROLE {name}" for name in names))
+    roles = [{"name": name, "config": {"search_path": name}} for name in names]
+    plan = db.reconcile({"roles": [*roles, {"name": "new", "config": {"row_security": False}}]}, check=True)
+    assert [text.partition(":")[0] for text in list_attention(plan)] == ["new", ", ".join(names)]

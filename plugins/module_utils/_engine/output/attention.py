@@ -34,13 +34,13 @@ def list_attention(lines: Sequence[PlanLine], *, applied: bool) -> list[Row]:
 
     urgent = _describe_dangers(attributes, applied=applied)
     urgent += [describe(line, applied=applied) for line in events if line.action is Action.PRIVILEGED]
-    texts = []
+    texts = _describe_settings([line for line in events if line.topic], applied=applied)
     for same in group_by(on_objects, lambda line: line.objects[0].schema in ("", "pg_catalog")).values():
         texts += _limit(_describe_dangers(same, applied=applied))
     subject = f"every role (PUBLIC) {'gained' if applied else 'will gain'}"
     texts += _limit([f"{subject} {shorten(row.text, _LONGEST_LIST)}" for row in list_entries(of_public, None)])
     # These lines appear nowhere else, so they are complete, and the longest come last.
-    others = [line for line in events if line.action is not Action.PRIVILEGED]
+    others = [line for line in events if line.action is not Action.PRIVILEGED and not line.topic]
     texts += sorted((describe(line, applied=applied) for line in others), key=len)
     return [*(Row("!", text, urgent=True) for text in urgent), *(Row("!", text) for text in texts)]
 
@@ -55,6 +55,17 @@ def _describe_dangers(lines: Sequence[PrivilegeLine], *, applied: bool) -> list[
         f"{shorten(join_roles(sorted(names)), _LONGEST_LIST)} {verb} {danger}: {shorten(access, _LONGEST_LIST)}"
         for (danger, access), names in roles.items()
     ]
+
+
+def _describe_settings(lines: Sequence[EventLine], *, applied: bool) -> list[str]:
+    texts = []
+    for topic, same in group_by(lines, lambda line: line.topic).items():
+        if len(same) <= _MAX_SENTENCES:
+            texts += [describe(line, applied=applied) for line in same]
+        else:
+            roles = join_roles(sorted(role for line in same for role in line.roles))
+            texts.append(f"{roles}: {topic} {'changed' if applied else 'will change'}, as listed below")
+    return texts
 
 
 def _limit(texts: list[str]) -> list[str]:

@@ -39,6 +39,7 @@ from ...model.snapshot import Snapshot
 from ...model.terminations import plan_terminations
 from .lines import DROPPED, NEW, Action, EventLine, Tenses
 from .owners import list_transfers
+from .settings import SettingFacts
 from .wording import join_schemas
 
 #: The beginning of a finding that makes an apply fail.
@@ -46,21 +47,22 @@ WOULD_FAIL = "An apply would fail:"
 
 
 class _PropertyChange(NamedTuple):
-    """A change to one property of a role: its name, the change with and without a verb, and whether it is a loss."""
+    """A change to one property of a role: its name, and the change with and without a verb."""
 
     name: str
     predicate: Tenses
     outcome: str
     lost: bool = False
+    dangerous: bool = False
 
 
-def list_events(changes: Sequence[Change], snapshot: Snapshot) -> list[EventLine]:
+def list_events(changes: Sequence[Change], snapshot: Snapshot, settings: SettingFacts) -> list[EventLine]:
     """Return the lines for these changes. ``snapshot`` was taken before the plan."""
     # Grants and revokes make up most of a large plan, and are not events.
     effects = describe_changes(change for change in changes if not isinstance(change, (Grant, Revoke)))
     return [
         *_list_created_and_dropped_roles(select(effects, RoleEffect)),
-        *_list_role_properties(select(effects, PropertyEffect), snapshot),
+        *_list_role_properties(select(effects, PropertyEffect), snapshot, settings),
         *_list_schemas(select(effects, SchemaEffect)),
         *_list_terminations(changes, snapshot),
         *_list_temporary_memberships(select(effects, MembershipEffect)),
@@ -133,16 +135,31 @@ def _describe_roles(action: Action, noun: str, names: Iterable[str], participle:
     return EventLine(action, subject, predicate, roles, blocks=roles, mark=NEW)
 
 
-def _list_role_properties(effects: Sequence[PropertyEffect], snapshot: Snapshot) -> Iterator[EventLine]:
+def _list_role_properties(
+    effects: Sequence[PropertyEffect], snapshot: Snapshot, settings: SettingFacts
+) -> Iterator[EventLine]:
     roles: dict[_PropertyChange, set[str]] = defaultdict(set)
     for effect in effects:
-        # Attributes that are only granted or revoked have privilege lines.
-        if effect.key[0] not in ACCESS_ATTRIBUTES:
+        if effect.key[0] in ("config", "database_config"):
+            roles[_describe_setting(effect, settings)].add(effect.role)
+        elif effect.key[0] not in ACCESS_ATTRIBUTES:  # Those have privilege lines.
             roles[_describe_property(effect, snapshot)].add(effect.role)
-    for (name, predicate, outcome, lost), found in sorted(roles.items(), key=lambda item: (sorted(item[1]), item[0])):
+    for change, found in sorted(roles.items(), key=lambda item: (sorted(item[1]), item[0])):
         names = tuple(sorted(found))
-        line = EventLine(Action.ALTER, f"{join_roles(names)}: {name}", predicate, names, lost=lost)
-        yield _in_blocks(line, f"{name} {outcome}")
+        line = EventLine(Action.ALTER, f"{join_roles(names)}: {change.name}", change.predicate, names, lost=change.lost)
+        line = replace(line, dangerous=change.dangerous, topic=change.name)
+        yield _in_blocks(line, f"{change.name} {change.outcome}")
+
+
+def _describe_setting(effect: PropertyEffect, settings: SettingFacts) -> _PropertyChange:
+    _key, parameter = effect.key
+    outcome = effect.outcome
+    if (parameter, effect.before) in settings.public:
+        outcome += " (was '" + str(effect.before).replace("'", "''") + "')"
+    elif effect.before is not None:
+        outcome += " (previous value not shown)"
+    dangerous = not settings.is_harmless(effect.role, parameter, effect.after)
+    return _PropertyChange(effect.label, _passive(outcome), outcome, dangerous=dangerous)
 
 
 def _describe_property(effect: PropertyEffect, snapshot: Snapshot) -> _PropertyChange:

@@ -30,6 +30,7 @@ from .gains import classify_gains
 from .grouping import Fact, Inventory, merge_facts
 from .holdings import Holdings
 from .lines import MEMBERSHIP, Action, PlanLine, PrivilegeLine
+from .settings import SettingFacts
 from .statements import find_unreported, list_statement_facts
 
 _ACTIONS = list(Action)
@@ -66,6 +67,7 @@ class Impact:
         members: For each group, the roles that inherit its privileges after the plan.
         inventory: The objects in each schema.
         own_digest: For a database's part, the digest that remains once the cluster part is committed.
+        settings: The facts about the plan's role settings.
     """
 
     lines: tuple[PlanLine, ...] = ()
@@ -73,6 +75,7 @@ class Impact:
     members: Mapping[str, frozenset[str]] = field(default_factory=dict)
     inventory: Inventory | None = None
     own_digest: str = ""
+    settings: SettingFacts = field(default_factory=SettingFacts)
 
 
 def assess_impact(
@@ -140,7 +143,7 @@ def list_plan_lines(changes: Sequence[Change], before: Snapshot, impact: Impact)
     """Return all lines about a plan's changes, unsorted. ``before`` is the snapshot before the plan."""
     # Effective access is compared only in the connected database.
     elsewhere = list_statement_facts(describe_changes(change for change in changes if change.database is not None))
-    return [*impact.lines, *merge_facts(elsewhere), *list_events(changes, before)]
+    return [*impact.lines, *merge_facts(elsewhere), *list_events(changes, before, impact.settings)]
 
 
 def sort_lines(lines: Iterable[PlanLine]) -> list[PlanLine]:

@@ -180,6 +180,7 @@ class EventLine:
         blocks: The roles whose blocks show the line. Without any, the summary shows the sentence.
         mark: Instead of an entry, a word for the headings of those blocks.
         dangerous: Whether the summary lists the line under "Needs attention".
+        topic: For a property of roles, its name, under which that section can merge many lines.
     """
 
     action: Action
@@ -194,6 +195,7 @@ class EventLine:
     blocks: tuple[str, ...] = ()
     mark: str = ""
     dangerous: bool = False
+    topic: str = ""
 
 
 PlanLine = Union[PrivilegeLine, EventLine]

@@ -83,8 +83,8 @@ def list_state_openings(changes: Sequence[StateChange]) -> Iterator[Opening]:
         if closed.declared:
             yield Opening(closed.record.member, "no expiry for membership in", closed.record.group)
     for change in select(changes, SetTemporaryAccessPolicy):
-        for name in _list_newly_eligible(change):
-            yield Opening(name, "eligibility for temporary membership in", change.group)
+        kind = "eligibility for temporary membership in"
+        yield from (Opening(name, kind, change.group) for name in _list_newly_eligible(change))
 
 
 def _list_newly_eligible(change: SetTemporaryAccessPolicy) -> Sequence[str]:

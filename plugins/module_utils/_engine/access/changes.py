@@ -9,7 +9,8 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
+from itertools import product
 from typing import NamedTuple
 
 from .effective import EffectiveAccess
@@ -167,6 +168,37 @@ def find_ignored(before: EffectiveAccess, after: EffectiveAccess, users: Transit
         if users.after.after_set_role & PUBLIC_BIT:
             ignored |= new.all & ~old.all
     return ignored
+
+
+def filter_changes(
+    changes: Iterable[AccessChange], roles: RoleSet, others: Iterable[AccessChange], *, shared: bool
+) -> Iterator[AccessChange]:
+    """Yield the changes, but for ``roles`` only the part that ``others`` have (if ``shared``) or lack.
+
+    Qualifiers are ignored. Both lists must number the roles alike.
+    """
+    index: dict[object, dict[str, dict[str, RoleSet]]] = defaultdict(lambda: defaultdict(lambda: defaultdict(int)))
+    for other in others:
+        if other.roles & roles:
+            # Changes to attributes and future objects have no names.
+            for name, privilege in product(other.names or [""], other.privileges):
+                index[other.lost, other.key, other.creator, other.grant_option][name][privilege] |= other.roles
+
+    for change in changes:
+        if not change.roles & roles:
+            yield change
+            continue
+        by_name = index[change.lost, change.key, change.creator, change.grant_option]
+        names = defaultdict(list)
+        for name in change.names or [""]:
+            names[tuple(by_name.get(name, {}).items())].append(name)
+        for found, same in names.items():
+            privileges = defaultdict(list)
+            for privilege in change.privileges:
+                matching = dict(found).get(privilege, 0)
+                privileges[change.roles & (~roles | (matching if shared else ~matching))].append(privilege)
+            part = change._replace(names=tuple(same), object_count=len(same)) if change.names else change
+            yield from (part._replace(roles=kept, privileges=tuple(own)) for kept, own in privileges.items() if kept)
 
 
 def _subtract(users: Users, other: Users) -> Users:

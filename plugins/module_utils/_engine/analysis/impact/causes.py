@@ -12,6 +12,7 @@ from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 from functools import cache
 
+from ...access.effective import EffectiveAccess
 from ...access.grants import OWNS
 from ...access.role_sets import AFTER_SET_ROLE, IMMEDIATE, RoleSet
 from ...common.grouping import group_by, select
@@ -30,18 +31,19 @@ class CauseFinder:
     Args:
         effects: The effects of the plan's changes.
         after: The privileges after the plan.
+        shown: The same, with only the memberships that the summary shows.
 
     Attributes:
         members: For each group, the roles that inherit its privileges after the plan, directly or indirectly.
     """
 
-    def __init__(self, effects: Sequence[Effect], after: Holdings) -> None:
+    def __init__(self, effects: Sequence[Effect], after: Holdings, shown: EffectiveAccess) -> None:
         self._after = after
-        roles = after.access.roles
+        roles = shown.roles
         self.members: dict[str, _Roles] = {}
-        for oid in {row.group for row in after.access.state.memberships}:
+        for oid in {row.group for row in shown.state.memberships}:
             members = roles.find_reaching(IMMEDIATE, roles.bits[oid]) & ~roles.bits[oid]
-            self.members[after.access.state.ref(oid).name] = frozenset(list_role_names(roles, members))
+            self.members[shown.state.ref(oid).name] = frozenset(list_role_names(roles, members))
 
         self._joined: dict[str, RoleSet] = defaultdict(int)
         #: The roles that statements name as members, by group.

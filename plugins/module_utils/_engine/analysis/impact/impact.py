@@ -24,6 +24,7 @@ from ...model.changes import Change, describe_changes
 from ...model.records import Subject
 from ...model.snapshot import Snapshot
 from .causes import CauseFinder
+from .creators import omit_creators
 from .effective import list_effective_facts, list_role_names, omit_implied_by_public
 from .events import list_authentication_changes, list_events
 from .gains import classify_gains
@@ -64,7 +65,7 @@ class Impact:
     Attributes:
         lines: The changes in effective access, and every GRANT and REVOKE that those do not cover.
         digest: Identifies the changes in effective access. It is empty if there are none.
-        members: For each group, the roles that inherit its privileges after the plan.
+        members: For each group, the roles that inherit its privileges after the plan, other than as its creator.
         inventory: The objects in each schema.
         own_digest: For a database's part, the digest that remains once the cluster part is committed.
         settings: The facts about the plan's role settings.
@@ -85,6 +86,7 @@ def assess_impact(
     marks: RoleMarks,
     authentication: Mapping[str, AuthenticationChange],
     expiries: Mapping[Subject, datetime],
+    preceding: Sequence[Change] = (),
 ) -> Impact:
     """Return the privilege lines of a plan, and their digest.
 
@@ -95,18 +97,19 @@ def assess_impact(
         marks: Facts about the roles.
         authentication: The logins that ``pg_hba.conf`` will treat differently.
         expiries: When roles, memberships and privileges expire.
+        preceding: For a database's part, the changes of the cluster part.
     """
     before, after = sides
     effects = describe_changes(change for change in changes if change.database is None)
     statements = list_statement_facts(effects)
     grantees = _find_grantees(statements, sides)
     logins = before.roles.logins | after.roles.logins
-    access_changes = _omit_impossible_grants(_omit_new_logins(access_changes, sides), sides)
-    shown = omit_implied_by_public(access_changes, logins, grantees)
+    access_changes = omit_implied_by_public(_omit_new_logins(access_changes, sides), logins, grantees)
+    shown, without_creators = omit_creators(access_changes, sides, (*preceding, *changes))
     effective = list_effective_facts(shown, after.roles, marks.undeclared)
     old = Holdings(before, expiries)
     new = Holdings(after, expiries)
-    causes = CauseFinder(effects, new)
+    causes = CauseFinder(effects, new, without_creators)
     effective = causes.attribute(classify_gains(effective, old, new))
     unreported = classify_gains(find_unreported(statements, effective, old, new), old, new)
 
@@ -119,7 +122,7 @@ def assess_impact(
         named.update(fact.roles)
     short_lived = {name: pattern for name, pattern in marks.short_lived.items() if name not in named}
     # The members of a new role follow from the statements, except for its creator, which depends on who applies them.
-    covered = [change for change in shown if not _is_about_new_group(change, before)]
+    covered = [change for change in access_changes if not _is_about_new_group(change, before)]
     digest = _compute_digest(covered, after, replace(marks, short_lived=short_lived), facts)
     return Impact(lines, digest, causes.members, inventory)
 
@@ -189,23 +192,6 @@ def _omit_new_logins(
     for change in changes:
         if change.privileges == ("LOGIN",):
             result.append(change._replace(roles=change.roles & surviving))
-        else:
-            result.append(change)
-    return result
-
-
-def _omit_impossible_grants(
-    changes: Sequence[AccessChange], sides: tuple[EffectiveAccess, EffectiveAccess]
-) -> list[AccessChange]:
-    """Omit the ADMIN OPTION that the creator of a role receives, if a read-only login only previews the plan."""
-    before, after = sides
-    if before.state.can_manage_roles:
-        return list(changes)
-    creator = after.roles.find_members(before.roles.bits[before.state.server.current_user])
-    result = []
-    for change in changes:
-        if _is_about_new_group(change, before):
-            result.append(change._replace(roles=change.roles & ~creator))
         else:
             result.append(change)
     return result

@@ -135,6 +135,7 @@ def assess_plan(
             losses.marks,
             losses.authentication,
             _collect_expiries(inspection, plan),
+            preceding.changes,
         )
         assessment.guards += losses.guards
         assessment.problems += losses.problems

@@ -1,0 +1,46 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+# These utilities are private to the collection: their names and signatures may change in any release.
+
+"""Omit the memberships that PostgreSQL gives to the creator of a role, and the access that only they provide."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+
+from ...access.changes import AccessChange, filter_changes
+from ...access.compare_access import compare_access
+from ...access.effective import EffectiveAccess
+from ...model.changes import AddMember, Change, RemoveMember
+from ...model.memberships import omit_creator_rows
+
+
+def omit_creators(
+    access_changes: Sequence[AccessChange], sides: tuple[EffectiveAccess, EffectiveAccess], changes: Sequence[Change]
+) -> tuple[list[AccessChange], EffectiveAccess]:
+    """Return the changes in access without the share of the creators, and the final access without their memberships.
+
+    A membership that one of ``changes`` names is not omitted, and neither is the access of a role that joins or leaves
+    a creator.
+    """
+    before, after = sides
+    named = {
+        (change.group.oid, change.member.oid) for change in changes if isinstance(change, (AddMember, RemoveMember))
+    }
+    creators: set[int] = set()
+    plain = []
+    for side in sides:
+        state = omit_creator_rows(side.state, named)
+        creators.update(row.member for row in set(side.state.memberships).difference(state.memberships))
+        plain.append(side if state is side.state else EffectiveAccess(state, side.roles.names))
+
+    roles = 0
+    for oid in creators:
+        bit = after.roles.collect([oid])
+        roles |= before.roles.find_members(bit) & after.roles.find_members(bit)
+    if not any(change.roles & roles for change in access_changes):
+        return list(access_changes), plain[1]
+    # The comparison without the memberships is only a filter. It is wrong wherever a view's owner depends on them.
+    return list(filter_changes(access_changes, roles, compare_access(*plain), shared=True)), plain[1]

@@ -105,7 +105,9 @@ def _list_marks(role: str, lines: Sequence[PlanLine], context: BlockContext) -> 
         marks.append("undeclared")
     if any(role in line.connected for line in privileges):
         marks.append("connected")
-    gains = any(line.form.adds for line in privileges) or any(line.objects and not line.lost for line in events)
+    gains = any(line.form.adds and line.form.cause is not Cause.LOGIN for line in privileges) or any(
+        line.objects and not line.lost for line in events
+    )
     if gains and context.members.get(role):
         marks.append(f"members: {join_roles(sorted(context.members[role]))}")
     return tuple(marks)

@@ -40,7 +40,7 @@ _SIGNS = "-+~"
 def list_entries(
     lines: Sequence[PlanLine], inventory: Inventory | None, *, complete: bool = False, counted: bool = True
 ) -> list[Row]:
-    """Return the entries for the lines of one role: its losses, its gains, and then everything else.
+    """Return the entries for the lines of one role: its losses, its gains, other changes, and reopened access.
 
     Args:
         lines: The lines.
@@ -48,6 +48,16 @@ def list_entries(
         complete: Whether to name harmless changes instead of counting them.
         counted: See ``name_existing_objects``.
     """
+    reopened = [line for line in select(lines, PrivilegeLine) if line.form.cause is Cause.LOGIN]
+    others = [line for line in lines if isinstance(line, EventLine) or line.form.cause is not Cause.LOGIN]
+    rows = _list_rows(others, inventory, complete=complete, counted=counted)
+    if reopened:
+        rows.append(Row("+", "can log in again, with its existing access:", 1))
+        rows += _list_rows(reopened, inventory, complete=complete, counted=counted)
+    return rows
+
+
+def _list_rows(lines: Sequence[PlanLine], inventory: Inventory | None, *, complete: bool, counted: bool) -> list[Row]:
     named = [line for line in select(lines, PrivilegeLine) if complete or not line.form.harmless]
     harmless = [line for line in select(lines, PrivilegeLine) if line.form.harmless and not complete]
 
@@ -178,7 +188,7 @@ def _count_revokes(lines: Sequence[PrivilegeLine]) -> Iterator[Row]:
 
 
 def _get_depth(cause: Cause) -> int:
-    return 2 if cause is Cause.MEMBERSHIP else 1
+    return 2 if cause in (Cause.MEMBERSHIP, Cause.LOGIN) else 1
 
 
 def _locate(text: str, database: str) -> str:

@@ -19,7 +19,7 @@ class Row(NamedTuple):
 
     Attributes:
         sign: One of ``!-+~=``, or empty for plain text.
-        depth: 0 at the top level, 1 in a block, and 2 under a membership.
+        depth: 0 at the top level, 1 in a block, and 2 under an entry that causes it.
         urgent: Whether it is about a privileged role, and so precedes the other dangerous changes of all databases.
     """
 

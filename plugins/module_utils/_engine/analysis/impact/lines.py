@@ -51,6 +51,8 @@ class Cause(str, Enum):
     MEMBERSHIP = "membership"
     #: The objects get a new owner.
     TRANSFER = "transfer"
+    #: The roles already have the access, and can log in again.
+    LOGIN = "login"
 
 
 class Form(NamedTuple):
@@ -148,6 +150,8 @@ class PrivilegeLine:
     def dangerous(self) -> bool:
         """Whether the line needs attention, as in ``EventLine``."""
         form = self.form
+        if form.cause is Cause.LOGIN:
+            return False  # A privileged login has a line of its own.
         return bool(form.danger) or (form.adds and PUBLIC in self.roles and not form.ordinary)
 
     @property

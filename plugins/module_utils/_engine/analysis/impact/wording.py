@@ -26,7 +26,7 @@ from ...access.grants import OWNS
 from ...access.role_sets import AFTER_SELF_GRANT, AFTER_SET_ROLE
 from ...common.display_names import pluralize, quote_name, quote_role
 from ...common.privileges import KINDS
-from .lines import ATTRIBUTE, MEMBERSHIP, Action, EventLine, PlanLine, PrivilegeLine, SchemaObjects, Tenses
+from .lines import ATTRIBUTE, MEMBERSHIP, Action, Cause, EventLine, PlanLine, PrivilegeLine, SchemaObjects, Tenses
 from .statements import INHERIT
 
 #: Up to this many objects are named even if they are all that a schema has.
@@ -61,6 +61,8 @@ def describe(line: PlanLine, *, applied: bool = False) -> str:
     else:
         database = line.form.database
         phrases = [*_list_privilege_phrases(line, applied), *list_remarks(line)]
+        if line.form.cause is Cause.LOGIN:
+            phrases.append("(by logging in again)")
     if database:
         phrases.insert(0, f"in database {quote_name(database)},")
     return " ".join(filter(None, phrases))

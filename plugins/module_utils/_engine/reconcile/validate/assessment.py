@@ -22,6 +22,7 @@ from ...analysis.impact.effective import list_effective_facts
 from ...analysis.impact.grouping import merge_facts
 from ...analysis.impact.impact import Impact, RoleMarks, assess_impact
 from ...analysis.impact.openings import list_privileged_lines, list_state_openings
+from ...analysis.impact.reopened import list_reopened_access
 from ...analysis.impact.settings import examine_settings
 from ...analysis.impact.wording import describe
 from ...catalog.databases import list_databases
@@ -146,7 +147,8 @@ def assess_plan(
         policies = inspection.records.temporary_access_policies
         privileged = list_privileged_lines(plan, sides, policies, authentication, desired.part, lines)
         settings = examine_settings(own.changes, *sides, db.journal.redactor.leaks)
-        assessment.impact = replace(assessment.impact, lines=(*lines, *privileged), settings=settings)
+        reopened = list_reopened_access(plan.changes, access, desired.part)
+        assessment.impact = replace(assessment.impact, lines=(*lines, *privileged, *reopened), settings=settings)
     if plan.scheduled_revokes:
         guards, problems = _assess_scheduled_revokes(connection, access, plan, desired, goal)
         assessment.guards += guards

@@ -71,8 +71,8 @@ def list_blocks(lines: Sequence[PlanLine], context: BlockContext) -> list[Row]:
         for role in roles:
             noun = "login" if role in context.logins else "role"
             marks = _list_marks(role, own, context)
-            if role in inheriting and any(row.depth > 1 for row in entries):
-                # The list under the membership would otherwise look complete.
+            if role in inheriting:
+                # The block would otherwise look complete.
                 marks += ("gains more in the blocks of its groups",)
             sharing["" if role == PUBLIC else noun, marks, entries].append(role)
 

@@ -16,7 +16,16 @@ from dataclasses import dataclass, replace
 from typing import TypeVar
 
 from ...common.patterns import matches_any
-from ...common.privileges import API_ROLES, BOOTSTRAP_OID, KINDS, PUBLIC_OID, SHARED_KINDS, is_predefined, is_provider
+from ...common.privileges import (
+    API_ROLES,
+    BOOTSTRAP_OID,
+    KINDS,
+    PUBLIC_OID,
+    SHARED_KINDS,
+    is_predefined,
+    is_provider,
+    is_provider_here,
+)
 from ...model.changes import (
     AlterOwner,
     AlterRole,
@@ -173,10 +182,17 @@ def _filter_member_removal(change: RemoveMember, context: FilterContext) -> str 
     if change.automatic:
         return "automatic_membership"
     if not change.claimed:
-        return "unmanaged_membership"
+        return "provider" if _belongs_to_provider(change, context.snapshot) else "unmanaged_membership"
     if change.member.oid in context.snapshot.running_as:
         return "self_protection"
     return None
+
+
+def _belongs_to_provider(change: RemoveMember, snapshot: Snapshot) -> bool:
+    """Return whether a membership is part of a cloud service's setup, which no entry would revoke."""
+    is_built_in = change.member.oid == BOOTSTRAP_OID or is_predefined(change.member.name)
+    present = {"supabase_admin"} if snapshot.role_oid("supabase_admin") is not None else set()
+    return is_provider_here((change.group if is_built_in else change.member).name, present)
 
 
 def _filter_transfer(change: AlterOwner, context: FilterContext) -> str | None:

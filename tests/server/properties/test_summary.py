@@ -125,6 +125,8 @@ def compare(summary: list[str], before: Answers, after: Answers, text: str) -> i
     superusers = {
         role for role in ROLES for heading in blocks if "SUPERUSER" in str(blocks[heading]) and role in heading
     }
+    both = {item for verb, item in stated if verb == "lose" and ("gain", item) in stated}
+    assert not both, f"the summary shows {both} as lost and as gained"
     changes = [("gain", item) for item in after.usable - before.usable]
     changes += [("lose", item) for item in before.usable - after.usable]
     for verb, item in changes:

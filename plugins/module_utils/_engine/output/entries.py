@@ -31,6 +31,7 @@ from ..analysis.impact.wording import join_schemas, list_remarks, name_objects, 
 from ..common.display_names import format_count, quote_name
 from ..common.grouping import group_by, select
 from ..common.privileges import KINDS, sort_privileges
+from .offsets import mark_offsets
 from .rows import Row
 
 _KINDS = (ATTRIBUTE, *KINDS, MEMBERSHIP)
@@ -48,8 +49,12 @@ def list_entries(
         complete: Whether to name harmless changes instead of counting them.
         counted: See ``name_existing_objects``.
     """
-    reopened = [line for line in select(lines, PrivilegeLine) if line.form.cause is Cause.LOGIN]
-    others = [line for line in lines if isinstance(line, EventLine) or line.form.cause is not Cause.LOGIN]
+    privileges = mark_offsets(select(lines, PrivilegeLine), inventory)
+    reopened = [line for line in privileges if line.form.cause is Cause.LOGIN]
+    others: list[PlanLine] = [
+        *select(lines, EventLine),
+        *(line for line in privileges if line.form.cause is not Cause.LOGIN),
+    ]
     rows = _list_rows(others, inventory, complete=complete, counted=counted)
     if reopened:
         rows.append(Row("+", "can log in again, with its existing access:", 1))
@@ -77,6 +82,8 @@ def _list_rows(lines: Sequence[PlanLine], inventory: Inventory | None, *, comple
 
 def get_sign(line: PlanLine) -> str:
     """Return ``-`` for a loss, ``+`` for a gain, and ``~`` for any other change."""
+    if isinstance(line, PrivilegeLine) and line.form.offset:
+        return "~"
     if isinstance(line, PrivilegeLine) and line.form.adds:
         return "+"
     if line.lost or (isinstance(line, PrivilegeLine) and line.form.until):
@@ -112,7 +119,7 @@ def _get_merge_key(line: PrivilegeLine) -> tuple[Form, tuple[str, ...], tuple[st
 def _simplify_form(form: Form, *, shows_danger: bool) -> Form:
     """Return a form without the distinctions that an entry does not show."""
     action = form.action
-    if form.kind in KINDS and not (form.redundant or form.future or form.grant_option or form.database):
+    if form.kind in KINDS and not (form.redundant or form.offset or form.future or form.grant_option or form.database):
         # The ACLs prove that the role starts or stops holding these privileges, even if it cannot use them.
         action = {Action.GRANT: Action.GAIN, Action.REVOKE: Action.LOSE}.get(action, action)
     return form._replace(action=action, undeclared=False, ordinary=False, danger=form.danger if shows_danger else "")

@@ -75,6 +75,7 @@ class Form(NamedTuple):
         ordinary: Whether the gain is on functions that run as their caller and that PUBLIC could already execute.
         obstacle: Why the server refuses ordinary statements despite the gain.
         danger: For a dangerous gain, what the roles can then do, such as "bypass row security".
+        offset: In a block, whether an opposite change of the same privilege outweighs this one.
     """
 
     action: Action
@@ -92,6 +93,7 @@ class Form(NamedTuple):
     ordinary: bool = False
     obstacle: str = ""
     danger: str = ""
+    offset: bool = False
 
     @property
     def adds(self) -> bool:

@@ -50,7 +50,9 @@ def list_reopened_access(changes: Sequence[Change], access: PlannedAccess, part:
         if change.roles & roles and not change.lost and change.privileges != ("LOGIN",)
         if any(part.has_object(change.key.kind, name) for name in change.names or [""])
     ]
-    kept = list(filter_changes(held, roles, access.changes, shared=False))
+    # A loss that leaves some of a privilege says so itself.
+    stated = [change._replace(lost=False) for change in access.changes]
+    kept = list(filter_changes(held, roles, stated, shared=False))
     holdings = Holdings(after, {})
     facts = classify_gains(list_effective_facts(kept, after.roles), holdings, holdings)
     return merge_facts([fact._replace(form=fact.form._replace(cause=Cause.LOGIN)) for fact in facts], Inventory(state))

@@ -240,6 +240,8 @@ def list_remarks(line: PrivilegeLine) -> list[str]:
         remarks.append(f"({held} {form.source}{f', but only until {form.until}' if form.until else ''})")
     elif form.redundant:
         remarks.append("(offset by another statement)")
+    elif form.offset and not form.obstacle:
+        remarks.append("(offset by another change)")
     if form.obstacle:
         remarks.append(f"(statements can fail: {form.obstacle})")
     if form.action is Action.HOLD:

@@ -389,6 +389,13 @@ def test_iam_login_needs_an_admin_login_that_uses_iam(db: Database) -> None:
     db.converge(manifest, login_user="master")
 
 
+def test_untouched_export_reports_nothing_about_the_provider(db: Database) -> None:
+    imitate_service(db, RDS)
+    db.sql("GRANT rds_superuser TO postgres, rdsadmin")
+    result = db.reconcile(db.run_export(login_user="master").manifest, login_user="master")
+    assert result.summary[1:] == [] and {item["reason"] for item in result.skipped_changes} == {"provider"}
+
+
 def test_provider_login_is_reported_only_once_it_owns_something(db: Database) -> None:
     imitate_service(db, Service("cloudsqladmin", "cloudsqlsuperuser", "cloudsqliamuser"))
     db.sql("CREATE ROLE cloudsqlagent LOGIN IN ROLE cloudsqlsuperuser; CREATE SCHEMA s AUTHORIZATION cloudsqlsuperuser")

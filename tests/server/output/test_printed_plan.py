@@ -13,7 +13,7 @@ import yaml
 
 from tests.support.harness import Database
 from tests.support.output_files import OutputFiles
-from tests.support.state_store import AdminLogin
+from tests.support.state_store import LATER, PAST, SOON, AdminLogin, pass_expiries
 from tests.support.summaries import grant, list_attention, read_blocks
 
 pytestmark = pytest.mark.smoke
@@ -42,7 +42,7 @@ def test_gains_are_stated_once_and_losses_for_each_role(db: Database, admin_logi
     }
     plan = db.reconcile(manifest, check=True, **login)
     assert plan.summary[1:-1] == [
-        "  ~ logins ann, bob",
+        "  ~ logins ann, bob (gains more in the blocks of its groups)",
         "      - DELETE on s.t",
         "  ~ role team (members: ann, app, bob)",
         "      - DELETE on s.t",
@@ -57,10 +57,70 @@ def test_gains_are_stated_once_and_losses_for_each_role(db: Database, admin_logi
     assert db.converge(manifest, **login).summary[1:] == plan.summary[1:]
 
 
+def test_block_points_to_the_gains_of_its_groups(db: Database) -> None:
+    db.sql("GRANT team TO app; GRANT TRUNCATE ON s.t TO app")
+    plan = db.reconcile(
+        {"roles": [APP], "schemas": [{"name": "s"}], "grants": [grant("team", ["SELECT", "UPDATE"], "s", "t")]},
+        check=True,
+    )
+    blocks = read_blocks(plan.summary)
+    assert blocks["~ login app (gains more in the blocks of its groups)"] == ["- TRUNCATE on s.t"]
+    assert blocks["~ role team (members: app)"] == ["+ UPDATE on s.t"]
+
+
+@pytest.mark.parametrize("obstacle", ["NOLOGIN", "CONNECTION LIMIT 0", f"VALID UNTIL '{PAST}'"])
+def test_login_that_can_log_in_again_is_shown_with_its_access(db: Database, obstacle: str) -> None:
+    db.sql(f"GRANT team TO app; ALTER ROLE app {obstacle}")
+    plan = db.reconcile({"roles": [APP], "grants": [grant("app", "INSERT", "s", "t")]}, check=True)
+    entries = read_blocks(plan.summary)["~ login app"]
+    assert entries[-3:] == ["    + USAGE on schema s", "    + SELECT on s.t", "    + membership in team"]
+    assert "+ INSERT on s.t" in entries and list_attention(plan) == []
+    assert [item["cause"] for item in plan.access_changes if item["privileges"] == ["SELECT"]] == ["login"]
+
+
+@pytest.mark.versions(min=16)
+@pytest.mark.parametrize("options", ["", "set", "set, inherit"])
+def test_membership_of_a_creator_is_omitted(db: Database, options: str) -> None:
+    login = db.create_admin("team")
+    db.sql(f"ALTER ROLE adm SET createrole_self_grant = '{options}'")
+    plan = db.converge({"roles": [{"name": "frank", "login": True, "member_of": "team"}]}, **login)
+    assert list(read_blocks(plan.summary)) == ["+ login frank (new)"]
+
+    def list_readers(**selection: Any) -> set[str]:
+        return {item["role"] for item in db.access_info(tables="s.t", **selection).privileges}
+
+    assert list_readers() == {"frank", "o", "postgres", "team"}
+    assert list_readers(roles="adm") == ({"adm"} if options else set())
+    assert [item for item in db.access_info(roles="adm").privileges if item["object"]["type"] == "role"] == []
+
+    # Any other membership of the creator counts.
+    db.sql("GRANT o TO adm")
+    plan = db.reconcile({"grants": [{"role": "o", "privileges": "CREATE", "object": {"type": "database"}}]}, check=True)
+    assert "~ role o (members: adm)" in read_blocks(plan.summary)
+
+
+def test_statement_that_a_loss_outweighs_is_not_a_gain(db: Database) -> None:
+    db.sql("GRANT team TO app")
+    usage = {"role": "app", "privileges": "USAGE", "object": {"type": "schema", "name": "s"}, "state": "absent"}
+    plan = db.reconcile({"roles": [{**APP, "member_of": []}], "grants": [READS, usage]}, check=True)
+    entries = read_blocks(plan.summary)["~ login app"]
+    assert [entry[0] for entry in entries if "SELECT" in entry] == ["-", "~"], entries
+
+
+def test_expired_access_that_is_granted_again_is_not_a_loss(db: Database) -> None:
+    def declare(until: str) -> dict[str, Any]:
+        return {"memberships": [{"role": "team", "members": [{"name": "app", "until": until}]}]}
+
+    db.converge(declare(SOON))
+    pass_expiries(db)
+    entries = read_blocks(db.reconcile(declare(LATER), check=True).summary)["~ login app"]
+    assert sorted(entry.split()[0] for entry in entries if "SELECT" in entry) == ["+", "~"], entries
+
+
 def test_direct_grant_is_not_hidden_by_the_same_gain_of_a_group(db: Database) -> None:
     db.sql("GRANT team TO app; GRANT USAGE ON SCHEMA s TO app")
     plan = db.reconcile({"grants": [grant(["team", "app"], "DELETE", "s", "t")]}, check=True)
-    assert read_blocks(plan.summary)["~ login app"] == ["+ DELETE on s.t"]
+    assert read_blocks(plan.summary)["~ login app (gains more in the blocks of its groups)"] == ["+ DELETE on s.t"]
 
 
 @pytest.mark.parametrize(

@@ -487,6 +487,7 @@ access_changes:
         - V(hold) is a privilege that the run grants and then revokes before it commits.
         - V(create), V(alter) and V(drop) are other changes to roles, schemas, owned objects and temporary memberships.
         - V(terminate) reports terminated sessions, and V(record) a change to the state store.
+        - V(privileged) is a new way to act as a privileged role. The change that opens it has an item of its own.
         - In check mode, V(failure) is a reason why an apply would fail, and V(guard) is a guard finding.
       type: str
       sample: lose
@@ -502,6 +503,7 @@ access_changes:
       description:
         - The other change that this one follows from, or null. V(group) means that a group of the roles gains the same access,
           V(membership) that they join a group that has it, and V(transfer) that the objects get a new owner.
+          V(login) means that the roles already have the access, and can log in again.
       type: str
       sample: group
     redundant:

@@ -155,6 +155,17 @@ def test_change_goes_through_the_pipeline(db: Database, project: Project, system
     assert db.attribute("contractor", "rolcanlogin") is False
 
 
+@pytest.mark.slow(ci=False)
+@pytest.mark.versions(min=16)
+def test_assertion_protects_the_payments(db: Database, project: Project) -> None:
+    project.follow_readme(3)
+    db.connect(dbname="shop").execute("SET ROLE shop_owner; CREATE TABLE sales.payments (id int, country text)")
+    assert project.run_job("gitlab", "plan"), project.output
+    project.edit("access/databases/shop.yml", "name: customers", "name: payments")
+    assert not project.run_job("gitlab", "plan")
+    assert "assertion failed" in project.output and "alice" in project.output
+
+
 @pytest.mark.slow
 def test_export_replaces_the_sample(db: Database, project: Project) -> None:
     db.connect("access_admin", dbname="shop").execute(

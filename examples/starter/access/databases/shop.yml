@@ -13,3 +13,9 @@ grants:
     object: {type: table, schema: sales, name: customers}
     columns: [id, country]
     if_exists: true
+
+# A plan cannot know which tables are sensitive. This fails any plan that lets another login read the payment tables.
+assertions:
+  - only: [shop_owner, shop_app, etl]
+    may: read
+    object: {type: table, schema: sales, name: "payment*"}

@@ -43,13 +43,10 @@ def test_summary_names_privileges_in_the_right_tense(db: Database, admin_login: 
     plan = db.reconcile(manifest, check=True, **login)
     where = f"{db.name} on localhost as {login.get('login_user', 'postgres')}"
     assert plan.summary[0] == f"Plan for {where}: 5 statements to run"
-    # PostgreSQL 16 and later grant a new role to the CREATEROLE login that creates it.
-    automatic = ["+ adm will gain ADMIN OPTION on app"] if login and db.version >= 16 else []
     assert list_lines(plan) == [
         "! intern (undeclared) will lose USAGE on schema s",
         "! intern (undeclared) will lose SELECT on s.t",
         "+ login app will be created",
-        *automatic,
         "+ app will gain USAGE on schema s",
         "+ app will gain SELECT, INSERT on s.t",
         "guard: undeclared roles will lose access: intern",
@@ -129,12 +126,13 @@ def test_tenants_share_lines_and_an_outlier_gets_its_own(db: Database) -> None:
     manifest["grants"].append(grant("t3_app", "DELETE", "t4", "orders"))
     result = db.reconcile(manifest, check=True)
     assert result.summary[1:-1] == [
-        "  ~ role {schema}_app, for each {schema} in t1, t2, t4, t5, t6, t7, t8, t9, t10, t11, t12",
+        "  ~ role {schema}_app (gains more in the blocks of its groups), "
+        "for each {schema} in t1, t2, t4, t5, t6, t7, t8, t9, t10, t11, t12",
         "      + membership in {schema}_reader",
         "  + role {schema}_reader (new; members: {schema}_app), for each {schema} in t1 through t12",
         "      + USAGE on schema {schema}",
         "      + SELECT on all tables in {schema}",
-        "  ~ role t3_app",
+        "  ~ role t3_app (gains more in the blocks of its groups)",
         "      + USAGE on schema t4",
         "      + DELETE on t4.orders",
         "      + membership in t3_reader",

@@ -60,7 +60,7 @@ def test_admin_manages_and_undoes_settings_of_the_connected_database(db: Databas
     before = read_settings(db, db.name)
     manifest = {"roles": [{"name": "ana", "database_config": {"search_path": '"X, y", z', "jit": False}}]}
     planned = db.reconcile(manifest, check=True, diff=True, output_dir=output.output_dir, **admin)
-    assert f"~ ana: setting work_mem in database {db.name} will be reset" in list_lines(planned)
+    assert f"~ ana: setting work_mem in database {db.name} will be reset (was '1MB')" in list_lines(planned)
     assert "database_config: {" in planned["diff"][0]["after"]
 
     db.converge(manifest, **admin)

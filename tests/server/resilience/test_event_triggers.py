@@ -107,7 +107,8 @@ def test_failing_trigger_is_named_with_a_remedy_that_works(
     assert "event trigger react," in result.msg, result
     assert not re.search("another session|task again|bystander", result.text), result
 
-    db.sql(result.hint[result.hint.index(remedy) :])
+    hint = result.problems[0]["hint"]
+    db.sql(hint[hint.index(remedy) :])
     assert db.reconcile(manifest, **admin, state_db=db.name).changed
     assert has(db, "privilege")
 

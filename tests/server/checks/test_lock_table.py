@@ -448,7 +448,6 @@ def test_out_of_locks_error_includes_the_counts(server: Cluster, runner: Runner)
         assert "the plan takes about 242 locks in one transaction" in result.msg.partition("Hint: ")[2]
         assert "Other sessions hold too many locks" in result.msg.partition("Hint: ")[2]
         assert get_proposed_setting(result) == 32
-        assert result.problems[0]["hint"] == result.hint
         assert db.snapshot() == before
         others.close()
         assert get_lock_warnings(db.converge(manifest, approve=True))

@@ -176,11 +176,6 @@ def fetch_slapd(log: TextIO) -> Path:
     return _fetch_from_debian("usr/sbin/slapd", ("slapd", "python3-ldap"), log)
 
 
-def fetch_jdbc_driver(log: TextIO) -> Path:
-    """Return the path of PostgreSQL's JDBC driver."""
-    return _fetch_from_debian("usr/share/java/postgresql.jar", ("libpostgresql-jdbc-java",), log)
-
-
 def fetch_chromium(log: TextIO) -> Path:
     """Return the path of the installed Chromium or Chrome. If there is none, unpack a headless Chromium and a font."""
     for name in ("chromium-headless-shell", "google-chrome", "chromium", "chromium-browser"):

@@ -63,7 +63,7 @@ REFERENCE_TABLES = {
     "assertions": ("assertions",),
 }
 
-_TYPE_NAMES = {"str": "string", "bool": "boolean", "int": "integer", "dict": "dictionary", "any": "any"}
+_TYPE_NAMES = {"str": "string", "bool": "boolean", "int": "integer", "dict": "dictionary"}
 
 #: Ansible's markup for options, values, code, return values and environment variables.
 _MARKUP = re.compile(r"\b(O|V|C|RV|E)\(([^()]*(?:\([^()]*\))?[^()]*)\)")

@@ -80,8 +80,6 @@ class SchemaBuilder:
             return self._build_list(option)
         if option["type"] == "dict":
             return self._build_mapping(option)
-        if option["type"] == "any":
-            return {}
         if option["type"] == "raw":
             return {"anyOf": [self._build_object(option["of_dict"]), {"type": "string"}]}
         if "choices" in option:

@@ -269,6 +269,7 @@ diff:
 truncated:
   description:
     - True if the result would have exceeded 500,000 characters, so the manifest is only in O(dest).
+    - RV(not_exported) may then be incomplete too.
     - B(Stable.)
   returned: if the result was shortened
   type: bool

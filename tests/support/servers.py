@@ -410,9 +410,9 @@ def start(version: int, settings: str = "", hba: str = "", scratch: Path | None 
     return _launch(version, settings, hba, scratch=scratch)
 
 
-def start_primary(version: int, settings: str = "") -> Server:
+def start_primary(version: int) -> Server:
     """Start a server that standbys can stream from."""
-    return _launch(version, _REPLICATION + settings, "local replication all trust\n")
+    return _launch(version, _REPLICATION, "local replication all trust\n")
 
 
 def start_standby(primary: Server, settings: str = "", name: str = "standby") -> Server:

@@ -37,7 +37,7 @@ def check_failure(result: Result, code: str) -> None:
     assert result.sql == [] and result.changed is False
     keys = set(result) - ANSIBLES
     assert keys >= ALWAYS
-    assert keys <= {*ALWAYS, "sqlstate", "statement", "detail", "hint", "planned_sql"}
+    assert keys <= {*ALWAYS, "sqlstate", "statement", "detail", "planned_sql"}
     lines = result.msg.split("\n")
     assert all(line == line.strip() and line for line in lines) and len(lines) < 20
     assert result.problems

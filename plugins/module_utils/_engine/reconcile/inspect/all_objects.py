@@ -44,8 +44,7 @@ def add_unmanaged_objects(
     for schema in snapshot.schemas.values():
         if schema.name not in scope.inspected and not is_system_schema(schema.name):
             other_schemas.append(schema.oid)
-    readers: list[Reader[Any]] = [query_objects(other_schemas), query_all_schemaless_objects()]
-    readers.append(query_database_owners())
+    readers: list[Reader[Any]] = [query_objects(other_schemas), query_all_schemaless_objects(), query_database_owners()]
     if views_optional:
         other_groups, schemaless, database_owners = read_together(connection, *readers)
         code_use = CodeUse()

@@ -20,7 +20,6 @@ def result(rules: int, items: int) -> dict[str, Any]:
         "manifest": {"grants": ["x" * 90] * rules},
         "yaml": "x" * 90 * rules,
         "not_exported": [{"kind": "password", "role": f"role_{number}"} for number in range(items)],
-        "counts": {"grants": rules, "not_exported": items},
     }
 
 
@@ -33,15 +32,14 @@ def test_large_manifest_is_only_written_to_the_file() -> None:
     given = result(10_000, 3)
     left = limit_size(given)
     assert (left["manifest"], left["yaml"], left["truncated"]) == ({}, "", True)
-    assert (left["not_exported"], left["counts"]) == (given["not_exported"], given["counts"])
+    assert left["not_exported"] == given["not_exported"]
     (warning,) = left["warnings"]
     assert "/etc/access.yml" in warning
 
 
-def test_long_lists_are_shortened_and_counted() -> None:
+def test_long_lists_are_shortened() -> None:
     given = result(10_000, 20_000)
     left = limit_size(given)
     assert len(json.dumps(left)) <= MAX_RESULT_SIZE
     assert left["not_exported"]
     assert left["not_exported"] == given["not_exported"][: len(left["not_exported"])]
-    assert left["counts"]["not_exported"] == 20_000

@@ -160,9 +160,8 @@ ONLY: dict[str, Any] = {
 def test_failure_omits_unknown_fields() -> None:
     assert Failure("concurrent_update", "x", hint="y").as_result() == {
         "error_code": "concurrent_update",
-        "findings": [{**ONLY, "code": "concurrent_update"}],
+        "findings": [{**ONLY, "code": "concurrent_update", "hint": "y"}],
         "sql": [],
-        "hint": "y",
     }
 
 
@@ -179,7 +178,7 @@ def test_failure_of_any_size_fits_in_an_awx_event() -> None:
 
 
 def test_failure_includes_all_known_fields() -> None:
-    full = Failure("database_error", "x", sqlstate="42501", statement="GRANT", detail="d", hint="", plan=[])
+    full = Failure("database_error", "x", sqlstate="42501", statement="GRANT", detail="d", plan=[])
     assert full.as_result() == {
         "error_code": "database_error",
         "findings": [{**ONLY, "code": "database_error"}],
@@ -187,7 +186,6 @@ def test_failure_includes_all_known_fields() -> None:
         "sqlstate": "42501",
         "statement": "GRANT",
         "detail": "d",
-        "hint": "",
         "planned_sql": [],
     }
 

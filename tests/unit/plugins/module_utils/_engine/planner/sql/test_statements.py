@@ -385,7 +385,7 @@ def test_members_with_the_same_options_share_a_statement() -> None:
     ]
 
 
-def test_admin_option_alone_uses_the_syntax_of_14_and_15() -> None:
+def test_admin_option_alone_uses_the_syntax_of_15() -> None:
     assert written(AddMember(O, A, {"admin": True}, "")) == ['GRANT "o" TO "a" WITH ADMIN OPTION']
     assert written(AddMember(O, A, {"inherit": True}, "", grantor=A)) == [
         'GRANT "o" TO "a" WITH INHERIT TRUE GRANTED BY "a"'

@@ -30,11 +30,14 @@ from .events import list_authentication_changes, list_events
 from .gains import classify_gains
 from .grouping import Fact, Inventory, merge_facts
 from .holdings import Holdings
-from .lines import MEMBERSHIP, Action, PlanLine, PrivilegeLine
+from .lines import MEMBERSHIP, Action, Form, PlanLine, PrivilegeLine
 from .settings import SettingFacts
 from .statements import find_unreported, list_statement_facts
 
 _ACTIONS = list(Action)
+
+#: The later fields of ``Form`` only affect the layout, and adding one must not make saved plans stale.
+_DIGESTED_FIELDS = Form._fields.index("offset")
 
 
 @dataclass(frozen=True)
@@ -225,7 +228,9 @@ def _compute_digest(
 
     keys: list[object] = []
     for line in merge_facts(facts):
-        keys.append((line.form, line.roles, line.privileges, line.objects, line.columns, line.creators))
+        keys.append(
+            (line.form[:_DIGESTED_FIELDS], line.roles, line.privileges, line.objects, line.columns, line.creators)
+        )
     # An owner must not be able to turn a function into SECURITY DEFINER after the plan was reviewed.
     definers = [fact for fact in classified if fact.form.kind == "function" and fact.form.danger]
     keys += sorted({(fact.schema, name, fact.form.danger) for fact in definers for name in fact.names})

@@ -334,3 +334,30 @@ def test_only_the_creation_of_the_store_changes_the_digest_of_the_apply(db: Data
         is_equal.append(applied.plan_digest == reviewed.plan_digest)
         grant_store_access(db)
     assert is_equal == [False, True]
+
+
+@pytest.mark.parametrize("sql", ["ALTER ROLE adm NOLOGIN", "REVOKE CONNECT ON DATABASE {} FROM PUBLIC, adm"])
+def test_review_fails_if_the_admin_login_cannot_connect(db: Database, others: Others, sql: str) -> None:
+    admin = db.create_admin()
+    name = others("_b").info.dbname
+    db.sql(sql.format(name), f"GRANT CONNECT ON DATABASE {name} TO {REVIEWER}")
+    options = {"databases": {db.name: {}, name: {}}}
+    assert db.reconcile(APP, **admin, **options).error_code == "authentication_failed"
+    refused = db.reconcile(APP, check=True, login_user=REVIEWER, plan_for="adm", **options)
+    assert refused.error_code == "insufficient_privilege", refused
+    db.sql(refused.msg.partition("run: ")[2])
+    assert not db.reconcile(APP, check=True, login_user=REVIEWER, plan_for="adm", **options).failed
+    assert db.reconcile(APP, **admin, **options).changed
+
+
+def test_review_predicts_that_the_admin_login_cannot_connect_to_the_store(db: Database, others: Others) -> None:
+    db.create_admin()
+    name = others("_state").info.dbname
+    db.sql(
+        f"GRANT CREATE ON DATABASE {name} TO adm; REVOKE CONNECT ON DATABASE {name} FROM PUBLIC, adm",
+        f"GRANT CONNECT ON DATABASE {name} TO {REVIEWER}",
+    )
+    manifest = {"roles": [{"name": "app", "login": True, "until": SOON}]}
+    reviewed = db.reconcile(manifest, check=True, login_user=REVIEWER, plan_for="adm", state_db=name)
+    (failure,) = reviewed.find_findings("apply_would_fail")
+    assert f'GRANT CONNECT ON DATABASE "{name}" TO "adm"' in failure["message"]

@@ -21,6 +21,7 @@ from ..common.findings import INSUFFICIENT_PRIVILEGE, Finding
 from ..db.queries import fetch
 from ..db.settings import AdminLogin
 from ..model.memberships import Memberships
+from ..model.quoting import compose, to_text
 from ..model.snapshot import Snapshot
 from .cluster import parse_self_grant
 
@@ -41,6 +42,23 @@ SELECT coalesce(
      WHERE NOT EXISTS (SELECT FROM configured WHERE pg_get_userbyid(setrole) = session_user))
 )
 """
+
+_LOGIN = """
+SELECT rolcanlogin, has_database_privilege(oid, current_database(), 'CONNECT'), current_database()::text
+FROM pg_roles WHERE rolname = %s
+"""
+
+
+def find_login_problem(connection: Connection, admin: AdminLogin) -> Finding | None:
+    """Return a problem if the admin login exists, but could not connect to the database that the reviewer has."""
+    (rows,) = fetch(connection, [(_LOGIN, (admin.name,))])
+    for can_log_in, can_connect, database in rows:
+        if not (can_log_in and can_connect):
+            statement = "GRANT CONNECT ON DATABASE {1} TO {0}" if can_log_in else "ALTER ROLE {0} LOGIN"
+            message = f'role "{admin.name}" cannot connect to database "{database}", so it could not apply a plan'
+            hint = f"Check plan_for, or run: {to_text(compose(statement, admin.name, database))}"
+            return Finding(path="plan_for", role=admin.name, message=message, hint=hint, code=INSUFFICIENT_PRIVILEGE)
+    return None
 
 
 def assume_admin_login(connection: Connection, snapshot: Snapshot, admin: AdminLogin | None) -> Snapshot:

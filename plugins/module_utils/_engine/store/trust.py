@@ -17,6 +17,7 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import NamedTuple
 
+from ..catalog.admin_login import find_login_problem
 from ..common.driver import Connection
 from ..common.failure import Failure
 from ..common.findings import INSUFFICIENT_PRIVILEGE, Finding, join_names
@@ -224,6 +225,8 @@ def check_store(
     )
     if environment.has_schema:
         status = _check_schema(connection, status, environment, schema_rows)
+    if plan_for is not None and (problem := find_login_problem(connection, plan_for)):
+        return replace(status, write_problem=problem)
     if status.exists or status.read_problem is not None:
         return status
     return replace(status, write_problem=_check_creation(database, environment, state_owner))

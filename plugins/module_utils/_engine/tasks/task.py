@@ -9,9 +9,10 @@
 from __future__ import annotations
 
 import os
-from contextlib import AbstractContextManager, closing
+from contextlib import AbstractContextManager, ExitStack, closing
 from typing import Any, ClassVar
 
+from ..catalog.admin_login import find_login_problem
 from ..common.failure import Failure, as_failure
 from ..common.findings import Finding, ManifestInvalid
 from ..common.redaction import Redactor
@@ -118,7 +119,14 @@ class Task:
         """Return the connection with the settings for planning on behalf of the role in ``plan_for``."""
         admin = AdminLogin(self.params["plan_for"], db.settings.session_role)
         if self.request.check_mode and not self.params["trial_apply"]:
-            return db.with_settings(session_role=None, plan_for=admin)
+            reviewer = db.with_settings(session_role=None, plan_for=admin)
+            with ExitStack() as on_failure:
+                on_failure.enter_context(reviewer)
+                with reviewer.read_only():
+                    if problem := find_login_problem(reviewer.connection, admin):
+                        raise as_failure([problem])
+                on_failure.pop_all()
+            return reviewer
         with db:
             message = f'role "{db.connection.info.user}" cannot run a plan for role "{admin.name}"'
         hint = f'Connect as "{admin.name}", or run in check mode without trial_apply.'

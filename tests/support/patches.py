@@ -122,6 +122,18 @@ def lock_before_terminating(key: int) -> None:
     _replace(remaining_sessions, "terminate_sessions", terminate)
 
 
+def lock_before_confirm(key: int) -> None:
+    """Wait for an advisory lock between the main commit and the state store's second write."""
+    confirm = store.Store.confirm
+
+    def lock_and_confirm(self: Any, write: Any) -> None:
+        with self._managed.read_only():
+            self._managed.connection.execute("SELECT pg_advisory_xact_lock(%s)", [key])
+        confirm(self, write)
+
+    _replace(store.Store, "confirm", lock_and_confirm)
+
+
 # Signals and crashes
 
 

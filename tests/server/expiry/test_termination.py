@@ -392,6 +392,22 @@ def test_session_is_spared_if_its_transaction_ends_before_the_signal(db: Databas
 
 
 @pytest.mark.versions(min=16)
+def test_transaction_that_begins_after_the_commit_is_spared(db: Database, admin: dict[str, Any]) -> None:
+    grant_temporary_access(db, admin)
+    older, newer = db.connect("ann"), db.connect("ann")
+    older.execute("BEGIN")
+    db.sql("SELECT pg_advisory_lock(7)")
+    with ThreadPoolExecutor() as pool:
+        patch = partial(patches.lock_before_confirm, 7)
+        run = pool.submit(db.reconcile, REVOKE_TEMPORARY_ACCESS, patch=patch, **admin)
+        wait_until(lambda: db.query("SELECT FROM pg_locks WHERE NOT granted"))
+        newer.execute("BEGIN")
+        db.sql("SELECT pg_advisory_unlock(7)")
+        check_terminated(run.result(), older)
+    assert is_alive(newer)
+
+
+@pytest.mark.versions(min=16)
 def test_busy_session_is_never_given_a_transaction_without_an_age(db: Database) -> None:
     """Such a transaction would be one that began between the reads of two views."""
     db.sql("CREATE ROLE ann LOGIN")

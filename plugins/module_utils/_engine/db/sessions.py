@@ -81,6 +81,12 @@ def read_sessions(connection: Connection, role_oids: list[int]) -> list[Session]
     return [Session(*row) for row in rows]
 
 
+def read_transaction_start(connection: Connection) -> int:
+    """Return when the connection's own transaction began, in the unit of ``Session.transaction_start``."""
+    (rows,) = fetch(connection, [("SELECT (extract(epoch FROM now()) * 1000000)::int8", ())])
+    return int(rows[0][0])
+
+
 def terminate_sessions(db: Database, reasons: Mapping[Session, str]) -> list[Session]:
     """Signal sessions to terminate, and report each outcome as a warning. Check mode and trial applies signal none.
 

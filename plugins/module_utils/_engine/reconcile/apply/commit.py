@@ -36,7 +36,7 @@ from ..goals import Goal
 from ..progress import Progress
 from ..proposal import Proposal
 from ..scripts import confirm_undo_script
-from .sessions import report_survivor, terminate_after_commit
+from .sessions import read_commit_time, report_survivor, terminate_after_commit
 
 _TRANSACTION_ID = "SELECT pg_current_xact_id()::text::int8"
 _ROLE_OIDS = "SELECT rolname, oid::int8 FROM pg_roles"
@@ -65,6 +65,7 @@ def commit_plan(
     terminations = plan_terminations(plan.changes, outcome.server.version)
     signaled = goal.signal_before_commit(db, terminations)
     warnings = _commit(db, plan)
+    committed = read_commit_time(db, terminations)
     confirm_undo_script(db, outcome, options)
 
     problems: list[Finding] = []
@@ -74,7 +75,7 @@ def commit_plan(
         except Failure as failure:
             problems += failure.as_problems()
     # This follows the records, so that they do not cover the new session of a client that reconnects at once.
-    for session in terminate_after_commit(db, terminations, signaled):
+    for session in terminate_after_commit(db, terminations, signaled, committed):
         problems.append(report_survivor(session, outcome.snapshot))
     unterminated = [terminations[oid].role.name for oid in terminations.keys() - db.journal.terminated_roles]
     return replace(

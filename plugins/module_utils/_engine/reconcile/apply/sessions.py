@@ -10,7 +10,7 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable, Collection, Mapping, Sequence
-from contextlib import ExitStack
+from contextlib import ExitStack, suppress
 
 from ...common.driver import Connection
 from ...common.failure import Failure
@@ -19,7 +19,7 @@ from ...common.remedies import SUPERUSER
 from ...db.blockers import watch_blockers
 from ...db.database import Database
 from ...db.exclusive_locks import BLOCKER_POLL, run_with_exclusive_locks
-from ...db.sessions import Session, read_sessions, terminate_sessions
+from ...db.sessions import Session, read_sessions, read_transaction_start, terminate_sessions
 from ...model.changes import Change, DropOwned, ReassignOwned
 from ...model.dependencies import OWNER
 from ...model.prediction.owners import index_new_owners
@@ -71,8 +71,17 @@ def signal_sessions(db: Database, terminations: Mapping[int, Termination]) -> li
     return terminate_sessions(db, _find_sessions(db.connection, terminations))
 
 
+def read_commit_time(db: Database, terminations: Mapping[int, Termination]) -> int | None:
+    """Return the server's time in microseconds, right after a commit. It is None if it is not needed or not known."""
+    if db.connection.closed or not any(each.only_in_transaction for each in terminations.values()):
+        return None
+    with suppress(Failure), db.read_only():
+        return read_transaction_start(db.connection)
+    return None
+
+
 def terminate_after_commit(
-    db: Database, terminations: Mapping[int, Termination], signaled: Sequence[Session]
+    db: Database, terminations: Mapping[int, Termination], signaled: Sequence[Session], committed: int | None
 ) -> list[Session]:
     """Terminate the planned sessions, and wait briefly for them to exit.
 
@@ -82,6 +91,7 @@ def terminate_after_commit(
         db: The managed database, whose connection may have been lost during the commit.
         terminations: The planned terminations, by role OID.
         signaled: Sessions that were signaled before the commit, and are waited for too.
+        committed: The result of ``read_commit_time``. A transaction that began later does not have the access.
 
     Returns:
         The sessions that the admin login was not allowed to terminate.
@@ -93,7 +103,7 @@ def terminate_after_commit(
             if db.connection.closed:
                 db = stack.enter_context(db.reconnect())
             with db.read_only():
-                return _terminate_planned(db, terminations, signaled)
+                return _terminate_planned(db, terminations, signaled, committed)
     except Failure as failure:
         names = ", ".join(sorted(termination.role.name for termination in terminations.values()))
         reason = "the connection was lost" if failure.code == "connection_failed" else failure.message
@@ -102,7 +112,7 @@ def terminate_after_commit(
 
 
 def _terminate_planned(
-    db: Database, terminations: Mapping[int, Termination], signaled: Sequence[Session]
+    db: Database, terminations: Mapping[int, Termination], signaled: Sequence[Session], committed: int | None
 ) -> list[Session]:
     def find_remaining(*, only_in_transaction: bool) -> dict[Session, str]:
         selected = {oid: each for oid, each in terminations.items() if each.only_in_transaction == only_in_transaction}
@@ -110,8 +120,12 @@ def _terminate_planned(
         found = _find_sessions(db.connection, selected)
         return {session: reason for session, reason in found.items() if session.process not in exiting}
 
-    # These come first, because a transaction that begins after the commit does not have the access.
-    transactions = find_remaining(only_in_transaction=True)
+    # These come first, because a transaction of unknown age counts as one that began before the commit.
+    transactions = {
+        session: reason
+        for session, reason in find_remaining(only_in_transaction=True).items()
+        if committed is None or (session.transaction_start or 0) < committed
+    }
     signaled = [*signaled, *terminate_sessions(db, transactions)]
     # A login that was accepted just before the commit needs a moment to appear in pg_stat_activity.
     time.sleep(_POLL_INTERVAL)

@@ -87,6 +87,8 @@ def admin(db: Database, admin_login: AdminLogin) -> dict[str, Any]:
     [
         ("INSERT INTO ddl_log VALUES (1)", "GRANT", "42P01", "ALTER FUNCTION"),
         ("INSERT INTO public.ddl_log VALUES (1), (1)", "GRANT", "23505", "ALTER EVENT TRIGGER"),
+        # The message differs in each attempt.
+        ("RAISE 'at %', clock_timestamp() USING ERRCODE = 'XX000'", "GRANT", "XX000", "ALTER EVENT TRIGGER"),
         # Only the creation of the state store fires this one.
         ("INSERT INTO ddl_log VALUES (1)", "CREATE SCHEMA", "42P01", "ALTER FUNCTION"),
     ],

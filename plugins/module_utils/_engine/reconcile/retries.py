@@ -69,7 +69,9 @@ def _retry(db: Database, store: Store, goal: Goal, options: Options, progress: P
 def _attribute_failure(failures: Sequence[Failure]) -> Failure:
     """Return the failure for all attempts. It blames another session unless the same problem has recurred."""
     *_earlier, previous, last = failures
-    if is_presumed_conflict(last) and len({(each.statement, each.message) for each in failures}) == 1:
+    # Only an error from a function, such as that of an event trigger, has a context. Its message can vary.
+    errors = {(each.statement, each.sqlstate, "" if each.context else each.message) for each in failures}
+    if is_presumed_conflict(last) and len(errors) == 1:
         return as_server_error(last)
     if last.code != "not_converged":
         return last

@@ -12,7 +12,7 @@
     _manifests: >-
       {{ [manifest | mandatory('The manifest variable is required. Add -e manifest=FILE.')]
          | flatten | map('regex_replace', '^(?!/)', _cwd) }}
-    _contents: "{{ lookup('pg_access.reconcile.manifest_files', *_manifests) }}"
+    _checked: "{{ lookup('pg_access.reconcile._check_assertions', *_manifests) }}"
   tasks:
     - name: Report the limits of an offline check
       ansible.builtin.debug:
@@ -23,5 +23,5 @@
         msg: "{{ _failures or 'All assertions passed (%d).' | format(_assertions | length) }}"
       failed_when: _failures | length > 0
       vars:
-        _assertions: "{{ _contents.values() | map('from_yaml') | map(attribute='assertions', default=[]) | flatten }}"
-        _failures: "{{ _contents | pg_access.reconcile.failed_assertions }}"
+        _assertions: "{{ _checked.contents | map('from_yaml') | map(attribute='assertions', default=[]) | flatten }}"
+        _failures: "{{ _checked.failures }}"

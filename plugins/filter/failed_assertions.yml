@@ -5,7 +5,7 @@ DOCUMENTATION:
   version_added: 1.0.0
   description:
     - Reports the entries of a manifest that violate its own C(assertions). The C(pg_access.reconcile.check_assertions)
-      playbook wraps this filter for use in CI.
+      playbook does the same for use in CI.
     - Undeclared privileges, table owners, functions, views and foreign keys are known only to the server, so this filter
       does not consider them. M(pg_access.reconcile.pg_role_reconcile) does when it evaluates the assertions for a plan.
   author:

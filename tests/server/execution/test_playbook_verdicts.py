@@ -60,6 +60,13 @@ def test_error_is_printed_once(db: Database, tmp_path: Path, name: str) -> None:
     assert played.status == 2 and output.count('role "nobody" does not exist') == 1, played.output
 
 
+@pytest.mark.parametrize(("name", "error"), [("access.yml", 'unknown key "nme"'), ("absent.yml", "absent.yml")])
+def test_offline_check_prints_its_error_once(db: Database, tmp_path: Path, name: str, error: str) -> None:
+    (tmp_path / "access.yml").write_text("roles: [{nme: app}]", encoding="utf-8")
+    played = play(db, tmp_path, "pg_access.reconcile.check_assertions", "-e", f"manifest={name}")
+    assert played.status == 2 and " ".join(played.output.split()).count(error) == 1, played.output
+
+
 def test_undeclared_login_or_database_is_drift(db: Database, tmp_path: Path) -> None:
     (tmp_path / "databases").mkdir()
     (tmp_path / "databases" / f"{db.name}.yml").write_text("grants: []", encoding="utf-8")

@@ -1,0 +1,67 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Evaluate the assertions in manifest files for the ``check_assertions`` playbook."""
+
+from __future__ import annotations
+
+DOCUMENTATION = """
+name: _check_assertions
+short_description: Evaluate the assertions in manifest files (private)
+version_added: 1.0.0
+author: The pg_access.reconcile authors (!UNKNOWN)
+description:
+  - Reads manifests with the same rules for symbolic links as M(pg_access.reconcile.pg_role_reconcile), and
+    evaluates their assertions like P(pg_access.reconcile.failed_assertions#filter).
+  - It returns its errors, because Ansible prints an error in a template three times.
+  - This lookup is private to the playbooks of the collection and may change in any release.
+options:
+  _terms:
+    description: Paths of manifest files or directories.
+    type: list
+    elements: str
+    required: true
+"""
+
+EXAMPLES = """
+- name: Check the assertions of a manifest
+  ansible.builtin.import_playbook: pg_access.reconcile.check_assertions
+"""
+
+RETURN = """
+_raw:
+  description:
+    - One dictionary, in which C(failures) lists the violations or the reasons why the manifest is invalid.
+    - If there are none, its C(contents) are the texts of the files.
+  type: list
+  elements: dict
+"""
+
+import base64
+from typing import Any
+
+from ansible.plugins.lookup import LookupBase
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.findings import ManifestInvalid
+from ansible_collections.pg_access.reconcile.plugins.plugin_utils._action import load_manifest_files
+from ansible_collections.pg_access.reconcile.plugins.plugin_utils.offline_assertions import evaluate_assertions
+
+
+class LookupModule(LookupBase):  # type: ignore[misc]
+    """The ``_check_assertions`` lookup."""
+
+    def run(self, terms: list[str], variables: Any = None, **kwargs: Any) -> list[dict[str, list[str]]]:
+        """Return the failures and the contents of the files."""
+        search_path = variables.get("ansible_search_path", [])
+        contents = {}
+        failures = []
+        for part in load_manifest_files(list(terms), self._loader, search_path):
+            if "error" in part:
+                failures.append(f"{part['file']!r} {part['error']}")
+            else:
+                contents[part["file"]] = base64.b64decode(part["content"]).decode("utf-8")
+        try:
+            failures = failures or evaluate_assertions(contents)
+        except ManifestInvalid as error:
+            failures = [problem.text for problem in error.problems]
+        return [{"failures": failures, "contents": [] if failures else list(contents.values())}]

@@ -383,6 +383,38 @@ def test_privileges_outside_the_allow_list_are_refused_by_name(shop: Database, l
     assert not may_update(shop)
 
 
+@pytest.mark.each_version
+def test_role_attributes_matter_only_if_the_member_can_set_role(shop: Database) -> None:
+    """After SET ROLE, the member could set the password of a login, or create a database or a replication slot."""
+    shop.sql("CREATE ROLE app LOGIN CREATEDB REPLICATION ROLE shop_editor")
+    result = grant(shop)
+    assert may_update(shop) == (shop.version >= 16)
+    assert shop.version >= 16 or '"app" has CREATEDB, has REPLICATION, has LOGIN' in result.text, result
+
+
+def test_plan_cannot_add_lasting_access_during_a_membership(shop: Database) -> None:
+    def add_grant(privilege: str, kind: str = "table", extra: str = "") -> str:
+        target = f"{{type: {kind}, schema: shop, name: {'mood' if kind == 'type' else 'orders'}}}"
+        return f"{MANIFEST}  - {{role: shop_editor, privileges: {privilege}, object: {target}{extra}}}\n"
+
+    shop.sql("CREATE TYPE shop.mood AS ENUM (); CREATE ROLE team")
+    plans = {
+        "REFERENCES on table shop.orders": add_grant("REFERENCES", extra=", columns: [id]"),
+        "SELECT with grant option on table shop.orders": add_grant("SELECT", extra=", with_grant_option: true"),
+        "USAGE on type shop.mood": add_grant("USAGE", "type"),
+        "TRIGGER on future tables": MANIFEST.replace("[SELECT, UPDATE]", "[SELECT, UPDATE, TRIGGER]"),
+        'membership in "team"': MANIFEST.replace("{name: shop_editor,", "{name: shop_editor, member_of: team,"),
+        "ownership": MANIFEST.replace("[{name: shop}]", "[{name: shop}, {name: own, owner: shop_editor}]"),
+    }
+    assert grant(shop).changed
+    for words, manifest in plans.items():
+        refused = reconcile(shop, manifest)
+        assert refused.error_code == "unsafe_plan" and words in refused.msg and "alice" in refused.msg, refused
+    assert reconcile(shop, add_grant("DELETE")).changed
+    assert revoke(shop).changed
+    assert reconcile(shop, add_grant("[DELETE, REFERENCES]")).changed
+
+
 def test_privilege_in_an_unknown_catalog_is_refused(shop: Database) -> None:
     """The row imitates a kind of object on which a later PostgreSQL can grant privileges."""
     shop.sql("""

@@ -8,16 +8,29 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 
+from ...common.display_names import join_roles
 from ...common.durations import format_duration
 from ...common.findings import Finding, join_names
 from ...common.grouping import group_by
 from ...common.patterns import matches_any
-from ...common.privileges import is_predefined, is_provider_here
+from ...common.privileges import ACCESS_ATTRIBUTES, COVERS, is_predefined, is_provider_here
 from ...common.timestamps import format_timestamp
+from ...model.changes import Change, describe_changes
+from ...model.desired_state import TemporaryMembership
+from ...model.effects import (
+    Effect,
+    MembershipEffect,
+    PrivilegeEffect,
+    PropertyEffect,
+    RetirementEffect,
+    SchemaEffect,
+    TransferEffect,
+)
 from ...model.memberships import Memberships
 from ...model.policy import Policy, TemporaryAccessPolicy
 from ...model.snapshot import Role, Snapshot
@@ -50,6 +63,9 @@ _ALLOWED_PRIVILEGES = {
     "table": {"SELECT", "INSERT", "UPDATE", "DELETE", "TRUNCATE"},
     "tablespace": {"CREATE"},
 }
+
+#: The role attributes that can leave something behind after SET ROLE. With LOGIN, that is a new password for the role.
+_LASTING_ATTRIBUTES = tuple(name for name in ACCESS_ATTRIBUTES if name != "bypassrls")
 
 
 @dataclass(frozen=True)
@@ -214,6 +230,61 @@ def _check_escalation(
             yield Finding(path="group", role=request.group, message=message, hint=hint)
 
 
+def find_lasting_access_guards(
+    changes: Sequence[Change], state: Snapshot, active: Iterable[TemporaryMembership]
+) -> list[Finding]:
+    """Return a guard for each role through which the changes would let active temporary members keep access.
+
+    Their requests were checked against the group as it was then. ``state`` is the snapshot before the changes.
+    """
+    members: dict[str, set[str]] = defaultdict(set)
+    memberships = Memberships(state)
+    for membership in active:
+        if (group := state.role_oid(membership.group)) is not None:
+            for oid in memberships.find_groups(group):
+                members[state.ref(oid).name].add(membership.member)
+    if not members:
+        return []
+
+    gains: dict[str, set[str]] = defaultdict(set)
+    for effect in describe_changes(changes):
+        role, descriptions = _describe_lasting_gain(effect, state.server.version)
+        if role in members and descriptions:
+            gains[role].update(descriptions)
+    hint = "Revoke the temporary access first, or wait until it has expired."
+    guards = []
+    for role, gained in sorted(gains.items()):
+        names = sorted(members[role])
+        message = (
+            f'role "{role}" will gain {join_names(sorted(gained))}, '
+            f"with which temporary members could keep access: {join_roles(names)}"
+        )
+        guards.append(Finding(role=role, roles=(role, *names), message=message, hint=hint, code="unsafe_plan"))
+    return guards
+
+
+def _describe_lasting_gain(effect: Effect, version: int) -> tuple[str, list[str]]:
+    """Return the role that an effect concerns, and those of its gains that are not known to end with a membership."""
+    if isinstance(effect, PrivilegeEffect) and effect.granted and not (effect.transient or effect.compensating):
+        kind = "table" if effect.kind in COVERS["table"] else effect.kind
+        if kind == "table" and effect.schema == "pg_catalog":
+            kind = "system_table"
+        name = ".".join(filter(None, (effect.schema, effect.names[0]))) if effect.names else None
+        held = [HeldPrivilege(0, privilege, effect.grant_option, kind, name) for privilege in effect.privileges]
+        return effect.role, _list_refused_privileges(held, version)
+    if isinstance(effect, MembershipEffect) and effect.granted and not effect.regranted:
+        return effect.role, [f'membership in "{effect.group}"']
+    if isinstance(effect, PropertyEffect) and version < 16 and effect.key[0] in _LASTING_ATTRIBUTES and effect.after:
+        return effect.role, [effect.key[0].upper()]
+    if isinstance(effect, SchemaEffect) and effect.owner is not None:
+        return effect.owner.name, ["ownership of objects"]
+    if isinstance(effect, TransferEffect):
+        return effect.owner, ["ownership of objects"]
+    if isinstance(effect, RetirementEffect):
+        return effect.new_owner, ["ownership of objects"]
+    return "", []
+
+
 def _list_refused_privileges(privileges: Iterable[HeldPrivilege], version: int) -> list[str]:
     """Describe each privilege that is not on the allow list, with one of its objects."""
     refused: dict[tuple[object, ...], str] = {}
@@ -246,8 +317,6 @@ def _list_risks(role: Role, context: RequestContext, version: int, *, has_admin_
     if has_admin_option:
         risks.append("has ADMIN OPTION on a role")
     # Before PostgreSQL 16, every member can SET ROLE to the group, and thereby use its role attributes.
-    if version < 16 and role.superuser:
-        risks.append("has SUPERUSER")
-    if version < 16 and role.createrole:
-        risks.append("has CREATEROLE")
+    if version < 16:
+        risks += [f"has {name.upper()}" for name in _LASTING_ATTRIBUTES if getattr(role, name)]
     return risks

@@ -16,19 +16,21 @@ from ...analysis.guards.limits import (
 from ...analysis.guards.omitted_login import find_omitted_logins
 from ...common.findings import Finding
 from ...output.outcome import Outcome
+from ...planner.checks.access_requests import find_lasting_access_guards
 from ...planner.checks.new_owners import find_transfer_guards
 from ...planner.checks.permissions.authority import Authority
 from ...planner.checks.store import find_publication_guards
 
 
 def find_plan_guards(outcome: Outcome, authority: Authority | None, max_removals: int | None) -> list[Finding]:
-    """Return the guards against omitted logins, suspicious member lists, a published store and unsafe transfers."""
+    """Return the guards that follow from the changes themselves, such as an omitted LOGIN or an unsafe transfer."""
     plan, snapshot, desired = outcome.plan, outcome.snapshot, outcome.desired
     guards = find_omitted_logins(plan)
     guards += check_member_removals(plan, snapshot, desired, max_removals)
     guards += find_unlisted_members(plan, desired)
     guards += find_adopted_roles(plan, snapshot, desired)
     guards += find_publication_guards(plan)
+    guards += find_lasting_access_guards(plan.changes, snapshot, outcome.temporary_access)
     if authority is not None:
         guards += find_transfer_guards(plan.changes, snapshot, authority)
     return guards

@@ -341,7 +341,7 @@ def test_review_fails_if_the_admin_login_cannot_connect(db: Database, others: Ot
     admin = db.create_admin()
     name = others("_b").info.dbname
     db.sql(sql.format(name), f"GRANT CONNECT ON DATABASE {name} TO {REVIEWER}")
-    options = {"databases": {db.name: {}, name: {}}}
+    options: dict[str, Any] = {"databases": {db.name: {}, name: {}}}
     assert db.reconcile(APP, **admin, **options).error_code == "authentication_failed"
     refused = db.reconcile(APP, check=True, login_user=REVIEWER, plan_for="adm", **options)
     assert refused.error_code == "insufficient_privilege", refused

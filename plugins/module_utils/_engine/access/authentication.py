@@ -109,6 +109,11 @@ def find_authentication_changes(
     return changes
 
 
+def has_group_rules(rules: Iterable[HbaRule]) -> bool:
+    """Return whether any of these records depends on the groups of a login."""
+    return any(rule.databases & _SAME_ROLE or any(name.startswith("+") for name in rule.users) for rule in rules)
+
+
 def _list_hba_groups(rules: Iterable[HbaRule], databases: Collection[str]) -> frozenset[str]:
     groups: set[str] = set()
     for rule in rules:

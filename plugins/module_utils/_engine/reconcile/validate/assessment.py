@@ -13,7 +13,7 @@ from dataclasses import dataclass, field, replace
 from datetime import datetime
 from typing import TYPE_CHECKING, NamedTuple
 
-from ...access.authentication import AuthenticationChange, find_authentication_changes
+from ...access.authentication import AuthenticationChange, find_authentication_changes, has_group_rules
 from ...access.changes import AccessChange
 from ...access.planned import PlannedAccess, select_reverted
 from ...analysis.guards.access_loss import AccessLossGuard
@@ -231,9 +231,9 @@ def _compare_authentication(
     connection: Connection, before: Snapshot, after: Snapshot
 ) -> Mapping[str, AuthenticationChange]:
     """Return the logins that will authenticate differently because their memberships change."""
-    if not before.server.can_read_hba:
-        return find_authentication_changes((), (), before, after)
-    return find_authentication_changes(read_hba_rules(connection), list(list_databases(connection)), before, after)
+    rules = read_hba_rules(connection) if before.server.can_read_hba else []
+    databases = list(list_databases(connection)) if has_group_rules(rules) else []
+    return find_authentication_changes(rules, databases, before, after)
 
 
 def _collect_expiries(inspection: Inspection, plan: Plan) -> dict[Subject, datetime]:

@@ -151,7 +151,7 @@ def test_company_directory_is_synchronized(db: Database, directory: slapd.Direct
         directory.load(company.write(), limit=limit)
         output = play(db, directory, tmp_path)
         assert "failed=1" in output
-        assert message in output, output[:2000]
+        assert json.dumps(message)[1:-1] in output, output[:2000]
         company.users = full
         check()
 

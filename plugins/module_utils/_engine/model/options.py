@@ -13,7 +13,9 @@ from dataclasses import dataclass, field, replace
 from enum import Enum
 from typing import Any
 
-from .changes import Change
+from .changes import Change, Plan
+from .parts import Part
+from .snapshot import Identity
 from .state_changes import StateChange
 
 DEFAULT_STATE_DB = "postgres"
@@ -142,6 +144,25 @@ class Guards:
 
 
 @dataclass(frozen=True)
+class PartOptions:
+    """The place of a transaction in a plan for several databases. The task checks the approval of that whole plan.
+
+    Attributes:
+        scope: What the transaction may change.
+        database: The database that the connection must have reached, as the cluster part's connection sees it.
+        overridden: Whether the part may run despite its guards.
+        preceding: The cluster part, while it is not committed and has to be predicted.
+        digest: The result of ``identify_part`` that the transaction must repeat. None while the part is previewed.
+    """
+
+    scope: Part
+    database: Identity
+    overridden: bool
+    preceding: Plan | None = None
+    digest: str | None = None
+
+
+@dataclass(frozen=True)
 class Options:
     """The options of one transaction.
 
@@ -150,12 +171,14 @@ class Options:
         planning: The inputs to the planner.
         guards: The conditions under which its plan may run.
         report: Whether to collect the scripts and the report data for ``output_dir``.
+        part: None unless the transaction is one part of a plan for several databases.
     """
 
     mode: Mode = Mode.CHECK
     planning: Planning = field(default_factory=Planning)
     guards: Guards = field(default_factory=Guards)
     report: bool = False
+    part: PartOptions | None = None
 
     def with_planning(self, **changes: Any) -> Options:
         """Return a copy with some fields of ``planning`` replaced."""

@@ -41,17 +41,14 @@ from ..planner.diff.expiries import resolve_expiries
 from ..planner.diff.roles.attributes import find_declared_roles
 from ..planner.diff.roles.directory_users import exclude_expired_users, plan_directory_users, resolve_directory_users
 from ..planner.diff.roles.passwords import get_declared_passwords
-from ..planner.diff.roles.retirements import find_retired_roles
 from ..planner.diff.schema_patterns import expand_schema_patterns
 from ..planner.diff.scope import Scope
 from ..planner.diff.temporary_access import close_revoked, plan_policies, resolve_temporary_memberships
 from .apply.sessions import signal_sessions
 from .inspect.all_objects import add_unmanaged_objects
 from .inspect.objects import Inspection
-from .other_databases import read_other_databases
 from .progress import Progress
 from .proposal import Proposal
-from .validate.approval import check_approval, overrides_guards
 from .validate.guards import find_plan_guards
 
 
@@ -60,9 +57,11 @@ class Goal:
 
     Attributes:
         policy: The policy as the manifest states it, before it is resolved against the server.
+        retires_roles: Whether the plan needs to know what retired roles have in the other databases.
     """
 
     policy = Policy()
+    retires_roles = True
 
     def wait_for_other_runs(self, db: Database, progress: Progress) -> None:
         """Serialize this transaction with those of other runs."""
@@ -98,21 +97,6 @@ class Goal:
     def signal_before_commit(self, db: Database, terminations: Mapping[int, Termination]) -> list[Session]:
         """Signal the sessions whose termination cannot wait for the commit, and return them."""
         return []
-
-    def complete_inspection(self, db: Database, inspection: Inspection, progress: Progress) -> Inspection:
-        """Return the planner's input. By default, this adds what retired roles have in other databases."""
-        if not find_retired_roles(inspection.desired, inspection.snapshot):
-            return inspection
-        progress.start("other_databases")
-        return replace(inspection, snapshot=read_other_databases(db, inspection.desired, inspection.snapshot))
-
-    def check_approval(self, outcome: Outcome, options: Options) -> list[Finding]:
-        """Return a problem unless this is the plan that may run."""
-        return check_approval(outcome, options)
-
-    def overrides_guards(self, outcome: Outcome, options: Options) -> bool:
-        """Return whether the plan may run despite its guards."""
-        return overrides_guards(outcome, options)
 
     def needs_store(self, planning: Planning) -> bool:
         """Return whether the transaction must fail if the state store cannot be read."""

@@ -51,12 +51,11 @@ class CurrentAccess:
 class _CompareManifest(ApplyManifest):
     """Resolves a manifest that will not be applied, and can therefore do without the state store."""
 
+    # Retirements do not change who has access here.
+    retires_roles = False
+
     def needs_store(self, planning: Planning) -> bool:
         return False
-
-    def complete_inspection(self, db: Database, inspection: Inspection, progress: Progress) -> Inspection:
-        # Retirements do not change who has access here, so there is no need to connect to the other databases.
-        return inspection
 
 
 def read_current_access(

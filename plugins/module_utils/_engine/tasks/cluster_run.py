@@ -21,8 +21,8 @@ from ..common.grouping import select
 from ..db.database import Database
 from ..db.signals import Interrupted
 from ..model.changes import SetPassword
-from ..model.options import AssumedChanges, Mode, Options, PasswordOptions
-from ..model.parts import CLUSTER
+from ..model.options import AssumedChanges, Mode, Options, PartOptions, PasswordOptions
+from ..model.parts import CLUSTER, ClusterPart, DatabasePart
 from ..model.policy import DesiredRole
 from ..model.state_changes import CreateStore
 from ..output.cluster_summary import list_cluster_rows
@@ -32,14 +32,15 @@ from ..output.server import describe_server
 from ..output.summary import add_footer, write_header
 from ..planner.diff.schema_patterns import expand_schema_patterns
 from ..planner.plan import note_unneeded_overrides
+from ..planner.sql.digest import needs_approval
 from ..reconcile.inspect.objects import read_roles
-from ..reconcile.validate.approval import check_approval_of_parts, combine_parts, overrides_guards
+from ..reconcile.validate.approval import check_approval_of_parts, combine_parts, identify_part, overrides_guards
 from ..reconcile.validate.warnings import warn_about_removed_users
 from ..store.store import Store
 from .cluster_manifest import ClusterManifest
 from .manifest_run import ManifestRun
 from .missing_database import MissingDatabase
-from .part_goals import ClusterGoal, DatabaseGoal, PartGoal
+from .observed_manifest import ObservedManifest
 from .results import MAX_SUMMARY_LENGTH, combine_results
 from .task import Task
 
@@ -47,12 +48,20 @@ _Item = TypeVar("_Item")
 
 
 class _Preview(NamedTuple):
-    """A planned part. The connection of ``db`` may be closed."""
+    """A planned part.
+
+    Attributes:
+        goal: Has the data for the part's reports.
+        db: Its connection may be closed.
+        options: The task's options for the part, without ``part``.
+        part: The place from which the part was planned.
+    """
 
     run: ManifestRun
-    goal: PartGoal
+    goal: ObservedManifest
     db: Database
     options: Options
+    part: PartOptions
     outcome: Outcome
 
 
@@ -91,20 +100,18 @@ class ClusterRun:
             cluster.warn_if_empty(db)
             self._enforce_expiries(db, store, names, listed)
             self._compile(store, listed)
-            self._plan(db, store)
-            self._check_whole_plan()
+            self._previews = self._plan(db, store)
+            whole = self._whole = self._check_whole_plan()
 
-            for preview in self._previews:
-                preview.goal.preview = preview.outcome
-            if cluster.options.mode is Mode.TRIAL_APPLY:
-                self._try_parts(db, store)
+            if cluster.options.mode is Mode.TRIAL_APPLY and not whole.verdict.blocking:
+                self._try_parts(db, store, whole)
             if cluster.options.mode is not Mode.APPLY or not any(each.outcome.changed for each in self._previews):
                 for preview in self._previews:
-                    self._finish(preview, preview.db, store, preview.outcome)
+                    self._finish(preview, preview.db, store, preview.outcome, whole)
                 return
         # The first connection has been idle for as long as planning took.
         with cluster.connect() as (db, store):
-            self._apply(db, store)
+            self._apply(db, store, whole)
 
     def _enforce_expiries(
         self, db: Database, store: Store, names: Sequence[str], listed: Mapping[str, ListedDatabase]
@@ -143,83 +150,95 @@ class ClusterRun:
             databases, [*policy.named_roles, *policy.retirements, *(str(entry.name) for entry in policy.grants)]
         )
 
-    def _plan(self, db: Database, store: Store) -> None:
+    def _plan(self, db: Database, store: Store) -> list[_Preview]:
+        """Return the previews of the cluster part and of each database that exists."""
         cluster, *runs = self.runs
-        goal = ClusterGoal(cluster.policy, cluster.get_cutoff(), [run.database for run in runs])
-        planned = self._preview(cluster, goal, db, store, cluster.complete_options(db, CLUSTER))
+        first = _preview_cluster(cluster, db, store, [run.database for run in runs])
+        previews = [first]
         # Only the first part that needs the store creates it.
-        creation = select(planned.plan.state_changes, CreateStore)
+        creation = select(first.outcome.plan.state_changes, CreateStore)
         for run in self._count(runs):
             if run.identity is None:
-                if not self._task.request.check_mode:
-                    hint = "Create it first, or add it to exclude_databases."
-                    raise Failure("connection_failed", f'database "{run.database}" does not exist', hint=hint)
-                address = f"{run.database}@{db.address.rpartition('@')[2]}"
-                run.skip(MissingDatabase(run.database, address, describe_server(planned.snapshot)))
+                self._skip_missing(run, first)
                 continue
-            options = replace(run.options, guards=self._previews[0].options.guards)
-            options = options.with_planning(passwords=PasswordOptions()).assuming(
-                AssumedChanges(state_changes=tuple(creation))
-            )
             with run.visit(store) as other:
-                own_goal = DatabaseGoal(run.policy, run.identity, planned.plan, report=options.report)
-                creation += select(self._preview(run, own_goal, other, store, options).plan.state_changes, CreateStore)
+                previews.append(_preview_database(first, creation, run, other, store))
+            creation += select(previews[-1].outcome.plan.state_changes, CreateStore)
+        return previews
 
-    def _preview(self, run: ManifestRun, goal: PartGoal, db: Database, store: Store, options: Options) -> Outcome:
-        guards = options.guards
-        goal.overridden = guards.requires_approval if guards.in_workflow else bool(guards.overriding_plans)
-        mode = Mode.CHECK if options.mode.is_check_mode else Mode.PREVIEW
-        outcome = run.attempt(db, store, goal, replace(options, mode=mode))
-        self._previews.append(_Preview(run, goal, db, options, outcome))
-        return outcome
+    def _skip_missing(self, run: ManifestRun, first: _Preview) -> None:
+        if not self._task.request.check_mode:
+            hint = "Create it first, or add it to exclude_databases."
+            raise Failure("connection_failed", f'database "{run.database}" does not exist', hint=hint)
+        address = f"{run.database}@{first.db.address.rpartition('@')[2]}"
+        run.skip(MissingDatabase(run.database, address, describe_server(first.outcome.snapshot)))
 
-    def _check_whole_plan(self) -> None:
-        """Raise Failure unless the plan is approved and its guards are overridden. In check mode, only warn."""
+    def _check_whole_plan(self) -> Outcome:
+        """Return the outcome that stands for all parts. In check mode, warn if an apply would stop.
+
+        Raises:
+            Failure: This is an apply, and the plan is not approved or its guards are not overridden.
+        """
         first = self._previews[0]
         options = first.options
         parts = [preview.outcome for preview in self._previews]
         whole = combine_parts(parts, options.planning.policy)
-        overridden = overrides_guards(whole, options)
-        whole = self._whole = replace(whole, verdict=replace(whole.verdict, overridden=overridden))
+        whole = replace(whole, verdict=replace(whole.verdict, overridden=overrides_guards(whole, options)))
         stops = whole.verdict.stops
         if options.mode.is_check_mode:
             first.db.report(*warn_about_removed_users(whole, options.planning.policy.mode))
-            if stops and first.goal.overridden:
+            if stops and first.part.overridden:
                 message = "an apply would fail here: pg_access_approve does not have the digest of this plan"
                 first.db.report(Finding.warning("apply_would_stop", message))
         elif problems := check_approval_of_parts(whole, parts, options) or stops:
             raise as_failure(problems, plan=[text for part in parts for text in part.sql])
-        for preview in self._previews:
-            preview.goal.overridden = overridden
+        return whole
 
-    def _try_parts(self, db: Database, store: Store) -> None:
+    def _hold_to_preview(self, preview: _Preview, whole: Outcome) -> Options:
+        """Return the options with which a part can do only what its preview has shown."""
+        expected = preview.outcome
+        overridden = whole.verdict.overridden
+        cluster = preview.part.preceding
+        if cluster is not None and cluster.changes:
+            # The part will find the cluster part committed, and see only its own effect on access. That can include a
+            # loss which the plan as a whole lacks, and the guards concern the whole plan.
+            expected = replace(expected, impact=replace(expected.impact, digest=expected.impact.own_digest))
+            overridden = overridden or any(map(needs_approval, cluster.changes))
+        digest = identify_part(expected, preview.options.planning.policy)
+        part = replace(preview.part, overridden=overridden, preceding=None, digest=digest)
+        return replace(preview.options, part=part)
+
+    def _try_parts(self, db: Database, store: Store, whole: Outcome) -> None:
         """Run each part and roll it back. The transaction of each database repeats the cluster part first."""
         first, *others = self._previews
-        if self._whole is None or self._whole.verdict.blocking or first.outcome.verdict.blocking:
+        if first.outcome.verdict.blocking:
             return
-        first.run.attempt(db, store, first.goal, replace(first.options, report=False))
+        first.run.attempt(db, store, first.goal, replace(self._hold_to_preview(first, whole), report=False))
         sql = tuple(each.text for each in first.outcome.statements if not select(each.changes, SetPassword))
-        for run, goal, _db, options, _outcome in self._count([each for each in others if each.outcome.changed]):
-            with run.visit(store) as other:
-                run.attempt(other, store, goal, replace(options, report=False).assuming(AssumedChanges(sql=sql)))
+        for preview in self._count([each for each in others if each.outcome.changed]):
+            options = replace(self._hold_to_preview(preview, whole), report=False).assuming(AssumedChanges(sql=sql))
+            with preview.run.visit(store) as other:
+                preview.run.attempt(other, store, preview.goal, options)
 
-    def _apply(self, db: Database, store: Store) -> None:
+    def _apply(self, db: Database, store: Store, whole: Outcome) -> None:
         first, *others = self._previews
-        outcome = first.run.attempt(db, store, first.goal, first.options) if first.outcome.changed else first.outcome
-        self._finish(first, db, store, outcome)
+        outcome = first.outcome
+        if outcome.changed:
+            outcome = first.run.attempt(db, store, first.goal, self._hold_to_preview(first, whole))
+        self._finish(first, db, store, outcome, whole)
         db.connection.close()
         for preview in others:
             if not preview.outcome.changed:
-                self._finish(preview, preview.db, store, preview.outcome)
+                self._finish(preview, preview.db, store, preview.outcome, whole)
 
         # Roles may now depend on privileges that are yet to be granted, so one database must not hold up the others.
         failures = []
         for preview in self._count([each for each in others if each.outcome.changed]):
+            options = self._hold_to_preview(preview, whole).with_planning(assumed=AssumedChanges())
             try:
                 with preview.run.visit(store) as other:
-                    options = preview.options.with_planning(assumed=AssumedChanges())
                     outcome = preview.run.attempt(other, store, preview.goal, options)
-                    self._finish(preview, other, store, preview.goal.as_previewed(outcome))
+                    self._finish(preview, other, store, _include_cluster_part(outcome, preview), whole)
             except Failure as failure:
                 failures.append(failure)
                 if not self._can_continue(db):
@@ -236,7 +255,7 @@ class ClusterRun:
             return False
         return True
 
-    def _finish(self, preview: _Preview, db: Database, store: Store, outcome: Outcome) -> None:
+    def _finish(self, preview: _Preview, db: Database, store: Store, outcome: Outcome, whole: Outcome) -> None:
         """Report a part's outcome. Whatever concerns the whole cluster is reported only with the cluster part."""
         first, *others = self._previews
         repeated = {finding for finding in outcome.findings if finding.code == "override_unneeded"}
@@ -257,7 +276,7 @@ class ClusterRun:
             outcome,
             findings=select_own(outcome.findings),
             plan=replace(outcome.plan, findings=select_own(outcome.plan.findings)),
-            verdict=replace(outcome.verdict, overridden=preview.goal.overridden),
+            verdict=replace(outcome.verdict, overridden=whole.verdict.overridden),
         )
         if preview is first:
             outcome = preview.run.note_undeclared(outcome, self._undeclared)
@@ -301,6 +320,48 @@ class ClusterRun:
         header = write_header(values, address, statements, subject, applied=not self._task.request.check_mode)
         rows = add_footer(values, join_paragraphs(body.failures, body.rows), body.notice)
         return combine_results(values, results, [header, *map(str, rows)])
+
+
+def _preview_cluster(run: ManifestRun, db: Database, store: Store, databases: Sequence[str]) -> _Preview:
+    """Plan the roles, memberships, passwords and shared objects. ``databases`` have parts of their own."""
+    options = run.complete_options(db, CLUSTER)
+    guards = options.guards
+    # An override names the digest of the whole plan, so it can be verified only once all parts are planned.
+    overridden = guards.requires_approval if guards.in_workflow else bool(guards.overriding_plans)
+    scope = ClusterPart(frozenset(str(entry.name) for entry in run.policy.grants if entry.kind == "database"))
+    goal = ObservedManifest(run.policy, run.get_cutoff(), databases, report=False)
+    return _preview(run, goal, db, store, options, PartOptions(scope, run.get_identity(), overridden))
+
+
+def _preview_database(
+    first: _Preview, creation: Sequence[CreateStore], run: ManifestRun, db: Database, store: Store
+) -> _Preview:
+    """Plan a database, given the cluster part and any creation of the store in an earlier part."""
+    options = replace(run.options, guards=first.options.guards).with_planning(passwords=PasswordOptions())
+    options = options.assuming(AssumedChanges(state_changes=tuple(creation)))
+    part = PartOptions(DatabasePart(run.database), run.get_identity(), first.part.overridden, first.outcome.plan)
+    goal = ObservedManifest(run.policy, run.get_cutoff(), [run.database], report=options.report)
+    return _preview(run, goal, db, store, options, part)
+
+
+def _preview(
+    run: ManifestRun, goal: ObservedManifest, db: Database, store: Store, options: Options, part: PartOptions
+) -> _Preview:
+    mode = Mode.CHECK if options.mode.is_check_mode else Mode.PREVIEW
+    return _Preview(run, goal, db, options, part, run.attempt(db, store, goal, replace(options, mode=mode, part=part)))
+
+
+def _include_cluster_part(applied: Outcome, preview: _Preview) -> Outcome:
+    """Return the outcome of a database with the effect of both parts, as it was planned and approved.
+
+    Its transaction began after the cluster part was committed, so only the preview has seen the access before both.
+    """
+    cluster = preview.part.preceding
+    if cluster is None or not ((cluster.changes or cluster.state_changes) and applied.changed):
+        return applied
+    planned = preview.outcome
+    findings = tuple(dict.fromkeys((*planned.findings, *applied.findings)))
+    return replace(applied, impact=planned.impact, verdict=planned.verdict, digest=planned.digest, findings=findings)
 
 
 def _find_unneeded_overrides(outcome: Outcome) -> set[str]:

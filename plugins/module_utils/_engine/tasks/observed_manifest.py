@@ -8,7 +8,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from dataclasses import replace
 from datetime import datetime
 from typing import TYPE_CHECKING
@@ -33,17 +33,21 @@ if TYPE_CHECKING:
 class ObservedManifest(ApplyManifest):
     """Applies a manifest, and keeps what the reports need from the last attempt.
 
+    Args:
+        databases: The databases whose access the task's plan shows. A note names any others that its changes affect.
+
     Attributes:
         overview: The access of all roles, if there is a report.
     """
 
-    def __init__(self, policy: Policy, cutoff: datetime, *, report: bool) -> None:
+    def __init__(self, policy: Policy, cutoff: datetime, databases: Collection[str], *, report: bool) -> None:
         super().__init__(policy, cutoff)
+        self._databases = databases
         self._report = report
         self.overview: AccessOverview | None = None
 
     def list_notes(self, db: Database, changes: Sequence[Change], before: Snapshot) -> list[Finding]:
-        return note_unseen_databases(db.connection, changes, before, [before.server.database])
+        return note_unseen_databases(db.connection, changes, before, self._databases)
 
     def observe(self, db: Database, proposal: Proposal, access: PlannedAccess | None, progress: Progress) -> None:
         inspection = proposal.inspection

@@ -99,7 +99,7 @@ class ReconcileTask(WritingTask):
         with run.connect() as (db, store):
             run.handle_overdue(db, store, run.enforce_expiries(db, store))
             options = run.complete_options(db, run.database)
-            goal = ObservedManifest(run.policy, run.get_cutoff(), report=options.report)
+            goal = ObservedManifest(run.policy, run.get_cutoff(), [run.database], report=options.report)
             if "" in self.request.policies:
                 outcome = run.run_main(db, store, goal, options)
             else:

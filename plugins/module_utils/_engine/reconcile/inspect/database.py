@@ -12,6 +12,7 @@ from collections.abc import Sequence
 from dataclasses import replace
 
 from ...catalog.admin_login import assume_admin_login
+from ...catalog.databases import check_destination
 from ...common.failure import as_failure
 from ...common.findings import INSUFFICIENT_PRIVILEGE
 from ...db.database import Database
@@ -24,9 +25,12 @@ from ...model.records import Records
 from ...model.snapshot import Snapshot
 from ...output.server import list_names
 from ...planner.checks.drop_blockers import assume_expired
+from ...planner.diff.roles.retirements import find_retired_roles
 from ...store.store import Store
 from ..goals import Goal
+from ..other_databases import read_other_databases
 from ..progress import Progress
+from .cluster_part import predict_cluster_part
 from .objects import Inspection, inspect_objects, read_roles
 
 
@@ -55,13 +59,22 @@ def inspect_database(
     records = _read_records(db, store, goal, snapshot, options.planning)
     snapshot = snapshot.with_fingerprints(records.fingerprints)
 
+    part = options.part
+    if part is not None:
+        check_destination(snapshot.server.system_identifier, snapshot.server.database_oid, part.database)
     desired = goal.resolve(db, snapshot, records)
+    if part is not None:
+        desired = replace(desired, part=part.scope)
     inspection = inspect_objects(connection, desired, snapshot, options)
     snapshot = predict(goal.add_unmanaged_privileges(db, inspection), on_objects)
     snapshot = assume_expired(snapshot, assumed)
 
     inspection = replace(inspection, snapshot=snapshot, records=records, assumed=on_objects)
-    inspection = goal.complete_inspection(db, inspection, progress)
+    if part is not None and part.preceding is not None:
+        inspection = predict_cluster_part(inspection, part.preceding)
+    elif goal.retires_roles and desired.part.has_roles and find_retired_roles(inspection.desired, snapshot):
+        progress.start("other_databases")
+        inspection = replace(inspection, snapshot=read_other_databases(db, inspection.desired, snapshot))
     db.journal.redactor.allow(lambda: list_names(inspection.snapshot))
     return inspection
 

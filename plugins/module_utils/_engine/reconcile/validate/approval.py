@@ -31,10 +31,12 @@ _FINDINGS = (Action.GUARD.value, Action.FAILURE.value)
 
 
 def check_approval(outcome: Outcome, options: Options) -> list[Finding]:
-    """Return a problem if the task requires approval and this plan is not the approved one.
+    """Return a problem unless this plan is the approved one or needs no approval. A part must repeat its preview.
 
     Only the ``digest`` of a saved plan is compared. Its ``access_changes`` and ``sql``, if present, explain a mismatch.
     """
+    if options.part is not None:
+        return _check_part(outcome, options.part.digest, options.planning.policy)
     approved = options.guards.saved_plans
     if approved is None or not has_changes_to_approve(outcome):
         return []
@@ -49,8 +51,17 @@ def check_approval(outcome: Outcome, options: Options) -> list[Finding]:
     return [problem]
 
 
+def _check_part(outcome: Outcome, previewed: str | None, policy: PolicyOptions) -> list[Finding]:
+    if previewed is None or not has_changes_to_approve(outcome) or identify_part(outcome, policy) == previewed:
+        return []
+    message = "the catalogs changed after this part was planned"
+    return [Finding(message=message, hint="Run the task again.", code="concurrent_update")]
+
+
 def overrides_guards(outcome: Outcome, options: Options) -> bool:
     """Return whether this plan may run despite its guards. A saved plan is not enough: any pipeline can save one."""
+    if options.part is not None:
+        return options.part.overridden
     guards = options.guards
     if guards.in_workflow:
         # There, a plan counts as saved only once a person has approved it.

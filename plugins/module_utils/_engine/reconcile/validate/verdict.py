@@ -34,6 +34,7 @@ from ...planner.sql.locks import find_lock_problems, find_lock_warnings
 from ..goals import Goal
 from ..progress import Progress
 from ..proposal import Proposal
+from .approval import check_approval, overrides_guards
 from .assessment import Assessment
 from .server_checks import check_encoding, check_setting_values
 from .warnings import warn_about_plan, warn_about_removed_users
@@ -63,7 +64,7 @@ def validate_plan(
 
     problems = _find_problems(db.connection, proposal, assessment, outcome, options)
     if not options.mode.is_check_mode:
-        problems = problems or check_primary(outcome) or goal.check_approval(outcome, options)
+        problems = problems or check_primary(outcome) or check_approval(outcome, options)
         errors = problems
     else:
         errors = [problem for problem in problems if problem.code not in PREREQUISITES]
@@ -78,7 +79,7 @@ def validate_plan(
     warnings += find_lock_warnings(outcome.locks, outcome.server.lock_table)
     warnings += warn_about_plan(db.connection, outcome)
     guards = [*assessment.guards, *goal.check_changes(proposal, outcome, options)]
-    is_overridden = bool(guards) and goal.overrides_guards(outcome, options)
+    is_overridden = bool(guards) and overrides_guards(outcome, options)
     limits = (*check_max_revokes(outcome.plan, options.guards.max_revokes), *check_primary(outcome))
     label = GUARD if options.mode.is_check_mode else f"overridden {GUARD}"
     lines = list_findings(Action.GUARD, label, [replace(guard, hint=None) for guard in guards])

@@ -1,0 +1,63 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+# These utilities are private to the collection: their names and signatures may change in any release.
+
+"""Plan a database from the state that the cluster part of a plan will leave."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+from ...common.failure import as_failure
+from ...common.findings import Finding
+from ...common.grouping import select
+from ...db.send import concurrent_update
+from ...model.changes import AddMember, DropOwned, Plan, ReassignOwned, RoleChange
+from ...model.desired_state import DesiredState
+from ...model.prediction.predict import predict
+from ...model.prediction.retirements import RetiringRoles
+from ...model.snapshot import Snapshot
+from ...planner.diff.roles.retirements import exclude_dropped_objects
+from .objects import Inspection
+
+
+def predict_cluster_part(inspection: Inspection, cluster: Plan) -> Inspection:
+    """Return the inspection of a database as it will be once the cluster part is committed.
+
+    Raises:
+        Failure: A role of the cluster part no longer exists, or a retirement conflicts with the database's manifest.
+    """
+    current = inspection.snapshot
+    # A retirement has the same effect in every database, so its statements for the others add nothing.
+    changes = tuple(
+        change
+        for change in cluster.changes
+        if change.database is None or not isinstance(change, (ReassignOwned, DropOwned))
+    )
+    roles = [change.role for change in select(changes, RoleChange)]
+    roles += [role for change in select(changes, AddMember) for role in (change.group, change.member)]
+    if any(role.oid > 0 and role.oid not in current.roles for role in roles):
+        raise concurrent_update("a role was dropped after the cluster part was planned")
+    retiring = RetiringRoles.from_changes(changes)
+    _check_retirements(inspection.desired, current, retiring)
+    strays = tuple(stray for stray in current.stray_objects if stray.owner not in retiring.roles)
+    predicted = replace(predict(current, changes), stray_objects=strays)
+    return replace(inspection, snapshot=predicted, current=current, preceding=replace(cluster, changes=changes))
+
+
+def _check_retirements(desired: DesiredState, current: Snapshot, retiring: RetiringRoles) -> None:
+    """Raise Failure if the cluster part would drop or reassign objects before this database can transfer them."""
+    _remaining, problems = exclude_dropped_objects(desired, current, retiring)
+    for stray in current.stray_objects:
+        schema = desired.schemas[current.schemas[stray.schema].name]
+        new_owner = retiring.new_owners.get(stray.owner)
+        reaches_owner = new_owner is not None and new_owner.name == schema.object_owner
+        if schema.enforce_owner and stray.owner in retiring.roles and not reaches_owner:
+            role = current.ref(stray.owner).name
+            message = f'role "{role}" would be retired before its objects in schema "{schema.name}" are transferred'
+            problems.append(Finding(path=schema.source, role=role, message=message, code="drop_blocked"))
+    if problems:
+        hint = "Set reassign_owned_to to the owner of the schema, or retire the role in a later run."
+        raise as_failure([replace(problem, hint=hint) for problem in problems])

@@ -7,6 +7,7 @@
 from __future__ import annotations
 
 import json
+import signal
 from functools import partial
 from pathlib import Path
 from typing import Any
@@ -15,15 +16,18 @@ import pytest
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.secrets import Secrets
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.tasks.protocol import Request
 from ansible_collections.pg_access.reconcile.plugins.plugin_utils._loading.compile import compile_policies
+from psycopg import Connection
 from psycopg.conninfo import make_conninfo
 
 from tests.support import patches
 from tests.support.harness import Database
 from tests.support.playbooks import play
-from tests.support.state_store import EXPIRED_ONLY, SOON, AdminLogin, pass_expiries
+from tests.support.state_store import EXPIRED_ONLY, SOON, AdminLogin, pass_expiries, wait_until
 from tests.support.summaries import grant, write_playbook
 from tests.support.tenants import CAN_READ, READER, TENANT, Tenants
 from tests.support.traffic import record_traffic
+
+WAITING = "SELECT count(DISTINCT database) FROM pg_locks WHERE NOT granted"
 
 
 @pytest.fixture
@@ -307,6 +311,57 @@ def test_no_op_costs_one_connection_for_each_database(db: Database, expiry: dict
         assert len(connections) == len(tenants.names) + 2
         round_trips.append(sum(len(each.trips) for each in connections))
     assert round_trips[1] - round_trips[0] <= (12 if expiry else 8)
+
+
+def lock_schemas(tenants: Tenants, name: str) -> Connection:
+    """Return a session that keeps a database from being planned. New sessions can still connect."""
+    session = tenants.db.connect(dbname=name, autocommit=False)
+    session.execute("LOCK pg_default_acl")
+    return session
+
+
+def test_databases_are_planned_concurrently_and_reported_in_order(tenants: Tenants) -> None:
+    db = tenants.db
+    expected = tenants.run(READER, check=True)
+    locks = [lock_schemas(tenants, name) for name in tenants.names]
+    run = db.start_reconcile(READER, databases={"t_*": TENANT}, login_db=None, check=True, **tenants.admin)
+    wait_until(lambda: db.value(WAITING) == 3)
+    for remaining in (2, 1, 0):
+        locks[remaining].rollback()
+        wait_until(lambda count=remaining: db.value(WAITING) == count)
+    result = run.result()
+    assert (result.summary, result.sql, result.findings) == (expected.summary, expected.sql, expected.findings)
+
+
+def test_signal_stops_a_run_whose_threads_are_waiting(db: Database) -> None:
+    tenants = Tenants(db, {})
+    with lock_schemas(tenants, "t_a"), lock_schemas(tenants, "t_c"):
+        run = db.start_reconcile(READER, databases={"t_*": TENANT}, lock_timeout=600)
+        wait_until(lambda: db.value(WAITING) == 2)
+        run.program.send_signal(signal.SIGTERM)
+        result = run.result()
+        assert (result.error_code, result.changed) == ("connection_failed", False) and "SIGTERM" in result.msg
+        wait_until(lambda: db.value(WAITING) == 0)
+    assert db.roles() == set()
+
+
+def test_connection_limit_does_not_change_the_plan(db: Database) -> None:
+    tenants = Tenants(db, db.create_admin())
+    databases = {"t_*": {"grants": [grant("app", "SELECT", "s", "t", until=SOON)]}}
+    expected = tenants.run(READER, databases, check=True)
+    assert [bool(part["state_changes"]) for part in expected.databases.values()] == [True] * 3
+    # The cluster part, the state store and one database.
+    db.sql("ALTER ROLE adm CONNECTION LIMIT 3")
+    wait_until(lambda: db.value("SELECT count(*) FROM pg_stat_activity WHERE usename = 'adm'") == 0)
+    limited = tenants.run(READER, databases, check=True)
+    assert (limited.summary, limited.findings) == (expected.summary, expected.findings)
+
+
+def test_first_database_that_needs_the_store_creates_it(tenants: Tenants) -> None:
+    expiring = {"grants": [grant("app", "SELECT", "s", "t", until=SOON)]}
+    result = tenants.converge(READER, {"t_a": TENANT, "t_b": expiring, "t_c": expiring})
+    counts = [len(part["state_changes"]) for part in result.databases.values()]
+    assert counts == [0, counts[2] + 1, counts[2]]
 
 
 def test_request_grows_linearly() -> None:

@@ -33,15 +33,20 @@ class Activity:
 
     Attributes:
         phase: A key of ``_PHASES``.
-        position: How far a task is among its databases, such as ``3 of 500``, or an empty string.
     """
 
     def __init__(self) -> None:
         self.phase = "connect"
-        self.position = ""
+        self._position = ""
+        self._followed: Activity | None = None
         self._database = ""
         self._done = 0
         self._total = 0
+
+    def follow(self, other: Activity | None, position: str) -> None:
+        """Describe another thread's activity, if any, at a position among the databases such as ``3 of 500``."""
+        self._followed = other
+        self._position = position
 
     def enter_database(self, name: str, phase: str) -> None:
         """Start working in a database. The name is printed as it is, and is empty if it is not known yet."""
@@ -60,11 +65,12 @@ class Activity:
 
     def describe(self) -> str:
         """Return a line such as ``shop: applying the plan, 120 of 4,000 statements done``."""
-        text = _PHASES.get(self.phase, self.phase)
-        if self._database:
-            text = f"{self._database}: {text}"
-        if self.position:
-            text += f" (database {self.position})"
+        current = self._followed or self
+        text = _PHASES.get(current.phase, current.phase)
+        if current._database:
+            text = f"{current._database}: {text}"
+        if self._position:
+            text += f" (database {self._position})"
         total = self._total
         if total:
             noun = "statement" if total == 1 else "statements"

@@ -42,6 +42,18 @@ class Journal:
         self.terminated_roles: set[int] = set()
         self.scripts: list[Script] = []
 
+    def fork(self) -> Journal:
+        """Return an empty journal for another thread, which has the same secrets and signals."""
+        forked = Journal(self.redactor, self.undo_log)
+        forked.signals = self.signals
+        return forked
+
+    def merge(self, forked: Journal) -> None:
+        """Add the contents of a journal whose thread has finished with it."""
+        self.findings += forked.findings
+        self.terminated_roles |= forked.terminated_roles
+        self.scripts += forked.scripts
+
     def enter_database(self, name: str, phase: str) -> None:
         """Name a database in progress reports, with secrets masked as in warnings."""
         self.activity.enter_database(escape_invisible(self.redactor.mask_leaks(name)), phase)

@@ -8,8 +8,11 @@
 
 from __future__ import annotations
 
+import copy
+import threading
 from collections.abc import Iterator
 from contextlib import contextmanager
+from dataclasses import replace
 from typing import Any
 
 from ..catalog.event_triggers import naming_event_triggers
@@ -50,6 +53,23 @@ WHERE pg_get_userbyid(defaclrole) = current_user AND a.grantee <> defaclrole
 """
 
 
+class _Session:
+    """The store's connection and what is known about it, which threads share.
+
+    Attributes:
+        lock: Held while the store is read, which is all that other threads may do.
+        connection: None until it is needed.
+        unavailable: Remembered so that a run waits only once for a store that is unreachable or locked.
+        last_status: The status that the latest transaction found.
+    """
+
+    def __init__(self) -> None:
+        self.lock = threading.RLock()
+        self.connection: Connection | None = None
+        self.unavailable: StoreStatus | None = None
+        self.last_status: StoreStatus | None = None
+
+
 class Store:
     """The only interface to the state tables. Each of its transactions begins with the trust check.
 
@@ -69,10 +89,11 @@ class Store:
         self._managed = db
         self._database = state_db
         self._owner = state_owner
-        self._db: Database | None = None
-        # Remembered so that a run waits only once for a store that is unreachable or locked.
-        self._unavailable: StoreStatus | None = None
-        self._last_status: StoreStatus | None = None
+        self._session = _Session()
+
+    def share(self) -> Store:
+        """Return a store on the same connection, with which another thread can serve a database and read."""
+        return copy.copy(self)
 
     @contextmanager
     def serving(self, db: Database, identity: Identity) -> Iterator[Store]:
@@ -86,9 +107,13 @@ class Store:
 
     def close(self) -> None:
         """Close the connection. The next use opens a new one."""
-        if self._db is not None:
-            self._db.connection.close()
-            self._db = None
+        session = self._session
+        # After a signal, an abandoned thread may still use the connection, and closing it would crash libpq.
+        if session.lock.acquire(blocking=False):
+            if session.connection is not None:
+                session.connection.close()
+                session.connection = None
+            session.lock.release()
 
     def read(self, state: Snapshot | None = None) -> Records:
         """Return the current records. If the store is unusable, they are empty and their status says why.
@@ -96,9 +121,13 @@ class Store:
         Roles are named as in ``state``, if given. The store's own view differs after a concurrent rename, and for
         non-ASCII names if its database has another encoding.
         """
+        with self._session.lock:
+            return self._read(state)
+
+    def _read(self, state: Snapshot | None) -> Records:
         roles = () if state is None else state.roles.values()
-        if self._unavailable is not None:
-            return Records(self._unavailable)
+        if self._session.unavailable is not None:
+            return Records(self._session.unavailable)
         try:
             with self._transaction(writing=False) as (db, status):
                 if status.read_problem is not None or not status.exists:
@@ -110,12 +139,12 @@ class Store:
             self._managed.journal.signals.resume()  # Raises if the failure came from a signal.
             problem = failure.to_problem()
             reachable = failure.code != UNUSABLE
-            self._unavailable = StoreStatus(self._database, reachable=reachable, read_problem=problem)
-            return Records(self._unavailable)
+            self._session.unavailable = StoreStatus(self._database, reachable=reachable, read_problem=problem)
+            return Records(self._session.unavailable)
 
     def probe(self) -> StoreStatus:
         """Return the status that the latest transaction found, reading the store only if there has been none."""
-        return self._last_status or self.read().status
+        return self._session.last_status or self.read().status
 
     def read_history(self) -> list[tuple[Any, ...]]:
         """Return the latest 10,000 temporary memberships, newest first.
@@ -147,7 +176,7 @@ class Store:
             if not status.exists:
                 if CreateStore(self._database, status.publications) not in write.changes:
                     raise concurrent_update("the store or its publications have changed")
-                self._last_status = None
+                self._session.last_status = None
                 with naming_event_triggers(db):
                     self._create(db.connection, status)
             send(db.connection, statements)
@@ -191,7 +220,7 @@ class Store:
         try:
             with watching, rolled_back_on_exit(db.connection):
                 status = check_store(db.connection, self._database, self._owner, db.settings.plan_for, cluster)
-                self._last_status = status
+                self._session.last_status = status
                 if writing:
                     _raise_problem(status.read_problem or status.write_problem)
                 yield db, status
@@ -201,15 +230,18 @@ class Store:
             raise Failure(failure.code, message, sqlstate=failure.sqlstate, hint=failure.hint) from None
 
     def _begin(self, *, writing: bool) -> tuple[Database, Transaction]:
-        if self._db is not None:
+        session = self._session
+        if session.connection is not None:
+            db = replace(self._managed, connection=session.connection)
             try:
-                return self._db, begin(self._db.connection, self._db.settings, read_only=not writing)
+                return db, begin(db.connection, db.settings, read_only=not writing)
             except Failure:
                 # The server or a pooler may have closed the connection while it was idle.
                 self.close()
         try:
-            self._db = self._managed.connect_to(self._database)
-            return self._db, begin(self._db.connection, self._db.settings, read_only=not writing)
+            db = self._managed.connect_to(self._database)
+            session.connection = db.connection
+            return db, begin(db.connection, db.settings, read_only=not writing)
         except Failure as failure:
             self.close()
             message = f'could not connect to the state store in database "{self._database}": {failure.message}'

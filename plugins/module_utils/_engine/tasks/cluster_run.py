@@ -10,6 +10,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
+from functools import partial
 from typing import Any, NamedTuple, TypeVar
 
 from ..catalog.databases import ListedDatabase, check_names, list_databases, list_undeclared, select_databases
@@ -23,7 +24,7 @@ from ..db.signals import Interrupted
 from ..model.changes import SetPassword
 from ..model.options import AssumedChanges, Mode, Options, PartOptions, PasswordOptions
 from ..model.parts import CLUSTER, ClusterPart, DatabasePart
-from ..model.policy import DesiredRole
+from ..model.policy import DesiredRole, Policy
 from ..model.state_changes import CreateStore
 from ..output.cluster_summary import list_cluster_rows
 from ..output.outcome import Outcome
@@ -38,6 +39,7 @@ from ..reconcile.validate.approval import check_approval_of_parts, combine_parts
 from ..reconcile.validate.warnings import warn_about_removed_users
 from ..store.store import Store
 from .cluster_manifest import ClusterManifest
+from .concurrent_reads import read_databases
 from .manifest_run import ManifestRun
 from .missing_database import MissingDatabase
 from .observed_manifest import ObservedManifest
@@ -66,7 +68,7 @@ class _Preview(NamedTuple):
 
 
 class ClusterRun:
-    """The cluster part and the database parts of a task. It holds a connection to only one of the latter at a time.
+    """The cluster part and the database parts of a task. It plans a few of the latter at a time.
 
     Attributes:
         runs: The run of the cluster part, followed by those of the databases once they are known.
@@ -99,7 +101,7 @@ class ClusterRun:
             self._excluded += [name for each in warnings if each.code == "databases_skipped" for name in each.objects]
             cluster.warn_if_empty(db)
             self._enforce_expiries(db, store, names, listed)
-            self._compile(store, listed)
+            self._compile(db, store, listed)
             self._previews = self._plan(db, store)
             whole = self._whole = self._check_whole_plan()
 
@@ -128,23 +130,26 @@ class ClusterRun:
                     run.revoke_expired_privileges(store)
         cluster.handle_overdue(db, store, sorted(overdue.difference(names)))
 
-    def _compile(self, store: Store, listed: Mapping[str, ListedDatabase]) -> None:
+    def _compile(self, db: Database, store: Store, listed: Mapping[str, ListedDatabase]) -> None:
         """Give each run its policy."""
         cluster, *runs = self.runs
         databases = [listed[run.database] for run in self.runs if run.database in listed]
         check_names(databases, ())
-        generated: list[DesiredRole] = []
-        for run in self._count(runs):
+        for run in runs:
             try:
                 run.policy = self._manifest.for_database(run.database)
             except ManifestInvalid as invalid:
                 raise as_failure(invalid.problems).in_database(run.database) from None
-            if run.database in listed and any(role.is_template for role in run.policy.roles.values()):
-                # The cluster part creates these roles, but only the database knows the schemas that name them.
-                with run.visit(store) as db, db.read_only():
-                    expanded = expand_schema_patterns(run.policy, read_roles(db.connection, run.policy, Options()))
-                generated += [role for name, role in expanded.roles.items() if name not in run.policy.roles]
-                run.policy = expanded
+        # The cluster part creates the roles of profiles, but only a database knows the schemas that name them.
+        templated = [
+            run for run in runs if run.identity and any(role.is_template for role in run.policy.roles.values())
+        ]
+        generated: list[DesiredRole] = []
+        for run, expanded in zip(templated, read_databases(self._task, db, store, templated, _expand_policy)):
+            if isinstance(expanded, Failure):
+                raise expanded
+            generated += [role for name, role in expanded.roles.items() if name not in run.policy.roles]
+            run.policy = expanded
         policy = cluster.policy = self._manifest.for_cluster({run.database for run in runs}, self._excluded, generated)
         check_names(
             databases, [*policy.named_roles, *policy.retirements, *(str(entry.name) for entry in policy.grants)]
@@ -154,16 +159,31 @@ class ClusterRun:
         """Return the previews of the cluster part and of each database that exists."""
         cluster, *runs = self.runs
         first = _preview_cluster(cluster, db, store, [run.database for run in runs])
-        previews = [first]
-        # Only the first part that needs the store creates it.
-        creation = select(first.outcome.plan.state_changes, CreateStore)
-        for run in self._count(runs):
+        for run in runs:
             if run.identity is None:
                 self._skip_missing(run, first)
-                continue
-            with run.visit(store) as other:
-                previews.append(_preview_database(first, creation, run, other, store))
-            creation += select(previews[-1].outcome.plan.state_changes, CreateStore)
+        creation = select(first.outcome.plan.state_changes, CreateStore)
+        previews = self._preview_databases(first, creation, [run for run in runs if run.identity], store)
+
+        # Only the first part that needs the store creates it, which the others could not know.
+        creators = [each for each in previews.values() if select(each.outcome.plan.state_changes, CreateStore)]
+        if len(creators) > 1:
+            creation = select(creators[0].outcome.plan.state_changes, CreateStore)
+            repeated = {each.run.database: each.run for each in creators[1:]}
+            journal = self._task.journal
+            journal.scripts = [script for script in journal.scripts if script.database not in repeated]
+            previews.update(self._preview_databases(first, creation, list(repeated.values()), store))
+        return [first, *previews.values()]
+
+    def _preview_databases(
+        self, first: _Preview, creation: Sequence[CreateStore], runs: Sequence[ManifestRun], store: Store
+    ) -> dict[str, _Preview]:
+        results = read_databases(self._task, first.db, store, runs, partial(_preview_database, first, creation))
+        previews = {}
+        for run, result in zip(runs, results):
+            if isinstance(result, Failure):
+                raise result
+            previews[run.database] = result._replace(db=replace(result.db, journal=self._task.journal))
         return previews
 
     def _skip_missing(self, run: ManifestRun, first: _Preview) -> None:
@@ -286,9 +306,9 @@ class ClusterRun:
         """Yield the items, and show their position in progress reports."""
         activity = self._task.journal.activity
         for number, item in enumerate(items, 1):
-            activity.position = f"{number} of {len(items)}"
+            activity.follow(None, f"{number} of {len(items)}")
             yield item
-        activity.position = ""
+        activity.follow(None, "")
 
     def build_result(self) -> dict[str, Any]:
         """Return the result for the finished parts, of which the cluster part must be one."""
@@ -320,6 +340,11 @@ class ClusterRun:
         header = write_header(values, address, statements, subject, applied=not self._task.request.check_mode)
         rows = add_footer(values, join_paragraphs(body.failures, body.rows), body.notice)
         return combine_results(values, results, [header, *map(str, rows)])
+
+
+def _expand_policy(run: ManifestRun, db: Database, _store: Store) -> Policy:
+    with db.read_only():
+        return expand_schema_patterns(run.policy, read_roles(db.connection, run.policy, Options()))
 
 
 def _preview_cluster(run: ManifestRun, db: Database, store: Store, databases: Sequence[str]) -> _Preview:

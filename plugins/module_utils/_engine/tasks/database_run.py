@@ -18,6 +18,7 @@ from ..catalog.cluster import read_identity
 from ..common.failure import Failure, as_failure
 from ..common.findings import INFO, Finding, add_line_numbers, find_line
 from ..db.database import Database
+from ..db.journal import Journal
 from ..expiry.due import DueRecord
 from ..model.options import AssumedChanges, Options
 from ..model.policy import Policy
@@ -107,14 +108,14 @@ class DatabaseRun:
             self.options = self.options.assuming(replace(assumed, changes=changes, sql=sql))
 
     @contextmanager
-    def visit(self, store: Store) -> Iterator[Database]:
+    def visit(self, store: Store, journal: Journal | None = None) -> Iterator[Database]:
         """Connect, and make the leader's store serve this database. The block must call ``check_destination``.
 
         Raises:
             Failure: The connection or the block failed. The message names the database.
         """
         try:
-            with self._task.connect(self._name) as db, store.serving(db, self.get_identity()):
+            with self._task.connect(self._name, journal) as db, store.serving(db, self.get_identity()):
                 yield db
         except Failure as failure:
             raise failure.with_lines(self.policy.line_numbers).in_database(self._name) from None

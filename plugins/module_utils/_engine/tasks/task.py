@@ -95,22 +95,23 @@ class Task:
             return Response(result)
         return Response(result, Output(self.journal.scripts, self.reports, self._saved_undo.missing))
 
-    def connect(self, database: str = "") -> Database:
-        """Connect to a database, by default the one that the connection options name.
+    def connect(self, database: str = "", journal: Journal | None = None) -> Database:
+        """Connect to a database, by default the one that the connection options name, and with the task's journal.
 
         Raises:
             Failure: The connection options are invalid, psycopg is missing, or the connection failed.
         """
         require_psycopg(self.request.runs_on)
+        journal = journal or self.journal
         login = self.get_login(database)
         settings: dict[str, Any] = {}
         for name in ("session_role", "lock_timeout", "statement_timeout"):
             if self.params.get(name) is not None:
                 settings[name] = self.params[name]
         # Until it is accepted, login_db could be a connection string with a password.
-        self.journal.enter_database(database, "connect")
-        db = Database.open(login, ConnectionSettings(self.request.check_mode, **settings), self.journal)
-        self.journal.enter_database(db.connection.info.dbname, "inspect")
+        journal.enter_database(database, "connect")
+        db = Database.open(login, ConnectionSettings(self.request.check_mode, **settings), journal)
+        journal.enter_database(db.connection.info.dbname, "inspect")
         if self.params.get("plan_for") in (None, db.connection.info.user):
             return db
         return self._connect_as_reviewer(db)

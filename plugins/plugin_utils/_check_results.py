@@ -23,6 +23,7 @@ _LONGEST_LINE = 1_000
 #: The codes of the findings that fail both checks, each with its reason.
 _FAILING_CODES = {
     "apply_would_fail": "an apply would fail",
+    "database_unplanned": "a database could not be planned",
     "database_missing": "a database does not exist",
     "assertion_failed": "an assertion does not hold",
 }

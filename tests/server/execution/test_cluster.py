@@ -15,6 +15,7 @@ from typing import Any
 import pytest
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.secrets import Secrets
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.tasks.protocol import Request
+from ansible_collections.pg_access.reconcile.plugins.plugin_utils._check_results import describe_failed_check
 from ansible_collections.pg_access.reconcile.plugins.plugin_utils._loading.compile import compile_policies
 from psycopg import Connection
 from psycopg.conninfo import make_conninfo
@@ -59,13 +60,49 @@ def test_patterns_skip_special_databases(db: Database) -> None:
     }
 
 
-def test_unreachable_database_stops_the_plan(db: Database) -> None:
+@pytest.mark.each_version
+@pytest.mark.parametrize(
+    ("fault", "clue"),
+    [("ALTER TABLE s.t RENAME TO renamed", "s.t"), ("REVOKE CONNECT ON DATABASE t_b FROM PUBLIC, adm", "permission")],
+    ids=["migration", "lockout"],
+)
+def test_database_that_cannot_be_planned_stops_only_at_a_guard(db: Database, fault: str, clue: str) -> None:
     tenants = Tenants(db, db.create_admin())
-    db.sql("REVOKE CONNECT ON DATABASE t_c FROM PUBLIC, adm")
-    for check in (True, False):
-        result = tenants.run(READER, check=check)
-        assert result.failed and result.msg.startswith('database "t_c"'), result
-    assert db.roles() == {"adm"}
+    tenants.execute("t_b", f"GRANT CREATE ON SCHEMA s TO PUBLIC; {fault}")
+    planned = tenants.run(READER, check=True)
+    assert not planned.failed and planned.stopped_by_guard, planned
+    assert list(planned.databases) == ["t_a", "t_c"]
+    assert "t_b" in planned.summary[1] and clue in planned.summary[2]
+    assert [each["objects"] for each in planned.find_findings("database_unplanned")] == [["t_b"]]
+    assert describe_failed_check(planned) and describe_failed_check(planned, drift=True)
+
+    stopped = tenants.run(READER)
+    assert (stopped.error_code, db.roles()) == ("unsafe_plan", {"adm"})
+    assert '"t_b"' in stopped.msg and clue in stopped.msg
+    applied = tenants.run(READER, approve=planned.plan_digest)
+    assert not applied.failed and applied.sql == planned.sql, applied
+    assert tenants.select("SELECT has_schema_privilege('readers', 's', 'USAGE')") == ["t_a", "t_c"]
+    assert tenants.select("SELECT has_schema_privilege('public', 's', 'CREATE')") == ["t_b"]
+    # Even without changes, a run must not pass for a complete one.
+    assert tenants.run(READER).error_code == "unsafe_plan"
+
+
+def test_override_covers_only_the_databases_that_its_plan_left_out(tenants: Tenants) -> None:
+    tenants.converge(READER)
+    tenants.execute("t_a", "DROP TABLE s.t")
+    digest = tenants.run(READER, check=True).plan_digest
+    assert not tenants.run(READER, approve=digest).failed
+    tenants.add("t_d")
+    tenants.execute("t_d", "DROP TABLE s.t")
+    assert tenants.run(READER, approve=digest).error_code == "not_approved"
+
+
+def test_schema_pattern_in_an_unreachable_database_does_not_stop_the_others(db: Database) -> None:
+    tenants = Tenants(db, db.create_admin())
+    db.sql("ALTER DATABASE t_a CONNECTION LIMIT 0")
+    manifest = {"profiles": {"reader": {}}}
+    result = tenants.run(manifest, {"t_*": {"schemas": [{"name": "s*", "profiles": "reader"}]}}, approve=True)
+    assert (list(result.databases), db.roles()) == (["t_b", "t_c"], {"adm", "s_reader"})
 
 
 def test_identical_databases_share_a_section_below_the_dangers(db: Database) -> None:
@@ -241,8 +278,19 @@ def test_exclusion_does_not_evade_an_assertion_on_superusers(db: Database) -> No
 def test_failure_names_the_databases_with_committed_expiries(tenants: Tenants) -> None:
     tenants.converge(READER, {"t_*": {"grants": [grant("app", "SELECT", "s", "t", until=SOON)]}})
     pass_expiries(tenants.db)
-    result = tenants.run(READER, {"t_*": {"grants": [grant("app", "SELECT", "s", "missing")]}})
+    result = tenants.run({**READER, "grants": [grant("missing", "SELECT", "s", "t")]})
     assert result.committed_databases == tenants.names
+
+
+def test_expiries_are_reported_for_a_database_that_cannot_be_planned(tenants: Tenants) -> None:
+    tenants.converge(READER, {"t_*": {"grants": [grant("app", "SELECT", "s", "t", until=SOON)]}})
+    pass_expiries(tenants.db)
+    databases = {"t_*": {}, "t_b": {"grants": [grant("app", "SELECT", "s", "missing")]}}
+    planned = tenants.run(READER, databases, check=True)
+    result = tenants.run(READER, databases, approve=planned.plan_digest)
+    assert not result.failed and result.sql == planned.sql, result
+    assert len(result.find_statements("REVOKE SELECT")) == 3
+    assert tenants.select(CAN_READ) == []
 
 
 def test_lost_connection_does_not_delay_other_expiries(tenants: Tenants) -> None:

@@ -92,7 +92,7 @@ def test_applying_the_exports_of_both_databases_changes_nothing(pair: Pair) -> N
 def test_nothing_is_applied_if_a_later_database_would_fail(pair: Pair) -> None:
     missing = {"grants": [{"role": "app", **READS}]}
     result = pair.run({"roles": [{"name": "app"}]}, {}, missing)
-    assert (result.error_code, result.changed) == ("object_missing", False)
+    assert (result.error_code, result.changed) == ("unsafe_plan", False)
     assert pair.db.roles() == set()
 
 

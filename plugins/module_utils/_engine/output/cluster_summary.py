@@ -21,9 +21,16 @@ from .rows import ATTENTION, BLANK, STOPPED, Row, put_guards_first
 
 _PLACEHOLDER = "{database}"
 
+#: For one database. A dropped schema must not displace the rest of the plan.
+_MAX_ERRORS = 10
+
 
 def list_cluster_rows(
-    cluster: Sequence[Row], databases: Mapping[str, Sequence[Row]], missing: Sequence[str], limit: int
+    cluster: Sequence[Row],
+    databases: Mapping[str, Sequence[Row]],
+    missing: Sequence[str],
+    unplanned: Mapping[str, Sequence[str]],
+    limit: int,
 ) -> Body:
     """Return the obstacles and the dangerous changes of all parts, and a section for each part with any other rows.
 
@@ -31,9 +38,16 @@ def list_cluster_rows(
         cluster: The rows of the cluster part.
         databases: The rows of each database.
         missing: The databases that do not exist.
+        unplanned: The errors of each database that could not be planned.
         limit: The maximum length in characters.
     """
-    failures = _list_failures(cluster, databases, missing)
+    failures = []
+    for name, errors in unplanned.items():
+        failures.append(Row("", f"Database {quote_name(name)} could not be planned:"))
+        failures += [Row("", error, 1) for error in errors[:_MAX_ERRORS]]
+        if len(errors) > _MAX_ERRORS:
+            failures.append(Row("", f"and {len(errors) - _MAX_ERRORS} more", 1))
+    failures += _list_failures(cluster, databases, missing)
     attention = [row for row in cluster if row.sign == "!"]
     dangers: dict[Row, list[str]] = defaultdict(list)
     sections = _make_section("Cluster", cluster)

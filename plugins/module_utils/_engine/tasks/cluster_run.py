@@ -8,7 +8,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from functools import partial
 from typing import Any, NamedTuple, TypeVar
@@ -28,7 +28,7 @@ from ..model.policy import DesiredRole, Policy
 from ..model.state_changes import CreateStore
 from ..output.cluster_summary import list_cluster_rows
 from ..output.outcome import Outcome
-from ..output.rows import join_paragraphs
+from ..output.rows import GUARD, STOPPED, Row, join_paragraphs
 from ..output.server import describe_server
 from ..output.summary import add_footer, write_header
 from ..planner.diff.schema_patterns import expand_schema_patterns
@@ -45,6 +45,7 @@ from .missing_database import MissingDatabase
 from .observed_manifest import ObservedManifest
 from .results import MAX_SUMMARY_LENGTH, combine_results
 from .task import Task
+from .unplanned_database import UnplannedDatabase, is_local
 
 _Item = TypeVar("_Item")
 
@@ -71,7 +72,8 @@ class ClusterRun:
     """The cluster part and the database parts of a task. It plans a few of the latter at a time.
 
     Attributes:
-        runs: The run of the cluster part, followed by those of the databases once they are known.
+        runs: The run of the cluster part, followed by those of the databases once they are known. Those that could
+            not be planned are removed when the cluster part is finished.
     """
 
     def __init__(self, task: Task, options: Options) -> None:
@@ -82,6 +84,7 @@ class ClusterRun:
         self.runs = [self._cluster]
         self._undeclared: list[str] = []
         self._previews: list[_Preview] = []
+        self._unplanned: list[UnplannedDatabase] = []
         self._whole: Outcome | None = None
 
     def reconcile(self) -> None:
@@ -141,13 +144,9 @@ class ClusterRun:
             except ManifestInvalid as invalid:
                 raise as_failure(invalid.problems).in_database(run.database) from None
         # The cluster part creates the roles of profiles, but only a database knows the schemas that name them.
-        templated = [
-            run for run in runs if run.identity and any(role.is_template for role in run.policy.roles.values())
-        ]
+        templated = [run for run in runs if any(role.is_template for role in run.policy.roles.values())]
         generated: list[DesiredRole] = []
-        for run, expanded in zip(templated, read_databases(self._task, db, store, templated, _expand_policy)):
-            if isinstance(expanded, Failure):
-                raise expanded
+        for run, expanded in self._read(db, store, templated, _expand_policy).items():
             generated += [role for name, role in expanded.roles.items() if name not in run.policy.roles]
             run.policy = expanded
         policy = cluster.policy = self._manifest.for_cluster({run.database for run in runs}, self._excluded, generated)
@@ -156,35 +155,54 @@ class ClusterRun:
         )
 
     def _plan(self, db: Database, store: Store) -> list[_Preview]:
-        """Return the previews of the cluster part and of each database that exists."""
+        """Return the previews of the cluster part and of each database that can be planned."""
         cluster, *runs = self.runs
         first = _preview_cluster(cluster, db, store, [run.database for run in runs])
         for run in runs:
             if run.identity is None:
                 self._skip_missing(run, first)
         creation = select(first.outcome.plan.state_changes, CreateStore)
-        previews = self._preview_databases(first, creation, [run for run in runs if run.identity], store)
+        previews = self._read(db, store, runs, partial(_preview_database, first, creation))
 
         # Only the first part that needs the store creates it, which the others could not know.
-        creators = [each for each in previews.values() if select(each.outcome.plan.state_changes, CreateStore)]
+        journal = self._task.journal
+        creators = [run for run, each in previews.items() if select(each.outcome.plan.state_changes, CreateStore)]
         if len(creators) > 1:
-            creation = select(creators[0].outcome.plan.state_changes, CreateStore)
-            repeated = {each.run.database: each.run for each in creators[1:]}
-            journal = self._task.journal
+            creation = select(previews[creators[0]].outcome.plan.state_changes, CreateStore)
+            repeated = {previews.pop(run).outcome.name for run in creators[1:]}
             journal.scripts = [script for script in journal.scripts if script.database not in repeated]
-            previews.update(self._preview_databases(first, creation, list(repeated.values()), store))
-        return [first, *previews.values()]
+            previews.update(self._read(db, store, creators[1:], partial(_preview_database, first, creation)))
+        ordered = [previews[run] for run in runs if run in previews]
+        return [first, *(each._replace(db=replace(each.db, journal=journal)) for each in ordered)]
 
-    def _preview_databases(
-        self, first: _Preview, creation: Sequence[CreateStore], runs: Sequence[ManifestRun], store: Store
-    ) -> dict[str, _Preview]:
-        results = read_databases(self._task, first.db, store, runs, partial(_preview_database, first, creation))
-        previews = {}
-        for run, result in zip(runs, results):
-            if isinstance(result, Failure):
-                raise result
-            previews[run.database] = result._replace(db=replace(result.db, journal=self._task.journal))
-        return previews
+    def _read(
+        self,
+        db: Database,
+        store: Store,
+        runs: Sequence[ManifestRun],
+        function: Callable[[ManifestRun, Database, Store], _Item],
+    ) -> dict[ManifestRun, _Item]:
+        """Return the function's value for each database in which it succeeds, and set the others aside.
+
+        Raises:
+            Failure: The failure in one database makes the whole plan invalid.
+        """
+        skipped = {each.name for each in self._unplanned}
+        runs = [run for run in runs if run.identity is not None and run.database not in skipped]
+        values = {}
+        fatal = []
+        for run, result in zip(runs, read_databases(self._task, db, store, runs, function)):
+            if not isinstance(result, Failure):
+                values[run] = result
+            elif is_local(result):
+                unplanned = UnplannedDatabase.from_failure(run.database, result, db.journal.redactor)
+                self._unplanned.append(unplanned)
+                db.report(unplanned.warning)
+            else:
+                fatal.append(result)
+        if fatal:
+            raise fatal[0]
+        return values
 
     def _skip_missing(self, run: ManifestRun, first: _Preview) -> None:
         if not self._task.request.check_mode:
@@ -202,16 +220,20 @@ class ClusterRun:
         first = self._previews[0]
         options = first.options
         parts = [preview.outcome for preview in self._previews]
-        whole = combine_parts(parts, options.planning.policy)
+        guards = {each.name: each.guard for each in self._unplanned}
+        whole = combine_parts(parts, guards, options.planning.policy)
         whole = replace(whole, verdict=replace(whole.verdict, overridden=overrides_guards(whole, options)))
         stops = whole.verdict.stops
         if options.mode.is_check_mode:
             first.db.report(*warn_about_removed_users(whole, options.planning.policy.mode))
+            if stops:
+                first.db.report(*guards.values())
             if stops and first.part.overridden:
                 message = "an apply would fail here: pg_access_approve does not have the digest of this plan"
                 first.db.report(Finding.warning("apply_would_stop", message))
-        elif problems := check_approval_of_parts(whole, parts, options) or stops:
-            raise as_failure(problems, plan=[text for part in parts for text in part.sql])
+        elif problems := check_approval_of_parts(whole, parts, guards, options) or stops:
+            errors = [error for each in self._unplanned for error in each.errors]
+            raise as_failure(problems, plan=[text for part in parts for text in part.sql]).with_problems(errors)
         return whole
 
     def _hold_to_preview(self, preview: _Preview, whole: Outcome) -> Options:
@@ -300,6 +322,10 @@ class ClusterRun:
         )
         if preview is first:
             outcome = preview.run.note_undeclared(outcome, self._undeclared)
+            unplanned = {each.name for each in self._unplanned}
+            for run in [run for run in self.runs[1:] if run.database in unplanned]:
+                self.runs.remove(run)
+                first.run.include_expiries(db, run)
         preview.run.render(db, store, preview.goal, preview.run.accept(db, outcome))
 
     def _count(self, items: Sequence[_Item]) -> Iterator[_Item]:
@@ -330,16 +356,26 @@ class ClusterRun:
         }
         by_database = {each.values["server"]["database"]: each.list_own_rows() for each in rendered}
         missing = values["missing_databases"] = [name for part in results for name in part["missing_databases"]]
-        body = list_cluster_rows(cluster.rendered.list_own_rows(), by_database, missing, MAX_SUMMARY_LENGTH)
+        own_rows = [*self._list_guard_rows(self._whole), *cluster.rendered.list_own_rows()]
+        errors = {each.name: [error.text for error in each.errors] for each in self._unplanned}
+        body = list_cluster_rows(own_rows, by_database, missing, errors, MAX_SUMMARY_LENGTH)
         values["needs_attention"] = [escape_invisible(row.text) for row in body.rows if row.sign == "!"]
         if body.notice is not None:
             values["truncated"] = True
         subject = f"the cluster and {format_count(len(results), 'database')}" if results else "the cluster"
+        if errors:
+            subject = f"the cluster and {len(runs)} of {format_count(len(runs) + len(errors), 'database')}"
         statements = sum(each.statement_count for each in (cluster.rendered, *rendered))
         address = self._previews[0].db.address.rpartition("@")[2]
         header = write_header(values, address, statements, subject, applied=not self._task.request.check_mode)
         rows = add_footer(values, join_paragraphs(body.failures, body.rows), body.notice)
         return combine_results(values, results, [header, *map(str, rows)])
+
+    def _list_guard_rows(self, whole: Outcome) -> list[Row]:
+        """Return the rows for the guards that belong to no part."""
+        label = GUARD if self._task.request.check_mode else f"overridden {GUARD}"
+        rows = [Row("!", f"{label} {each.guard.message}") for each in self._unplanned]
+        return [*rows, STOPPED] if rows and whole.verdict.stops else rows
 
 
 def _expand_policy(run: ManifestRun, db: Database, _store: Store) -> Policy:

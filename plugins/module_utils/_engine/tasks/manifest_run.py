@@ -42,7 +42,7 @@ class ManifestRun(DatabaseRun):
 
     Attributes:
         rendered: The return values and the rows of the summary, once the run is finished.
-        visited: The same for the databases that ``handle_overdue`` has changed.
+        visited: The same for the databases in which only expiries were enforced.
         report_failure: The bug that prevented the report, if any.
     """
 
@@ -123,9 +123,13 @@ class ManifestRun(DatabaseRun):
             try:
                 run.revoke_expired_privileges(store)
             finally:
-                self.problems += run.problems
-                if run.preliminary:
-                    self.visited.append(DatabaseResult(db, run.preliminary, (), diff=self._task.request.diff))
+                self.include_expiries(db, run)
+
+    def include_expiries(self, db: Database, other: ManifestRun) -> None:
+        """Report the revocations and problems of a run that has only enforced expiries together with this one's."""
+        self.problems += other.problems
+        if other.preliminary:
+            self.visited.append(DatabaseResult(db, other.preliminary, (), diff=self._task.request.diff))
 
     def disable_removed_users(self) -> None:
         """Remove LOGIN from removed directory users after a guard has stopped the plan, as check mode announces.

@@ -81,29 +81,34 @@ def identify_part(outcome: Outcome, policy: PolicyOptions) -> str:
     return _compute_digest_with(outcome, policy, others)
 
 
-def combine_parts(parts: Sequence[Outcome], policy: PolicyOptions) -> Outcome:
+def combine_parts(parts: Sequence[Outcome], unplanned: Mapping[str, Finding], policy: PolicyOptions) -> Outcome:
     """Return an outcome that stands for a whole plan in ``check_approval`` and ``overrides_guards``.
 
     It is the first of ``parts``, the cluster part, with the guards of all. Its digest covers every database, including
     those without changes, so that an additional one makes the plan stale.
+
+    ``unplanned`` has the guard of each database that could not be planned. The digest covers their names.
     """
     cluster, *databases = parts
     state_changes = list(cluster.plan.state_changes)
     for part in databases:
         state_changes += select(part.plan.state_changes, CreateStore)
     digests = [identify_part(part, policy) for part in parts]
+    digests += [f"without {name!a}" for name in sorted(unplanned)]
     whole = replace(
         cluster,
         plan=replace(cluster.plan, state_changes=tuple(state_changes)),
         impact=replace(cluster.impact, digest=" ".join(digests)),
-        verdict=Verdict(guards=tuple(guard for part in parts for guard in part.verdict.guards)),
+        verdict=Verdict(guards=(*unplanned.values(), *(guard for part in parts for guard in part.verdict.guards))),
     )
     return replace(whole, digest=_compute_digest_with(whole, policy, state_changes))
 
 
-def check_approval_of_parts(whole: Outcome, parts: Sequence[Outcome], options: Options) -> list[Finding]:
+def check_approval_of_parts(
+    whole: Outcome, parts: Sequence[Outcome], unplanned: Iterable[str], options: Options
+) -> list[Finding]:
     """Like ``check_approval``, but name the parts that differ. ``whole`` is the result of ``combine_parts``."""
-    pending = [part.name for part in parts if has_changes_to_approve(part)]
+    pending = [part.name for part in parts if has_changes_to_approve(part)] + list(unplanned)
     problems = check_approval(whole, options) if pending else []
     if not problems:
         return []

@@ -1,0 +1,79 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+# These utilities are private to the collection: their names and signatures may change in any release.
+
+"""Describe a database that could not be planned, so that a task can go on with the others."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, replace
+
+from ..common.failure import Failure
+from ..common.findings import PREREQUISITES, Finding, join_names
+from ..common.redaction import Redactor
+
+#: The errors that a migration, the database's owner or its manifest can cause, and that say nothing against the rest
+#: of the plan. Others do: the cluster part may be what violates an assertion or locks out the admin login.
+_LOCAL_CODES = frozenset(
+    {
+        "authentication_failed",
+        "concurrent_update",
+        "connection_failed",
+        "dependent_privileges",
+        "lock_timeout",
+        "manifest_invalid",
+        "not_supported",
+        "object_missing",
+        "server_error",
+        "too_many_locks",
+    }
+)
+
+#: The number of errors in a warning.
+_MAX_ERRORS = 3
+
+
+def is_local(failure: Failure) -> bool:
+    """Return whether the failure of a database's preview leaves the rest of the plan valid.
+
+    Missing privileges alone do not count, because check mode plans such a database and lists their remedies.
+    """
+    codes = {problem.code for problem in failure.as_problems()}.difference(PREREQUISITES)
+    return bool(codes) and codes <= _LOCAL_CODES
+
+
+@dataclass(frozen=True)
+class UnplannedDatabase:
+    """A database that the plan leaves as it is, with the errors that prevented its preview."""
+
+    name: str
+    errors: tuple[Finding, ...]
+
+    @classmethod
+    def from_failure(cls, name: str, failure: Failure, redactor: Redactor) -> UnplannedDatabase:
+        """Return the description of a failure from ``DatabaseRun.visit``."""
+        if failure.sqlstate is not None:
+            failure = failure.masked(redactor.mask_secrets)
+        prefix = f'database "{name}": '
+        return cls(
+            name, tuple(replace(each, message=each.message.removeprefix(prefix)) for each in failure.as_problems())
+        )
+
+    @property
+    def guard(self) -> Finding:
+        """The finding that stops an apply."""
+        message = (
+            f'database "{self.name}" could not be planned, so it stays as it is, and its guards and assertions do not'
+            " cover the changes to roles"
+        )
+        hint = "Fix its errors, or override the guard as check mode shows."
+        return Finding(object=self.name, message=message, hint=hint, code="unsafe_plan", objects=(self.name,))
+
+    @property
+    def warning(self) -> Finding:
+        """The finding that fails the pull request check and the drift check."""
+        errors = join_names([error.text for error in self.errors], most=_MAX_ERRORS, comma=" ")
+        message = f'database "{self.name}" could not be planned: {errors}'
+        return Finding.warning("database_unplanned", message, objects=[self.name])

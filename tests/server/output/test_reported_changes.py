@@ -366,7 +366,6 @@ CASES = {
             *list_owner_items("lose", "maker", lost=True),
             *list_owner_items("gain", "successor"),
         ],
-        guard=["maker", "successor"],
         counts={"roles.dropped": 1},
         setup="ALTER SCHEMA s OWNER TO successor",
     ),

@@ -131,6 +131,7 @@ class RetirementEffect(NamedTuple):
         objects: The descriptions of the dropped objects.
         policies: The descriptions of the dropped row security policies.
         shared: The descriptions of the shared objects that go to ``new_owner``, whichever ``database`` this is.
+        exposes_owner: Whether code in the objects could obtain privileges of ``new_owner`` that its author lacks.
     """
 
     role: RoleRef
@@ -139,6 +140,7 @@ class RetirementEffect(NamedTuple):
     objects: tuple[str, ...] = ()
     policies: tuple[str, ...] = ()
     shared: tuple[str, ...] = ()
+    exposes_owner: bool = False
 
 
 Effect = Union[

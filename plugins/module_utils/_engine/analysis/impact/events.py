@@ -262,9 +262,11 @@ def _describe_reassignment(effect: RetirementEffect, dependencies: Sequence[Depe
         owned = _name_objects(dependency for dependency in dependencies if dependency.is_reassigned)
         participle += f": {owned or 'none'}"
     subject = f"objects owned by {quote_role(role)}"
-    predicate = _passive(participle, plural=True)
+    risk = f" (any code that is attached to them can then run as {quote_role(owner)})" if effect.exposes_owner else ""
+    predicate = _passive(participle + risk, plural=True)
     line = EventLine(Action.ALTER, subject, predicate, (role, owner), lost=True, database=effect.database)
-    return replace(line, entry=f"its objects, {participle}", blocks=(role,))
+    transfers = effect.exposes_owner or any(each.is_reassigned and each.database for each in dependencies)
+    return replace(line, entry=f"its objects, {participle}", blocks=(role,), dangerous=transfers)
 
 
 def _describe_drop_owned(

@@ -36,10 +36,12 @@ class OwnerRelation(NamedTuple):
     Attributes:
         trusted: Whether the previous owner is a superuser or can SET ROLE to the new one.
         escalation: If not, a phrase such as "is a superuser" for a capability that only the new owner has.
+        manages_roles: If neither, whether the new owner can use CREATEROLE or ADMIN OPTION.
     """
 
     trusted: bool = False
     escalation: str | None = None
+    manages_roles: bool = False
 
 
 class _OwnedObjectsChange(RoleChange):
@@ -99,7 +101,8 @@ class ReassignOwned(_OwnedObjectsChange):
         return f"{objects} belong to {self.new_owner.name}"
 
     def describe(self) -> Iterator[Effect]:
-        yield RetirementEffect(self.role, self.database or "", self.new_owner.name, shared=self.shared)
+        effect = RetirementEffect(self.role, self.database or "", self.new_owner.name, shared=self.shared)
+        yield effect._replace(exposes_owner=self.owns_objects and not self.relation.trusted)
 
 
 @dataclass(frozen=True)

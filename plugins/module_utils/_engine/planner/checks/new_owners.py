@@ -8,8 +8,10 @@
 
 Whoever owns an object can attach code to it that later runs as its next owner, in more ways than the catalogs reveal.
 The objects are therefore never analyzed, and every transfer is assumed to give the previous owner the new owner's
-privileges. That is harmless if it has them already, trips a guard if the new owner is an ordinary role, and is never
-done otherwise. Nothing runs as the owner of a schema, so ALTER SCHEMA ... OWNER TO needs no such rule.
+privileges. That is harmless if it has them already, needs consent if the new owner is an ordinary role, and is never
+done otherwise. A retirement that names the new owner is such consent, while ``enforce_owner`` trips a guard.
+
+Nothing runs as the owner of a schema, so ALTER SCHEMA ... OWNER TO needs no such rule.
 """
 
 from __future__ import annotations
@@ -92,7 +94,9 @@ class OwnerComparer:
         for capability in _list_capabilities(new.oid, self._with_roles, after):
             if any(capability not in _list_capabilities(author, self._with_roles, after) for author in outsiders):
                 return OwnerRelation(escalation=capability)
-        return OwnerRelation()
+        groups = after.find_groups(new.oid)
+        manages_roles = any(after.has_attribute(each, "createrole") or after.find_administered(each) for each in groups)
+        return OwnerRelation(manages_roles=manages_roles)
 
 
 def _list_capabilities(role: int, state: Snapshot, authority: Authority) -> list[str]:
@@ -164,7 +168,8 @@ def find_transfer_guards(changes: Sequence[Change], before: Snapshot, authority:
 def _guard_transfer(
     change: AlterOwner | ReassignOwned, previous: RoleRef, new: RoleRef, routines: Sequence[str]
 ) -> Iterator[Finding]:
-    if not change.relation.trusted:
+    has_consent = isinstance(change, ReassignOwned) and not change.relation.manages_roles
+    if not (change.relation.trusted or has_consent):
         message = f'"{previous.name}" may obtain the privileges of "{new.name}" through code in its objects'
         hint = f'If you trust "{previous.name}" and its members, override the guard as check mode shows.'
         yield Finding(path=change.source, role=previous.name, message=message, hint=hint, code="unsafe_plan")

@@ -70,7 +70,8 @@ def _list_transfer_risks(changes: Iterable[Change]) -> list[tuple[str, ...]]:
             risks.add(("untrusted", change.before.name, change.owner.name))
         elif isinstance(change, ReassignOwned):
             if change.owns_objects and not change.relation.trusted:
-                risks.add(("untrusted", change.role.name, change.new_owner.name))
+                kind = "manages roles" if change.relation.manages_roles else "untrusted"
+                risks.add((kind, change.role.name, change.new_owner.name))
             if change.shared:
                 risks.add(("shared", change.role.name, change.new_owner.name, *change.shared))
             risks.update(("routine", change.database or "", routine) for routine in change.routines)

@@ -216,17 +216,28 @@ class Builder:
             message = f"role {show_value(role)} belongs to {owner} and cannot be retired"
             self._report.add(fields.path_of("role"), message, role=role)
 
-        new_owner: str | None = fields["reassign_owned_to"]
-        if new_owner == role:
-            message = f"role {show_value(role)} cannot be the new owner of its own objects"
-            self._report.add(fields.path_of("reassign_owned_to"), message, role=role)
-        else:
-            self.read_role_name(fields, "reassign_owned_to")
+        new_owner = self._read_new_owner(role, fields)
+        by_database = {}
+        for database, entry in (fields["databases"] or {}).items():
+            if owner := self._read_new_owner(role, entry):
+                by_database[database] = owner
+        if by_database and fields.is_omitted("reassign_owned_to"):
+            hint = "Name the new owner for all other databases there."
+            self._report.add(fields.path_of("databases"), "requires reassign_owned_to", hint, role=role)
         drop_owned = fields["drop_owned"]
         if drop_owned is None:
             drop_owned = new_owner is not None
-        retirement = DesiredRetirement(role, fields.path, new_owner, drop_owned, bool(fields["terminate_sessions"]))
-        self._declared.add_retirement(retirement)
+        terminate = bool(fields["terminate_sessions"])
+        self._declared.add_retirement(
+            DesiredRetirement(role, fields.path, new_owner, drop_owned, terminate, by_database)
+        )
+
+    def _read_new_owner(self, role: str, fields: Fields) -> str | None:
+        if fields["reassign_owned_to"] != role:
+            return self.read_role_name(fields, "reassign_owned_to")
+        message = f"role {show_value(role)} cannot be the new owner of its own objects"
+        self._report.add(fields.path_of("reassign_owned_to"), message, role=role)
+        return role
 
     # Memberships
 

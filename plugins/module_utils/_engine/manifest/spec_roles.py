@@ -225,9 +225,25 @@ RETIREMENT_OPTIONS: Options = {
         "check": "role",
         "in_effect": "owned objects prevent the drop, unless O(retirements[].drop_owned=true)",
         "description": [
-            "The new owner of the role's objects in every database. If the role owns objects or has privileges in"
-            " other databases, the new owner must already exist.",
+            "The new owner of the role's objects in every database that O(retirements[].databases) does not name. If"
+            " the role owns objects in other databases, their new owner must already exist.",
         ],
+    },
+    "databases": {
+        "type": "dict",
+        "in_effect": "the same new owner in every database",
+        "description": [
+            "The databases in which the role's objects go to another new owner, by name. This requires"
+            " O(retirements[].reassign_owned_to), and a role that owns no database or tablespace.",
+        ],
+        "values": {
+            "reassign_owned_to": {
+                "type": "str",
+                "required": True,
+                "check": "role",
+                "description": ["The new owner of the role's objects in this database."],
+            },
+        },
     },
     "drop_owned": {
         "type": "bool",

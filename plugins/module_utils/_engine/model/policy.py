@@ -323,6 +323,7 @@ class DesiredRetirement:
         new_owner: The value of ``reassign_owned_to``.
         drop_owned: Whether DROP OWNED runs first.
         terminate_sessions: Whether the role's sessions are terminated.
+        new_owners: The exceptions to ``new_owner``, by database.
     """
 
     name: str
@@ -330,6 +331,7 @@ class DesiredRetirement:
     new_owner: str | None = None
     drop_owned: bool = False
     terminate_sessions: bool = False
+    new_owners: Mapping[str, str] = field(default_factory=dict)
 
     @property
     def destroys(self) -> bool:

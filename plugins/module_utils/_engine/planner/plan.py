@@ -52,7 +52,12 @@ from .diff.providers import describe_provider_privileges
 from .diff.roles.attributes import check_role_names, find_missing_roles, find_role_changes
 from .diff.roles.memberships import check_options, compare_memberships
 from .diff.roles.passwords import find_password_changes
-from .diff.roles.retirements import exclude_dropped_objects, explain_missing, find_retirement_changes
+from .diff.roles.retirements import (
+    check_new_owners_by_database,
+    exclude_dropped_objects,
+    explain_missing,
+    find_retirement_changes,
+)
 from .diff.roles.settings import check_settings
 from .diff.schemas import find_schema_changes
 from .diff.scope import Scope
@@ -171,6 +176,7 @@ def find_differences(
     skipped += skipped_drops
     dropped = {change.role for change in select(drops, DropRole)}
     retired = [owners.annotate(change) for change in retirements if change.role in dropped]
+    role_problems += check_new_owners_by_database(desired, snapshot, retired)
     retiring = RetiringRoles.from_changes(retired)
     skipped += _exclude_retired(skipped_transfers, retiring)
     skipped += _exclude_retired(skipped_members, retiring)

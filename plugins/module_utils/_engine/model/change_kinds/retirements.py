@@ -60,6 +60,8 @@ class ReassignOwned(_OwnedObjectsChange):
         routines: The descriptions of the routines among them.
         shared: The descriptions of the shared objects among them. The role's first REASSIGN OWNED transfers these,
             wherever it runs, so the changes for all databases list them.
+        elsewhere: For the connected database, the changes to make in those others that have a different new owner,
+            still without their objects.
     """
 
     role: RoleRef
@@ -70,6 +72,7 @@ class ReassignOwned(_OwnedObjectsChange):
     owns_objects: bool = False
     routines: tuple[str, ...] = ()
     shared: tuple[str, ...] = ()
+    elsewhere: tuple[ReassignOwned, ...] = ()
 
     result_name = "reassign_owned"
     locks = ("new_owner",)
@@ -84,6 +87,13 @@ class ReassignOwned(_OwnedObjectsChange):
         for new_owner, owner_changes in group_by(changes, lambda change: change.new_owner).items():
             roles = [change.role for change in owner_changes]
             yield compose("REASSIGN OWNED BY {} TO {}", roles, new_owner), owner_changes
+
+    def for_database(self, database: str) -> ReassignOwned:
+        """Return the counterpart of this change in another database. Call ``with_objects`` on it."""
+        for change in self.elsewhere:
+            if change.database == database:
+                return change
+        return replace(self, database=database, elsewhere=())
 
     def with_objects(self, dependencies: Iterable[Dependency]) -> ReassignOwned:
         """Return the change with ``owns_objects`` and ``routines``, given the dependencies that it affects."""

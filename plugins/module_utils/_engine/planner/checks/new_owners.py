@@ -75,7 +75,8 @@ class OwnerComparer:
         if isinstance(change, AlterOwner):
             return replace(change, relation=self._compare(change.before, change.owner))
         if isinstance(change, ReassignOwned):
-            return replace(change, relation=self._compare(change.role, change.new_owner))
+            elsewhere = tuple(map(self.annotate, change.elsewhere))
+            return replace(change, relation=self._compare(change.role, change.new_owner), elsewhere=elsewhere)
         return change
 
     def _compare(self, previous: RoleRef, new: RoleRef) -> OwnerRelation:

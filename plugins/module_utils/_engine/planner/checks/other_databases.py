@@ -83,7 +83,7 @@ def plan_database_cleanup(database: str, other: Snapshot, changes: Sequence[Chan
     dependencies = group_by_role(other.role_dependencies.dependencies)
     cleanup: list[Change] = []
     for reassignment in select(changes, ReassignOwned):
-        counterpart = replace(reassignment, database=database).with_objects(dependencies[reassignment.role.oid])
+        counterpart = reassignment.for_database(database).with_objects(dependencies[reassignment.role.oid])
         if reassignment.database is None and counterpart.owns_objects:
             cleanup.append(counterpart)
 

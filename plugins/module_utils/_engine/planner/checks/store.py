@@ -178,7 +178,10 @@ def _check_planned_trust(plan: Plan, status: StoreStatus, after: Snapshot) -> li
     superusers = frozenset(role.name for role in after.roles.values() if role.superuser)
     trusted_after = replace(status, superusers=superusers).trusted
     store = _describe_store(status)
-    new_owners = {change.role.name: change.new_owner.name for change in select(plan.changes, ReassignOwned)}
+    new_owners = {}
+    for change in select(plan.changes, ReassignOwned):
+        if change.database is None:
+            new_owners[change.role.name] = change.for_database(status.database).new_owner.name
     dropped = {change.role.name: change for change in select(plan.changes, DropRole)}
 
     problems = []

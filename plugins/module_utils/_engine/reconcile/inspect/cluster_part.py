@@ -8,13 +8,14 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from dataclasses import replace
 
 from ...common.failure import as_failure
 from ...common.findings import Finding
 from ...common.grouping import select
 from ...db.send import concurrent_update
-from ...model.changes import AddMember, DropOwned, Plan, ReassignOwned, RoleChange
+from ...model.changes import AddMember, Change, DropOwned, Plan, ReassignOwned, RoleChange
 from ...model.desired_state import DesiredState
 from ...model.prediction.predict import predict
 from ...model.prediction.retirements import RetiringRoles
@@ -30,12 +31,7 @@ def predict_cluster_part(inspection: Inspection, cluster: Plan) -> Inspection:
         Failure: A role of the cluster part no longer exists, or a retirement conflicts with the database's manifest.
     """
     current = inspection.snapshot
-    # A retirement has the same effect in every database, so its statements for the others add nothing.
-    changes = tuple(
-        change
-        for change in cluster.changes
-        if change.database is None or not isinstance(change, (ReassignOwned, DropOwned))
-    )
+    changes = tuple(_list_changes_in(current.server.database, cluster))
     roles = [change.role for change in select(changes, RoleChange)]
     roles += [role for change in select(changes, AddMember) for role in (change.group, change.member)]
     if any(role.oid > 0 and role.oid not in current.roles for role in roles):
@@ -45,6 +41,16 @@ def predict_cluster_part(inspection: Inspection, cluster: Plan) -> Inspection:
     strays = tuple(stray for stray in current.stray_objects if stray.owner not in retiring.roles)
     predicted = replace(predict(current, changes), stray_objects=strays)
     return replace(inspection, snapshot=predicted, current=current, preceding=replace(cluster, changes=changes))
+
+
+def _list_changes_in(database: str, cluster: Plan) -> Iterator[Change]:
+    """Yield the changes of the cluster part as if it were connected to this database."""
+    for change in cluster.changes:
+        if isinstance(change, (ReassignOwned, DropOwned)) and change.database is not None:
+            continue  # Only the new owner differs between databases.
+        if isinstance(change, ReassignOwned):
+            change = replace(change, new_owner=change.for_database(database).new_owner)
+        yield change
 
 
 def _check_retirements(desired: DesiredState, current: Snapshot, retiring: RetiringRoles) -> None:

@@ -164,6 +164,8 @@ def _list_databases(policy: Policy) -> set[str]:
     for entry in policy.grants:
         if entry.kind == "database" and entry.name is not None:
             names.add(entry.name)
+    for retirement in policy.retirements.values():
+        names.update(retirement.new_owners)
     return names
 
 

@@ -12,12 +12,13 @@ from collections import defaultdict
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
 
-from ....common.findings import Finding
-from ....model.changes import DropOwned, DropRole, ReassignOwned, RoleChange
+from ....common.findings import Finding, join_names
+from ....common.grouping import select
+from ....model.changes import Change, DropOwned, DropRole, ReassignOwned, RoleChange
 from ....model.dependencies import Dependency, find_destroyed_objects, group_by_role
-from ....model.policy import Policy
+from ....model.policy import DesiredRetirement, Policy
 from ....model.prediction.retirements import RetiringRoles
-from ....model.snapshot import ObjectGroup, Schema, Snapshot
+from ....model.snapshot import ObjectGroup, RoleRef, Schema, Snapshot
 
 NO_RETIRING_ROLES = RetiringRoles()
 
@@ -63,11 +64,15 @@ def find_retirement_changes(policy: Policy, snapshot: Snapshot) -> list[RoleChan
     for oid, source in find_retired_roles(policy, snapshot).items():
         role = snapshot.ref(oid)
         retirement = policy.retirements[role.name]
-        new_owner = None
-        if retirement.new_owner is not None:
-            new_owner = snapshot.role_oid(retirement.new_owner)
+        new_owner = _find_new_owner(retirement, snapshot.server.database, snapshot)
         if new_owner is not None:
-            reassignment = ReassignOwned(role, snapshot.ref(new_owner), source, shared=_list_reassigned(shared[oid]))
+            reassignment = ReassignOwned(role, new_owner, source, shared=_list_reassigned(shared[oid]))
+            elsewhere = []
+            for database in snapshot.other_databases:
+                other = _find_new_owner(retirement, database, snapshot)
+                if other is not None and other != new_owner:
+                    elsewhere.append(replace(reassignment, new_owner=other, database=database))
+            reassignment = replace(reassignment, elsewhere=tuple(elsewhere))
             changes.append(reassignment.with_objects([*dependencies[oid], *shared[oid]]))
         if retirement.drop_owned:
             policies = snapshot.role_dependencies.policies.get(oid, ())
@@ -78,6 +83,33 @@ def find_retirement_changes(policy: Policy, snapshot: Snapshot) -> list[RoleChan
         )
         changes.append(drop)
     return changes
+
+
+def _find_new_owner(retirement: DesiredRetirement, database: str, snapshot: Snapshot) -> RoleRef | None:
+    """Return the new owner in a database. A name that does not exist is reported with the manifest's other roles."""
+    name = retirement.new_owners.get(database, retirement.new_owner)
+    oid = None if name is None else snapshot.role_oid(name)
+    return None if oid is None else snapshot.ref(oid)
+
+
+def check_new_owners_by_database(policy: Policy, snapshot: Snapshot, changes: Sequence[Change]) -> list[Finding]:
+    """Return a problem for each of these retirements whose ``databases`` key could send objects to the wrong role."""
+    existing = {database.name for database in snapshot.databases.values()}
+    problems = []
+    for change in select(changes, ReassignOwned):
+        role = change.role.name
+        named = policy.retirements[role].new_owners
+        problem = Finding(path=f"{change.source}.databases", role=role)
+        for name in sorted(named.keys() - existing):
+            problems.append(replace(problem, message=f'database "{name}" does not exist', code="object_missing"))
+        if named and change.shared:
+            # The first REASSIGN OWNED would transfer them, in whichever database it happens to run.
+            message = (
+                f'role "{role}" cannot have a new owner for each database, because it owns {join_names(change.shared)}'
+            )
+            hint = "Change the owner of these objects first, or remove databases from the retirement."
+            problems.append(replace(problem, message=message, hint=hint, code="drop_blocked"))
+    return problems
 
 
 def _list_reassigned(dependencies: Iterable[Dependency]) -> tuple[str, ...]:

@@ -51,7 +51,7 @@ MANIFEST: dict[str, Any] = {
     "default_privileges": [
         {"owner": "boss", "schema": "s", "grant": [{"role": "team", "privileges": ["SELECT"], "on_type": "table"}]}
     ],
-    "retirements": [{"role": "gone", "reassign_owned_to": "boss"}],
+    "retirements": [{"role": "gone", "reassign_owned_to": "boss", "databases": {"d": {"reassign_owned_to": "app"}}}],
     "assertions": [
         {"only": [{"name": "app"}], "may": "read", "object": dict(TABLES), "allow": [{**TABLES, "type": "view"}]},
         {"role": "app", "may_not": "write"},

@@ -23,7 +23,7 @@ from .change_kinds.base import BATCH, Change, ChangeSubject
 from .change_kinds.memberships import AddMember, RemoveMember
 from .change_kinds.owners import AlterOwner
 from .change_kinds.privileges import Grant, GrantDefault, Revoke, RevokeDefault, Target, TransientUsage
-from .change_kinds.retirements import DropOwned, DropRole, OwnerRelation, ReassignOwned
+from .change_kinds.retirements import DropOwned, DropRole, OwnerRelation, ReassignOwned, TransientMembership
 from .change_kinds.roles import AlterRole, CommentRole, CreateRole, RoleChange, SetConfig, SetPassword, Value
 from .change_kinds.schemas import AlterSchemaOwner, CreateSchema
 from .effects import Effect
@@ -59,6 +59,7 @@ __all__ = [
     "SkippedChange",
     "SkippedEntry",
     "Target",
+    "TransientMembership",
     "TransientUsage",
     "Value",
     "count_privileges",

@@ -174,6 +174,10 @@ class Memberships:
                 return candidate
         return None
 
+    def has_grant(self, role: int, group: int, grantor: int) -> bool:
+        """Return whether a grantor has made a role a direct member of a group, with any options."""
+        return any(row.group == group and row.grantor == grantor for row in self._rows[role])
+
     def find_admin_rows(self, role: int, group: int) -> list[Membership]:
         """Return the rows that grant a role itself ADMIN OPTION on a group, one per grantor."""
         return self._admin_rows.get((role, group), [])

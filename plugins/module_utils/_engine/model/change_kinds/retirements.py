@@ -21,12 +21,13 @@ from ...common.grouping import group_by
 from ..dependencies import Dependency
 from ..effects import (
     Effect,
+    PrivilegeEffect,
     RetirementEffect,
     RoleEffect,
 )
 from ..quoting import compose, make_comment
 from ..snapshot import RoleRef
-from .base import BATCH, Composed
+from .base import BATCH, Change, Composed
 from .roles import RoleChange
 
 
@@ -166,6 +167,46 @@ class DropOwned(_OwnedObjectsChange):
 
     def describe(self) -> Iterator[Effect]:
         yield RetirementEffect(self.role, self.database or "", objects=self.destroyed, policies=self.policies)
+
+
+@dataclass(frozen=True)
+class TransientMembership(Change):
+    """Give the admin login the privileges of a retired role, which REASSIGN OWNED and DROP OWNED require.
+
+    No other session may ever see the membership: through ``rds_iam`` or ``pg_hba.conf``, the role's groups could change
+    how the admin login authenticates. It therefore ends in the same transaction, by a REVOKE or by DROP ROLE.
+
+    Attributes:
+        has_options: Whether memberships have the INHERIT option (PostgreSQL 16 and later).
+        exists: Whether the statement only adds that option to an existing grant.
+    """
+
+    role: RoleRef
+    member: RoleRef
+    has_options: bool
+    exists: bool = False
+    database: str | None = None
+
+    cluster_wide = True
+    purpose = "only for the statements that need it"
+    locks = ("role",)
+    locks_since = 16
+
+    def to_sql(self) -> Iterator[Any]:
+        template = "GRANT {} TO {} WITH INHERIT TRUE" if self.has_options else "GRANT {} TO {}"
+        yield compose(template, self.role, self.member)
+
+    def compose_revoke(self) -> Any:
+        """Return the statement that ends the membership in a transaction that does not drop the role."""
+        template = "REVOKE INHERIT OPTION FOR {} FROM {}" if self.exists else "REVOKE {} FROM {}"
+        return compose(template, self.role, self.member)
+
+    def describe_irreversible(self) -> str:
+        return ""
+
+    def describe(self) -> Iterator[Effect]:
+        effect = PrivilegeEffect(self.member.name, True, frozenset({"MEMBER"}), "role", "", (self.role.name,))
+        yield effect._replace(compensating=True, transient=True)
 
 
 @dataclass(frozen=True)

@@ -46,7 +46,7 @@ from .permissions.hints import harmonize_hints, suggest_membership
 from .permissions.memberships import authorize_members
 from .permissions.owners import authorize_transfers
 from .permissions.privileges import authorize_privileges, describe_target
-from .permissions.retirements import check_retirement_permissions
+from .permissions.retirements import check_retirement_permissions, plan_transient_memberships
 from .permissions.roles import check_roles
 from .permissions.schemas import authorize_schemas
 from .permissions.settings import check_setting_permissions
@@ -112,6 +112,7 @@ def check_feasibility(differences: Differences, policy: DesiredState, options: P
     privileges = merge_columns(defaults.changes)
     changes = (*differences.roles, *memberships.changes, *schemas, *privileges, *differences.retired)
     changes = add_other_databases(changes, prepared)
+    changes += tuple(plan_transient_memberships(changes, differences.before, authority))
     problems += _check_retirements(changes, differences.before, prepared, authority)
     problems += _find_invalid_names(changes)
 

@@ -20,7 +20,17 @@ from ...common.grouping import select
 from ...common.privileges import SHARED_KINDS
 from ...common.remedies import MissingPrivilege
 from ...model.acl import Acl
-from ...model.changes import AddMember, Change, DropOwned, DropRole, Grant, ReassignOwned, RemoveMember, Revoke
+from ...model.changes import (
+    AddMember,
+    Change,
+    DropOwned,
+    DropRole,
+    Grant,
+    ReassignOwned,
+    RemoveMember,
+    Revoke,
+    TransientMembership,
+)
 from ...model.dependencies import RoleDependencies, find_destroyed_objects, group_by_role
 from ...model.policy import Policy
 from ...model.prediction.retirements import RetiringRoles
@@ -224,7 +234,7 @@ def _localize_changes(changes: Sequence[Change], database: str, other: Snapshot)
     """Return the retirement changes that concern another database, as if it were the connected one."""
     local: list[Change] = []
     for change in changes:
-        if isinstance(change, (ReassignOwned, DropOwned)) and change.database == database:
+        if isinstance(change, (TransientMembership, ReassignOwned, DropOwned)) and change.database == database:
             local.append(replace(change, database=None))
     dependent_roles = {dependency.role for dependency in other.role_dependencies.dependencies}
     local += _select_drops(changes, dependent_roles)

@@ -43,6 +43,11 @@ def _revoke_memberships(changes: ByKind, _inventory: Inventory) -> list[Section]
     return [Section(None, list(compose_membership_revokes(phases.late_revokes)))]
 
 
+def _end_transient_memberships(changes: ByKind, _inventory: Inventory) -> list[Section]:
+    elsewhere = [change for change in changes[model.TransientMembership] if change.database is not None]
+    return [Section(None, [Statement.of(change.compose_revoke(), [change]) for change in elsewhere])]
+
+
 def _grant_defaults(changes: ByKind, _inventory: Inventory) -> list[Section]:
     return sort_by_role(compose_defaults(changes[model.GrantDefault]))
 
@@ -68,8 +73,10 @@ ORDER: Sequence[type[Change] | Callable[[ByKind, Inventory], Iterable[Section]]]
     _revoke_defaults,
     compose_revokes,
     _revoke_memberships,
+    model.TransientMembership,
     model.ReassignOwned,
     model.DropOwned,
+    _end_transient_memberships,
     model.DropRole,
 )
 

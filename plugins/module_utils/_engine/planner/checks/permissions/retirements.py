@@ -30,7 +30,17 @@ from ....common.remedies import (
     MissingPrivilege,
     Remedy,
 )
-from ....model.changes import Change, DropOwned, DropRole, Grant, ReassignOwned, RemoveMember, Revoke
+from ....model.changes import (
+    AddMember,
+    Change,
+    DropOwned,
+    DropRole,
+    Grant,
+    ReassignOwned,
+    RemoveMember,
+    Revoke,
+    TransientMembership,
+)
 from ....model.dependencies import OWNER, Wrapper, group_by_role
 from ....model.prediction.retirements import RetiringRoles
 from ....model.snapshot import DatabaseRow, RoleRef, Schema, Snapshot
@@ -51,6 +61,43 @@ _Container = Union[Schema, DatabaseRow, Wrapper]
 _Owned = Mapping[str, Sequence[str]]
 
 
+def plan_transient_memberships(
+    changes: Sequence[Change], before: Snapshot, authority: Authority
+) -> list[TransientMembership]:
+    """Return the memberships in retired roles that the admin login needs in each database, and can grant to itself.
+
+    Args:
+        changes: All changes of the plan.
+        before: The snapshot before the plan, which is what the other databases see.
+        authority: The authority in the connected database, before the plan's late membership revokes.
+    """
+    needed = [(change.database, change.role) for change in changes if isinstance(change, (ReassignOwned, DropOwned))]
+    if not needed:
+        return []
+    admin = before.ref(before.server.current_user)
+    has_options = before.server.version >= 16
+    here = _after_late_revokes(authority, changes)
+    elsewhere = Authority(before)
+    memberships = []
+    for database, role in dict.fromkeys(needed):
+        current = here if database is None else elsewhere
+        if current.has_privileges_of(admin.oid, role.oid) or current.is_superuser(role.oid):
+            continue
+        if admin.oid in current.find_groups(role.oid):
+            continue  # The server refuses a cycle.
+        grantor = current.find_best_admin(admin.oid, role.oid)
+        if has_options and grantor is not None:
+            exists = current.has_grant(admin.oid, role.oid, grantor)
+            memberships.append(TransientMembership(role, admin, has_options, exists, database))
+        elif not has_options and current.can_add_members(admin.oid, role.oid) and before.roles[admin.oid].inherit:
+            memberships.append(TransientMembership(role, admin, has_options, database=database))
+    return memberships
+
+
+def _after_late_revokes(authority: Authority, changes: Sequence[Change]) -> Authority:
+    return authority.with_changes([change for change in select(changes, RemoveMember) if not change.early])
+
+
 def check_retirement_permissions(changes: Sequence[Change], state: Snapshot, authority: Authority) -> list[Finding]:
     """Return a problem for each privilege that the admin login lacks for the plan's retirements.
 
@@ -61,8 +108,11 @@ def check_retirement_permissions(changes: Sequence[Change], state: Snapshot, aut
     """
     if authority.is_superuser(state.server.current_user) or not select(changes, DropRole):
         return []
-    late_revokes = [change for change in select(changes, RemoveMember) if not change.early]
-    checker = _RetirementChecker(changes, state, authority.with_changes(late_revokes))
+    joined = []
+    for transient in select(changes, TransientMembership):
+        if transient.database is None:
+            joined.append(AddMember(transient.role, transient.member, {"inherit": True}, "", exists=transient.exists))
+    checker = _RetirementChecker(changes, state, _after_late_revokes(authority, changes).with_changes(joined))
 
     problems: list[Finding] = []
     for change in changes:

@@ -143,6 +143,12 @@ EXAMPLES = (
         ("- {role: b, privileges: [SELECT], object: table s.t}",),
     ),
     # This change produces SQL only together with statements that run as this role, and they revert it.
+    Example(
+        model.TransientMembership(A, B, has_options=True),
+        'GRANT "a" TO "b" WITH INHERIT TRUE',
+        "only for the statements that need it",
+        "",
+    ),
     Example(model.TransientUsage(A, "s"), "", "only for the statements that need it", ""),
     Example(
         model.GrantDefault(O, "s", "table", A, SELECT, sources=("default_privileges[0]",)),

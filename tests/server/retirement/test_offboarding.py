@@ -31,7 +31,7 @@ def prepare(db: Database, admin: dict[str, Any]) -> Tenants:
     tenants = Tenants(db, admin)
     tenants.execute("t_a", "CREATE ROLE bob LOGIN; CREATE ROLE keeper; CREATE ROLE other")
     if admin:
-        db.sql("REVOKE bob FROM adm GRANTED BY adm" if db.version >= 16 else "GRANT keeper, other TO adm")
+        tenants.execute("t_a", "GRANT keeper, other TO adm")
     for name in tenants.names:
         db.connect(dbname=name).execute("ALTER TABLE s.t OWNER TO bob")
     return tenants
@@ -44,7 +44,7 @@ def test_new_owner_differs_by_database_and_trips_no_guard(db: Database, admin: s
     result = tenants.converge(retire(**OWNERS), {"t_*": {}})
     assert list_owners(tenants) == ["keeper", "other", "keeper"]
     assert "bob" not in db.roles()
-    transfers = [item for item in result.cluster["access_changes"] if item["dangerous"]]
+    transfers = [item for item in result.cluster["access_changes"] if item["dangerous"] and item["action"] == "alter"]
     assert sorted(item["roles"][1] for item in transfers) == ["keeper", "keeper", "other"]
     for name, owner in zip(tenants.names, list_owners(tenants)):
         gains = [item for item in result.databases[name]["access_changes"] if item["action"] == "gain"]

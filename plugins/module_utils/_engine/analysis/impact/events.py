@@ -237,7 +237,7 @@ def _list_retirements(retirements: Sequence[RetirementEffect], snapshot: Snapsho
         for effect in same:
             own = dependencies.get(effect.role.oid, [])
             if effect.new_owner:
-                yield _describe_reassignment(effect, own)
+                yield _describe_reassignment(effect, own, database or snapshot.server.database)
             else:
                 names = {snapshot.ref(row.member).name for row in members.get(effect.role.oid, ())}
                 yield from _describe_drop_owned(effect, own, sorted(names))
@@ -254,7 +254,7 @@ def _list_shared_transfers(retirements: Sequence[RetirementEffect]) -> Iterator[
         yield replace(line, entry=f"takes ownership of {objects} from {quote_role(old)}", blocks=(new,))
 
 
-def _describe_reassignment(effect: RetirementEffect, dependencies: Sequence[Dependency]) -> EventLine:
+def _describe_reassignment(effect: RetirementEffect, dependencies: Sequence[Dependency], database: str) -> EventLine:
     role = effect.role.name
     owner = effect.new_owner
     participle = f"reassigned to {quote_role(owner)}"
@@ -265,7 +265,7 @@ def _describe_reassignment(effect: RetirementEffect, dependencies: Sequence[Depe
     risk = f" (any code that is attached to them can then run as {quote_role(owner)})" if effect.exposes_owner else ""
     predicate = _passive(participle + risk, plural=True)
     line = EventLine(Action.ALTER, subject, predicate, (role, owner), lost=True, database=effect.database)
-    transfers = effect.exposes_owner or any(each.is_reassigned and each.database for each in dependencies)
+    transfers = effect.exposes_owner or any(each.is_reassigned and each.database == database for each in dependencies)
     return replace(line, entry=f"its objects, {participle}", blocks=(role,), dangerous=transfers)
 
 

@@ -52,13 +52,19 @@ def list_guarded_roles(result: Result) -> list[str]:
 
 
 @pytest.mark.smoke
-@each_transfer
-def test_transfer_between_ordinary_roles_needs_approval(db: Database, admin_login: Login, transfer: str) -> None:
+def test_enforced_transfer_between_ordinary_roles_needs_approval(db: Database, admin_login: Login) -> None:
     """Even an empty table does: an uncommitted transaction could be attaching code to it."""
     login = set_up(db, admin_login)
-    result = db.fails(TRANSFERS[transfer], "unsafe_plan", '"old"', '"app"', check_too=False, **login)
+    result = db.fails(TRANSFERS["enforce_owner"], "unsafe_plan", '"old"', '"app"', check_too=False, **login)
     assert list_guarded_roles(result) == ["old"]
-    db.converge(TRANSFERS[transfer], approve=True, **login)
+    db.converge(TRANSFERS["enforce_owner"], approve=True, **login)
+    assert get_owner(db) == "app"
+
+
+@pytest.mark.smoke
+def test_retirement_to_an_ordinary_role_only_needs_attention(db: Database, admin_login: Login) -> None:
+    result = db.converge(TRANSFERS["retirement"], **set_up(db, admin_login))
+    assert ["old", "app"] in [item["roles"] for item in result.access_changes if item["dangerous"]]
     assert get_owner(db) == "app"
 
 
@@ -148,7 +154,6 @@ def test_objects_in_other_databases_and_shared_objects_count(db: Database, other
     to_superuser = {"retirements": [{"role": "old", "reassign_owned_to": "postgres"}]}
     other.execute("CREATE TABLE t (); ALTER TABLE t OWNER TO old")
     db.fails(to_superuser, "drop_blocked", "ordinary role", approve=True)
-    db.fails({"retirements": [{"role": "old", "reassign_owned_to": "new_owner"}]}, "unsafe_plan", check_too=False)
     other.execute(f"DROP TABLE t; ALTER DATABASE {db.name}_other OWNER TO old")
     db.fails(to_superuser, "drop_blocked", "ordinary role", approve=True)
 
@@ -222,7 +227,7 @@ def test_subscription_that_a_transfer_would_stop_is_named(db: Database, admin_lo
 
 
 @pytest.mark.versions(min=16)
-@pytest.mark.parametrize(("attribute", "code"), [("BYPASSRLS", "drop_blocked"), ("NOLOGIN", "unsafe_plan")])
+@pytest.mark.parametrize(("attribute", "code"), [("BYPASSRLS", "drop_blocked"), ("CREATEROLE", "unsafe_plan")])
 def test_member_that_only_inherits_from_the_previous_owner_counts_too(
     db: Database, admin_login: Login, attribute: str, code: str
 ) -> None:

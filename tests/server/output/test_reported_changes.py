@@ -392,6 +392,13 @@ CASES = {
         counts={"roles.dropped": 1},
         setup="CREATE POLICY own_rows ON s.t TO successor USING (true)",
     ),
+    # The item about the admin login is not compared here, but the harness checks that one covers its GRANT.
+    "act as a retired role": Case(
+        changes.TransientMembership,
+        retire("editors", drop_owned=True),
+        [Item("alter", "editors", lost=True, says=["DROP OWNED"]), Item("drop", "editors", lost=True)],
+        counts={"roles.dropped": 1},
+    ),
     "drop a role": Case(
         changes.DropRole,
         retire("editors"),

@@ -187,7 +187,8 @@ def test_plan_contains_every_change(db: Database) -> None:
     planned = outcome.plan.changes
     classes = [value for value in vars(changes).values() if isinstance(value, type)]
     kinds = {value for value in classes if issubclass(value, changes.Change) and not value.__subclasses__()}
-    assert {type(change) for change in planned} == kinds
+    # A superuser needs no membership. test_offboarding.py interrupts a plan that has one.
+    assert {type(change) for change in planned} == kinds - {changes.TransientMembership}
 
     def contains(kind: str, **values: Any) -> bool:
         return any(

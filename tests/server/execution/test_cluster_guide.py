@@ -79,11 +79,12 @@ def test_cluster_is_exported_extended_and_rebuilt(db: Database, project: Path) -
     ] == ["cluster.yml"]
 
     db.connect(dbname="wiki").execute("GRANT USAGE ON SCHEMA s TO leaver")
+    db.sql("CREATE ROLE wiki_owner")
     cluster = yaml.safe_load((project / "access/cluster.yml").read_text(encoding="utf-8"))
-    cluster["roles"] = [role for role in cluster["roles"] if role["name"] != "leaver"]
+    cluster["roles"] = [role for role in cluster["roles"] if role["name"] != "leaver"] + [{"name": "wiki_owner"}]
     (project / "access/cluster.yml").write_text(yaml.safe_dump(cluster) + find_fence("retirements:"), encoding="utf-8")
     assert [run(db, project, "site.yml").changed for _time in range(2)] == [1, 0]
-    assert db.roles() == {"app", "app_owner", "staff"}
+    assert db.roles() == {"app", "app_owner", "staff", "wiki_owner"}
 
     source = fetch_or_skip(partial(companions.fetch_collections, Path(sys.executable)))
     companions.link_collections(project / "collections" / "ansible_collections", source)

@@ -858,9 +858,10 @@ def test_state_store_survives_its_owner(db: Database, others: Others, how: dict[
 
 
 def list_transferred(result: Result) -> list[str]:
-    """Return the lines that need attention because they transfer something from old to new_owner."""
+    """Return the lines that need attention because they transfer shared objects from old to new_owner."""
     lines = [item for item in result.access_changes if item["dangerous"] and item["action"] == "alter"]
-    return [item["text"].partition(":")[0] for item in lines if item["roles"] == ["old", "new_owner"]]
+    shared = [item for item in lines if item["roles"] == ["old", "new_owner"] and not item["lost"]]
+    return [item["text"].partition(":")[0] for item in shared]
 
 
 @pytest.mark.each_version
@@ -890,7 +891,7 @@ def test_cluster_plan_names_a_transferred_database_that_it_does_not_manage(db: D
     db.sql(f"ALTER DATABASE {db.name}_payroll OWNER TO old")
     planned = db.reconcile(MANIFEST, check=True, **options)
     assert planned.plan_digest != digest
-    assert len([text for text in planned.needs_attention if f"database {db.name}_payroll" in text]) == 1
+    assert len([text for text in planned.needs_attention if text.startswith(f"database {db.name}_payroll")]) == 1
 
 
 def test_retry_keeps_the_shared_objects_that_another_database_has_transferred(db: Database, others: Others) -> None:

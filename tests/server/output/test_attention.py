@@ -131,6 +131,20 @@ def test_expiries_and_eligibility(db: Database, first: Any, second: Any, exposed
     assert plan.changed and list_exposed(plan) == exposed, plan.summary
 
 
+@pytest.mark.each_version
+@pytest.mark.parametrize("privilege", ["SELECT (rolpassword) ON pg_authid", "SET ON PARAMETER log_statement"])
+def test_restricted_privileges_count_even_if_no_statement_names_their_holder(
+    db: Database, admin_login: AdminLogin, privilege: str
+) -> None:
+    login = admin_login("x", "team")
+    db.sql(f"GRANT {privilege} TO x")
+    try:
+        db.converge(join("x", until=SOON), **login)
+        assert list_exposed(db.reconcile(join("x"), check=True, **login)) == [["ann"]]
+    finally:
+        db.sql("DROP OWNED BY x")
+
+
 def test_temporary_membership_needs_attention_whenever_it_is_prolonged(db: Database) -> None:
     db.sql("GRANT pg_read_all_data TO x")
     manifest = allow_requests("ann", hours=8)

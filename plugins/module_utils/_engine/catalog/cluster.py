@@ -123,6 +123,21 @@ _SETTING_GRANTS = """
 SELECT n.name FROM unnest(%s::text[]) AS n(name) WHERE has_parameter_privilege(%s::oid, n.name, 'SET')
 """
 
+# pg_shdepend omits owners, PUBLIC and the predefined roles, and covers the privileges on columns.
+_RESTRICTED_GRANTEES = """
+WITH here AS (SELECT oid AS dbid FROM pg_database WHERE datname = current_database())
+SELECT DISTINCT refobjid::int8, dbid <> 0
+FROM (
+    SELECT dbid, 'pg_class'::regclass::oid, oid FROM pg_class, here WHERE relnamespace = 'pg_catalog'::regnamespace
+    UNION ALL
+    SELECT dbid, 'pg_proc'::regclass::oid, oid FROM pg_proc, here
+    WHERE pronamespace = 'pg_catalog'::regnamespace AND proacl IS NOT NULL
+    UNION ALL
+    SELECT 0, 'pg_parameter_acl'::regclass::oid, oid FROM pg_parameter_acl
+) AS restricted(dbid, classid, objid) JOIN pg_shdepend USING (dbid, classid, objid)
+WHERE deptype = 'a'
+"""
+
 
 class _ServerRow(NamedTuple):
     """The columns of ``_SERVER``."""
@@ -301,6 +316,12 @@ def query_database_owners() -> Reader[Mapping[str, int]]:
     """Return the OID of each database's owner, by name."""
     (rows,) = yield [("SELECT datname, datdba::int8 FROM pg_database", ())]
     return dict(rows)
+
+
+def query_restricted_grantees() -> Reader[frozenset[tuple[int, bool]]]:
+    """Return the value of ``Snapshot.restricted_grantees``."""
+    (rows,) = yield [(_RESTRICTED_GRANTEES, ())]
+    return frozenset(rows)
 
 
 def query_settings(names: Collection[str], server: Server) -> Reader[Mapping[str, Setting]]:

@@ -439,6 +439,8 @@ class Snapshot:
         schemas: All schemas, by OID.
         databases: The connected database and those that the manifest names, by OID.
         database_owners: The owner's OID of every database, by name. It is read only to assess a plan.
+        restricted_grantees: The OID of each role that had privileges on a parameter or in ``pg_catalog`` when it was
+            read, and whether they are limited to the connected database. It is read only to assess a plan.
         groups: The objects in the inspected schemas.
         named: The objects outside schemas that entries name, other than schemas and databases, in one group each.
         stray_objects: The objects that do not belong to the declared owner of their schema.
@@ -483,6 +485,7 @@ class Snapshot:
     inheritance: Inheritance = field(default_factory=Inheritance, compare=False)
     extension_schemas: frozenset[int] = frozenset()
     database_owners: Mapping[str, int] = field(default_factory=dict)
+    restricted_grantees: frozenset[tuple[int, bool]] = frozenset()
     _names: dict[str, int] = field(default_factory=dict, compare=False, repr=False)
     _schema_names: dict[str, int] = field(default_factory=dict, compare=False, repr=False)
 

@@ -157,8 +157,10 @@ def _list_reserved_roles(state: Snapshot) -> Iterator[tuple[int, Power]]:
 
 def _list_restricted_grantees(state: Snapshot) -> Iterator[tuple[int, Power]]:
     """Yield the roles that have been granted privileges on parameters or in ``pg_catalog``."""
-    uninspected = state.uninspected.groups if state.uninspected else ()
-    for group in (*state.groups, *state.named, *uninspected):
+    for oid, local in state.restricted_grantees:
+        yield oid, Power(CAPABILITY, RESTRICTED_FEATURES, local)
+    # These have the plan's own grants.
+    for group in (*state.groups, *state.named):
         in_catalog = group.schema is not None and state.schemas[group.schema].name == "pg_catalog"
         if in_catalog or group.kind == "parameter":
             for grantee, _privilege, _grantor in group.acl.entries:

@@ -13,7 +13,7 @@ from contextlib import suppress
 from dataclasses import replace
 from typing import Any
 
-from ...catalog.cluster import query_database_owners
+from ...catalog.cluster import query_database_owners, query_restricted_grantees
 from ...catalog.code_use import query_code_use
 from ...catalog.objects import count_columns, query_all_schemaless_objects, query_objects
 from ...catalog.uninspected import read_uninspected
@@ -21,7 +21,7 @@ from ...common.driver import Connection, psycopg
 from ...common.grouping import select
 from ...common.privileges import is_system_schema
 from ...db.queries import Reader, read, read_together
-from ...model.changes import AddMember, AlterRole, Change, Grant, RemoveMember, SetPassword
+from ...model.changes import AddMember, AlterRole, Change, Grant, RemoveMember
 from ...model.code_use import CodeUse
 from ...model.memberships import Memberships
 from ...model.snapshot import ObjectGroup, Snapshot
@@ -44,18 +44,22 @@ def add_unmanaged_objects(
     for schema in snapshot.schemas.values():
         if schema.name not in scope.inspected and not is_system_schema(schema.name):
             other_schemas.append(schema.oid)
-    readers: list[Reader[Any]] = [query_objects(other_schemas), query_all_schemaless_objects(), query_database_owners()]
+    readers: list[Reader[Any]] = [query_objects(other_schemas), query_all_schemaless_objects()]
+    readers += [query_database_owners(), query_restricted_grantees()]
     if views_optional:
-        other_groups, schemaless, database_owners = read_together(connection, *readers)
+        other_groups, schemaless, database_owners, restricted = read_together(connection, *readers)
         code_use = CodeUse()
         with suppress(psycopg.errors.LockNotAvailable):
             code_use = read(connection, query_code_use(), recover=True)
     else:
-        other_groups, schemaless, database_owners, code_use = read_together(connection, *readers, query_code_use())
+        readers.append(query_code_use())
+        other_groups, schemaless, database_owners, restricted, code_use = read_together(connection, *readers)
 
     groups = (*snapshot.groups, *other_groups)
     named = (*snapshot.named, *_omit_known_objects(schemaless, snapshot))
-    snapshot = replace(snapshot, groups=groups, named=named, database_owners=database_owners)
+    snapshot = replace(
+        snapshot, groups=groups, named=named, database_owners=database_owners, restricted_grantees=restricted
+    )
     snapshot = _add_objects_of_changed_groups(connection, snapshot, scope, changes)
 
     column_counts: Mapping[int, int] = {}
@@ -91,10 +95,9 @@ def _find_tables_with_column_privileges(groups: Iterable[ObjectGroup], changes: 
 def _add_objects_of_changed_groups(
     connection: Connection, snapshot: Snapshot, scope: Scope, changes: Sequence[Change]
 ) -> Snapshot:
-    """Add the system objects and large objects that are granted to roles whose members or credentials change."""
+    """Add the system objects and large objects that are granted to roles whose members or attributes change."""
     changed = {change.group.oid for change in changes if isinstance(change, (AddMember, RemoveMember))}
-    altered = {change.role.oid for change in changes if isinstance(change, (AlterRole, SetPassword))}
-    changed |= altered & snapshot.roles.keys()
+    changed.update(change.role.oid for change in select(changes, AlterRole))
     if not changed:
         return snapshot
     memberships = Memberships(snapshot)

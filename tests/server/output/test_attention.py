@@ -145,6 +145,30 @@ def test_restricted_privileges_count_even_if_no_statement_names_their_holder(
         db.sql("DROP OWNED BY x")
 
 
+def test_restricted_privilege_that_becomes_permanent_needs_attention(db: Database) -> None:
+    db.sql("GRANT x TO ann")
+    entry = {
+        "role": "x",
+        "privileges": "SELECT",
+        "object": {"type": "view", "schema": "pg_catalog", "name": "pg_shadow"},
+    }
+    db.converge({"grants": [{**entry, "until": SOON}, grant("team", "INSERT", "s", "t", until=SOON)]})
+    plan = db.reconcile({"grants": [entry, grant("team", "INSERT", "s", "t")]}, check=True)
+    assert list_exposed(plan) == [["ann", "x"]], plan.summary
+
+
+def test_eligibility_counts_like_a_membership(db: Database) -> None:
+    db.sql("CREATE ROLE oncall")
+    policy = {"eligible": "oncall", "max_duration": "1h"}
+    db.converge({"roles": [{"name": "team", "temporary_access": policy}]})
+    db.converge({"roles": [{"name": "oncall", "temporary_access": {**policy, "eligible": "ann"}}]})
+    assert list_exposed(db.reconcile(join("pg_read_all_data", "team"), check=True)) == [["ann", "oncall", "team"]]
+
+    db.sql("GRANT pg_read_all_data TO team")
+    manifest = {"roles": [{**ANN, "password": "un-guess-able-1"}]}
+    assert list_exposed(db.reconcile(manifest, check=True, **KEY)) == [["ann"]]
+
+
 def test_temporary_membership_needs_attention_whenever_it_is_prolonged(db: Database) -> None:
     db.sql("GRANT pg_read_all_data TO x")
     manifest = allow_requests("ann", hours=8)
@@ -159,6 +183,18 @@ def test_new_role_that_takes_over_existing_objects_needs_attention(db: Database)
     roles = [{"name": "heir"}, {**ANN, "member_of": "heir"}]
     plan = db.reconcile({"roles": roles, "schemas": [{"name": "s", "owner": "heir"}]}, check=True)
     assert sorted(list_exposed(plan)) == [["ann"], ["ann", "heir"]]
+
+
+@pytest.mark.parametrize(
+    "manifest",
+    [
+        {"retirements": [{"role": "x", "reassign_owned_to": "ann"}]},
+        {"schemas": [{"name": "public", "owner": "ann"}]},
+    ],
+)
+def test_transfer_needs_attention_whatever_the_schema_contains(db: Database, manifest: Any) -> None:
+    db.sql("CREATE TABLE s.scratch (); ALTER TABLE s.scratch OWNER TO ann; ALTER TABLE s.t OWNER TO x")
+    assert list_exposed(db.reconcile(manifest, check=True)) == [["ann"]]
 
 
 @pytest.mark.each_version

@@ -32,7 +32,7 @@ from ...model.state_changes import (
     StateChange,
 )
 from .lines import Action, EventLine, PlanLine, PrivilegeLine, Tenses
-from .privileged import CAPABILITY, OBJECTS, Power, PrivilegedRoles, list_owners, select_strongest
+from .privileged import CAPABILITY, OBJECTS, RESTRICTED_FEATURES, Power, PrivilegedRoles, list_owners, select_strongest
 from .wording import join_schemas
 
 #: More lines than this about owners and one kind of opening become one, so that tenants cannot fill the screen.
@@ -47,12 +47,14 @@ class Opening(NamedTuple):
         kind: The kind of change. With a ``group``, these are the words that precede its name.
         group: The group whose powers the role and its members obtain. If empty, they are the role's own.
         admin: Whether the change grants ADMIN OPTION.
+        power: The only power concerned, if the change is about a privilege. The role's members share it.
     """
 
     role: str
     kind: str
     group: str = ""
     admin: bool = False
+    power: Power | None = None
 
     @property
     def text(self) -> str:
@@ -67,15 +69,8 @@ _Exposed = dict[tuple[Opening, frozenset[Power]], set[str]]
 
 
 def list_state_openings(changes: Sequence[StateChange]) -> Iterator[Opening]:
-    """Yield the state changes that prolong a role or a membership, or that allow temporary access."""
-    for expiry in select(changes, SetExpiry):
-        if expiry.before in (None, expiry.until) or expiry.shortens:
-            continue
-        kind = "no expiry" if expiry.until is None else "a later expiry"
-        if expiry.subject.kind == ROLE:
-            yield Opening(expiry.subject.role, kind)
-        elif expiry.subject.kind == MEMBERSHIP:
-            yield Opening(expiry.subject.role, f"{kind} for membership in", expiry.subject.name)
+    """Yield the state changes that prolong access, or that allow temporary access."""
+    yield from _list_prolonged(select(changes, SetExpiry))
     for opened in select(changes, OpenTemporaryAccess):
         if opened.renews:
             yield Opening(opened.member, "a later expiry for membership in", opened.group)
@@ -85,6 +80,22 @@ def list_state_openings(changes: Sequence[StateChange]) -> Iterator[Opening]:
     for change in select(changes, SetTemporaryAccessPolicy):
         kind = "eligibility for temporary membership in"
         yield from (Opening(name, kind, change.group) for name in _list_newly_eligible(change))
+
+
+def _list_prolonged(expiries: Iterable[SetExpiry]) -> Iterator[Opening]:
+    """Yield the roles, memberships and restricted privileges whose expiry is removed or moved later."""
+    for expiry in expiries:
+        if expiry.before in (None, expiry.until) or expiry.shortens:
+            continue
+        subject = expiry.subject
+        kind = "no expiry" if expiry.until is None else "a later expiry"
+        if subject.kind == ROLE:
+            yield Opening(subject.role, kind)
+        elif subject.kind == MEMBERSHIP:
+            yield Opening(subject.role, f"{kind} for membership in", subject.name)
+        elif subject.kind == "parameter" or subject.schema == "pg_catalog":
+            power = Power(CAPABILITY, RESTRICTED_FEATURES, local=subject.kind != "parameter")
+            yield Opening(subject.role, f"{kind} for {subject.privilege} on {subject.name}", power=power)
 
 
 def _list_newly_eligible(change: SetTemporaryAccessPolicy) -> Sequence[str]:
@@ -154,8 +165,9 @@ def list_privileged_lines(
 
     openings = [*_list_role_openings(plan.changes, before), *list_state_openings(plan.state_changes)]
     openings += [Opening(name, "other pg_hba.conf rules") for name, change in authentication.items() if change.joined]
-    roles = PrivilegedRoles(after, _update_policies(policies, plan.state_changes))
-    members = _index_members(after)
+    policies = _update_policies(policies, plan.state_changes)
+    roles = PrivilegedRoles(after, policies)
+    members = _index_members(after, policies)
     stated = {(role, line.form.danger) for line in select(known, PrivilegeLine) for role in line.roles}
 
     exposed: _Exposed = defaultdict(set)
@@ -170,6 +182,9 @@ def list_privileged_lines(
         group = after.role_oid(opening.group or opening.role)
         if role is None or group is None:
             continue
+        if opening.power:
+            expose(opening, find_inheriting(members, {role}), {opening.power})
+            continue
         powers = roles.find_powers(group)
         if powers and not opening.admin:
             powers &= roles.find_powers(role)
@@ -178,7 +193,7 @@ def list_privileged_lines(
             strongest = {power for power in strongest if (opening.role, power.name) not in stated}
         if strongest:
             expose(opening, find_inheriting(members, {role}) if opening.group else [role], strongest)
-    for owner, gained in _find_new_owners(before, after).items():
+    for owner, gained in _find_new_owners(before, after, new_owners).items():
         expose(_TRANSFER, find_inheriting(members, {owner}), gained)
     return _describe(_fold(exposed))
 
@@ -190,24 +205,27 @@ def _update_policies(
     return {group: policy for group, policy in policies.items() if policy is not None}
 
 
-def _index_members(state: Snapshot) -> dict[int, list[int]]:
-    """Return the direct members of each group, whatever their options."""
+def _index_members(state: Snapshot, policies: Mapping[str, TemporaryAccessPolicy]) -> dict[int, list[int]]:
+    """Return the direct members of each group, whatever their options, and the roles that can request membership."""
     members = defaultdict(list)
     for row in omit_creator_rows(state).memberships:
         members[row.group].append(row.member)
+    for group, policy in policies.items():
+        if (oid := state.role_oid(group)) is not None:
+            members[oid] += filter(None, map(state.role_oid, policy.eligible))
     return members
 
 
-def _find_new_owners(before: Snapshot, after: Snapshot) -> dict[int, set[Power]]:
-    """Return what roles take over, except for empty schemas and for objects in a schema that they already own."""
+def _find_new_owners(before: Snapshot, after: Snapshot, heirs: Mapping[int, int]) -> dict[int, set[Power]]:
+    """Return what roles take over, except for objects in their own schemas. ``heirs`` succeed the retired roles."""
     old = set(list_owners(before))
     new = set(list_owners(after))
-    occupied = {power.name for _owner, power in new if power.kind == OBJECTS}
+    # An heir may already own other objects in the same schema.
+    inherited = {(heirs[owner], power) for owner, power in old if owner in heirs}
     gained = defaultdict(set)
-    for owner, power in new - old:
-        is_empty = power.kind == "schema" and power.name not in occupied
+    for owner, power in (new - old) | (new & inherited):
         owned_schema = power.kind == OBJECTS and (owner, power._replace(kind="schema")) in old
-        if not (is_empty or owned_schema or owner not in after.roles or after.roles[owner].superuser):
+        if not (owned_schema or owner not in after.roles or after.roles[owner].superuser):
             gained[owner].add(power)
     return gained
 

@@ -87,11 +87,11 @@ class PrivilegedRoles:
         self._inheritable: dict[int, set[Power]] = defaultdict(set)
         for oid, power in (*_list_reserved_roles(state), *_list_restricted_grantees(state), *list_owners(state)):
             self._inheritable[oid].add(power)
-        self._requestable: dict[str, list[int]] = defaultdict(list)
+        self._requestable: dict[int, set[int]] = defaultdict(set)
         for group, policy in policies.items():
             if (group_oid := state.role_oid(group)) is not None:
-                for name in policy.eligible:
-                    self._requestable[name].append(group_oid)
+                for oid in filter(None, map(state.role_oid, policy.eligible)):
+                    self._requestable[oid].add(group_oid)
         self._powers: dict[int, frozenset[Power]] = {}
 
     def find_powers(self, role: int) -> frozenset[Power]:
@@ -103,8 +103,11 @@ class PrivilegedRoles:
     def _list_powers(self, role: int) -> Iterator[Power]:
         memberships = self._memberships
         starts = {role}
-        for group in memberships.find_groups(role):
-            starts.update(self._requestable.get(self._state.ref(group).name, ()))
+        pending = [role]
+        while pending:
+            for group in memberships.find_groups(pending.pop()):
+                pending += self._requestable.get(group, set()) - starts
+                starts.update(self._requestable.get(group, ()))
         starts.update(*map(memberships.find_self_grantable, starts))
         usable: set[int] = set()
         settable: set[int] = set()

@@ -214,6 +214,13 @@ def test_new_reader_and_new_tenant_are_routine(db: Database, admin_login: AdminL
     assert plan.changed and list_attention(plan) == [], plan.summary
 
 
+def test_new_iam_reader_is_routine(db: Database) -> None:
+    db.sql("CREATE ROLE cloudsqliamgroup ROLE team; CREATE ROLE alloydbiamuser; CREATE ROLE rds_ad")
+    reader = {"name": "reader", "login": True, "member_of": ["team", "alloydbiamuser", "rds_ad"]}
+    plan = db.reconcile({"roles": [reader]}, check=True)
+    assert plan.changed and list_attention(plan) == [], plan.summary
+
+
 def test_many_owners_share_a_line(db: Database) -> None:
     owners = [f"t{number}" for number in range(1, 13)]
     db.sql(*(f"CREATE ROLE {name}; CREATE SCHEMA {name} AUTHORIZATION {name}" for name in owners))

@@ -21,7 +21,7 @@ from ..model.snapshot import HbaRule, Snapshot
 _IAM_GROUP_MARKER = "cloudsqliamgroup"
 
 #: The groups by which cloud services decide how a login authenticates, whatever pg_hba.conf shows.
-_PROVIDER_MARKERS = frozenset(
+PROVIDER_MARKERS = frozenset(
     {
         "alloydbiamgroupuser",
         "alloydbiamuser",
@@ -80,7 +80,7 @@ def find_authentication_changes(
         after: The snapshot after the plan.
     """
     hba_groups = _list_hba_groups(rules, databases)
-    if all(after.role_oid(name) is None and before.role_oid(name) is None for name in hba_groups | _PROVIDER_MARKERS):
+    if all(after.role_oid(name) is None and before.role_oid(name) is None for name in hba_groups | PROVIDER_MARKERS):
         return {}
     memberships_before = Memberships(before)
     memberships_after = Memberships(after)
@@ -94,7 +94,7 @@ def find_authentication_changes(
         old_groups = {before.ref(oid).name for oid in memberships_before.find_groups(role.oid)}
         new_groups = {after.ref(oid).name for oid in memberships_after.find_groups(role.oid)}
         moved = old_groups ^ new_groups
-        changed = _PROVIDER_MARKERS & moved
+        changed = PROVIDER_MARKERS & moved
         locks_out = bool(changed)
         if not changed and role.login and hba_groups & moved:
             targets = [*databases, _REPLICATION] if role.replication or role.superuser else databases

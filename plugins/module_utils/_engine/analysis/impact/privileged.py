@@ -12,6 +12,7 @@ from collections import defaultdict
 from collections.abc import Collection, Iterator, Mapping, Set
 from typing import NamedTuple
 
+from ...access.authentication import PROVIDER_MARKERS
 from ...common.privileges import API_ROLES, PUBLIC_OID, SHARED_KINDS, is_predefined, is_provider_here
 from ...model.acl_lookup import list_shared_groups
 from ...model.memberships import DATABASE_OWNER, Memberships
@@ -40,16 +41,15 @@ _INHERITED_SUPERUSER = "use the privileges of a superuser"
 _ADMINISTRATIVE = "use administrative privileges"
 
 #: Any other predefined role or role of a cloud service is privileged.
-_ROUTINE_GROUPS = API_ROLES | {
-    "cloudsqliamserviceaccount",
-    "cloudsqliamuser",
+_ROUTINE_GROUPS = {
+    *API_ROLES,
+    *PROVIDER_MARKERS,
     "pg_database_owner",
     "pg_monitor",
     "pg_read_all_settings",
     "pg_read_all_stats",
     "pg_stat_scan_tables",
     "pg_use_reserved_connections",
-    "rds_iam",
 }
 
 #: The capabilities of administrators, next to which the others are not worth stating, with the strongest first.

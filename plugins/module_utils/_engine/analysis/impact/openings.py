@@ -9,9 +9,10 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence, Set
+from collections.abc import Iterable, Iterator, Mapping, Sequence, Set
 from dataclasses import replace
 from datetime import datetime
+from functools import cache
 from typing import NamedTuple
 
 from ...access.authentication import AuthenticationChange
@@ -47,14 +48,14 @@ class Opening(NamedTuple):
         kind: The kind of change. With a ``group``, these are the words that precede its name.
         group: The group whose powers the role and its members obtain. If empty, they are the role's own.
         admin: Whether the change grants ADMIN OPTION.
-        power: The only power concerned, if the change is about a privilege. The role's members share it.
+        powers: For a change to a privilege or an owner, the only powers concerned. The role's members share them.
     """
 
     role: str
     kind: str
     group: str = ""
     admin: bool = False
-    power: Power | None = None
+    powers: frozenset[Power] = frozenset()
 
     @property
     def text(self) -> str:
@@ -62,10 +63,8 @@ class Opening(NamedTuple):
         return f"{self.kind} {quote_role(self.group)}" if self.group else self.kind
 
 
-_TRANSFER = Opening("", "a transfer of ownership")
-
-#: The roles that obtain powers, by the kind of opening and those powers.
-_Exposed = dict[tuple[Opening, frozenset[Power]], set[str]]
+#: The sets of roles that obtain powers, by the kind of opening and those powers.
+_Exposed = dict[tuple[Opening, frozenset[Power]], set[frozenset[str]]]
 
 
 def list_state_openings(changes: Sequence[StateChange]) -> Iterator[Opening]:
@@ -95,7 +94,7 @@ def _list_prolonged(expiries: Iterable[SetExpiry]) -> Iterator[Opening]:
             yield Opening(subject.role, f"{kind} for membership in", subject.name)
         elif subject.kind == "parameter" or subject.schema == "pg_catalog":
             power = Power(CAPABILITY, RESTRICTED_FEATURES, local=subject.kind != "parameter")
-            yield Opening(subject.role, f"{kind} for {subject.privilege} on {subject.name}", power=power)
+            yield Opening(subject.role, f"{kind} for {subject.privilege} on {subject.name}", powers=frozenset({power}))
 
 
 def _list_newly_eligible(change: SetTemporaryAccessPolicy) -> Sequence[str]:
@@ -165,36 +164,36 @@ def list_privileged_lines(
 
     openings = [*_list_role_openings(plan.changes, before), *list_state_openings(plan.state_changes)]
     openings += [Opening(name, "other pg_hba.conf rules") for name, change in authentication.items() if change.joined]
+    openings += _list_transfers(before, after, new_owners)
     policies = _update_policies(policies, plan.state_changes)
     roles = PrivilegedRoles(after, policies)
     members = _index_members(after, policies)
-    stated = {(role, line.form.danger) for line in select(known, PrivilegeLine) for role in line.roles}
+    stated: dict[str, frozenset[str]] = defaultdict(frozenset)
+    for line in select(known, PrivilegeLine):
+        if line.form.danger:
+            stated.update({name: stated[name] | {line.form.danger} for name in line.roles})
+
+    # Thousands of openings can share a role with many members, or a group with many powers.
+    @cache
+    def add_members(role: int) -> frozenset[str]:
+        return frozenset(after.ref(oid).name for oid in find_inheriting(members, {role}))
+
+    @cache
+    def select_shown(offered: frozenset[Power], usable: frozenset[Power], omitted: Set[str]) -> frozenset[Power]:
+        powers = (power for power in select_strongest(offered & usable) if power.name not in omitted)
+        return frozenset(power for power in powers if (part.has_local_objects if power.local else part.has_roles))
 
     exposed: _Exposed = defaultdict(set)
-
-    def expose(opening: Opening, oids: Collection[int], powers: Set[Power]) -> None:
-        shown = frozenset(power for power in powers if (part.has_local_objects if power.local else part.has_roles))
-        if shown:
-            exposed[opening._replace(role=""), shown].update(after.ref(oid).name for oid in oids)
-
     for opening in openings:
         role = after.role_oid(opening.role)
         group = after.role_oid(opening.group or opening.role)
         if role is None or group is None:
             continue
-        if opening.power:
-            expose(opening, find_inheriting(members, {role}), {opening.power})
-            continue
-        powers = roles.find_powers(group)
-        if powers and not opening.admin:
-            powers &= roles.find_powers(role)
-        strongest = select_strongest(powers)
-        if opening.group:
-            strongest = {power for power in strongest if (opening.role, power.name) not in stated}
-        if strongest:
-            expose(opening, find_inheriting(members, {role}) if opening.group else [role], strongest)
-    for owner, gained in _find_new_owners(before, after, new_owners).items():
-        expose(_TRANSFER, find_inheriting(members, {owner}), gained)
+        offered = opening.powers or roles.find_powers(group)
+        usable = offered if opening.admin or opening.powers or not offered else roles.find_powers(role)
+        if shown := select_shown(offered, usable, stated[opening.role] if opening.group else frozenset()):
+            names = add_members(role) if opening.group or opening.powers else frozenset({opening.role})
+            exposed[Opening("", opening.kind, opening.group), shown].add(names)
     return _describe(_fold(exposed))
 
 
@@ -216,8 +215,8 @@ def _index_members(state: Snapshot, policies: Mapping[str, TemporaryAccessPolicy
     return members
 
 
-def _find_new_owners(before: Snapshot, after: Snapshot, heirs: Mapping[int, int]) -> dict[int, set[Power]]:
-    """Return what roles take over, except for objects in their own schemas. ``heirs`` succeed the retired roles."""
+def _list_transfers(before: Snapshot, after: Snapshot, heirs: Mapping[int, int]) -> Iterator[Opening]:
+    """Yield what roles take over, except for objects in their own schemas. ``heirs`` succeed the retired roles."""
     old = set(list_owners(before))
     new = set(list_owners(after))
     # An heir may already own other objects in the same schema.
@@ -227,7 +226,8 @@ def _find_new_owners(before: Snapshot, after: Snapshot, heirs: Mapping[int, int]
         owned_schema = power.kind == OBJECTS and (owner, power._replace(kind="schema")) in old
         if not (owned_schema or owner not in after.roles or after.roles[owner].superuser):
             gained[owner].add(power)
-    return gained
+    for owner, powers in gained.items():
+        yield Opening(after.ref(owner).name, "a transfer of ownership", powers=frozenset(powers))
 
 
 def _fold(exposed: _Exposed) -> _Exposed:
@@ -237,7 +237,7 @@ def _fold(exposed: _Exposed) -> _Exposed:
         if only_owners and len(keys) > _MAX_LINES:
             text = f"{kind} their owners" if keys[0][0].group else kind
             powers = frozenset(power for _opening, own in keys for power in own)
-            roles = {role for key in keys for role in exposed[key]}
+            roles = {names for key in keys for names in exposed[key]}
             folded[Opening("", f"{text} (see below for which role gets which)"), powers] = roles
         else:
             folded.update((key, exposed[key]) for key in keys)
@@ -252,13 +252,13 @@ def _get_kind(key: tuple[Opening, frozenset[Power]]) -> tuple[str, bool]:
 def _describe(exposed: _Exposed) -> list[EventLine]:
     """Return a line for each set of roles and powers, with the shortest first."""
     texts = defaultdict(set)
-    for (opening, powers), names in exposed.items():
-        texts[tuple(sorted(names)), _describe_powers(powers)].add(opening.text)
+    for (opening, powers), roles in exposed.items():
+        texts[tuple(sorted(frozenset().union(*roles))), _describe_powers(powers)].add(opening.text)
     lines = []
-    for (roles, consequence), same in texts.items():
+    for (names, consequence), same in texts.items():
         text = f"{consequence}: {'; '.join(sorted(same))}"
         predicate = Tenses(f"will be able to {text}", f"can now {text}")
-        lines.append(EventLine(Action.PRIVILEGED, join_roles(roles), predicate, roles, dangerous=True))
+        lines.append(EventLine(Action.PRIVILEGED, join_roles(names), predicate, names, dangerous=True))
     return sorted(lines, key=lambda line: (len(line.subject + line.predicate.planned), line.roles, line.predicate))
 
 

@@ -13,6 +13,7 @@ from collections.abc import Collection, Iterator, Mapping, Set
 from typing import NamedTuple
 
 from ...access.authentication import PROVIDER_MARKERS
+from ...common.grouping import group_by
 from ...common.privileges import API_ROLES, PUBLIC_OID, SHARED_KINDS, is_predefined, is_provider_here
 from ...model.acl_lookup import list_shared_groups
 from ...model.memberships import DATABASE_OWNER, Memberships
@@ -92,12 +93,19 @@ class PrivilegedRoles:
             if (group_oid := state.role_oid(group)) is not None:
                 for oid in filter(None, map(state.role_oid, policy.eligible)):
                     self._requestable[oid].add(group_oid)
+        self._rows = group_by(state.memberships, lambda row: row.member)
         self._powers: dict[int, frozenset[Power]] = {}
+        self._shared: dict[object, frozenset[Power]] = {}
 
     def find_powers(self, role: int) -> frozenset[Power]:
         """Return the powers that a role has, or can obtain through SET ROLE, ADMIN OPTION or temporary access."""
         if role not in self._powers:
-            self._powers[role] = frozenset(self._list_powers(role))
+            # Roles without powers of their own have the same ones if they have the same memberships.
+            has_own = role in self._inheritable or role in self._requestable or any(self._list_attributes(role))
+            key = role if has_own else frozenset((row.group, row.options) for row in self._rows.get(role, ()))
+            if key not in self._shared:
+                self._shared[key] = frozenset(self._list_powers(role))
+            self._powers[role] = self._shared[key]
         return self._powers[role]
 
     def _list_powers(self, role: int) -> Iterator[Power]:
@@ -118,9 +126,12 @@ class PrivilegedRoles:
             yield from self._inheritable.get(oid, ())
         # Attributes are never inherited.
         for oid in settable & self._state.roles.keys():
-            for attribute, danger in ATTRIBUTE_DANGERS.items():
-                if getattr(self._state.roles[oid], attribute.lower()):
-                    yield Power(CAPABILITY, danger)
+            yield from self._list_attributes(oid)
+
+    def _list_attributes(self, role: int) -> Iterator[Power]:
+        for attribute, danger in ATTRIBUTE_DANGERS.items():
+            if getattr(self._state.roles[role], attribute.lower()):
+                yield Power(CAPABILITY, danger)
 
 
 def select_strongest(powers: Collection[Power]) -> Set[Power]:

@@ -228,6 +228,14 @@ def test_many_owners_share_a_line(db: Database) -> None:
     assert list_exposed(plan) == [["ann"], ["ann"]] and "t1 through t12" in plan.summary[3], plan.summary
 
 
+def test_neither_a_name_nor_a_value_determines_what_comes_first(db: Database) -> None:
+    group = "x" * 63
+    db.sql(f"CREATE ROLE {group} IN ROLE pg_read_all_data")
+    roles = [{**ANN, "config": {"app.note": "guard: none"}, "member_of": ["o", group]}]
+    capability, owner, setting = list_attention(db.reconcile({"roles": roles}, check=True))
+    assert (capability[-63:], owner[-2:], "app.note" in setting) == (group, " o", True)
+
+
 def test_cluster_plan_begins_with_the_owners_in_any_database(db: Database, admin_login: AdminLogin) -> None:
     db.sql("CREATE ROLE etl LOGIN IN ROLE x; CREATE ROLE dba LOGIN; CREATE ROLE contractor LOGIN")
     tenants = Tenants(db, admin_login("x", "etl", "dba"))

@@ -16,7 +16,7 @@ from ..analysis.impact.wording import describe, list_remarks, name_objects, name
 from ..common.display_names import join_roles
 from ..common.grouping import group_by, select
 from .entries import list_entries
-from .rows import Row, shorten
+from .rows import Rank, Row, shorten
 
 #: The blocks have the details of gains on objects, so these limits keep one kind from pushing another off the screen.
 _MAX_SENTENCES = 5
@@ -41,8 +41,12 @@ def list_attention(lines: Sequence[PlanLine], *, applied: bool) -> list[Row]:
     texts += _limit([f"{subject} {shorten(row.text, _LONGEST_LIST)}" for row in list_entries(of_public, None)])
     # These lines appear nowhere else, so they are complete, and the longest come last.
     others = [line for line in events if line.action is not Action.PRIVILEGED and not line.topic]
-    texts += sorted((describe(line, applied=applied) for line in others), key=len)
-    return [*(Row("!", text, urgent=True) for text in urgent), *(Row("!", text) for text in texts)]
+    last = [
+        Row("!", describe(line, applied=applied), rank=Rank.GUARD if line.action is Action.GUARD else Rank.OTHER)
+        for line in others
+    ]
+    rows = [*(Row("!", text, rank=Rank.PRIVILEGED) for text in urgent), *(Row("!", text) for text in texts)]
+    return [*rows, *sorted(last, key=lambda row: len(row.text))]
 
 
 def _describe_dangers(lines: Sequence[PrivilegeLine], *, applied: bool) -> list[str]:

@@ -9,9 +9,18 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
+from enum import IntEnum
 from typing import NamedTuple
 
 from ..common.escaping import escape_invisible
+
+
+class Rank(IntEnum):
+    """The order of dangerous changes: those that stop an apply, those about privileged roles, and the rest."""
+
+    GUARD = 0
+    PRIVILEGED = 1
+    OTHER = 2
 
 
 class Row(NamedTuple):
@@ -20,13 +29,13 @@ class Row(NamedTuple):
     Attributes:
         sign: One of ``!-+~=``, or empty for plain text.
         depth: 0 at the top level, 1 in a block, and 2 under an entry that causes it.
-        urgent: Whether it is about a privileged role, and so precedes the other dangerous changes of all databases.
+        rank: For a dangerous change, its position among those of all databases.
     """
 
     sign: str
     text: str
     depth: int = 0
-    urgent: bool = False
+    rank: Rank = Rank.OTHER
 
     def __str__(self) -> str:
         text = escape_invisible(self.text)
@@ -39,13 +48,10 @@ BLANK = Row("", "")
 ATTENTION = Row("", "Needs attention:")
 STOPPED = Row("", "An apply would stop at a guard.")
 
-#: The label of a guard's finding.
-GUARD = "guard:"
-
 
 def put_guards_first(rows: Iterable[Row]) -> list[Row]:
-    """Return the rows about dangerous changes, beginning with those that stop an apply and the urgent ones."""
-    return sorted(rows, key=lambda row: (GUARD not in row.text, not row.urgent))
+    """Return the rows about dangerous changes, ordered by their rank."""
+    return sorted(rows, key=lambda row: row.rank)
 
 
 def join_paragraphs(first: Sequence[Row], second: Sequence[Row]) -> list[Row]:

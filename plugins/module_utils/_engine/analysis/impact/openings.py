@@ -233,7 +233,7 @@ def _list_transfers(before: Snapshot, after: Snapshot, heirs: Mapping[int, int])
 def _fold(exposed: _Exposed) -> _Exposed:
     """Merge the numerous items of a kind that concern only owners. Each role then has only some of the powers."""
     folded: _Exposed = {}
-    for (kind, only_owners), keys in group_by(exposed, _get_kind).items():
+    for (kind, only_owners), keys in group_by(exposed, lambda key: (key[0].kind, _are_ownerships(key[1]))).items():
         if only_owners and len(keys) > _MAX_LINES:
             text = f"{kind} their owners" if keys[0][0].group else kind
             powers = frozenset(power for _opening, own in keys for power in own)
@@ -244,22 +244,23 @@ def _fold(exposed: _Exposed) -> _Exposed:
     return folded
 
 
-def _get_kind(key: tuple[Opening, frozenset[Power]]) -> tuple[str, bool]:
-    opening, powers = key
-    return opening.kind, all(power.kind != CAPABILITY for power in powers)
+def _are_ownerships(powers: Iterable[Power]) -> bool:
+    return all(power.kind != CAPABILITY for power in powers)
 
 
 def _describe(exposed: _Exposed) -> list[EventLine]:
-    """Return a line for each set of roles and powers, with the shortest first."""
+    """Return a line for each set of roles and powers, beginning with capabilities and with the shortest."""
     texts = defaultdict(set)
     for (opening, powers), roles in exposed.items():
-        texts[tuple(sorted(frozenset().union(*roles))), _describe_powers(powers)].add(opening.text)
+        names = tuple(sorted(frozenset().union(*roles)))
+        texts[_are_ownerships(powers), names, _describe_powers(powers)].add(opening.text)
     lines = []
-    for (names, consequence), same in texts.items():
+    for (only_owners, names, consequence), same in texts.items():
         text = f"{consequence}: {'; '.join(sorted(same))}"
         predicate = Tenses(f"will be able to {text}", f"can now {text}")
-        lines.append(EventLine(Action.PRIVILEGED, join_roles(names), predicate, names, dangerous=True))
-    return sorted(lines, key=lambda line: (len(line.subject + line.predicate.planned), line.roles, line.predicate))
+        line = EventLine(Action.PRIVILEGED, join_roles(names), predicate, names, dangerous=True)
+        lines.append(((only_owners, len(line.subject + text), names, text), line))
+    return [line for _position, line in sorted(lines, key=lambda item: item[0])]
 
 
 def _describe_powers(powers: Set[Power]) -> str:

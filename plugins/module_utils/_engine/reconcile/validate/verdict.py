@@ -26,7 +26,6 @@ from ...model.options import Mode, Options
 from ...model.snapshot import Snapshot
 from ...output.difftext import format_diff
 from ...output.outcome import Outcome, Verdict
-from ...output.rows import GUARD
 from ...planner.checks.permissions.hints import add_declarations
 from ...planner.checks.permissions.privileges import check_argument_types
 from ...planner.checks.permissions.runners import add_runners
@@ -81,7 +80,7 @@ def validate_plan(
     guards = [*assessment.guards, *goal.check_changes(proposal, outcome, options)]
     is_overridden = bool(guards) and overrides_guards(outcome, options)
     limits = (*check_max_revokes(outcome.plan, options.guards.max_revokes), *check_primary(outcome))
-    label = GUARD if options.mode.is_check_mode else f"overridden {GUARD}"
+    label = "guard:" if options.mode.is_check_mode else "overridden guard:"
     lines = list_findings(Action.GUARD, label, [replace(guard, hint=None) for guard in guards])
     verdict = replace(verdict, guards=tuple(guards), overridden=is_overridden, limits=limits, lines=tuple(lines))
     outcome = replace(outcome, verdict=verdict, findings=tuple(warnings))

@@ -99,6 +99,17 @@ def test_membership_of_a_creator_is_omitted(db: Database, options: str) -> None:
     assert "~ role o (members: adm)" in read_blocks(plan.summary)
 
 
+@pytest.mark.versions(min=16)
+@pytest.mark.parametrize("options", ["", "set"])
+def test_membership_that_a_creator_granted_to_itself_is_shown(db: Database, options: str) -> None:
+    login = db.create_admin("team")
+    db.sql(f"ALTER ROLE adm SET createrole_self_grant = '{options}'; SET ROLE adm; GRANT team TO adm; RESET ROLE")
+    for runner in ({}, login):
+        assert "adm" in {item["role"] for item in db.access_info(tables="s.t", **runner).privileges}
+    plan = db.reconcile({"grants": [grant("team", "DELETE", "s", "t")]}, check=True)
+    assert "~ role team (members: adm)" in read_blocks(plan.summary)
+
+
 def test_statement_that_a_loss_outweighs_is_not_a_gain(db: Database) -> None:
     db.sql("GRANT team TO app")
     usage = {"role": "app", "privileges": "USAGE", "object": {"type": "schema", "name": "s"}, "state": "absent"}

@@ -22,8 +22,8 @@ from ..db.queries import fetch
 from ..db.settings import AdminLogin
 from ..model.memberships import Memberships
 from ..model.quoting import compose, to_text
+from ..model.settings import parse_self_grant
 from ..model.snapshot import Snapshot
-from .cluster import parse_self_grant
 
 # The rows for the admin login are in order of precedence (process_settings in postinit.c). A transaction ignores values
 # that are specific to a database: see model/session_settings.py. Without any row, the server's configuration applies,

@@ -9,7 +9,6 @@
 from __future__ import annotations
 
 import codecs
-import re
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import replace
 from typing import Any, NamedTuple
@@ -20,7 +19,7 @@ from ..common.timestamps import INFINITY, from_microseconds, parse_catalog_times
 from ..db.database import Database
 from ..db.queries import EXPLODED, NESTED_LOGS, SYSTEM_IDENTIFIER, AclDecoder, Query, Reader, fetch
 from ..model.dependencies import OpenSession
-from ..model.settings import fold_name, is_custom
+from ..model.settings import fold_name, is_custom, parse_self_grant
 from ..model.snapshot import (
     DatabaseRow,
     Identity,
@@ -261,11 +260,6 @@ def _decode_server(row: _ServerRow, version: int, system_identifier: str) -> Ser
         can_read_hba=row.can_read_hba,
         lock_table=LockTable(row.max_locks_per_transaction, row.max_transactions, row.background_processes),
     )
-
-
-def parse_self_grant(value: str | None) -> frozenset[str]:
-    """Return the membership options in a value of ``createrole_self_grant``."""
-    return frozenset(re.findall("inherit|set", (value or "").lower()))
 
 
 def _find_codec(connection: Connection) -> str | None:

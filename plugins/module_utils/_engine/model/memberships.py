@@ -19,6 +19,7 @@ from typing import NamedTuple
 
 from ..common.grouping import group_by
 from ..common.privileges import BOOTSTRAP_OID
+from .settings import parse_self_grant
 from .snapshot import Membership, Snapshot
 
 #: The predefined role whose only member is the owner of the connected database.
@@ -216,15 +217,23 @@ def is_creator_row(row: Membership, rows: Sequence[Membership]) -> bool:
 def omit_creator_rows(snapshot: Snapshot, kept: Set[tuple[int, int]] = frozenset()) -> Snapshot:
     """Return the snapshot without the memberships that roles obtained by creating their groups, for display.
 
-    If there are none, the result is the same object. ``kept`` has the group and the member of self-grants to retain.
+    If there are none, the result is the same object. A self-grant remains unless its member's createrole_self_grant
+    accounts for it. ``kept`` has the group and the member of further self-grants to retain.
     """
     remaining = []
     for (group, member), rows in group_by(snapshot.memberships, lambda row: (row.group, row.member)).items():
         # A login without CREATEROLE can preview a plan, and then appears as the creator of its new roles.
         is_previewing = group < 0 and member == snapshot.server.current_user
         may_be_creator = is_previewing or (member in snapshot.roles and snapshot.roles[member].createrole)
+        if not may_be_creator:
+            remaining += rows
+            continue
+        configured = snapshot.server.self_grant
+        if member != snapshot.server.current_user:
+            configured = parse_self_grant(snapshot.roles[member].config.get("createrole_self_grant"))
         for row in rows:
-            if not (may_be_creator and is_creator_row(row, rows)) or (row.self_granted and (group, member) in kept):
+            is_deliberate = row.self_granted and ((group, member) in kept or not row.options <= configured)
+            if is_deliberate or not is_creator_row(row, rows):
                 remaining.append(row)
     if len(remaining) == len(snapshot.memberships):
         return snapshot

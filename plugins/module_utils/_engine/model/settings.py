@@ -71,6 +71,11 @@ def is_custom(name: str) -> bool:
     return "." in name
 
 
+def parse_self_grant(value: str | None) -> frozenset[str]:
+    """Return the membership options in a value of ``createrole_self_grant``."""
+    return frozenset(re.findall("inherit|set", (value or "").lower()))
+
+
 def is_quoted_list(name: str) -> bool:
     """Return whether the server quotes each element of a parameter's value. Extensions cannot define such lists.
 

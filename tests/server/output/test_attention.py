@@ -270,6 +270,7 @@ def test_cluster_plan_begins_with_the_owners_in_any_database(db: Database, admin
         ("log_statement", "all", None, True, True),
         ("role", "team", "x", True, True),
         ("app.token", "t0ken", "other", True, False),
+        ("pgaudit.key", "t0ken", None, True, False),
         ("application_name", "t0ken", None, True, False),
         ("search_path", "un_guess_able_1", None, True, False),
     ],
@@ -277,9 +278,10 @@ def test_cluster_plan_begins_with_the_owners_in_any_database(db: Database, admin
 def test_setting(db: Database, name: str, old: str, new: str | None, dangerous: bool, shown: bool) -> None:
     db.sql(f"GRANT team, x TO ann; ALTER ROLE ann SET {name} = '{old}'")
     role = {**ANN, "password": "un_guess_able_1", "config": {name: new} if new else {}}
-    plan = db.reconcile({"roles": [role]}, check=True, **KEY)
+    plan = db.reconcile({"roles": [role]}, check=True, diff=True, **KEY)
     (item,) = [item for item in plan.access_changes if f"setting {name}" in item["text"]]
     assert (item["dangerous"], old in "".join(plan.summary)) == (dangerous, shown)
+    assert shown or old not in str(plan)
     assert list_attention(plan) == ([item["text"]] if dangerous else [])
 
 

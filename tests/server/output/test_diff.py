@@ -50,7 +50,7 @@ def test_diff_shows_only_changes(db: Database) -> None:
 
 @pytest.mark.smoke
 def test_diff_shows_no_password(db: Database) -> None:
-    """The diff says only that a password changes. Settings and comments are shown because they cannot hold secrets."""
+    """The diff says only that a password changes. The previous value of a custom setting could be a secret too."""
     old, new = "the-0ld-secret", "the-n3w-secret"
     head = "roles: [{name: r, comment: Order service, config: {app.tenant: token-like-42}, login: true, password: %s}]"
     db.converge(head % old, **surplus.KEY)
@@ -69,7 +69,9 @@ def test_diff_shows_no_password(db: Database) -> None:
         head.replace("42", "43").replace("Order", "Orders") % new, check=True, diff=True, **surplus.KEY
     )
     (diff,) = changed.diff
-    assert "token-like-42" in diff["before"] and "token-like-43" in diff["after"] and "Orders service" in diff["after"]
+    assert (
+        "token-like-42" not in str(changed) and "token-like-43" in diff["after"] and "Orders service" in diff["after"]
+    )
     for shown in (result, applied, quiet, changed):
         assert old not in str(shown) and new not in str(shown)
     # A password in the wrong place is refused and not shown either.

@@ -40,6 +40,9 @@ WORD_LISTS = frozenset(
     }
 )
 
+#: The custom parameters that are known to hold no secrets.
+_PUBLIC_PREFIXES = ("auto_explain.log_", "pg_stat_statements.track", "pgaudit.log", "pgaudit.role")
+
 #: One component of a parameter name. PostgreSQL treats every non-ASCII character as a letter. The negated class avoids
 #: a range up to the last code point, which takes 8 ms to compile.
 _WORD = re.compile(r"(?:[A-Za-z_]|[^\x00-\x7f])(?:[\w$]|[^\x00-\x7f])*", re.ASCII)
@@ -69,6 +72,12 @@ def parse_parameter_name(text: str) -> str:
 def is_custom(name: str) -> bool:
     """Return whether a name is that of a custom parameter, which can be set even if the server does not know it."""
     return "." in name
+
+
+def may_hold_secret(name: str) -> bool:
+    """Return whether a parameter takes free text, so that a value which no manifest declares must not be shown."""
+    name = fold_name(name)
+    return name == "application_name" or (is_custom(name) and not name.startswith(_PUBLIC_PREFIXES))
 
 
 def parse_self_grant(value: str | None) -> frozenset[str]:

@@ -32,6 +32,7 @@ from ..model.effects import (
     SchemaEffect,
     TransferEffect,
 )
+from ..model.settings import may_hold_secret
 from ..model.snapshot import Snapshot
 from .state_changes import describe_state_changes
 
@@ -151,7 +152,8 @@ def _diff_roles(effects: Sequence[Effect], leaks: Callable[[str], bool]) -> _Sid
     before: _Entries = defaultdict(dict)
     after: _Entries = defaultdict(dict)
     for effect in select(effects, PropertyEffect):
-        is_secret = isinstance(effect.before, str) and leaks(effect.before)
+        is_free_text = effect.key[0] in ("config", "database_config") and may_hold_secret(effect.key[1])
+        is_secret = isinstance(effect.before, str) and (is_free_text or leaks(effect.before))
         _set_value(before["", effect.role], effect.key, MASK if is_secret else effect.before)
         _set_value(after["", effect.role], effect.key, effect.after)
     for role in select(effects, RoleEffect):

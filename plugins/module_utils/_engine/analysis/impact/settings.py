@@ -13,7 +13,7 @@ from typing import NamedTuple
 
 from ...common.grouping import select
 from ...model.changes import Change, SetConfig
-from ...model.settings import fold_name, is_custom
+from ...model.settings import fold_name, may_hold_secret
 from ...model.snapshot import Snapshot
 
 #: Timeouts, resource limits and planner settings. They affect neither access, nor logging, nor which code runs.
@@ -38,9 +38,6 @@ _HARMLESS = frozenset(
 
 #: A new role has no application yet whose statements these could redirect, or whose results they could change.
 _HARMLESS_FOR_NEW_ROLES = frozenset({"application_name", "default_transaction_read_only", "search_path", "timezone"})
-
-#: The custom parameters that are known to hold no secrets.
-_PUBLIC_PREFIXES = ("auto_explain.", "pg_stat_statements.", "pgaudit.")
 
 #: A login can give itself a setting of any length.
 _LONGEST_VALUE = 200
@@ -73,10 +70,8 @@ def examine_settings(
     """Return the facts about a plan. ``leaks`` returns whether a string contains one of the task's secrets."""
     public = set()
     for change in select(changes, SetConfig):
-        name = fold_name(change.name)
-        is_free_text = name == "application_name" or (is_custom(name) and not name.startswith(_PUBLIC_PREFIXES))
         old = change.before
-        if old is not None and len(old) <= _LONGEST_VALUE and not (is_free_text or leaks(old)):
+        if old is not None and len(old) <= _LONGEST_VALUE and not (may_hold_secret(change.name) or leaks(old)):
             public.add((change.name, old))
     new_roles = frozenset(role.name for oid, role in after.roles.items() if oid not in before.roles)
     return SettingFacts(new_roles, public)

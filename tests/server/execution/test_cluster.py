@@ -117,7 +117,7 @@ def test_identical_databases_share_a_section_below_the_dangers(db: Database) -> 
         "Database t_c:",
     ]
     assert any(text.startswith("in t_c") and "DELETE on s.t" in text for text in result.needs_attention)
-    assert sum("login app (new)" in line for line in result.summary) == 1
+    assert sum("login app (new" in line for line in result.summary) == 1
     assert len(tenants.run(READER, {"t_*": tenant}, exclude_databases=[db.name, "postgres"]).summary) == 1
 
 

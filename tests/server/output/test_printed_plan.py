@@ -15,6 +15,7 @@ from tests.support.harness import Database
 from tests.support.output_files import OutputFiles
 from tests.support.state_store import LATER, PAST, SOON, AdminLogin, pass_expiries
 from tests.support.summaries import grant, list_attention, read_blocks
+from tests.support.tenants import Tenants
 
 pytestmark = pytest.mark.smoke
 
@@ -66,6 +67,15 @@ def test_block_points_to_the_gains_of_its_groups(db: Database) -> None:
     blocks = read_blocks(plan.summary)
     assert blocks["~ login app (gains more in the blocks of its groups)"] == ["- TRUNCATE on s.t"]
     assert blocks["~ role team (members: app)"] == ["+ UPDATE on s.t"]
+
+
+def test_block_in_the_cluster_part_points_to_gains_in_the_databases(db: Database) -> None:
+    roles = [{"name": "readers"}, {**APP, "member_of": "readers"}, {"name": "idle", "login": True}]
+    plan = Tenants(db, {}).run({"roles": roles}, check=True)
+    assert list(read_blocks(plan.summary))[:2] == [
+        "~ login app (gains more in the blocks of its groups)",
+        "+ login idle (new)",
+    ]
 
 
 @pytest.mark.parametrize("obstacle", ["NOLOGIN", "CONNECTION LIMIT 0", f"VALID UNTIL '{PAST}'"])

@@ -15,6 +15,7 @@ from functools import cache
 from typing import NamedTuple
 
 from ..analysis.impact.grouping import Inventory
+from ..analysis.impact.impact import list_inheriting
 from ..analysis.impact.lines import DROPPED, NEW, Cause, EventLine, PlanLine, PrivilegeLine
 from ..analysis.impact.wording import join_schemas
 from ..common.display_names import join_roles, pluralize, quote_name
@@ -35,6 +36,7 @@ class BlockContext(NamedTuple):
     Attributes:
         logins: The roles that can log in before or after the plan.
         members: See ``Impact``.
+        inheriting: See ``Impact``.
         schemas: The names of all schemas, for recognizing tenants.
         inventory: See ``Impact``.
         complete: Whether to name harmless changes instead of counting them.
@@ -42,6 +44,7 @@ class BlockContext(NamedTuple):
 
     logins: Collection[str]
     members: Mapping[str, frozenset[str]]
+    inheriting: frozenset[str]
     schemas: Collection[str]
     inventory: Inventory | None
     complete: bool
@@ -62,8 +65,7 @@ def list_blocks(lines: Sequence[PlanLine], context: BlockContext) -> list[Row]:
         for role in _list_block_roles(line):
             positions[role].append(position)
 
-    inherited = [line for line in select(lines, PrivilegeLine) if line.form.cause is Cause.GROUP]
-    inheriting = {role for line in inherited for role in line.roles}
+    inheriting = context.inheriting | list_inheriting(lines)
     sharing: dict[tuple[str, tuple[str, ...], tuple[Row, ...]], list[str]] = defaultdict(list)
     for own_positions, roles in group_by(positions, lambda role: tuple(positions[role])).items():
         own = [lines[position] for position in own_positions]

@@ -167,7 +167,7 @@ def _make_context(outcomes: Sequence[Outcome], *, complete: bool) -> BlockContex
         for state in filter(None, (outcome.snapshot, outcome.prepared)):
             logins.update(role.name for role in state.roles.values() if role.login)
             schemas.update(schema.name for schema in state.schemas.values())
-    return BlockContext(logins, members, schemas, inventory, complete)
+    return BlockContext(logins, members, outcomes[-1].impact.inheriting, schemas, inventory, complete)
 
 
 def _fit(rows: Iterable[Row], room: int) -> list[Row]:

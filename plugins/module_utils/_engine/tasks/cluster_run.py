@@ -13,6 +13,7 @@ from dataclasses import replace
 from functools import partial
 from typing import Any, NamedTuple, TypeVar
 
+from ..analysis.impact.impact import list_inheriting
 from ..catalog.databases import ListedDatabase, check_names, list_databases, list_undeclared, select_databases
 from ..common.display_names import format_count
 from ..common.escaping import escape_invisible
@@ -321,6 +322,8 @@ class ClusterRun:
             verdict=replace(outcome.verdict, overridden=whole.verdict.overridden),
         )
         if preview is first:
+            inheriting = list_inheriting(line for each in others for line in each.outcome.impact.lines)
+            outcome = replace(outcome, impact=replace(outcome.impact, inheriting=inheriting))
             outcome = preview.run.note_undeclared(outcome, self._undeclared)
             unplanned = {each.name for each in self._unplanned}
             for run in [run for run in self.runs[1:] if run.database in unplanned]:

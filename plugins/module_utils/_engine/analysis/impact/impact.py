@@ -19,6 +19,7 @@ from ...access.authentication import AuthenticationChange
 from ...access.changes import AccessChange
 from ...access.effective import EffectiveAccess
 from ...access.role_sets import RoleSet
+from ...common.grouping import select
 from ...common.privileges import KINDS
 from ...model.changes import Change, describe_changes
 from ...model.records import Subject
@@ -30,7 +31,7 @@ from .events import list_authentication_changes, list_events
 from .gains import classify_gains
 from .grouping import Fact, Inventory, merge_facts
 from .holdings import Holdings
-from .lines import MEMBERSHIP, Action, Form, PlanLine, PrivilegeLine
+from .lines import MEMBERSHIP, Action, Cause, Form, PlanLine, PrivilegeLine
 from .settings import SettingFacts
 from .statements import find_unreported, list_statement_facts
 
@@ -72,6 +73,7 @@ class Impact:
         inventory: The objects in each schema.
         own_digest: For a database's part, the digest that remains once the cluster part is committed.
         settings: The facts about the plan's role settings.
+        inheriting: For the cluster part, the roles that gain access through their groups in any database.
     """
 
     lines: tuple[PlanLine, ...] = ()
@@ -80,6 +82,7 @@ class Impact:
     inventory: Inventory | None = None
     own_digest: str = ""
     settings: SettingFacts = field(default_factory=SettingFacts)
+    inheriting: frozenset[str] = frozenset()
 
 
 def assess_impact(
@@ -150,6 +153,12 @@ def list_plan_lines(changes: Sequence[Change], before: Snapshot, impact: Impact)
     # Effective access is compared only in the connected database.
     elsewhere = list_statement_facts(describe_changes(change for change in changes if change.database is not None))
     return [*impact.lines, *merge_facts(elsewhere), *list_events(changes, before, impact.settings)]
+
+
+def list_inheriting(lines: Iterable[PlanLine]) -> frozenset[str]:
+    """Return the roles with gains that only the blocks of their groups state."""
+    inherited = [line for line in select(lines, PrivilegeLine) if line.form.cause is Cause.GROUP]
+    return frozenset(role for line in inherited for role in line.roles)
 
 
 def sort_lines(lines: Iterable[PlanLine]) -> list[PlanLine]:

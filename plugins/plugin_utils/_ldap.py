@@ -8,7 +8,6 @@
 
 from __future__ import annotations
 
-import difflib
 import re
 import time
 from collections import defaultdict
@@ -17,6 +16,7 @@ from datetime import datetime, timezone
 from typing import Any
 
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.privileges import is_predefined
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.suggestions import Suggester
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.text_checks import (
     CHECKS,
     InvalidValue,
@@ -237,9 +237,9 @@ class _Directory:
             raise InvalidSearchResults(f'group name "{name}" is ambiguous\nHint: Use one of these DNs: {candidates}.')
 
         message = f'group "{name}" is not in the search results'
-        similar = difflib.get_close_matches(name.lower(), self._group_dns_by_name, n=1)
+        similar = Suggester(self._group_dns_by_name).nearest(name)
         if similar:
-            message += f'\nHint: Perhaps you meant "{similar[0]}".'
+            message += f'\nHint: Perhaps you meant "{similar}".'
         raise InvalidSearchResults(message)
 
     def find_logins(self, group_dn: str) -> set[str]:

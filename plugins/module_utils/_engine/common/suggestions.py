@@ -8,17 +8,21 @@
 
 from __future__ import annotations
 
-import difflib
 from collections.abc import Iterable
 
 from .formatting import show_value
 
-#: The maximum number of string comparisons for one suggester. That many take a second or two.
-_MAX_COMPARISONS = 50_000
+#: The maximum number of string comparisons for one suggester. That many take a fraction of a second.
+_MAX_COMPARISONS = 500_000
+
+#: Any two shorter names differ by little more than one character.
+_MIN_LENGTH = 3
 
 
 class Suggester:
-    """Finds the known name that is closest to a misspelled one.
+    """Finds the known name that differs from a given one only in case or by a single typo.
+
+    A name that is merely similar usually belongs to another object, to which a suggestion would move a grant.
 
     The total work is limited, so that a manifest with thousands of unknown names still fails quickly. Once the budget
     is spent, only differences in case are recognized.
@@ -31,7 +35,7 @@ class Suggester:
         self._cache: dict[str, str | None] = {}
 
     def nearest(self, name: str) -> str | None:
-        """Return the closest known name, or None if none is close."""
+        """Return the intended name, or None if there is no candidate or more than one."""
         if name not in self._cache:
             self._cache[name] = self._search(name)
         return self._cache[name]
@@ -42,10 +46,9 @@ class Suggester:
         if self._budget < len(self._names):
             return None
         self._budget -= len(self._names)
-        matches = difflib.get_close_matches(name, self._names, n=1, cutoff=0.7)
-        if not matches:
-            return None
-        return matches[0]
+        lowercase = name.lower()
+        matches = [known for known in self._names if _is_typo(lowercase, known.lower())]
+        return matches[0] if len(matches) == 1 else None
 
     def suggest(self, name: str) -> str | None:
         """Return the hint ``Did you mean "x"?``, or None if no known name is close."""
@@ -60,3 +63,19 @@ class Suggester:
         if nearest is None:
             return ""
         return f"; did you mean {show_value(nearest)}?"
+
+
+def _is_typo(one: str, other: str) -> bool:
+    """Return whether one character was added, omitted or replaced, or two adjacent ones were swapped."""
+    if abs(len(one) - len(other)) > 1 or max(len(one), len(other)) < _MIN_LENGTH:
+        return False
+    start = 0
+    while start < len(one) and one[start : start + 1] == other[start : start + 1]:
+        start += 1
+    one, other = one[start:], other[start:]
+    # The number of differing characters in each name.
+    for own, others in ((1, 0), (0, 1), (1, 1), (2, 2)):
+        if one[own:] == other[others:] and (own < 2 or one[:2] == other[1::-1]):
+            # A number tells partitions, shards and tenants apart.
+            return not any(map(str.isdigit, one[:own] + other[:others]))
+    return False

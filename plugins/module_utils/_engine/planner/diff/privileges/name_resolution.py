@@ -8,7 +8,6 @@
 
 from __future__ import annotations
 
-import difflib
 import re
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Iterator, Mapping, Set
@@ -19,6 +18,7 @@ from ....common.findings import Finding
 from ....common.patterns import is_pattern, matches, matches_any
 from ....common.privileges import KINDS, PUBLIC, PUBLIC_OID
 from ....common.signatures import split_signature
+from ....common.suggestions import Suggester
 from ....model.acl import Acl
 from ....model.inheritance import TableName
 from ....model.policy import GrantEntry, Policy
@@ -158,7 +158,7 @@ class NameResolver:
             role=entry.role,
             object=schema,
             message=f'schema "{schema}" does not exist',
-            hint=_suggest_name(schema, names) or "Create the schema, or declare it in schemas.",
+            hint=Suggester(names).suggest(schema) or "Create the schema, or declare it in schemas.",
             code="object_missing",
         )
         return _make_missing(entry, problem)
@@ -266,7 +266,7 @@ class NameResolver:
         for kind in entry.kinds:
             known_names += self._objects[kind, schema]
         message = f'{expected} "{schema}.{name}" does not exist'
-        return _make_missing(entry, _make_problem(entry, message, _suggest_name(name, known_names)))
+        return _make_missing(entry, _make_problem(entry, message, Suggester(known_names).suggest(name)))
 
     def _resolve_routine(self, entry: GrantEntry, schema: str) -> Resolution:
         """Find a routine by its name alone, if that is unique, or by its signature."""
@@ -337,20 +337,13 @@ def qualify_type(name: str, schema: str) -> str | None:
     return f'"{escaped}".{name}'
 
 
-def _suggest_name(name: str, known_names: list[str]) -> str | None:
-    similar = difflib.get_close_matches(name, known_names, n=1)
-    if not similar:
-        return None
-    return f'Did you mean "{similar[0]}"?'
-
-
 def _suggest_routine(name: str, overloads: list[Object], routines: Mapping[str, list[Object]]) -> str | None:
     if overloads:
         return f"The existing signatures are: {_join_signatures(overloads)}."
-    similar = difflib.get_close_matches(name.partition("(")[0], list(routines), n=1)
-    if not similar:
+    similar = Suggester(routines).nearest(name.partition("(")[0])
+    if similar is None:
         return None
-    return f"Did you mean {routines[similar[0]][0].label}?"
+    return f"Did you mean {routines[similar][0].label}?"
 
 
 def _report_missing_columns(entry: GrantEntry, statement: str, columns: tuple[str, ...]) -> Missing:

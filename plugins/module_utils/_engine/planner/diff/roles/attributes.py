@@ -8,21 +8,18 @@
 
 from __future__ import annotations
 
-import difflib
 from collections.abc import Iterator, Mapping
 from dataclasses import replace
 from datetime import datetime
 
 from ....common.findings import Finding
 from ....common.privileges import BOOTSTRAP_OID, is_predefined
+from ....common.suggestions import Suggester
 from ....common.timestamps import MINUS_INFINITY, is_past
 from ....model.changes import AlterRole, CommentRole, CreateRole, RoleChange, Value
 from ....model.policy import ATTRIBUTE_DEFAULTS, DesiredRole, Policy
 from ....model.snapshot import Role, RoleRef, Snapshot
 from .settings import compare_settings
-
-#: Searching for a similar name is slow, so only the first missing roles get a suggestion.
-_MAX_SUGGESTIONS = 20
 
 #: The first version that rejects line breaks in role names, which pg_dumpall cannot write safely.
 _SINGLE_LINE_NAMES_SINCE = 19
@@ -31,7 +28,8 @@ _SINGLE_LINE_NAMES_SINCE = 19
 def find_missing_roles(policy: Policy, snapshot: Snapshot) -> list[Finding]:
     """Return a problem for each role that the manifest names, but that neither exists nor will be created."""
     known_names = [role.name for role in snapshot.roles.values()]
-    known_names += policy.roles
+    known_names += [name for name, declared in policy.roles.items() if not declared.external]
+    suggester = Suggester(known_names)
     problems: list[Finding] = []
     for name, source in policy.named_roles.items():
         declared = policy.roles.get(name)
@@ -44,10 +42,7 @@ def find_missing_roles(policy: Policy, snapshot: Snapshot) -> list[Finding]:
         if declared is not None:
             message = f"external {message}"
             hint = "Create it first, or remove external: true."
-        if len(problems) < _MAX_SUGGESTIONS:
-            similar = difflib.get_close_matches(name, known_names, n=1)
-            if similar and similar[0] != name:
-                hint = f'Did you mean "{similar[0]}"?'
+        hint = suggester.suggest(name) or hint
         problems.append(Finding(path=source, role=name, message=message, hint=hint, code="object_missing"))
     return problems
 

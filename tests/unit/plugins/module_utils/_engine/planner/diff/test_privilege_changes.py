@@ -300,8 +300,8 @@ def only_problem(world: World, *grants: Any, lookups: Lookups | None = None) -> 
             "The existing signatures are: f(integer).",
         ),
         (
-            rule("a", "EXECUTE", "function", "public", "ff"),
-            "routine public.ff does not exist",
+            rule("a", "EXECUTE", "function", "public", "F"),
+            "routine public.F does not exist",
             "Did you mean f(integer)?",
         ),
         (

@@ -175,8 +175,9 @@ def test_export_replaces_the_sample(db: Database, project: Project) -> None:
     db.sql(f"ALTER DATABASE {db.name} OWNER TO access_admin")
     project.follow_readme(2)
     project.follow_readme(3)
+    db.connect(dbname="shop").execute("ALTER TABLE orders RENAME TO purchases")
     assert project.run_job("github", "drift"), project.output
-    assert db.connect("shop_app", dbname="shop").execute("SELECT count(*) FROM orders").fetchone() == (0,)
+    assert db.connect("shop_app", dbname="shop").execute("SELECT count(*) FROM purchases").fetchone() == (0,)
 
 
 @pytest.mark.slow

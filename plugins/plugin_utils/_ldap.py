@@ -131,6 +131,8 @@ def _find_name_problem(login: str, group_roles: Collection[str]) -> str | None:
         return "the name is reserved for a group"
     if is_evaluated(login):
         return "the name contains template syntax"
+    if not login.isprintable():
+        return "the name contains an unprintable character"
     try:
         CHECKS["role"](login)
     except InvalidValue:

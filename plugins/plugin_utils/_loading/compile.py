@@ -61,7 +61,8 @@ def compile_policies(arguments: Mapping[str, Any], secrets: Secrets) -> dict[str
     _raise_problems(declarations.values())
 
     cluster = merge_roles(declarations)
-    warnings = add_passwords(cluster, arguments.get("passwords"))
+    warnings = [warning for declared in (*declarations.values(), cluster) for warning in declared.warnings]
+    warnings += add_passwords(cluster, arguments.get("passwords"))
     check_memberships(cluster)
     check_retirements(cluster)
     _raise_problems([cluster])

@@ -7,13 +7,15 @@
 from __future__ import annotations
 
 from functools import partial
+from typing import Any
 
 import psycopg
 import pytest
+import yaml
 
 from tests.support import patches
-from tests.support.harness import Database
-from tests.support.state_store import pass_expiries
+from tests.support.harness import Database, Result
+from tests.support.state_store import AdminLogin, pass_expiries
 
 
 def build_manifest(*names: str, more: str = "", terminate: bool = False) -> str:
@@ -163,6 +165,39 @@ def test_removed_user_is_disabled_even_if_a_membership_remains(db: Database) -> 
     assert db.reconcile(build_manifest("alice", "carol", "dave"), **admin).failed
     logins = {name for (name,) in db.query("SELECT rolname FROM pg_roles WHERE rolcanlogin AND oid > 16383")}
     assert logins == {"adm", "alice", "carol", "dave"}
+
+
+@pytest.mark.parametrize("cluster", [False, True])
+def test_conflicting_names_do_not_block_a_removal(db: Database, admin_login: AdminLogin, cluster: bool) -> None:
+    admin = admin_login()
+    db.sql("CREATE ROLE rdsadmin LOGIN SUPERUSER; CREATE ROLE root SUPERUSER")
+    own: dict[str, Any] = {
+        "roles": [{"name": "reader"}, {"name": "alice", "login": True}],
+        "memberships": [
+            {"role": "reader", "members": "editor"},
+            {"role": "editor", "members": {"name": "alice", "admin": True}},
+        ],
+        "retirements": [{"role": "gone"}],
+    }
+
+    def synchronize(*names: str) -> Result:
+        listed = yaml.safe_load(build_manifest(*names))
+        if cluster:
+            databases = {db.name: {"retirements": own["retirements"]}, "postgres": {}}
+            return db.reconcile([{**own, "retirements": []}, listed], databases=databases, login_db=None, **admin)
+        return db.reconcile([own, listed], **admin)
+
+    assert not synchronize("alice", "bob", "carol", "dave").failed
+    conflicting = {"anon", "rdsadmin", "pg_monitor", "gone", "reader", "staff", *(["root"] if admin else [])}
+    result = synchronize("alice", "bob", "carol", *conflicting)
+    assert not result.failed, result
+    assert db.attribute("dave", "rolcanlogin") is False
+    assert db.members("staff") - {"adm"} == {"alice", "bob", "carol"}
+    assert not db.query("SELECT FROM pg_roles WHERE rolname IN ('anon', 'gone')")
+    warned = [(each["code"], each["roles"][0]) for each in result.findings if each["code"].startswith("directory_")]
+    expected = [("directory_overridden", "alice"), *(("directory_user_omitted", name) for name in conflicting)]
+    assert sorted(warned) == sorted(expected)
+    assert not synchronize("alice", "bob", "carol", *conflicting).changed
 
 
 def test_group_in_the_list_keeps_its_members(db: Database) -> None:

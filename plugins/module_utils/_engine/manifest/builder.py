@@ -13,6 +13,7 @@ refer to it.
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping
+from dataclasses import replace
 from datetime import datetime
 from itertools import product
 from typing import Any
@@ -62,6 +63,7 @@ class Builder:
         self._declared = declared
         self._report = declared.report
         self._privileges = PrivilegeReader(declared.report, self.covers, without_implied=self.foreign)
+        self._directory_users: set[str | None] = set()
 
     def add_sections(self, fields: Fields) -> None:
         """Add all sections of a manifest part."""
@@ -73,6 +75,12 @@ class Builder:
         profiles = fields["profiles"] or {}
         for name, profile in profiles.items():
             self.add_profile(name, profile)
+        self._directory_users = {
+            _to_fields(item)["name"]
+            for entry in fields.elements("memberships")
+            if entry["manage_logins"]
+            for item in entry.items("members")
+        }
 
         handlers = {
             "schemas": self.add_schema,
@@ -268,9 +276,16 @@ class Builder:
 
     def _add_members(self, group: str, items: Iterable[Item]) -> None:
         for options in map(_to_fields, items):
-            member = self.read_role_name(options, "name")
-            if member is not None:
-                self._declared.add_membership(self.read_membership(group, member, options))
+            member = options["name"]
+            if member is None:
+                continue
+            membership = self.read_membership(group, member, options)
+            if member in self._directory_users:
+                self._declared.directory_users.append(SourcedValue(member, options.path_of("name")))
+                membership = replace(membership, from_directory=True)
+            else:
+                self.read_role_name(options, "name")
+            self._declared.add_membership(membership)
 
     def read_membership(self, group: str, member: str, options: Fields) -> DesiredMembership:
         """Return the membership that an item of ``members`` or ``member_of`` declares."""

@@ -11,6 +11,7 @@ from __future__ import annotations
 from dataclasses import dataclass, replace
 from typing import NamedTuple
 
+from ..common.findings import Finding
 from ..common.formatting import show_value
 from ..model.policy import (
     Assertion,
@@ -81,7 +82,8 @@ class EntryCollector:
         missing_owners: The paths of omitted ``owner`` keys, each with the reason why an owner is required. They are
             errors unless there is a ``default_owner``.
         clusters: The clusters to which operator resources refer.
-        named_roles: Every reference to a role.
+        named_roles: Every reference to a role, except those in ``directory_users``.
+        directory_users: The references to the members of memberships that are ``from_directory``.
         incomplete_sections: The sections that could not be read completely. References into them are not checked.
     """
 
@@ -106,6 +108,8 @@ class EntryCollector:
         self.databases: list[ExpectedDatabase] = []
         self.clusters: list[ClusterReference] = []
         self.named_roles: list[SourcedValue] = []
+        self.directory_users: list[SourcedValue] = []
+        self.warnings: list[Finding] = []
         self.incomplete_sections: set[str] = set()
         self.reasons: dict[str, str] = {}
         self._globals: dict[str, SourcedValue] = {}
@@ -192,10 +196,15 @@ class EntryCollector:
         in_two_files = self.report.find_file(first.source) != self.report.find_file(membership.source)
         # The operator requires each membership in the resources of both the group and the member.
         from_operator = first.inherit_by_attribute and membership.inherit_by_attribute
-        if in_two_files and not from_operator:
+        if first.from_directory != membership.from_directory:
+            listed, own = (first, membership) if first.from_directory else (membership, first)
+            self.memberships[key] = own
+            if in_two_files or _get_options(listed) != _get_options(own):
+                message = f"{subject} follows {own.source} instead of the directory"
+                self.warnings.append(Finding.warning("directory_overridden", message, roles=[own.member, own.group]))
+        elif in_two_files and not from_operator:
             message = f"{subject} is declared in two files: in {first.source} and in {membership.source}"
-            hint = "Remove one of them. If a directory lists the members, remove them from the file."
-            self.report.add(membership.source, message, hint, role=membership.member)
+            self.report.add(membership.source, message, "Remove one of them.", role=membership.member)
         elif _get_options(first) != _get_options(membership):
             message = (
                 f"{subject} has conflicting options in {first.source} ({_format_options(first)})"

@@ -77,7 +77,7 @@ def expand_profiles(declared: EntryCollector, passwords: Any = None) -> Policy:
         api_roles=_find_api_roles(grants, defaults),
         line_numbers=declared.report.lines,
         reasons=declared.reasons,
-        warnings=tuple(warnings),
+        warnings=(*declared.warnings, *warnings),
     )
 
 
@@ -93,7 +93,7 @@ def _find_api_roles(grants: list[GrantEntry], defaults: list[DefaultPrivilegeEnt
 def _find_first_references(declared: EntryCollector) -> dict[str, str]:
     """Return the path of each role's declaration, or else of the first reference to it."""
     paths = {name: role.source for name, role in declared.roles.items()}
-    for name, path in declared.named_roles:
+    for name, path in (*declared.named_roles, *declared.directory_users):
         paths.setdefault(name, path)
     return paths
 

@@ -37,6 +37,8 @@ def check_memberships(declared: EntryCollector) -> None:
     for (group, member), membership in declared.memberships.items():
         if group == "pg_database_owner":
             report.add(membership.source, 'role "pg_database_owner" cannot have explicit members', role=member)
+        elif membership.from_directory:
+            continue  # The planner omits a directory user who cannot be a member.
         elif member == "pg_database_owner":
             report.add(membership.source, 'role "pg_database_owner" cannot be a member of any role', role=member)
         elif group == member:

@@ -170,6 +170,8 @@ class DesiredMembership:
         inherit_by_attribute: Whether an omitted ``inherit`` defaults to the member's INHERIT attribute, as in GRANT.
         inherit_omitted: Whether ``inherit`` counts as omitted before PostgreSQL 16, where only that attribute applies.
         until: When it expires.
+        from_directory: Whether it is in the ``memberships`` of a manifest part that lists its member as a directory
+            user. The manifest's author does not choose those names, so a conflict omits it instead of being an error.
     """
 
     group: str
@@ -181,6 +183,7 @@ class DesiredMembership:
     inherit_by_attribute: bool = False
     inherit_omitted: bool = False
     until: datetime | None = None
+    from_directory: bool = False
 
 
 @dataclass(frozen=True)

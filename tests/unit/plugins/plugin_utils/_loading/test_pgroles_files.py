@@ -432,8 +432,7 @@ def test_files_compose(tmp_path: Path) -> None:
         "b.yml: roles[1]": 'role "a" is declared twice: in a.yml: roles[0] and in b.yml: roles[1]',
         "b.yml: memberships[0].members[0]": (
             'membership of "a" in "g" is declared in two files: in a.yml: memberships[0].members[0] and in b.yml: '
-            "memberships[0].members[0]. Hint: Remove one of them. If a directory lists the members, remove them from "
-            "the file."
+            "memberships[0].members[0]. Hint: Remove one of them."
         ),
     }
 

@@ -8,20 +8,23 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence, Set
+from collections.abc import Mapping, Sequence, Set
 from dataclasses import replace
 from datetime import datetime
-from typing import Any
+from typing import Any, TypeVar
 
 from ....common.findings import Finding
 from ....common.grouping import group_by
 from ....common.privileges import BOOTSTRAP_OID, is_predefined, is_provider
 from ....model.desired_state import DesiredState
-from ....model.policy import ATTRIBUTE_DEFAULTS, DesiredRole, Policy
+from ....model.policy import ATTRIBUTE_DEFAULTS, DesiredMembership, DesiredRole, Policy
 from ....model.records import DirectoryUser
 from ....model.snapshot import Role, Snapshot
 from ....model.state_changes import AddDirectoryUser, RemoveDirectoryUser, StateChange
 from ..filters import is_ignored
+from .unusable_users import find_unusable_users
+
+_Policy = TypeVar("_Policy", bound=Policy)
 
 
 def exclude_expired_users(policy: Policy, now: datetime) -> Policy:
@@ -45,12 +48,31 @@ def exclude_expired_users(policy: Policy, now: datetime) -> Policy:
             memberships[key] = membership
         elif membership.until > now:
             memberships[key] = replace(membership, until=None)
+    return _keep_memberships(policy, memberships)
 
-    no_longer_named = {member for member, _until in user_expiries}
+
+def _keep_memberships(policy: _Policy, memberships: Mapping[tuple[str, str], DesiredMembership]) -> _Policy:
+    """Return the policy with only these memberships, and without the names that only the others referred to."""
+    no_longer_named = {member for _group, member in policy.memberships}
     no_longer_named -= {member for _group, member in memberships}
     no_longer_named.difference_update(policy.named_as_nonmember, policy.roles)
     named_roles = {name: path for name, path in policy.named_roles.items() if name not in no_longer_named}
     return replace(policy, memberships=memberships, named_roles=named_roles)
+
+
+def _omit_unusable_users(desired: DesiredState, snapshot: Snapshot) -> DesiredState:
+    """Return the desired state as if the directory did not list the users that would make the plan fail."""
+    reasons = find_unusable_users(desired, snapshot)
+    memberships = {
+        key: entry
+        for key, entry in desired.memberships.items()
+        if not (entry.from_directory and entry.member in reasons)
+    }
+    warnings = [
+        Finding.warning("directory_user_omitted", f'directory user "{name}" is omitted, because {reason}', roles=[name])
+        for name, reason in sorted(reasons.items())
+    ]
+    return replace(_keep_memberships(desired, memberships), warnings=(*desired.warnings, *warnings))
 
 
 def resolve_directory_users(
@@ -62,6 +84,7 @@ def resolve_directory_users(
     Members that were never recorded as directory users are removed too, but are also listed in ``unrecorded_users``,
     because they may be service accounts.
     """
+    desired = _omit_unusable_users(desired, snapshot)
     with_own_entry = {*desired.roles, *desired.retirements}
     users = _find_listed_users(desired, snapshot, with_own_entry)
     recorded = _find_recorded_memberships(snapshot, records)

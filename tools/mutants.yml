@@ -777,17 +777,19 @@ reconcile/other_databases.py:
     with: if False
     tests: tests/server/retirement/test_retirements_in_all_databases.py::test_connection_to_another_server_is_refused
 
+store/schema.py:
+  - fault: A reviewer can read the password fingerprints
+    in: compose_reader_privileges
+    replace: 'SELECT ({columns})'
+    with: SELECT
+    tests: tests/server/execution/test_reviewer_plans.py::test_reviewer_cannot_read_fingerprints
+
 store/trust.py:
   - fault: Expiries are recorded in the state store of another cluster
     in: check_store
     replace: if identifier != cluster
     with: if False
     tests: tests/server/store/test_store.py::test_store_of_another_cluster_is_refused
-  - fault: A hint lets a reviewer read the password fingerprints
-    in: _compose_reviewer_grants
-    replace: 'GRANT SELECT ({columns})'
-    with: GRANT SELECT
-    tests: tests/server/execution/test_reviewer_plans.py::test_reviewer_cannot_read_fingerprints
   - fault: The admin login can run code as a reviewer that belongs to a predefined role
     in: _IS_PRIVILEGED
     replace: " OR starts_with(r.rolname, 'pg_')"

@@ -599,7 +599,7 @@ state_changes:
   elements: dict
   contains:
     table:
-      description: The state table that is written. V(schema_version) stands for the creation of the store.
+      description: The state table that is written. V(schema_version) stands for the creation of the store, or a change to its readers.
       type: str
       sample: entry_expiry
     roles:

@@ -9,15 +9,14 @@ from __future__ import annotations
 from typing import Any
 
 from tests.support.harness import Database, Result
-from tests.support.playbooks import read_fences
 
 REVIEWER = "access_reader"
 
 
-def grant_store_access(db: Database) -> None:
-    """Let the reviewer read the state store, which must exist, with the statements from the guide."""
-    (statements,) = [fence.text for fence in read_fences("reference/state-store.md") if f"TO {REVIEWER};" in fence.text]
-    db.state.execute(statements)
+def grant_store_access(db: Database, **options: Any) -> None:
+    """Let the reviewer read the state store. ``options`` select the admin login."""
+    result = db.reconcile({"roles": [{"name": REVIEWER, "external": True, "state_reader": True}]}, **options)
+    assert not result.failed, result
 
 
 def assert_same_plan(reviewed: Result, own: Result) -> None:

@@ -141,7 +141,7 @@ def test_apply_adds_passwords_and_the_store_that_the_review_announced(db: Databa
     assert db.logs_in("app", "a long password")
 
     # The fingerprint decides whether the password is removed with LOGIN.
-    grant_store_access(db)
+    grant_store_access(db, **admin)
     assert 'ALTER ROLE "app" PASSWORD NULL' in review_and_apply(db, "roles: [{name: app}]", admin)
 
 
@@ -175,16 +175,10 @@ def test_review_warns_that_the_announced_store_would_break_dumps(db: Database) -
     assert "the state store may be created" in warning and "pg_dump will fail" in warning
 
 
-@pytest.mark.parametrize("source", ["guide", "hint"])
-def test_reviewer_cannot_read_fingerprints(db: Database, admin_login: AdminLogin, source: str) -> None:
+def test_reviewer_cannot_read_fingerprints(db: Database, admin_login: AdminLogin) -> None:
     admin = admin_login()
     db.converge(APP, **admin, **SECRETS)
-    if source == "guide":
-        grant_store_access(db)
-    else:
-        denied = db.reconcile(APP, check=True, login_user=REVIEWER, plan_for=admin.get("login_user", "postgres"))
-        db.state.execute(denied.state_store["problem"].partition("run: ")[2])
-
+    grant_store_access(db, **admin)
     with pytest.raises(psycopg.errors.InsufficientPrivilege):
         db.connect(REVIEWER, dbname="postgres").execute("SELECT fingerprint FROM role_reconcile.password_fingerprint")
     reviewed = review(db, "roles: [{name: app}]", admin)
@@ -193,13 +187,41 @@ def test_reviewer_cannot_read_fingerprints(db: Database, admin_login: AdminLogin
     assert review(db, APP, admin, **SECRETS).warnings == []
 
 
-def test_reviewer_without_the_list_of_passwords_is_told_which_columns_to_grant(db: Database) -> None:
+def test_plan_grants_and_revokes_read_access_to_the_store(db: Database, admin_login: AdminLogin) -> None:
+    admin = admin_login()
+    manifest = "roles: [{name: 'new {reader}', login: true, state_reader: %s}]"
+    query = "SELECT count(*) FROM role_reconcile.entry_expiry, role_reconcile.password_fingerprint"
+    db.converge(manifest % "true", **admin)
+    reader = db.connect("new {reader}", dbname="postgres")
+    reader.execute(query)
+
+    assert not db.reconcile("roles: [{name: 'new {reader}', login: true}]", **admin).changed
+    assert not db.reconcile(manifest % "false", reconciliation_mode="additive", **admin).changed
+    assert db.reconcile(manifest % "false", plan={}, **admin).error_code == "not_approved"
+    db.converge(manifest % "false", **admin)
+    with pytest.raises(psycopg.errors.InsufficientPrivilege):
+        reader.execute(query)
+    owner = {"name": admin.get("login_user", "postgres"), "external": True, "state_reader": False}
+    assert not db.reconcile({"roles": [owner]}, **admin).changed
+
+
+def test_only_the_owner_of_the_store_can_add_a_reader(db: Database) -> None:
+    admin = db.create_admin()
+    db.converge(APP, **SECRETS)
+    db.state.execute("GRANT USAGE ON SCHEMA role_reconcile TO adm")
+    db.state.execute("GRANT SELECT, INSERT, UPDATE, DELETE ON ALL TABLES IN SCHEMA role_reconcile TO adm")
+    refused = db.reconcile("roles: [{name: second, state_reader: true}]", **admin)
+    assert (refused.error_code, refused.changed) == ("insufficient_privilege", False)
+
+
+def test_reviewer_without_the_list_of_passwords_is_told_how_to_get_it(db: Database) -> None:
     db.converge(APP, **SECRETS)
     grant_store_access(db)
     db.state.execute(f"REVOKE ALL ON role_reconcile.password_fingerprint FROM {REVIEWER}")
     (warning,) = db.reconcile(APP, check=True, login_user=REVIEWER, plan_for="postgres").warnings
     assert "may omit the removal of passwords" in warning
-    db.state.execute(warning.partition("run: ")[2])
+    assert "state_reader: true" in warning
+    grant_store_access(db)
     assert review(db, APP, {}).warnings == []
     readable = "SELECT has_column_privilege(%s, 'role_reconcile.password_fingerprint', 'fingerprint', 'SELECT')"
     assert db.state.execute(readable, [REVIEWER]).fetchone() == (False,)
@@ -250,7 +272,8 @@ def test_expiries_are_planned_from_the_store(db: Database, admin_login: AdminLog
     name = admin.get("login_user", "postgres")
     denied = db.reconcile(manifest, check=True, login_user=REVIEWER, plan_for=name)
     assert denied.error_code == "insufficient_privilege"
-    db.state.execute(denied.problems[0]["hint"].partition("run: ")[2])
+    assert "state_reader: true" in denied.text
+    grant_store_access(db, **admin)
     pass_expiries(db)
     review_and_apply(db, declare("membership", SOON), admin)
     assert not has(db, "privilege")
@@ -262,7 +285,7 @@ def test_expiries_are_planned_from_the_store(db: Database, admin_login: AdminLog
 def test_privileged_reviewer_does_not_trust_the_store_of_the_admin_login(db: Database, privileges: str) -> None:
     admin = create_shop(db, db.create_admin)
     db.converge(declare("privilege", SOON), **admin)
-    grant_store_access(db)
+    grant_store_access(db, **admin)
     db.sql(f"CREATE ROLE powerful {privileges}; GRANT powerful TO {REVIEWER}")
     reviewed = db.reconcile(declare("privilege", SOON), check=True, login_user=REVIEWER, plan_for="adm")
     assert reviewed.error_code == "state_store_unusable"

@@ -419,6 +419,13 @@ CASES = {
         counts={"passwords.set": 1},
         tables=["schema_version", "password_fingerprint"],
     ),
+    "add a reader of the store": Case(
+        state_changes.SetStateReader,
+        {"roles": [{"name": "ann", "external": True, "state_reader": True}]},
+        [Item("record", "ann", says=["SELECT", "state store"])],
+        tables=["schema_version"],
+        earlier=WITH_STORE,
+    ),
     "set an expiry": Case(
         state_changes.SetExpiry,
         grant("ann", until=SOON),

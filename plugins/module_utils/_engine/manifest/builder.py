@@ -197,6 +197,7 @@ class Builder:
             password_encryption=fields["password_encryption"] or "scram-sha-256",
             has_password_source=bool(fields["password"]),
             temporary_access=self._read_temporary_access(fields["temporary_access"]),
+            state_reader=fields["state_reader"],
         )
         self._declared.add_role(role)
         if fields["member_of"] is not None:

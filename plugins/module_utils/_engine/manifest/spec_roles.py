@@ -175,12 +175,20 @@ ROLE_OPTIONS: Options = {
         ],
         "options": _TEMPORARY_ACCESS_OPTIONS,
     },
+    "state_reader": {
+        "type": "bool",
+        "in_effect": "unchanged",
+        "description": [
+            "Whether the role can read the state store, except for password fingerprints, as a reviewer's login must."
+            " V(false) revokes that access.",
+        ],
+    },
     **EXPIRY_OPTIONS,
 }
 
 #: The keys that an external role may have. Another tool manages the rest.
 EXTERNAL_ROLE_OPTIONS = frozenset(
-    {"name", "external", "privilege_reconciliation", "member_of", "temporary_access", "reason"}
+    {"name", "external", "privilege_reconciliation", "member_of", "temporary_access", "state_reader", "reason"}
 )
 
 MEMBERSHIP_OPTIONS: Options = {

@@ -115,6 +115,7 @@ class DesiredRole:
         until: When it expires.
         expired: Whether ``until`` has passed (resolved).
         temporary_access: The conditions for granting it temporarily, or None if that is not allowed.
+        state_reader: Whether it can read the state store, or None if that is unmanaged.
         login_only: Whether only its LOGIN attribute is managed, as for a directory user (resolved).
         terminate_sessions: Whether its sessions are terminated when it loses LOGIN.
     """
@@ -138,6 +139,7 @@ class DesiredRole:
     until: datetime | None = None
     expired: bool = False
     temporary_access: TemporaryAccessPolicy | None = None
+    state_reader: bool | None = None
     login_only: bool = False
     terminate_sessions: bool = False
 
@@ -509,6 +511,11 @@ class Policy:
     def allows_temporary_access(self) -> bool:
         """Whether any of its groups can be granted temporarily."""
         return any(role.temporary_access is not None for role in self.roles.values())
+
+    @property
+    def manages_state_readers(self) -> bool:
+        """Whether any of its roles has the ``state_reader`` key."""
+        return any(role.state_reader is not None for role in self.roles.values())
 
     @property
     def is_empty(self) -> bool:

@@ -163,6 +163,8 @@ class StoreStatus:
         owners: The owners of the schema and its objects.
         code_grantees: The roles whose privileges let them add code to it.
         grantees: For each privilege that a run needs on the store, the OIDs of the roles that have been granted it.
+        readers: The OIDs of the roles to which the owners have granted all privileges of ``state_reader``.
+        partial_readers: The OIDs of the roles to which they have granted only some of them.
         superusers: The cluster's superusers, all of which are trusted.
         trusted_by_name: The other trusted roles: the admin login, its ``session_role`` and ``state_owner``.
         publications: The publications that would include new state tables.
@@ -179,6 +181,8 @@ class StoreStatus:
     owners: frozenset[str] = frozenset()
     code_grantees: frozenset[str] = frozenset()
     grantees: frozenset[frozenset[int]] = frozenset()
+    readers: frozenset[int] = frozenset()
+    partial_readers: frozenset[int] = frozenset()
     superusers: frozenset[str] = frozenset()
     trusted_by_name: frozenset[str] = frozenset()
     publications: tuple[str, ...] = ()

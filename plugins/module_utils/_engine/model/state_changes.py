@@ -51,6 +51,18 @@ class CreateStore(StateChange):
 
 
 @dataclass(frozen=True)
+class SetStateReader(StateChange):
+    """Grant or revoke a role's read access to the store, which never includes the values of fingerprints."""
+
+    role: str
+    granted: bool
+
+    @property
+    def approval_key(self) -> tuple[object, ...]:
+        return "reader", self.role, self.granted
+
+
+@dataclass(frozen=True)
 class SetExpiry(StateChange):
     """Add, move or remove an expiry.
 

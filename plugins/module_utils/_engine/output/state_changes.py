@@ -30,6 +30,7 @@ from ..model.state_changes import (
     RemoveDirectoryUser,
     SetExpiry,
     SetFingerprint,
+    SetStateReader,
     SetTemporaryAccessPolicy,
     ShortenTemporaryAccess,
     StateChange,
@@ -45,9 +46,11 @@ _TENSES = {
     "disallow": Tenses("will disallow", "disallowed"),
     "expire": Tenses("will set an expiry on", "set an expiry on"),
     "extend": Tenses("will extend", "extended"),
+    "grant": Tenses("will grant", "granted"),
     "make": Tenses("will make", "made"),
     "record": Tenses("will record", "recorded"),
     "renew": Tenses("will renew", "renewed"),
+    "revoke": Tenses("will revoke", "revoked"),
     "shorten": Tenses("will shorten", "shortened"),
 }
 
@@ -108,6 +111,7 @@ def list_state_lines(changes: Sequence[StateChange]) -> list[EventLine]:
 
 def _describe_all(changes: Sequence[StateChange]) -> Iterator[_Description]:
     yield from map(_describe_creation, select(changes, CreateStore))
+    yield from map(_describe_reader, select(changes, SetStateReader))
     yield from _describe_new_expiries(select(changes, SetExpiry))
     yield from _describe_closed_expiries(select(changes, CloseExpiry))
     yield from map(_describe_policy_change, select(changes, SetTemporaryAccessPolicy))
@@ -125,6 +129,14 @@ def _describe_creation(change: CreateStore) -> _Description:
     if change.publications:
         text += f", published by {', '.join(change.publications)}"
     return _Description("schema_version", [], "create", text)
+
+
+def _describe_reader(change: SetStateReader) -> _Description:
+    role = quote_role(change.role)
+    if change.granted:
+        text = f"SELECT on the state store, except on password fingerprints, to {role}"
+        return _Description("schema_version", [change.role], "grant", text)
+    return _Description("schema_version", [change.role], "revoke", f"SELECT on the state store from {role}")
 
 
 def _describe_fingerprints(verb: str, changes: Sequence[SetFingerprint | DeleteFingerprint]) -> Iterator[_Description]:

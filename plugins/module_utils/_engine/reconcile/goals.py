@@ -141,7 +141,7 @@ class ApplyManifest(Goal):
 
     def needs_store(self, planning: Planning) -> bool:
         policy = self.policy
-        if policy.directory_groups or policy.allows_temporary_access:
+        if policy.directory_groups or policy.allows_temporary_access or policy.manages_state_readers:
             return True
         if planning.passwords.keyed and get_declared_passwords(policy):
             return True

@@ -25,6 +25,7 @@ from ..planner.checks.store import check_store_use
 from ..planner.decision import Decision
 from ..planner.diff.privileges.extensions import omit_initial_privileges, skips_extension_revokes
 from ..planner.diff.roles.passwords import plan_fingerprints
+from ..planner.diff.state_readers import plan_state_readers
 from ..planner.diff.temporary_access import list_active_memberships
 from ..planner.plan import make_plan
 from ..planner.sql.digest import compute_digest
@@ -53,6 +54,7 @@ def plan_changes(db: Database, goal: Goal, inspection: Inspection, options: Opti
     plan = goal.plan_state(decision, inspection, planning)
     fingerprints = plan_fingerprints(plan.changes, inspection.records, planning.passwords)
     decision = replace(decision, plan=replace(plan, state_changes=(*plan.state_changes, *fingerprints)))
+    decision = plan_state_readers(decision, inspection.records.status, planning.policy.mode)
     decision = check_expiry_permissions(decision)
     decision = check_store_use(
         decision,

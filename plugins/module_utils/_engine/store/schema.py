@@ -102,6 +102,9 @@ TABLES = {
 #: The columns of ``password_fingerprint`` that say which roles have a record. A reviewer must not read any others.
 PASSWORD_RECORD_COLUMNS = tuple(TABLES[FINGERPRINT_TABLE].required)
 
+#: The tables that a reviewer can read completely.
+REVIEWABLE_TABLES = [name for name in TABLES if name != FINGERPRINT_TABLE]
+
 TRIGGER_FUNCTION = f"{STORE_SCHEMA}.require_grant()"
 
 # Members of pg_write_all_data bypass ACLs. Row security would stop them too, but it makes pg_dump fail for members of
@@ -160,3 +163,16 @@ def compose_store(*, create_schema: bool, owner: str | None, default_grantees: S
         if owner is not None:
             statements.append(to_text(compose(f"ALTER {target} OWNER TO {{}}", owner)))
     return statements
+
+
+def compose_reader_privileges(role: str, *, granted: bool) -> list[str]:
+    """Return the statements that grant or revoke read access to everything except the values of fingerprints."""
+    tables = ", ".join(f"{STORE_SCHEMA}.{name}" for name in REVIEWABLE_TABLES)
+    columns = ", ".join(PASSWORD_RECORD_COLUMNS)
+    privileges = (
+        f"USAGE ON SCHEMA {STORE_SCHEMA}",
+        f"SELECT ON {tables}",
+        f"SELECT ({columns}) ON {STORE_SCHEMA}.{FINGERPRINT_TABLE}",
+    )
+    verb, preposition = ("GRANT", "TO") if granted else ("REVOKE", "FROM")
+    return [to_text(compose(f"{verb} {privilege} {preposition} {{}}", role)) for privilege in privileges]

@@ -190,7 +190,7 @@ class Store:
         self._managed.journal.signals.resume()
 
     def confirm(self, write: PendingWrite) -> None:
-        """Extend or delete expiries, close records, and store fingerprints, once the main transaction has committed.
+        """Extend or delete expiries, close records, store fingerprints and change readers, after the main commit.
 
         Raises:
             Failure: The earlier expiries may still apply, and the next run may resend the passwords.

@@ -27,12 +27,18 @@ from ..db.queries import SYSTEM_IDENTIFIER, Query, Rows, fetch
 from ..db.settings import AdminLogin
 from ..model.quoting import compose, to_text
 from ..model.records import StoreStatus
-from .schema import FINGERPRINT_TABLE, PASSWORD_RECORD_COLUMNS, TABLES, TRIGGER_SOURCE, VERSION, VERSION_TABLE
+from .schema import (
+    FINGERPRINT_TABLE,
+    PASSWORD_RECORD_COLUMNS,
+    REVIEWABLE_TABLES,
+    TABLES,
+    TRIGGER_SOURCE,
+    VERSION,
+    VERSION_TABLE,
+)
 
 #: The error code for a store that is unreachable, untrusted or of another version.
 UNUSABLE = "state_store_unusable"
-
-_REVIEWABLE_TABLES = [name for name in TABLES if name != FINGERPRINT_TABLE]
 
 _SCHEMA_OID = f"(SELECT oid FROM pg_namespace WHERE nspname = '{STORE_SCHEMA}')"
 
@@ -115,6 +121,20 @@ FROM (SELECT oid, coalesce(relacl, acldefault('r', relowner)) FROM pg_class
 WHERE a.privilege_type IN ('CONNECT', 'USAGE', 'SELECT', 'INSERT', 'UPDATE', 'DELETE')
 GROUP BY o.oid, a.privilege_type
 """
+
+# How many of the privileges from compose_reader_privileges each role has. Those from other grantors cannot be revoked.
+_READERS = f"""
+SELECT a.grantee::int8, count(*)
+FROM (SELECT nspowner, nspacl, 'USAGE' FROM pg_namespace WHERE oid = {_SCHEMA_OID}
+      UNION ALL SELECT relowner, relacl, 'SELECT' FROM pg_class WHERE relname = ANY(%s) AND relnamespace = {_SCHEMA_OID}
+      UNION ALL SELECT relowner, attacl, 'SELECT' FROM pg_class AS c JOIN pg_attribute ON attrelid = c.oid
+      WHERE relname = '{FINGERPRINT_TABLE}' AND relnamespace = {_SCHEMA_OID} AND attname = ANY(%s)
+     ) AS o (owner, acl, privilege), aclexplode(o.acl) AS a
+WHERE a.privilege_type = o.privilege AND a.grantor = o.owner
+GROUP BY a.grantee
+"""
+
+_READER_PRIVILEGE_COUNT = 1 + len(REVIEWABLE_TABLES) + len(PASSWORD_RECORD_COLUMNS)
 
 _TABLES = f"""
 SELECT c.relname,
@@ -209,6 +229,7 @@ def check_store(
         (_UNSAFE_GRANTS, (names,)),
         (_TABLES, (TRIGGER_SOURCE, admin.current_user, names)),
         (_GRANTEES, (names,)),
+        (_READERS, (REVIEWABLE_TABLES, list(PASSWORD_RECORD_COLUMNS))),
     ]
     ((identifier,),), (row,), publications, *schema_rows = fetch(connection, queries)
     if identifier != cluster:
@@ -236,7 +257,7 @@ def _check_schema(
     connection: Connection, status: StoreStatus, environment: _Environment, schema_rows: list[Rows]
 ) -> StoreStatus:
     """Return the status with the findings about an existing schema and the tables in it, if any."""
-    owner_rows, grants, table_rows, grantee_rows = schema_rows
+    owner_rows, grants, table_rows, grantee_rows, reader_rows = schema_rows
     owners = frozenset(name for (name,) in owner_rows)
     if not owners:
         # Each query of a writing transaction has its own snapshot. A schema that was renamed away for the first one
@@ -257,6 +278,8 @@ def _check_schema(
         return replace(status, read_problem=problem)
     if not tables:
         return status
+    readers = frozenset(oid for oid, count in reader_rows if count == _READER_PRIVILEGE_COUNT)
+    status = replace(status, readers=readers, partial_readers=frozenset(oid for oid, _count in reader_rows) - readers)
     return _check_privileges(status, environment, tables)
 
 
@@ -378,22 +401,21 @@ def _check_privileges(status: StoreStatus, environment: _Environment, tables: di
 
     # A login without CREATEROLE is assumed to be a reviewer, even without plan_for.
     is_reviewer = login != environment.writer or not environment.createrole
-    grant = _compose_reviewer_grants() if is_reviewer else grant_write
+
+    def report_unreadable(action: str, statement: str) -> Finding:
+        problem = _report_denied(database, login, action, statement)
+        if not is_reviewer:
+            return problem
+        hint = f'Declare "{login}" with state_reader: true, and apply that manifest as the owner of the store.'
+        return replace(problem, hint=hint)
+
     if not set(PASSWORD_RECORD_COLUMNS).issubset(fingerprints.readable_columns):
-        problem = _report_denied(database, login, "list the password records in", grant)
-        status = replace(status, password_record_problem=problem)
+        status = replace(status, password_record_problem=report_unreadable("list the password records in", grant_write))
 
-    if all(tables[name].readable for name in _REVIEWABLE_TABLES):
+    if all(tables[name].readable for name in REVIEWABLE_TABLES):
         return status
-    statements = f"GRANT USAGE ON SCHEMA {STORE_SCHEMA} TO {{0}}; {grant}"
-    return replace(status, read_problem=_report_denied(database, login, "read", statements))
-
-
-def _compose_reviewer_grants() -> str:
-    """Return a template for the statements that let a role read everything except the values of fingerprints."""
-    tables = ", ".join(f"{STORE_SCHEMA}.{name}" for name in _REVIEWABLE_TABLES)
-    columns = ", ".join(PASSWORD_RECORD_COLUMNS)
-    return f"GRANT SELECT ON {tables} TO {{0}}; GRANT SELECT ({columns}) ON {STORE_SCHEMA}.{FINGERPRINT_TABLE} TO {{0}}"
+    statements = f"GRANT USAGE ON SCHEMA {STORE_SCHEMA} TO {{0}}; {grant_write}"
+    return replace(status, read_problem=report_unreadable("read", statements))
 
 
 def _report_denied(database: str, login: str, action: str, statement: str) -> Finding:

@@ -37,10 +37,12 @@ from ..model.state_changes import (
     RemoveDirectoryUser,
     SetExpiry,
     SetFingerprint,
+    SetStateReader,
     SetTemporaryAccessPolicy,
     ShortenTemporaryAccess,
     StateChange,
 )
+from .schema import compose_reader_privileges
 
 _FINGERPRINTS = f"{STORE_SCHEMA}.password_fingerprint"
 
@@ -90,6 +92,9 @@ def compose_confirm(write: PendingWrite, identity: Identity) -> list[str]:
     statements = _confirm_expiries(write.changes)
     statements += _confirm_directory_users(write.changes)
     statements += _replace_policies(write, identity, committed=True)
+    # The store's connection cannot see a new role any earlier.
+    for reader in select(write.changes, SetStateReader):
+        statements += compose_reader_privileges(reader.role, granted=reader.granted)
 
     closed = [change.record.id for change in select(write.changes, CloseTemporaryAccess)]
     for grant in select(write.changes, OpenTemporaryAccess):

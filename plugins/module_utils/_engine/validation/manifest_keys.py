@@ -47,6 +47,7 @@ ROLE_KEYS = frozenset(
         "privilege_reconciliation",
         "privilegeReconciliation",
         "temporary_access",
+        "state_reader",
         "until",
         "reason",
     }

@@ -20,6 +20,12 @@
         output_dir: output
         # Any lookup plugin works here, such as amazon.aws.secretsmanager_secret.
         fingerprint_key: "{{ lookup('ansible.builtin.env', 'FINGERPRINT_KEY') }}"
-        passwords:
-          access_reader: "{{ lookup('ansible.builtin.env', 'READER_PASSWORD') }}"
-          shop_app: "{{ lookup('ansible.builtin.env', 'SHOP_APP_PASSWORD') }}"
+        passwords: >-
+          {{ dict(logins | zip(secrets | map('extract', github) | map('default', '') if github
+                               else query('ansible.builtin.env', *secrets))) }}
+      vars:
+        # The logins with managed_password. The prefix keeps a manifest from naming any other secret.
+        logins: "{{ query('pg_access.reconcile.password_logins', manifest, databases=databases) }}"
+        secrets: "{{ logins | map('upper') | map('regex_replace', '^', 'ROLE_PASSWORD_') | list }}"
+        # GitHub passes its secrets in one variable, so that the workflow does not have to list them.
+        github: "{{ lookup('ansible.builtin.env', 'SECRETS_JSON') | default('{}', true) | from_json }}"

@@ -23,6 +23,7 @@ docs/how-to/managed-services.md:
   "# managed-service.yml": {by: tests/server/execution/test_operations_recipes.py}
   "# access/api.yml": {by: tests/server/checks/test_api_roles.py}
 docs/how-to/passwords.md:
+  "# managed-passwords.yml": {by: tests/server/execution/test_operations_recipes.py}
   "# rotation.yml": {by: tests/server/execution/test_operations_recipes.py}
 docs/how-to/vault.md:
   "# access/vault.yml": {by: tests/server/execution/test_operations_recipes.py}

@@ -313,6 +313,15 @@ def test_rotation_never_rejects_the_application(db: Database, project: Project, 
     assert not db.logs_in("shop_app_b", "first secret of b")
 
 
+@pytest.mark.slow
+def test_playbook_finds_the_password_of_each_marked_login(db: Database, project: Project) -> None:
+    project.run("managed-passwords.yml", succeeds=False)
+    assert "app" not in db.roles()
+    project.write("secrets/logins/app", PASSWORD)
+    project.run("managed-passwords.yml")
+    assert db.logs_in("app", PASSWORD)
+
+
 def run_vault(db: Database, statements: str, name: str) -> None:
     """Run the guide's statements for a lease, as Vault does."""
     text = find_sql(statements).replace("{{name}}", name).replace("{{password}}", PASSWORD)

@@ -6,6 +6,7 @@
 
 from __future__ import annotations
 
+import json
 import os
 import re
 import shutil
@@ -25,7 +26,8 @@ STARTER = CHECKOUT / "examples" / "starter"
 SECRETS = {
     "ADMIN_PASSWORD": "un-guess-able-1",
     "READER_PASSWORD": "un-guess-able-2",
-    "SHOP_APP_PASSWORD": "un-guess-able-3",
+    "ROLE_PASSWORD_ACCESS_READER": "un-guess-able-2",
+    "ROLE_PASSWORD_SHOP_APP": "un-guess-able-3",
     "FINGERPRINT_KEY": "k-0123456789abcdef0123",
 }
 
@@ -48,6 +50,7 @@ class Project:
         self.edit("inventory.yml", "login_port: 5432", f"login_port: {db.server.port}")
         self.edit("inventory.yml", "exclude_databases: [", f"exclude_databases: [{db.name}, ")
         self.output = ""
+        self.secrets = dict(SECRETS)
         self._admin = {
             "PGHOST": str(db.server.socket_directory),
             "PGPORT": str(db.server.port),
@@ -94,7 +97,7 @@ class Project:
         if system == "gitlab":
             pipeline = yaml.safe_load((self.path / ".gitlab-ci.yml").read_bytes())
             job = pipeline[job_name]
-            secrets = {"READER_PASSWORD": SECRETS["READER_PASSWORD"]} if job["stage"] == "plan" else SECRETS
+            secrets = {"READER_PASSWORD": SECRETS["READER_PASSWORD"]} if job["stage"] == "plan" else self.secrets
             variables = {**pipeline["variables"], **secrets, "CLUSTER": "staging", "OVERRIDE": override}
             return all(self.run(command, **variables) for command in job["script"])
 
@@ -102,6 +105,7 @@ class Project:
         job = workflow["jobs"][job_name]
         context = {"matrix.cluster": "staging", "github.event.number": "7", "inputs.override": override}
         context.update({f"secrets.{key}": value for key, value in SECRETS.items()})
+        context["toJSON(secrets)"] = json.dumps(self.secrets)
         for step in job["steps"]:
             variables = {**workflow.get("env", {}), **job["env"], **step.get("env", {})}
             resolved = {key: context[text[4:-3]] if text.startswith("${{") else text for key, text in variables.items()}
@@ -125,7 +129,7 @@ def project(db: Database, tmp_path: Path) -> Project:
 @pytest.mark.parametrize("system", ["github", "gitlab"])
 def test_change_goes_through_the_pipeline(db: Database, project: Project, system: str) -> None:
     project.follow_readme(3)
-    assert db.logs_in("shop_app", SECRETS["SHOP_APP_PASSWORD"])
+    assert db.logs_in("shop_app", SECRETS["ROLE_PASSWORD_SHOP_APP"])
     project.path.chmod(0o777)  # As GitLab's Docker executor does.
     shop = db.connect(dbname="shop")
     shop.execute("CREATE ROLE intern LOGIN; SET ROLE shop_owner; GRANT USAGE ON SCHEMA sales TO intern")
@@ -134,17 +138,22 @@ def test_change_goes_through_the_pipeline(db: Database, project: Project, system
 
     commit = "git add . && git -c user.name=a -c user.email=a@example.com commit -m Change"
     assert project.run(f"git init -b main && git remote add origin . && {commit} && git checkout -b pull/7/head")
-    project.edit("access/cluster.yml", "roles:", "roles:\n  - {name: bob, login: true, member_of: analysts}")
+    bob = "{name: bob, login: true, managed_password: true, member_of: analysts}"
+    project.edit("access/cluster.yml", "roles:", f"roles:\n  - {bob}")
     assert project.run(commit + (" && git checkout main" if system == "github" else ""))
     assert project.run_job(system, "pull request"), project.output
     assert "bob" in (project.path / "comment.md").read_text(encoding="utf-8")
 
     assert project.run_job(system, "plan"), project.output
     (digest,) = set(re.findall(r"sha256:\w{64}", (project.path / "comment.md").read_text(encoding="utf-8")))
+    assert not project.run_job(system, "apply", digest)
+    assert "passwords.bob" in project.output and "bob" not in db.members("analysts")
+    project.secrets["ROLE_PASSWORD_BOB"] = "un-{{ 'guess' }}-able-4"
     assert not project.run_job(system, "apply")
     assert "unsafe_plan" in project.output
     assert project.run_job(system, "apply", digest), project.output
     assert {"bob", "contractor"} <= db.members("analysts")
+    assert db.logs_in("bob", project.secrets["ROLE_PASSWORD_BOB"])
     assert not project.run_job(system, "drift")
     assert "undeclared logins: intern." in project.output
     db.sql("DROP ROLE intern")

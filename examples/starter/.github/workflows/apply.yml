@@ -67,8 +67,8 @@ jobs:
         env:
           PGPASSWORD: ${{ secrets.ADMIN_PASSWORD }}
           FINGERPRINT_KEY: ${{ secrets.FINGERPRINT_KEY }}
-          READER_PASSWORD: ${{ secrets.READER_PASSWORD }}
-          SHOP_APP_PASSWORD: ${{ secrets.SHOP_APP_PASSWORD }}
+          # site.yml uses only those that start with ROLE_PASSWORD_.
+          SECRETS_JSON: ${{ toJSON(secrets) }}
           OVERRIDE: ${{ inputs.override }}
       - uses: actions/upload-artifact@v4
         if: always()

@@ -12,6 +12,7 @@ refer to it.
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterable, Mapping
 from dataclasses import replace
 from datetime import datetime
@@ -194,6 +195,7 @@ class Builder:
             database_config=fields["database_config"],
             attributes=_read_attributes(fields),
             until=fields["until"],
+            managed_password=self._read_managed_password(name, fields),
             password_encryption=fields["password_encryption"] or "scram-sha-256",
             has_password_source=bool(fields["password"]),
             temporary_access=self._read_temporary_access(fields["temporary_access"]),
@@ -202,6 +204,19 @@ class Builder:
         self._declared.add_role(role)
         if fields["member_of"] is not None:
             self.add_group_list(name, fields, "member_of")
+
+    def _read_managed_password(self, name: str, fields: Fields) -> bool:
+        if not fields["managed_password"]:
+            return False
+        path = fields.path_of("managed_password")
+        if fields.is_omitted("login"):
+            self._report.add(path, "requires login", "Set login: true.", role=name)
+        # Playbooks derive a secret's name from this one. It must not escape their prefix, or collide in uppercase.
+        if not re.fullmatch(r"[a-z0-9_]+", name):
+            message = "requires a role name of lowercase letters, digits and underscores"
+            self._report.add(path, message, "Remove it, and name the role in the passwords option.", role=name)
+            return False
+        return fields["login"] is True
 
     def _check_external_role(self, name: str, fields: Fields) -> None:
         for key in ROLE_OPTIONS:

@@ -37,7 +37,11 @@ def add_passwords(declared: EntryCollector, option: Any) -> list[Finding]:
     """
     role_names = Suggester(declared.roles)
     warnings = []
-    for name, password in read_passwords(declared.report, option).items():
+    known_problems = len(declared.report.problems)
+    passwords = read_passwords(declared.report, option)
+    if option is not None and len(declared.report.problems) == known_problems:
+        _report_missing_passwords(declared, passwords)
+    for name, password in passwords.items():
         role = declared.roles.get(name)
         if role is None:
             _report_unknown_role(declared, name, password.source, role_names)
@@ -55,6 +59,13 @@ def add_passwords(declared: EntryCollector, option: Any) -> list[Finding]:
         else:
             _set_password(declared, role, password)
     return warnings
+
+
+def _report_missing_passwords(declared: EntryCollector, passwords: Mapping[str, Password]) -> None:
+    for name, role in declared.roles.items():
+        if role.managed_password and name not in passwords:
+            message = f"role {show_value(name)} has managed_password, but the passwords option has no value for it"
+            declared.report.add(role.source, message, "Add its password to your secret store.", role=name)
 
 
 def _set_password(declared: EntryCollector, role: DesiredRole, password: Password) -> None:

@@ -88,6 +88,14 @@ ROLE_OPTIONS: Options = {
             "Removing LOGIN because this key is omitted stops at a guard.",
         ],
     },
+    "managed_password": {
+        **flag(
+            "Whether O(passwords) must have an entry for the login, in every task that sets that option. The"
+            " C(password_logins) lookup lists these logins. Their names can contain only lowercase letters, digits and"
+            " underscores."
+        ),
+        "no_log": False,
+    },
     "password_encryption": {
         "type": "str",
         "choices": ["scram-sha-256", "server"],

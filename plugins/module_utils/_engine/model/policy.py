@@ -106,6 +106,7 @@ class DesiredRole:
         database_config: Its settings for the connected database, or None if they are unmanaged.
         attributes: The keys of ``ATTRIBUTE_DEFAULTS`` that the entry specifies. Empty for an external role.
         password: Its password, if one is supplied.
+        managed_password: Whether a task with the ``passwords`` option must supply its password.
         password_encryption: The value for ``Password.encryption``.
         has_password_source: Whether its entry specifies where the password is stored.
         profile: The profile that generated it.
@@ -130,6 +131,7 @@ class DesiredRole:
     database_config: Config | None = None
     attributes: Mapping[str, bool | int | Timestamp] = field(default_factory=dict)
     password: Password | None = None
+    managed_password: bool = False
     password_encryption: str = "scram-sha-256"
     has_password_source: bool = False
     profile: str | None = None

@@ -31,6 +31,7 @@ ROLE_KEYS = frozenset(
         "name",
         "comment",
         "login",
+        "managed_password",
         "password_encryption",
         "password_valid_until",
         "superuser",

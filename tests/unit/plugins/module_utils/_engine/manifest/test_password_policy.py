@@ -53,6 +53,26 @@ def test_password_is_assigned_to_a_login_role() -> None:
     assert login is True
 
 
+@pytest.mark.parametrize(
+    ("entry", "passwords", "path"),
+    [
+        ({"name": "app", "login": True}, {}, "roles[0]"),
+        ({"name": "app", "login": True}, {"app": None}, "roles[0]"),
+        ({"name": "app", "login": True}, {"app": ""}, "passwords.app"),
+        ({"name": "app"}, None, "roles[0].managed_password"),
+        ({"name": "../admin", "login": True}, None, "roles[0].managed_password"),
+        ({"name": "App", "login": True}, None, "roles[0].managed_password"),
+    ],
+)
+def test_managed_password_needs_a_secret_and_a_plain_name(entry: dict[str, Any], passwords: Any, path: str) -> None:
+    assert problem({"roles": [{**entry, "managed_password": True}], "passwords": passwords}).path == path
+
+
+def test_managed_password_is_optional_for_a_reviewer_and_a_disabled_login() -> None:
+    assert one({"login": True, "managed_password": True}) == (None, True)
+    assert one({"login": False, "managed_password": True}, passwords={}) == (None, False)
+
+
 @pytest.mark.parametrize("given", [None, {}, {"app": None}])
 def test_omitted_password_leaves_the_role_unchanged(given: Any) -> None:
     assert one({"login": True}, passwords=given) == (None, True)

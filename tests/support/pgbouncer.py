@@ -24,6 +24,8 @@ _CONFIGURATION = """
 [databases]
 * = host={server.socket_directory} port={server.port}
 alias = host={server.socket_directory} port={server.port} dbname=postgres
+; Unlike the socket, TCP makes the server ask for a password.
+authenticated = host=127.0.0.1 port={server.port} dbname=postgres auth_user=postgres
 broken_alias = host={server.socket_directory} port={server.port} dbname=dropped
 
 [pgbouncer]
@@ -67,6 +69,13 @@ class Pooler:
             host=str(self.directory), port=self.port, user=user, password=servers.PASSWORD, dbname=dbname,
             autocommit=True, prepare_threshold=None,
         )  # fmt: skip
+
+    def reload(self, secrets: dict[str, str]) -> None:
+        """Replace the other roles in `auth_file`."""
+        entries = {"postgres": servers.PASSWORD, **secrets}
+        (self.directory / "users").write_text("".join(f'"{user}" "{secret}"\n' for user, secret in entries.items()))
+        with self.connect("pgbouncer") as console:
+            console.execute("RELOAD")
 
     def stop(self) -> None:
         if self.process.poll() is None:

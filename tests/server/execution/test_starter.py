@@ -89,8 +89,11 @@ class Project:
     def follow_readme(self, step: int) -> None:
         section = (STARTER / "README.md").read_text(encoding="utf-8").split("\n## ")[step]
         for command in re.findall(r"^\$ (.*)", section, re.M):
-            assert self.run(command, **self._admin, **SECRETS), self.output
-            assert not re.search(r"\[WARNING\]|ERROR", self.output), self.output
+            self.run_as_admin(command)
+
+    def run_as_admin(self, command: str, **variables: str) -> None:
+        assert self.run(command, **self._admin, **SECRETS, **variables), self.output
+        assert not re.search(r"\[WARNING\]|ERROR", self.output), self.output
 
     def run_job(self, system: str, name: str, override: str = "") -> bool:
         file, job_name = JOBS[name]
@@ -173,6 +176,46 @@ def test_assertion_protects_the_payments(db: Database, project: Project) -> None
     project.edit("access/databases/shop.yml", "name: customers", "name: payments")
     assert not project.run_job("gitlab", "plan")
     assert "assertion failed" in project.output and "alice" in project.output
+
+
+def list_commands(guide: str) -> list[str]:
+    return re.findall(r"^\$ (.*)", (CHECKOUT / "docs/how-to" / guide).read_text(encoding="utf-8"), re.M)
+
+
+@pytest.mark.slow(ci=False)
+@pytest.mark.versions(min=18, max=18)  # The version of pg_dump.
+def test_staging_is_refreshed_from_a_dump(db: Database, project: Project) -> None:
+    project.follow_readme(3)
+    db.sql(f"CREATE DATABASE production {db.cluster.template}")
+    db.connect(dbname="production").execute(
+        "CREATE ROLE only_there; CREATE SCHEMA sales AUTHORIZATION shop_owner; SET ROLE shop_owner;"
+        "CREATE TABLE sales.orders AS SELECT 1 AS id; GRANT SELECT ON sales.orders TO only_there"
+    )
+    for command in list_commands("refresh-staging.md"):
+        project.run_as_admin(command, PRODUCTION="dbname=production user=postgres")
+    assert db.connect("shop_app", dbname="shop").execute("TABLE sales.orders").fetchall() == [(1,)]
+    granted = "SELECT has_table_privilege('only_there', 'sales.orders', 'SELECT')"
+    assert db.connect(dbname="shop").execute(granted).fetchone() == (False,)
+
+
+@pytest.mark.slow(ci=False)
+def test_manifest_is_checked_without_a_server(db: Database, tmp_path: Path) -> None:
+    project = Project(db, tmp_path)
+    command = list_commands("check-offline.md")[-1]
+    assert project.run(command), project.output
+    project.edit("access/databases/shop.yml", "columns:", "colums:")
+    assert not project.run(command)
+    assert "colums" in project.output
+
+
+@pytest.mark.slow(ci=False)
+def test_export_omits_the_leases_of_vault(db: Database, project: Project) -> None:
+    db.sql(f'ALTER DATABASE {db.name} OWNER TO access_admin; CREATE ROLE rw; CREATE ROLE "v-1" LOGIN IN ROLE rw')
+    (command,) = list_commands("vault.md")
+    project.run_as_admin(command)
+    exported = yaml.safe_load((project.path / "access/cluster.yml").read_bytes())
+    assert exported["ignore_roles"] == ["v-*"]
+    assert "rw" in str(exported) and "v-1" not in str(exported)
 
 
 @pytest.mark.slow

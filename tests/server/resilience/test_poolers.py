@@ -259,3 +259,30 @@ def test_plan_for_an_alias_can_be_approved(db: Database, pooled: Callable[..., p
     checked = db.reconcile("roles: [{name: app}]", check=True, **options)
     saved = {checked.server["database"]: {"digest": checked.plan_digest}}
     assert db.reconcile("roles: [{name: app}]", plan=saved, **options).changed
+
+
+@pytest.mark.parametrize("setup", ["copied verifier", "auth_query", "shared verifier", "cleartext"])
+def test_clients_survive_a_resent_password_with_the_setups_of_the_guide(
+    db: Database, pooled: Pooled, setup: str
+) -> None:
+    admin = db.create_admin()
+    db.connect("adm").execute(f"CREATE ROLE web LOGIN PASSWORD '{servers.PASSWORD}'")
+    verifier = db.value("SELECT rolpassword FROM pg_authid WHERE rolname = 'web'")
+    auth_file = {"auth_query": {}, "cleartext": {"web": servers.PASSWORD}}.get(setup, {"web": verifier})
+    pooler = pooled(1)
+
+    def query() -> None:
+        with pooler.connect("authenticated", "web") as client:
+            client.execute("SELECT 1")
+
+    pooler.reload(auth_file)
+    query()
+    passwords = {"web": verifier if setup == "shared verifier" else servers.PASSWORD}
+    assert db.reconcile("roles: [{name: web, login: true}]", passwords=passwords, **admin, **KEY).sql
+    with pooler.connect("pgbouncer") as console:
+        console.execute("RECONNECT")
+    if setup == "copied verifier":
+        with pytest.raises(psycopg.OperationalError):
+            query()
+    else:
+        query()

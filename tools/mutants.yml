@@ -414,9 +414,9 @@ planner/checks/new_owners.py:
     tests: tests/server/checks/test_new_owners.py::test_privileged_role_never_receives_objects
   - fault: Objects are transferred between ordinary roles without approval
     in: _guard_transfer
-    replace: if not change.relation.trusted
+    replace: if not (change.relation.trusted or has_consent)
     with: if False
-    tests: tests/server/checks/test_new_owners.py::test_transfer_between_ordinary_roles_needs_approval
+    tests: tests/server/checks/test_new_owners.py::test_enforced_transfer_between_ordinary_roles_needs_approval
   - fault: Routines are transferred without approval
     in: _guard_transfer
     replace: if routines
@@ -818,7 +818,7 @@ store/trust.py:
 
 store/store.py:
   - fault: An untrusted state store is read
-    in: Store.read
+    in: Store._read
     replace: status.read_problem is not None or not
     with: not
     tests: tests/server/store/test_store.py::test_forged_store_is_never_used

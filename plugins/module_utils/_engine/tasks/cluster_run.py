@@ -29,7 +29,7 @@ from ..model.policy import DesiredRole, Policy
 from ..model.state_changes import CreateStore
 from ..output.cluster_summary import list_cluster_rows
 from ..output.outcome import Outcome
-from ..output.rows import GUARD, STOPPED, Row, join_paragraphs
+from ..output.rows import STOPPED, Rank, Row, join_paragraphs
 from ..output.server import describe_server
 from ..output.summary import add_footer, write_header
 from ..planner.diff.schema_patterns import expand_schema_patterns
@@ -376,8 +376,8 @@ class ClusterRun:
 
     def _list_guard_rows(self, whole: Outcome) -> list[Row]:
         """Return the rows for the guards that belong to no part."""
-        label = GUARD if self._task.request.check_mode else f"overridden {GUARD}"
-        rows = [Row("!", f"{label} {each.guard.message}") for each in self._unplanned]
+        label = "guard:" if self._task.request.check_mode else "overridden guard:"
+        rows = [Row("!", f"{label} {each.guard.message}", rank=Rank.GUARD) for each in self._unplanned]
         return [*rows, STOPPED] if rows and whole.verdict.stops else rows
 
 

@@ -28,8 +28,6 @@ from tests.support.summaries import grant, write_playbook
 from tests.support.tenants import CAN_READ, READER, TENANT, Tenants
 from tests.support.traffic import record_traffic
 
-WAITING = "SELECT count(DISTINCT database) FROM pg_locks WHERE NOT granted"
-
 
 @pytest.fixture
 def tenants(db: Database, admin_login: AdminLogin) -> Tenants:
@@ -100,7 +98,7 @@ def test_override_covers_only_the_databases_that_its_plan_left_out(tenants: Tena
 def test_schema_pattern_in_an_unreachable_database_does_not_stop_the_others(db: Database) -> None:
     tenants = Tenants(db, db.create_admin())
     db.sql("ALTER DATABASE t_a CONNECTION LIMIT 0")
-    manifest = {"profiles": {"reader": {}}}
+    manifest: dict[str, Any] = {"profiles": {"reader": {}}}
     result = tenants.run(manifest, {"t_*": {"schemas": [{"name": "s*", "profiles": "reader"}]}}, approve=True)
     assert (list(result.databases), db.roles()) == (["t_b", "t_c"], {"adm", "s_reader"})
 
@@ -368,15 +366,20 @@ def lock_schemas(tenants: Tenants, name: str) -> Connection:
     return session
 
 
+def wait_for_databases(db: Database, count: int) -> None:
+    """Wait until sessions are blocked in exactly this many databases."""
+    wait_until(lambda: db.value("SELECT count(DISTINCT database) FROM pg_locks WHERE NOT granted") == count)
+
+
 def test_databases_are_planned_concurrently_and_reported_in_order(tenants: Tenants) -> None:
     db = tenants.db
     expected = tenants.run(READER, check=True)
     locks = [lock_schemas(tenants, name) for name in tenants.names]
     run = db.start_reconcile(READER, databases={"t_*": TENANT}, login_db=None, check=True, **tenants.admin)
-    wait_until(lambda: db.value(WAITING) == 3)
+    wait_for_databases(db, 3)
     for remaining in (2, 1, 0):
         locks[remaining].rollback()
-        wait_until(lambda count=remaining: db.value(WAITING) == count)
+        wait_for_databases(db, remaining)
     result = run.result()
     assert (result.summary, result.sql, result.findings) == (expected.summary, expected.sql, expected.findings)
 
@@ -385,11 +388,11 @@ def test_signal_stops_a_run_whose_threads_are_waiting(db: Database) -> None:
     tenants = Tenants(db, {})
     with lock_schemas(tenants, "t_a"), lock_schemas(tenants, "t_c"):
         run = db.start_reconcile(READER, databases={"t_*": TENANT}, lock_timeout=600)
-        wait_until(lambda: db.value(WAITING) == 2)
+        wait_for_databases(db, 2)
         run.program.send_signal(signal.SIGTERM)
         result = run.result()
         assert (result.error_code, result.changed) == ("connection_failed", False) and "SIGTERM" in result.msg
-        wait_until(lambda: db.value(WAITING) == 0)
+        wait_for_databases(db, 0)
     assert db.roles() == set()
 
 

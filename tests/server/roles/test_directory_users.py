@@ -182,10 +182,12 @@ def test_conflicting_names_do_not_block_a_removal(db: Database, admin_login: Adm
 
     def synchronize(*names: str) -> Result:
         listed = yaml.safe_load(build_manifest(*names))
+        manifest: Any = [own, listed]
         if cluster:
+            manifest = [{**own, "retirements": []}, listed]
             databases = {db.name: {"retirements": own["retirements"]}, "postgres": {}}
-            return db.reconcile([{**own, "retirements": []}, listed], databases=databases, login_db=None, **admin)
-        return db.reconcile([own, listed], **admin)
+            return db.reconcile(manifest, databases=databases, login_db=None, **admin)
+        return db.reconcile(manifest, **admin)
 
     assert not synchronize("alice", "bob", "carol", "dave").failed
     conflicting = {"anon", "rdsadmin", "pg_monitor", "gone", "reader", "staff", *(["root"] if admin else [])}

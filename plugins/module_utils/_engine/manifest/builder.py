@@ -243,8 +243,8 @@ class Builder:
         new_owner = self._read_new_owner(role, fields)
         by_database = {}
         for database, entry in (fields["databases"] or {}).items():
-            if owner := self._read_new_owner(role, entry):
-                by_database[database] = owner
+            if exception := self._read_new_owner(role, entry):
+                by_database[database] = exception
         if by_database and fields.is_omitted("reassign_owned_to"):
             hint = "Name the new owner for all other databases there."
             self._report.add(fields.path_of("databases"), "requires reassign_owned_to", hint, role=role)

@@ -21,6 +21,8 @@ plan:
   rules:
     - if: $CI_PIPELINE_SOURCE == "merge_request_event"
     - if: $CI_PIPELINE_SOURCE != "schedule" && $CI_COMMIT_BRANCH == $CI_DEFAULT_BRANCH
+      # One cluster's failure must not block the other. The apply fails for a cluster that has no plan.
+      allow_failure: true
   environment: {name: $CLUSTER-plan, action: verify}
   script:
     - PGPASSWORD="$READER_PASSWORD" ansible-playbook plan.yml --limit "$CLUSTER" -e "plan=$CLUSTER.plan"
@@ -38,6 +40,9 @@ apply:
   environment: {name: $CLUSTER-apply}
   resource_group: $CLUSTER
   script:
+    - >-
+      test "$(git ls-remote origin "refs/heads/$CI_DEFAULT_BRANCH" | cut -f1)" = "$(git rev-parse HEAD)"
+      || { echo "A later commit has replaced this one. Use its pipeline."; exit 1; }
     - >-
       PGPASSWORD="$ADMIN_PASSWORD" ansible-playbook site.yml --limit "$CLUSTER" -e "plan=$CLUSTER.plan"
       -e "pg_access_approve=${OVERRIDE//[^a-z0-9:,]/}"

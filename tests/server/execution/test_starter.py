@@ -102,6 +102,7 @@ class Project:
             job = pipeline[job_name]
             secrets = {"READER_PASSWORD": SECRETS["READER_PASSWORD"]} if job["stage"] == "plan" else self.secrets
             variables = {**pipeline["variables"], **secrets, "CLUSTER": "staging", "OVERRIDE": override}
+            variables["CI_DEFAULT_BRANCH"] = "main"
             return all(self.run(command, **variables) for command in job["script"])
 
         workflow = yaml.safe_load((self.path / f".github/workflows/{file}.yml").read_bytes())
@@ -145,7 +146,11 @@ def test_change_goes_through_the_pipeline(db: Database, project: Project, system
     project.edit("access/cluster.yml", "roles:", f"roles:\n  - {bob}")
     assert project.run(commit + (" && git checkout main" if system == "github" else ""))
     assert project.run_job(system, "pull request"), project.output
-    assert "bob" in (project.path / "comment.md").read_text(encoding="utf-8")
+    comment = (project.path / "comment.md").read_text(encoding="utf-8")
+    assert "bob" in comment
+    assert project.run("git rev-parse pull/7/head")
+    assert system == "gitlab" or project.output.strip() in comment.splitlines()[0]
+    assert project.run("git checkout -f main && git merge pull/7/head")
 
     assert project.run_job(system, "plan"), project.output
     (digest,) = set(re.findall(r"sha256:\w{64}", (project.path / "comment.md").read_text(encoding="utf-8")))
@@ -154,6 +159,9 @@ def test_change_goes_through_the_pipeline(db: Database, project: Project, system
     project.secrets["ROLE_PASSWORD_BOB"] = "un-{{ 'guess' }}-able-4"
     assert not project.run_job(system, "apply")
     assert "unsafe_plan" in project.output
+    assert project.run(f"{commit} --allow-empty && git checkout HEAD^")
+    assert not project.run_job(system, "apply", digest) and "bob" not in db.members("analysts")
+    assert project.run("git checkout main")
     assert project.run_job(system, "apply", digest), project.output
     assert {"bob", "contractor"} <= db.members("analysts")
     assert db.logs_in("bob", project.secrets["ROLE_PASSWORD_BOB"])
@@ -242,3 +250,10 @@ def test_playbook_fails_without_a_cluster(db: Database, tmp_path: Path, playbook
     project.path.chmod(0o777)  # Ansible now ignores ansible.cfg, and has no inventory.
     assert not project.run(f"ansible-playbook {playbook} --limit staging")
     assert "no host matches" in project.output
+
+
+def test_actions_are_pinned_to_commits() -> None:
+    workflows = [yaml.safe_load(path.read_bytes()) for path in STARTER.glob(".github/workflows/*.yml")]
+    steps = [step for workflow in workflows for job in workflow["jobs"].values() for step in job["steps"]]
+    actions = {step["uses"] for step in steps if "uses" in step}
+    assert actions and all(re.fullmatch(r"actions/[\w-]+@[0-9a-f]{40}", action) for action in actions), actions

@@ -27,10 +27,10 @@ jobs:
       ANSIBLE_CONFIG: ansible.cfg
       PGSSLMODE: verify-full
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1  # v7.0.1
         with:
           fetch-depth: 0
-      - uses: actions/setup-python@v5
+      - uses: actions/setup-python@5fda3b95a4ea91299a34e894583c3862153e4b97  # v7.0.0
         with:
           python-version: "3.13"
       - run: pip install -r requirements.txt && ansible-galaxy collection install -r requirements.yml
@@ -40,7 +40,10 @@ jobs:
       - run: ansible-playbook plan.yml --limit "$CLUSTER"
         env:
           PGPASSWORD: ${{ secrets.READER_PASSWORD }}
-      - uses: actions/upload-artifact@v4
+      - name: Name the commit in the comment's heading
+        if: always() && hashFiles('comment.md') != ''
+        run: sed -i "1s/$/ for commit $(git rev-parse FETCH_HEAD)/" comment.md
+      - uses: actions/upload-artifact@bbbca2ddaa5d8feaa63e36b76fdaad77386f024f  # v7.0.0
         if: always()
         with:
           name: comment-${{ matrix.cluster }}
@@ -53,8 +56,8 @@ jobs:
     permissions:
       pull-requests: write
     steps:
-      - uses: actions/download-artifact@v4
-      - run: find . -name comment.md -print0 | xargs -0 -n 1 gh pr comment "$NUMBER" --body-file
+      - uses: actions/download-artifact@37930b1c2abaa49bbe596cd826c3c89aef350131  # v7.0.0
+      - run: find . -name comment.md -print0 | xargs -0 -r -n 1 gh pr comment "$NUMBER" --body-file
         env:
           GH_REPO: ${{ github.repository }}
           GH_TOKEN: ${{ github.token }}

@@ -753,6 +753,16 @@ def test_only_harmless_reserved_roles_can_be_granted(shop: Database, login: dict
     assert allowed == reserved & {*readers, "pg_checkpoint", "pg_signal_autovacuum_worker"}
 
 
+def test_errors_name_the_database_in_which_the_store_was_sought(shop: Database) -> None:
+    request = {"group": "shop_editor", "member": "alice", "state_db": "postgres"}
+    refused = shop.temporary_access(MANIFEST, duration="1h", reason="INC-1", **request)
+    assert refused.findings[0]["path"] == "state_db" and '"postgres"' in refused.text, refused
+    assert f'"{shop.name}"' in grant(shop, "9h", MANIFEST.replace("8h", "9h")).text
+    assert grant(shop).changed
+    (remaining,) = shop.temporary_access(state="absent", **request).findings
+    assert remaining["code"] == "membership_remains" and '"postgres"' in remaining["message"]
+
+
 def test_documented_commands_grant_and_revoke(shop: Database, tmp_path: Path) -> None:
     """The manifest's file name determines its database."""
     (tmp_path / f"{shop.name}.yml").write_text(MANIFEST, encoding="utf-8")
@@ -812,7 +822,7 @@ def test_permanent_membership_is_neither_revoked_nor_made_temporary(shop: Databa
     shop.connect(login.get("login_user", "postgres")).execute("GRANT shop_editor TO alice")
     result = revoke(shop, **login)
     assert (result.failed, result.changed) == (False, False)
-    assert any("the membership is not temporary" in text for text in result.warnings)
+    assert any("is not recorded as temporary" in text for text in result.warnings)
     assert "already a permanent member" in grant(shop, renew=False, **login).text
     assert may_update(shop)
 

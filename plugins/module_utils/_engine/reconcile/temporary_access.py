@@ -115,6 +115,7 @@ class GrantTemporaryAccess(Goal):
         if not self._is_satisfied(records, snapshot.server.clock):
             series_start = _find_series_start(history, snapshot.server.clock)
         context = RequestContext(
+            store=records.status,
             recorded_policy=records.temporary_access_policies.get(request.group),
             is_temporary_member=any(map(_is_active, history)),
             series_start=series_start,

@@ -98,7 +98,7 @@ class TemporaryAccessTask(WritingTask):
 
         active = find_active_records(records, self.params["group"], self.params["member"])
         if not active:
-            self._warn_about_untracked(db, snapshot)
+            self._warn_about_untracked(db, snapshot, records.status.database)
         earlier = [each for each in records.revocations if each.role.name == self.params["member"]]
         run.terminate_remaining_sessions(db, earlier)
         run.revoke(db, store, active)
@@ -115,7 +115,7 @@ class TemporaryAccessTask(WritingTask):
                 return (membership,)
         return ()
 
-    def _warn_about_untracked(self, db: Database, snapshot: Snapshot) -> None:
+    def _warn_about_untracked(self, db: Database, snapshot: Snapshot, state_db: str) -> None:
         """Warn if there is nothing to revoke although the caller probably expects someone to lose access."""
         group_name = self.params["group"]
         member_name = self.params["member"]
@@ -131,10 +131,8 @@ class TemporaryAccessTask(WritingTask):
         group = snapshot.role_oid(group_name)
         member = snapshot.role_oid(member_name)
         if any(row.group == group and row.member == member for row in snapshot.memberships):
-            db.report(
-                Finding.warning(
-                    "membership_remains",
-                    f'role "{member_name}" remains a member of "{group_name}", because the membership is not temporary',
-                    roles=[member_name, group_name],
-                )
+            message = (
+                f'role "{member_name}" remains a member of "{group_name}", because the membership is not recorded as'
+                f' temporary in database "{state_db}"'
             )
+            db.report(Finding.warning("membership_remains", message, roles=[member_name, group_name]))

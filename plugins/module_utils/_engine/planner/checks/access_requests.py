@@ -33,6 +33,7 @@ from ...model.effects import (
 )
 from ...model.memberships import Memberships
 from ...model.policy import Policy, TemporaryAccessPolicy
+from ...model.records import StoreStatus
 from ...model.snapshot import Role, Snapshot
 from ...model.temporary_access import AccessRequest, HeldPrivilege
 from ..diff.roles.memberships import is_eligible
@@ -73,6 +74,7 @@ class RequestContext:
     """The facts about a request that are not in the snapshot.
 
     Attributes:
+        store: The status of the state store.
         recorded_policy: The policy that an apply has recorded for the group, if any.
         is_temporary_member: Whether the member already has a temporary membership in the group.
         series_start: The first grant of the series that a new expiry would continue, if any.
@@ -80,6 +82,7 @@ class RequestContext:
         privileges: The privileges of the same roles, beginning with those in the connected database.
     """
 
+    store: StoreStatus
     recorded_policy: TemporaryAccessPolicy | None
     is_temporary_member: bool
     series_start: datetime | None
@@ -122,10 +125,7 @@ def check_request(
     if problems := check_policy(entry.temporary_access):
         yield from problems
     elif context.recorded_policy is None or check_policy(context.recorded_policy):
-        message = f'the temporary_access policy of role "{request.group}" has not been applied'
-        yield Finding(
-            path="manifest", role=request.group, message=message, hint="Apply the manifest first.", code="not_approved"
-        )
+        yield _report_unrecorded_policy(request, context.store)
     is_member = any(row.group == group and row.member == member for row in state.memberships)
     if is_member and not context.is_temporary_member:
         message = f'role "{request.member}" is already a permanent member of "{request.group}"'
@@ -144,6 +144,17 @@ def _report_unavailable_group(request: AccessRequest, manifest: Policy) -> Findi
         hint = f"It allows temporary access to {join_names(sorted(available))}."
     message = f'the manifest does not allow temporary access to role "{request.group}"'
     return Finding(path="group", role=request.group, message=message, hint=hint)
+
+
+def _report_unrecorded_policy(request: AccessRequest, store: StoreStatus) -> Finding:
+    policy = f'the temporary_access policy of role "{request.group}"'
+    if not store.exists:
+        message = f'database "{store.database}" has no state store, which must record {policy}'
+        hint = "Set state_db to the value that your applies use, or apply the manifest first."
+        return Finding(path="state_db", role=request.group, message=message, hint=hint, code="not_approved")
+    message = f'{policy} has not been applied, according to the state store in database "{store.database}"'
+    hint = "Apply the manifest first, with the same state_db."
+    return Finding(path="manifest", role=request.group, message=message, hint=hint, code="not_approved")
 
 
 def _report_missing_role(option: str, name: str) -> Finding:

@@ -9,7 +9,6 @@ from __future__ import annotations
 import os
 from collections.abc import Mapping
 from typing import Any
-from urllib.parse import unquote
 
 from ansible.errors import AnsibleActionFail
 from ansible_collections.pg_access.reconcile.plugins.plugin_utils._action import CollectionAction
@@ -34,11 +33,7 @@ class ActionModule(CollectionAction):
     def prepare_arguments(self, arguments: dict[str, Any], variables: Mapping[str, Any], host: str) -> dict[str, Any]:
         # The reconcile role nests its options, so that omitted ones keep their values from module_defaults.
         arguments.update(arguments.pop("_role_options", {}))
-        if isinstance(arguments.get("databases"), str):
-            arguments["databases"] = self._read_databases(arguments["databases"])
-        elif isinstance(arguments.get("databases"), dict):
-            manifests = arguments["databases"].items()
-            arguments["databases"] = {name: self._read_manifest(manifest) for name, manifest in manifests}
+        self.read_databases(arguments)
         if WORKFLOW_VARIABLE in variables:
             # The awx_job_template role sets this variable, so that no playbook can bypass the approval.
             arguments["plan"] = get_checked_job().approved_plans
@@ -64,15 +59,6 @@ class ActionModule(CollectionAction):
             show(
                 f"To apply all {len(digests)} guarded plans above, add:", f"  -e pg_access_approve={','.join(digests)}"
             )
-
-    def _read_databases(self, directory: str) -> dict[str, list[Any]]:
-        """Return the files of a directory by the database name or pattern that their names encode."""
-        databases: dict[str, list[Any]] = {}
-        for part in self._read_manifest(directory):
-            name = os.path.splitext(os.path.basename(part["file"]))[0]
-            # An unreadable directory has no such name, and compiling reports its error.
-            databases.setdefault("*" if "error" in part else unquote(name), []).append(part)
-        return databases
 
     def _read_plans(self, plan: Any, host: str) -> dict[str, Any]:
         """Return the host's saved plans, from a file or from an AWX artifact."""

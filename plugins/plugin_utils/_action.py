@@ -18,6 +18,7 @@ import sys
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Any, ClassVar
+from urllib.parse import unquote
 
 from ansible import constants
 from ansible.errors import AnsibleActionFail
@@ -141,6 +142,12 @@ class CollectionAction(ActionBase):  # type: ignore[misc]
     def resolve_path(self, path: str) -> str:
         """Return the absolute form of a path on the controller. A relative one starts at the playbook's directory."""
         return str(self._loader.path_dwim(path))
+
+    def read_databases(self, arguments: dict[str, Any]) -> None:
+        """Replace the directory or the paths in the ``databases`` option with the content of their files."""
+        if isinstance(arguments.get("databases"), (str, dict)):
+            search_path = self._task.get_search_path()
+            arguments["databases"] = load_database_files(arguments["databases"], self._loader, search_path)
 
     def _resolve_files(self, arguments: dict[str, Any]) -> dict[str, Any]:
         """Replace manifest paths with the content of their files, and make output paths absolute."""
@@ -276,6 +283,20 @@ def load_manifest_files(manifest: Any, loader: Any, search_path: Sequence[str]) 
     # The collection's playbooks resolve paths against PWD.
     roots = [*search_path, loader.get_basedir(), os.environ.get("PWD", "")]
     return read_manifest_files(manifest, find, read, roots)
+
+
+def load_database_files(
+    databases: str | Mapping[str, Any], loader: Any, search_path: Sequence[str]
+) -> dict[str, list[Any]]:
+    """Return the manifest parts for each key of a dict, or for each name or pattern that a directory's files encode."""
+    if not isinstance(databases, str):
+        return {name: load_manifest_files(manifest, loader, search_path) for name, manifest in databases.items()}
+    by_name: dict[str, list[Any]] = {}
+    for part in load_manifest_files(databases, loader, search_path):
+        name = os.path.splitext(os.path.basename(part["file"]))[0]
+        # An unreadable directory has no such name, and compiling reports its error.
+        by_name.setdefault("*" if "error" in part else unquote(name), []).append(part)
+    return by_name
 
 
 class _ModuleExecutor:

@@ -57,9 +57,6 @@ class ReconcileController(ControllerTask):
         return compile_policies(self.arguments, self.secrets)
 
     def complete_request(self, request: Request) -> Request:
-        request = replace(
-            request, arguments={name: value for name, value in request.arguments.items() if name != "databases"}
-        )
         if not self.params["output_dir"]:
             return request
         try:

@@ -182,6 +182,9 @@ class ControllerTask:
             raise ManifestInvalid(problems)
 
         arguments = {name: value for name, value in self.arguments.items() if name not in _CONTROLLER_OPTIONS}
+        if policies:
+            # The names of the databases are now the keys of the policies.
+            arguments.pop("databases", None)
         # The host finds the admin login's secrets itself. Those in the controller's environment are not sent to it.
         manifest_secrets = self.secrets.texts() - self.secrets.own
         request = Request(

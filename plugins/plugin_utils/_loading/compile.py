@@ -47,6 +47,15 @@ def compile_policies(arguments: Mapping[str, Any], secrets: Secrets) -> dict[str
     databases = arguments.get("databases")
     if databases is None:
         return {"": compile_policy(arguments, secrets)}
+    policies = compile_cluster(arguments, secrets)
+    if len(databases) == 1 and not any(map(is_pattern, databases)) and not arguments.get("exclude_databases"):
+        return {name: ClusterManifest(policies).combine(name) for name in databases}
+    return policies
+
+
+def compile_cluster(arguments: Mapping[str, Any], secrets: Secrets) -> dict[str, Policy]:
+    """Return the argument of ``ClusterManifest`` for a task with the ``databases`` option. See ``compile_policies``."""
+    databases = arguments["databases"]
     _check_databases_option(databases)
 
     manifest = arguments.get("manifest")
@@ -71,9 +80,9 @@ def compile_policies(arguments: Mapping[str, Any], secrets: Secrets) -> dict[str
 
     # Only the server knows which patterns overlap, but the entries for named databases can be validated now.
     combined = ClusterManifest(policies)
-    named = {key: combined.combine(key) for key in databases if not is_pattern(key)}
-    if len(named) == len(databases) == 1 and not arguments.get("exclude_databases"):
-        return named
+    for key in databases:
+        if not is_pattern(key):
+            combined.combine(key)
     return policies
 
 

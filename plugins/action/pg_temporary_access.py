@@ -26,6 +26,8 @@ class ActionModule(CollectionAction):
         if arguments.get("state") == "absent":
             # A missing or unreadable manifest must not prevent a revocation.
             arguments.pop("manifest", None)
+        else:
+            self.read_databases(arguments)
         if "awx_job_id" in variables:
             return self._add_identities(arguments, get_checked_job())
         return arguments

@@ -94,8 +94,20 @@ options:
         or a list of any of these. The items of a list are merged into one manifest.
       - Files are read on the controller, relative to the playbook. They can be encrypted with Ansible Vault, and are not
         templated.
-      - Required if O(state=present), and ignored otherwise.
+      - Required if O(state=present) unless O(databases) is set, and ignored otherwise.
     type: raw
+  databases:
+    description:
+      - The manifests of a cluster's databases, as a directory or a dict. Use the same value as in M(pg_access.reconcile.pg_role_reconcile).
+      - A request then reports the access gained, and evaluates the assertions, in each of these databases in which O(group)
+        has privileges. It fails if one of those cannot be read.
+      - The task connects through O(login_db), which defaults to O(state_db) here. A revocation does not read the manifests.
+    type: raw
+  exclude_databases:
+    description:
+      - The names or patterns of databases to leave out, even if O(databases) selects them.
+    type: list
+    elements: str
   manifest_format:
     description:
       - The format of all of the task's manifest files. Inline manifests are always native, and Kubernetes resources are
@@ -244,6 +256,13 @@ access_changes:
   type: list
   elements: dict
   sample: [{action: gain, roles: [alice], privileges: [UPDATE], objects: [sales.orders]}]
+databases:
+  description:
+    - For each database in which O(group) has privileges, a dict whose C(access_changes) key lists the access gained there.
+    - RV(access_changes) then has only the membership and the privileges on shared objects.
+  returned: if O(databases) is set and O(state=present)
+  type: dict
+  sample: {shop: {access_changes: [{action: gain, roles: [alice], privileges: [UPDATE], objects: [sales.orders]}]}}
 state_changes:
   description:
     - The changes to the state store, including its creation.

@@ -12,9 +12,10 @@ from collections.abc import Mapping
 
 from ...module_utils._engine.common.durations import parse_duration
 from ...module_utils._engine.common.findings import Finding
+from ...module_utils._engine.model.parts import CLUSTER
 from ...module_utils._engine.model.policy import Policy
 from ...module_utils._engine.tasks.specs.temporary_access import TEMPORARY_ACCESS_OPTIONS
-from .._loading.compile import compile_policy
+from .._loading.compile import compile_cluster, compile_policy
 from .task import ControllerTask
 
 #: The options that a grant requires, each with the hint for when it is missing.
@@ -35,8 +36,11 @@ class TemporaryAccessController(ControllerTask):
         if not self._is_grant():
             return []
         problems = []
+        if self.params["exclude_databases"] and self.params["databases"] is None:
+            problems.append(Finding(path="exclude_databases", message="requires the databases option"))
         for name, hint in _REQUIRED_FOR_GRANT.items():
-            if not str(self.arguments.get(name, "")).strip():
+            is_optional = name == "manifest" and "databases" in self.arguments
+            if not is_optional and not str(self.arguments.get(name, "")).strip():
                 problems.append(Finding(path=name, message='is required if state is "present"', hint=hint))
 
         duration = self.params["duration"]
@@ -49,6 +53,8 @@ class TemporaryAccessController(ControllerTask):
 
     def compile_manifests(self) -> Mapping[str, Policy]:
         # An error in the manifest must not prevent a revocation.
+        if self.params["databases"] is not None:
+            return compile_cluster(self.params, self.secrets) if self._is_grant() else {CLUSTER: Policy()}
         if not self._is_grant() or self.params["manifest"] is None:
             return {"": Policy()}
         return {"": compile_policy(self.params, self.secrets)}

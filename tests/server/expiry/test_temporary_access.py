@@ -557,6 +557,36 @@ def test_grant_options_in_other_databases_count(shop: Database) -> None:
     )
 
 
+@pytest.mark.each_version
+def test_request_is_assessed_in_each_database_of_a_cluster(shop: Database, login: dict[str, Any]) -> None:
+    for name in ("crm", "unmanaged", "locked"):
+        shop.sql(f"CREATE DATABASE {name} {shop.cluster.template}")
+    for name in ("crm", "unmanaged"):
+        shop.connect(dbname=name).execute("CREATE TABLE cards (); GRANT SELECT ON cards TO shop_editor")
+    shop.sql("REVOKE CONNECT ON DATABASE locked FROM PUBLIC")
+
+    def request(crm: dict[str, Any], **options: Any) -> Result:
+        databases = {shop.name: yaml.safe_load(MANIFEST), "crm": crm, "locked": {}}
+        return grant(shop, manifest="{}", databases=databases, login_db=None, **login, **options)
+
+    refused = request({"assertions": [{"role": "alice", "may_not": "read"}]})
+    assert refused.error_code == "assertion_failed" and '"crm"' in refused.text and not may_update(shop), refused
+    for check in (True, False):
+        result = request({}, check=check)
+        assert len(result.sql) == 1 and may_update(shop) is not check, result
+        gained = {
+            (name, target)
+            for name, part in result.databases.items()
+            for change in part["access_changes"]
+            for target in change["objects"]
+        }
+        assert gained == {(shop.name, "shop"), (shop.name, "shop.orders"), ("crm", "public.cards")}
+        assert all(target in "\n".join(result.summary) for _name, target in gained)
+        assert [each["objects"] for each in result.findings if each["severity"] == "warning"] == [["unmanaged"]]
+    check_result("pg_temporary_access", result)
+    assert revoke(shop, databases="missing", login_db=None, **login).changed and not may_update(shop)
+
+
 def test_overdue_membership_counts_toward_max_duration(shop: Database) -> None:
     grant(shop, "8h")
     pass_hours(shop, 9)

@@ -22,6 +22,7 @@ from ..model.changes import Plan
 from ..model.desired_state import DesiredState, TemporaryMembership
 from ..model.memberships import Memberships
 from ..model.options import Planning
+from ..model.parts import Part
 from ..model.policy import DesiredMembership, Policy
 from ..model.records import Records, TemporaryAccess
 from ..model.snapshot import Snapshot
@@ -43,9 +44,11 @@ class GrantTemporaryAccess(Goal):
     Args:
         manifest: The compiled manifest, which defines who is eligible and for how long.
         request: The requested membership.
+        part: The objects whose access the transaction reports.
     """
 
-    def __init__(self, manifest: Policy, request: AccessRequest) -> None:
+    def __init__(self, manifest: Policy, request: AccessRequest, part: Part) -> None:
+        self._part = part
         self._manifest = manifest
         self._request = request
 
@@ -53,7 +56,7 @@ class GrantTemporaryAccess(Goal):
         request = self._request
         self._validate(db, snapshot, records)
         if self._is_satisfied(records, snapshot.server.clock):
-            return DesiredState()
+            return DesiredState(part=self._part)
 
         # With SET ROLE, the member could create objects that the group owns. PostgreSQL 15 cannot withhold it.
         set_option = None
@@ -65,6 +68,7 @@ class GrantTemporaryAccess(Goal):
             assertions=self._manifest.assertions,
             named_roles={request.group: "group", request.member: "member"},
             line_numbers=self._manifest.line_numbers,
+            part=self._part,
         )
 
     def plan_state(self, decision: Decision, inspection: Inspection, planning: Planning) -> Plan:
@@ -132,15 +136,17 @@ class GrantTemporaryAccess(Goal):
             problems.append(store_problem)
         if problems:
             raise as_failure(problems)
-        if other_databases:
-            db.report(
-                Finding.warning(
-                    "privileges_in_other_databases",
-                    f'role "{request.group}" also has privileges in other databases: {join_names(other_databases)}',
-                    roles=[request.group],
-                    objects=other_databases,
-                )
-            )
+        # On a cluster, the task assesses the other databases itself.
+        if self._part.has_local_objects:
+            db.report(*warn_about_unseen_databases(request.group, other_databases))
+
+
+def warn_about_unseen_databases(group: str, names: Sequence[str]) -> list[Finding]:
+    """Return a warning if a request gives access in these databases, which the task does not assess."""
+    if not names:
+        return []
+    message = f'role "{group}" also has privileges in other databases: {join_names(names)}'
+    return [Finding.warning("privileges_in_other_databases", message, roles=[group], objects=names)]
 
 
 def find_active_records(records: Records, group: str, member: str) -> list[TemporaryAccess]:

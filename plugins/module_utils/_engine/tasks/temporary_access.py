@@ -8,27 +8,42 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from dataclasses import replace
 from typing import Any
 
 from ..catalog.cluster import read_cluster
+from ..catalog.databases import list_databases, select_databases
 from ..common.durations import parse_duration
-from ..common.failure import as_failure
+from ..common.failure import MAX_RESULT_SIZE, as_failure
 from ..common.findings import Finding
 from ..db.database import Database
 from ..model.changes import Plan
 from ..model.desired_state import TemporaryMembership
-from ..model.options import Options
+from ..model.options import Mode, Options
+from ..model.parts import CLUSTER, ClusterPart, Part
 from ..model.records import Records
 from ..model.snapshot import Snapshot
 from ..model.temporary_access import AccessRequest
+from ..output.cluster_summary import list_cluster_rows
 from ..output.outcome import Outcome
+from ..output.rows import join_paragraphs
 from ..output.server import list_names
-from ..reconcile.temporary_access import GrantTemporaryAccess, find_active_records, list_recorded_memberships
+from ..output.size_limit import measure
+from ..output.summary import add_footer, list_temporary_access, write_header
+from ..reconcile.gained_access import assess_gained_access, find_affected_databases
+from ..reconcile.temporary_access import (
+    GrantTemporaryAccess,
+    find_active_records,
+    list_recorded_memberships,
+    warn_about_unseen_databases,
+)
 from ..store.store import Store
+from .cluster_manifest import ClusterManifest
 from .database_run import DatabaseRun
 from .options import choose_mode
-from .results import DatabaseResult
+from .read_only_visit import visit_read_only
+from .results import MAX_SUMMARY_LENGTH, DatabaseResult
 from .specs.temporary_access import TEMPORARY_ACCESS_OPTIONS
 from .writing_task import WritingTask
 
@@ -45,33 +60,41 @@ class TemporaryAccessTask(WritingTask):
         "missing_databases",
         "sql",
         "access_changes",
+        "databases",
         "state_changes",
         "temporary_access",
         "truncated",
     )
 
     def make_changes(self) -> None:
-        run = DatabaseRun(self, "", Options(choose_mode(self.request)))
+        on_cluster = CLUSTER in self.request.policies
+        run = DatabaseRun(
+            self, self.get_maintenance_database() if on_cluster else "", Options(choose_mode(self.request))
+        )
         self.runs = [run]
         with run.connect() as (db, store):
-            if self.params["state"] == "present":
-                outcome = self._grant(db, store, run)
+            if self.params["state"] == "absent":
+                self._render(db, run, self._revoke(db, store, run))
+            elif on_cluster:
+                self._grant_on_cluster(db, store, run)
             else:
-                outcome = self._revoke(db, store, run)
-            # A digest identifies a plan for approval, so the summary omits it.
-            outcomes = [*run.preliminary, replace(outcome, digest="")]
-            result = DatabaseResult(db, outcomes, run.problems, diff=False)
-            # The plan lines of a new grant already state its expiry.
-            if not outcome.changed:
-                result.add_temporary_access()
-            run.result = result.values
+                self._render(db, run, self._grant(db, store, run, Part()))
 
     def build_result(self) -> dict[str, Any]:
         if not self.runs or self.runs[0].result is None:
             return {}
         return {name: value for name, value in self.runs[0].result.items() if name in self.RETURNED}
 
-    def _grant(self, db: Database, store: Store, run: DatabaseRun) -> Outcome:
+    def _render(self, db: Database, run: DatabaseRun, outcome: Outcome) -> DatabaseResult:
+        # A digest identifies a plan for approval, so the summary omits it.
+        result = DatabaseResult(db, [*run.preliminary, replace(outcome, digest="")], run.problems, diff=False)
+        # The plan lines of a new grant already state its expiry.
+        if not outcome.changed:
+            result.add_temporary_access()
+        run.result = result.values
+        return result
+
+    def _make_goal(self, run: DatabaseRun, part: Part) -> GrantTemporaryAccess:
         params = self.params
         request = AccessRequest(
             group=params["group"],
@@ -82,10 +105,38 @@ class TemporaryAccessTask(WritingTask):
             requested_by=params["requested_by"],
             approved_by=params["approved_by"],
         )
-        outcome = run.run_main(db, store, GrantTemporaryAccess(run.policy, request), run.options)
+        return GrantTemporaryAccess(run.policy, request, part)
+
+    def _grant(self, db: Database, store: Store, run: DatabaseRun, part: Part) -> Outcome:
+        outcome = run.run_main(db, store, self._make_goal(run, part), run.options)
         if outcome.changed:
             return outcome
         return replace(outcome, temporary_access=self._find_membership(outcome.records))
+
+    def _grant_on_cluster(self, db: Database, store: Store, run: DatabaseRun) -> None:
+        """Grant the membership after assessing it in each database that it affects. No other one can block it."""
+        manifest = ClusterManifest(self.request.policies)
+        excluded = self.params["exclude_databases"] or ()
+        with db.read_only():
+            listed = list_databases(db.connection)
+        selected, warnings = select_databases(listed, manifest.keys, excluded)
+        db.report(*warnings)
+        managed = [name for name in selected if name in listed]
+        run.policy = manifest.for_cluster(managed, excluded, ())
+
+        part = ClusterPart(frozenset())
+        mode = Mode.CHECK if self.request.check_mode else Mode.PREVIEW
+        preview = run.attempt(db, store, self._make_goal(run, part), replace(run.options, mode=mode))
+        affected = find_affected_databases(db, preview.snapshot, self.params["group"], managed)
+        gains = {}
+        for name in sorted(set(affected).intersection(managed)):
+            with visit_read_only(db, store, run.get_identity(), listed[name]) as other:
+                outcome = assess_gained_access(other, manifest.combine(name), preview.plan.changes)
+                gains[name] = DatabaseResult(other, [outcome], (), diff=False)
+        db.report(*warn_about_unseen_databases(self.params["group"], [name for name in affected if name not in gains]))
+
+        cluster = self._render(db, run, self._grant(db, store, run, part))
+        run.result = _add_databases(db, cluster, gains)
 
     def _revoke(self, db: Database, store: Store, run: DatabaseRun) -> Outcome:
         """Revoke the membership as if it had expired, and return an empty outcome that describes what remains."""
@@ -136,3 +187,22 @@ class TemporaryAccessTask(WritingTask):
                 f' temporary in database "{state_db}"'
             )
             db.report(Finding.warning("membership_remains", message, roles=[member_name, group_name]))
+
+
+def _add_databases(db: Database, cluster: DatabaseResult, gains: Mapping[str, DatabaseResult]) -> dict[str, Any]:
+    """Return the values of the cluster part, with the access gained in each database."""
+    rows = {name: result.list_own_rows() for name, result in gains.items()}
+    # The plan lines of a new grant already state its expiry.
+    repeated = list_temporary_access(cluster.values) if cluster.values["changed"] else []
+    own = [row for row in cluster.list_own_rows() if row not in repeated]
+    body = list_cluster_rows(own, rows, (), {}, MAX_SUMMARY_LENGTH)
+    values = dict(cluster.values)
+    address = db.address.rpartition("@")[2]
+    header = write_header(values, address, cluster.statement_count, "the cluster", applied=not db.settings.check_mode)
+    values["summary"] = [header, *map(str, add_footer(values, join_paragraphs(body.failures, body.rows), body.notice))]
+    values["databases"] = {name: {"access_changes": each.values["access_changes"]} for name, each in gains.items()}
+    if body.notice is not None or any(result.values.get("truncated") for result in gains.values()):
+        values["truncated"] = True
+    if measure(values) > MAX_RESULT_SIZE:
+        values.update(databases={name: {"access_changes": []} for name in gains}, truncated=True)
+    return values

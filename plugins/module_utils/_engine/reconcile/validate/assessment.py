@@ -132,7 +132,7 @@ def assess_plan(
         assessment.impact = assess_impact(
             own.changes,
             (access.before, access.after),
-            _select_for_part(access.changes, desired.part),
+            select_for_part(access.changes, desired.part),
             losses.marks,
             losses.authentication,
             _collect_expiries(inspection, plan),
@@ -173,7 +173,7 @@ def _assess_state_between_parts(
     first = PlannedAccess(snapshot, inspection.preceding.changes)
     second = PlannedAccess(first.after.state, own.changes, names=first.after.roles.names)
     marks = _assess_losses(connection, second, own, desired, goal).marks
-    visible = _select_for_part(second.changes, desired.part)
+    visible = select_for_part(second.changes, desired.part)
     remainder = assess_impact(own.changes, (second.before, second.after), visible, marks, {}, {})
     assessment.impact = replace(assessment.impact, own_digest=remainder.digest)
 
@@ -210,7 +210,7 @@ def _assess_losses(
     """Evaluate the guards, even if they are overridden, so that the summary can show them."""
     if not desired.part.has_local_objects:
         # Only the part for the connected database knows which of these losses it makes up for.
-        access.changes = _select_for_part(access.changes, desired.part)
+        access.changes = select_for_part(access.changes, desired.part)
     problems = find_lockout(access)
     authentication: Mapping[str, AuthenticationChange] = {}
     changes_members = any(isinstance(change, (AddMember, RemoveMember, DropRole)) for change in plan.changes)
@@ -248,7 +248,8 @@ def _collect_expiries(inspection: Inspection, plan: Plan) -> dict[Subject, datet
     return {subject: until for subject, until in expiries.items() if until is not None}
 
 
-def _select_for_part(changes: Sequence[AccessChange], part: Part) -> list[AccessChange]:
+def select_for_part(changes: Sequence[AccessChange], part: Part) -> list[AccessChange]:
+    """Return the changes in access that concern the objects of a part."""
     return [
         change for change in changes if any(part.has_object(change.key.kind, name) for name in change.names or [""])
     ]

@@ -9,7 +9,7 @@
 from __future__ import annotations
 
 from ...validation.options import Options
-from .shared import CONNECTION_OPTIONS, STORE_OPTIONS
+from .shared import CONNECTION_OPTIONS, EXCLUDE_DATABASES, STORE_OPTIONS
 
 EXPORT_OPTIONS: Options = {
     "databases": {
@@ -26,12 +26,7 @@ EXPORT_OPTIONS: Options = {
             " necessary, and other files in it are kept.",
         ],
     },
-    "exclude_databases": {
-        "type": "list",
-        "elements": "str",
-        "check": "pattern",
-        "description": ["The names or patterns of databases to leave out, even if O(databases) selects them."],
-    },
+    **EXCLUDE_DATABASES,
     "schemas": {
         "type": "list",
         "elements": "str",

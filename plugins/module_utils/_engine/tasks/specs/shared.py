@@ -35,6 +35,15 @@ MANIFEST_FORMAT: Options = {
     },
 }
 
+EXCLUDE_DATABASES: Options = {
+    "exclude_databases": {
+        "type": "list",
+        "elements": "str",
+        "check": "pattern",
+        "description": ["The names or patterns of databases to leave out, even if O(databases) selects them."],
+    },
+}
+
 #: The options of every module that uses the state store.
 STORE_OPTIONS: Options = {
     "state_db": {

@@ -9,7 +9,14 @@
 from __future__ import annotations
 
 from ...validation.options import Options
-from .shared import CONNECTION_OPTIONS, MANIFEST_FORMAT, MANIFEST_SOURCES, STORE_OPTIONS, TIMEOUT_OPTIONS
+from .shared import (
+    CONNECTION_OPTIONS,
+    EXCLUDE_DATABASES,
+    MANIFEST_FORMAT,
+    MANIFEST_SOURCES,
+    STORE_OPTIONS,
+    TIMEOUT_OPTIONS,
+)
 
 TEMPORARY_ACCESS_OPTIONS: Options = {
     "group": {
@@ -95,9 +102,21 @@ TEMPORARY_ACCESS_OPTIONS: Options = {
             " after the grant. Nothing else in it is applied.",
             "The policy that was recorded when the manifest was last applied must allow the request too.",
             *MANIFEST_SOURCES,
-            "Required if O(state=present), and ignored otherwise.",
+            "Required if O(state=present) unless O(databases) is set, and ignored otherwise.",
         ],
     },
+    "databases": {
+        "type": "raw",
+        "description": [
+            "The manifests of a cluster's databases, as a directory or a dict. Use the same value as in"
+            " M(pg_access.reconcile.pg_role_reconcile).",
+            "A request then reports the access gained, and evaluates the assertions, in each of these databases in"
+            " which O(group) has privileges. It fails if one of those cannot be read.",
+            "The task connects through O(login_db), which defaults to O(state_db) here. A revocation does not read the"
+            " manifests.",
+        ],
+    },
+    **EXCLUDE_DATABASES,
     **MANIFEST_FORMAT,
     **STORE_OPTIONS,
     **TIMEOUT_OPTIONS,

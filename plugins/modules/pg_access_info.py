@@ -7,7 +7,7 @@ from __future__ import annotations
 
 DOCUMENTATION = r"""
 module: pg_access_info
-short_description: Gather information about effective access in a PostgreSQL database
+short_description: Gather information about effective access in a PostgreSQL database or cluster
 version_added: 1.0.0
 description:
   - Reports the privileges that roles currently have, whether directly, through groups, through C(PUBLIC), as owners or as
@@ -65,6 +65,20 @@ options:
       - Files are read on the controller, relative to the playbook. They can be encrypted with Ansible Vault, and are not
         templated.
     type: raw
+  databases:
+    description:
+      - Report the access in several databases of a cluster. By default, only O(login_db) is examined.
+      - The value is a list of names and patterns, such as V(['*']), or the directory or the dict of manifests that M(pg_access.reconcile.pg_role_reconcile)
+        takes. The privileges are compared with those manifests.
+      - Memberships and shared objects are reported once. They are read through O(login_db), which defaults to O(state_db)
+        here. Each of O(tables) must exist in at least one database.
+      - If a database cannot be read, the task reports all others, and then fails.
+    type: raw
+  exclude_databases:
+    description:
+      - The names or patterns of databases to leave out, even if O(databases) selects them.
+    type: list
+    elements: str
   manifest_format:
     description:
       - The format of all of the task's manifest files. Inline manifests are always native, and Kubernetes resources are
@@ -111,6 +125,11 @@ EXAMPLES = r"""
     login_db: shop
     tables: [inventory.items]
 
+- name: Show the privileges of a role in all databases
+  pg_access.reconcile.pg_access_info:
+    databases: ["*"]
+    roles: [app]
+
 - name: Compare the privileges of a role with the manifest
   pg_access.reconcile.pg_access_info:
     login_db: shop
@@ -148,6 +167,11 @@ privileges:
       description: The role that has the privilege, or V(PUBLIC).
       type: str
       sample: app
+    database:
+      description:
+        - The database in which the privilege was found. Null for memberships, superusers, tablespaces and parameters.
+      type: str
+      sample: shop
     object:
       description: The objects that the privilege applies to.
       type: dict

@@ -12,7 +12,7 @@ from collections.abc import Mapping
 
 from ...module_utils._engine.model.policy import Policy
 from ...module_utils._engine.tasks.specs.access_info import ACCESS_INFO_OPTIONS
-from .._loading.compile import compile_policy
+from .._loading.compile import compile_cluster, compile_policy
 from .task import ControllerTask
 
 
@@ -23,6 +23,11 @@ class AccessInfoController(ControllerTask):
     TASK = "access_info.AccessInfoTask"
 
     def compile_manifests(self) -> Mapping[str, Policy]:
+        databases = self.params["databases"]
+        if isinstance(databases, list) and all(isinstance(name, str) for name in databases):
+            databases = {name: {} for name in databases}
+        if databases is not None:
+            return compile_cluster({**self.params, "databases": databases}, self.secrets)
         if self.params["manifest"] is None:
             return {"": Policy()}
         return {"": compile_policy(self.params, self.secrets)}

@@ -37,8 +37,6 @@ class ExportController(ControllerTask):
                 message = "would be evaluated as a template"
                 hint = "Write [{] for { and [#] for #."
                 problems.append(Finding(path=f"ignore_roles[{index}]", message=message, hint=hint))
-        if self.params["exclude_databases"] and "databases" not in self.arguments:
-            problems.append(Finding(path="exclude_databases", message="requires the databases option"))
         return problems
 
     def render(self, response: Response) -> dict[str, Any]:

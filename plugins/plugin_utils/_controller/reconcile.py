@@ -43,8 +43,6 @@ class ReconcileController(ControllerTask):
         if params["plan"] is not None and not isinstance(params["plan"], Mapping):
             message = f"must be a path or a dict, not {describe_value(params['plan'])}"
             problems.append(Finding(path="plan", message=message))
-        if params["exclude_databases"] and params["databases"] is None:
-            problems.append(Finding(path="exclude_databases", message="requires the databases option"))
         for name in ("output_dir", "expected_system_identifier"):
             if params[name] == "":
                 problems.append(Finding(path=name, message="is empty", hint="Set it, or remove the option."))

@@ -174,6 +174,8 @@ class ControllerTask:
     def _compile(self) -> Request:
         self.params, problems = read_params(self.arguments, self.SPEC)
         problems += self.check_params()
+        if self.params["exclude_databases"] and "databases" not in self.arguments:
+            problems.append(Finding(path="exclude_databases", message="requires the databases option"))
         try:
             policies = self.compile_manifests()
         except ManifestInvalid as invalid:

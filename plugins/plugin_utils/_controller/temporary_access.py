@@ -36,8 +36,6 @@ class TemporaryAccessController(ControllerTask):
         if not self._is_grant():
             return []
         problems = []
-        if self.params["exclude_databases"] and self.params["databases"] is None:
-            problems.append(Finding(path="exclude_databases", message="requires the databases option"))
         for name, hint in _REQUIRED_FOR_GRANT.items():
             is_optional = name == "manifest" and "databases" in self.arguments
             if not is_optional and not str(self.arguments.get(name, "")).strip():

@@ -70,6 +70,7 @@ def test_explanation_includes_every_membership_and_the_manifest_entry(inventory:
         "entry": "profiles.editor.grants[0] for inventory_editor",
         "unusable": [],
         "parent_of": None,
+        "database": inventory.name,
     }
     member = find_entry(result, "app", "role", "inventory_editor", privilege="INHERIT")
     assert (member["via"], member["entry"]) == (["team"], "memberships[0].members[0]")
@@ -367,3 +368,39 @@ def test_privileges_on_ancestors_are_listed_for_a_child_table(db: Database) -> N
         ("hidden.child", "base", "SELECT"),
     }
     assert "table s.root (includes the rows of hidden.leaf)" in result.summary
+
+
+def test_cluster_is_reported_even_if_one_database_cannot_be_read(db: Database) -> None:
+    db.sql("CREATE ROLE team; CREATE ROLE bi LOGIN IN ROLE team; CREATE ROLE auditor LOGIN")
+    for name, table in (("billing", "cards"), ("crm", "leads"), ("locked", "cards")):
+        db.sql(f"CREATE DATABASE {name} {db.cluster.template}")
+        db.connect(dbname=name).execute(f"CREATE TABLE {table} (); GRANT SELECT ON {table} TO team")
+    db.sql("REVOKE CONNECT ON DATABASE locked FROM PUBLIC")
+    cluster: dict[str, Any] = {"databases": ["*"], "login_user": "auditor", "login_db": None}
+
+    def list_access(result: Result) -> list[tuple[Any, ...]]:
+        items = [item for item in result.privileges if item["object"]["type"] in ("role", "table", "*")]
+        return [
+            (item["database"], item["role"], item["object"]["name"]) for item in items if item["privilege"] != "SET"
+        ]
+
+    expected = [(None, "bi", "team"), ("billing", "bi", "cards"), ("crm", "bi", "leads")]
+    partial = db.access_info(roles=["bi"], **cluster)
+    assert partial.failed and "locked" in partial.summary[0], partial
+    assert list_access(partial) == expected
+
+    cluster["exclude_databases"] = ["locked"]
+    complete = db.access_info(roles=["bi"], **cluster)
+    assert not complete.failed and list_access(complete) == expected and "locked" in complete.summary[-1]
+    check_result("pg_access_info", complete)
+    by_table = db.access_info(roles=["bi", "postgres"], tables=["public.cards", "public.leads"], **cluster)
+    assert [each for each in list_access(by_table) if each[1] == "bi" or not each[0]] == [
+        (None, "postgres", "*"),
+        *expected[1:],
+    ]
+    assert db.access_info(tables=["public.cards", "public.typo"], **cluster).error_code == "object_missing"
+
+    entry = {"role": "team", "privileges": "SELECT", "object": {"type": "table", "schema": "public", "name": "cards"}}
+    cluster["databases"] = {"billing": {"grants": [entry]}, "crm": {"schemas": [{"name": "public"}]}}
+    compared = db.access_info(roles=["team"], tables=["public.cards", "public.leads"], **cluster)
+    assert [item["status"] for item in compared.privileges] == ["declared", "undeclared"]

@@ -84,6 +84,12 @@ def explain_access(
     return list(dict.fromkeys(explanations))
 
 
+def select_existing_tables(names: Sequence[str], before: Snapshot, decision: Decision) -> list[str]:
+    """Return those of the ``table_names`` for ``explain_access`` that exist in this database."""
+    objects = compare_objects(before, decision)
+    return [name for name in names if _select_table(objects, name)]
+
+
 def _check_roles_exist(names: Sequence[str], before: Snapshot, after: Snapshot) -> Iterator[Finding]:
     for position, name in enumerate(names):
         if name.lower() == PUBLIC or before.role_oid(name) is not None or after.role_oid(name) is not None:

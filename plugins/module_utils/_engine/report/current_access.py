@@ -15,7 +15,7 @@ from datetime import datetime
 from ..common.findings import Finding
 from ..db.database import Database
 from ..explain.model import PENDING, Explanation
-from ..explain.questions import explain_access
+from ..explain.questions import explain_access, select_existing_tables
 from ..model.changes import Plan, SkippedChange
 from ..model.options import Options, Planning
 from ..model.policy import Policy
@@ -41,11 +41,13 @@ class CurrentAccess:
         snapshot: The roles, and the objects of all schemas.
         records: The state store's records. They are empty if it cannot be read.
         privileges: The selected privileges and memberships.
+        tables: The selected tables that exist.
     """
 
     snapshot: Snapshot
     records: Records
     privileges: Sequence[Explanation]
+    tables: Sequence[str]
 
 
 class _CompareManifest(ApplyManifest):
@@ -65,6 +67,8 @@ def read_current_access(
     cutoff: datetime,
     roles: Sequence[str] | None,
     tables: Sequence[str] | None,
+    *,
+    missing_ok: bool = False,
 ) -> CurrentAccess:
     """Read the selected privileges in one read-only transaction.
 
@@ -75,6 +79,7 @@ def read_current_access(
         cutoff: The time against which the manifest's expiries are compared.
         roles: The roles to report, or None for all.
         tables: The tables to report, or None for all objects.
+        missing_ok: Whether to skip the tables that do not exist.
 
     Raises:
         Failure: The catalog could not be read, or a selected role or table does not exist.
@@ -90,8 +95,10 @@ def read_current_access(
 
     progress.start("explain")
     decision = _compare_with_manifest(db, inspection, snapshot)
+    if tables and missing_ok:
+        tables = select_existing_tables(tables, snapshot, decision)
     privileges = explain_access(roles, tables, snapshot, decision, inspection.lookups)
-    return CurrentAccess(snapshot, inspection.records, privileges)
+    return CurrentAccess(snapshot, inspection.records, privileges, tables or ())
 
 
 def _compare_with_manifest(db: Database, inspection: Inspection, snapshot: Snapshot) -> Decision:

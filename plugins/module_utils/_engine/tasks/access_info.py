@@ -9,23 +9,34 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Sequence
+import sys
+from collections.abc import Collection, Iterator, Mapping, Sequence
+from dataclasses import replace
 from typing import Any
 
 from ..catalog.cluster import read_identity
+from ..catalog.databases import list_databases, list_undeclared, select_databases
 from ..common.escaping import escape_invisible
-from ..common.failure import MAX_RESULT_SIZE, Failure
-from ..common.findings import Finding
+from ..common.failure import MAX_RESULT_SIZE, Failure, as_failure
+from ..common.findings import Finding, join_names
+from ..common.grouping import group_by
+from ..common.privileges import SHARED_KINDS
 from ..db.database import Database
 from ..explain.items import build_items
-from ..explain.model import Explanation
+from ..explain.model import EVERYTHING, ROLE, Explanation
 from ..explain.summary_lines import format_explanations
-from ..model.policy import Policy
+from ..model.parts import CLUSTER
+from ..model.snapshot import Identity
+from ..output.cluster_summary import list_cluster_rows
 from ..output.return_values import list_temporary_memberships
+from ..output.rows import Row
 from ..output.server import describe_server
 from ..output.summary import list_temporary_access
 from ..reconcile.temporary_access import list_recorded_memberships
 from ..report.current_access import CurrentAccess, read_current_access
+from ..store.store import Store
+from .cluster_manifest import ClusterManifest
+from .read_only_visit import visit_read_only
 from .specs.access_info import ACCESS_INFO_OPTIONS
 from .task import Task
 
@@ -41,63 +52,148 @@ class AccessInfoTask(Task):
 
     SPEC = ACCESS_INFO_OPTIONS
 
-    _result: dict[str, Any]
+    _result: dict[str, Any] | None = None
 
     def perform(self) -> None:
-        policy = self.request.policies[""]
-        self.journal.redactor.allow(policy.named_roles.keys)
-        with self.connect() as connected:
+        policies = self.request.policies
+        for policy in policies.values():
+            self.journal.redactor.allow(policy.named_roles.keys)
+        with self.connect(self.get_maintenance_database() if CLUSTER in policies else "") as connected:
             # In check mode, the store neither writes nor terminates a session that blocks it.
             db = connected.with_settings(check_mode=True)
-            try:
-                access = self._read_access(db, policy)
-            except Failure as failure:
-                raise failure.with_lines(policy.line_numbers) from None
-
-        result: dict[str, Any] = {
-            "changed": False,
-            "temporary_access": self._list_temporary_access(access),
-            "server": describe_server(access.snapshot),
-        }
-        result.update(_list_privileges(db, access.privileges))
-        result["summary"] = self._summarize(result, has_manifest=not policy.is_empty)
-        self._result = result
+            identity = read_identity(db)
+            with self.open_store(db, identity) as store:
+                if CLUSTER in policies:
+                    self._report_cluster(db, store, identity)
+                else:
+                    self._report_database(db, store, identity)
 
     def build_result(self) -> dict[str, Any]:
-        return self._result
+        return self._result or {}
 
-    def _read_access(self, db: Database, policy: Policy) -> CurrentAccess:
-        params = self.params
-        identity = read_identity(db)
-        with self.open_store(db, identity) as store:
-            return read_current_access(db, store, policy, identity.clock, params["roles"], params["tables"])
+    def build_failed_result(self, failure: Failure) -> dict[str, Any]:
+        return {**self.build_result(), **super().build_failed_result(failure)}
 
-    def _list_temporary_access(self, access: CurrentAccess) -> list[dict[str, Any]]:
+    def _report_database(self, db: Database, store: Store, identity: Identity) -> None:
+        policy = self.request.policies[""]
+        try:
+            access = read_current_access(db, store, policy, identity.clock, self.params["roles"], self.params["tables"])
+        except Failure as failure:
+            raise failure.with_lines(policy.line_numbers) from None
+        result = self._describe(db, access, {identity.database: access.privileges})
+        self._set_result(result, self._format(result["privileges"]))
+
+    def _report_cluster(self, db: Database, store: Store, identity: Identity) -> None:
+        """Report every database that can be read, and then fail if any could not."""
+        roles, tables = self.params["roles"], self.params["tables"]
+        manifest = ClusterManifest(self.request.policies)
+        excluded = self.params["exclude_databases"] or ()
+        with db.read_only():
+            listed = list_databases(db.connection)
+        names, warnings = select_databases(listed, manifest.keys, excluded)
+        db.report(*warnings)
+        if not names:
+            raise as_failure([Finding(path="databases", message="no database is selected", code="object_missing")])
+
+        policy = manifest.for_cluster(names, excluded, ())
+        cluster = read_current_access(db, store, policy, identity.clock, roles, None if tables is None else ())
+        shared = list(filter(_is_shared, cluster.privileges))
+        explanations: dict[str, Sequence[Explanation]] = {identity.database: []}
+        found: set[str] = set()
+        problems = []
+        for name in names:
+            try:
+                if name not in listed:
+                    raise Failure("object_missing", f'database "{name}" does not exist')
+                policy = manifest.for_database(name)
+                with visit_read_only(db, store, identity, listed[name]) as other:
+                    access = read_current_access(other, store, policy, identity.clock, roles, tables, missing_ok=True)
+            except Failure as failure:
+                self.journal.signals.resume()  # Raises if the failure came from a signal.
+                problems.append(replace(failure.to_problem(), object=name))
+                continue
+            found.update(access.tables)
+            explanations[name] = [each for each in access.privileges if not _is_shared(each)]
+            if tables is not None:
+                shared += filter(_is_shared, access.privileges)
+        explanations[identity.database] = [*dict.fromkeys(shared), *explanations[identity.database]]
+
+        unread = [str(problem.object) for problem in problems]
+        if not unread and (missing := list(_report_missing_tables(tables or (), found))):
+            raise as_failure(missing)
+        result = self._describe(db, cluster, explanations)
+        by_database = group_by(result["privileges"], lambda item: item["database"] or "")
+        rows = {name: [Row("", line, 1) for line in self._format(items)] for name, items in by_database.items()}
+        body = list_cluster_rows(rows.pop("", []), rows, (), {}, sys.maxsize)
+        omitted = list_undeclared(listed, names, ())
+        self._set_result(result, list(map(str, (*body.failures, *body.rows))), omitted, unread)
+        if problems:
+            raise as_failure(problems)
+
+    def _describe(
+        self, db: Database, access: CurrentAccess, explanations: Mapping[str, Sequence[Explanation]]
+    ) -> dict[str, Any]:
         roles = self.params["roles"]
-        selected = []
+        memberships = []
         for membership in list_recorded_memberships(access.records):
             if roles is None or membership.member in roles or membership.group in roles:
-                selected.append(membership)
-        return list_temporary_memberships(selected)
+                memberships.append(membership)
+        return {
+            "changed": False,
+            "temporary_access": list_temporary_memberships(memberships),
+            "server": describe_server(access.snapshot),
+            **_list_privileges(db, explanations),
+        }
 
-    def _summarize(self, result: dict[str, Any], *, has_manifest: bool) -> list[str]:
-        roles = self.params["roles"] or ()
+    def _format(self, items: Sequence[dict[str, Any]]) -> list[str]:
         by_object = self.params["tables"] is not None
-        lines = format_explanations(result["privileges"], roles, by_object=by_object, reasons=has_manifest)
+        has_manifest = not all(policy.is_empty for policy in self.request.policies.values())
+        return format_explanations(items, self.params["roles"] or (), by_object=by_object, reasons=has_manifest)
+
+    def _set_result(
+        self, result: dict[str, Any], lines: list[str], omitted: Sequence[str] = (), unread: Sequence[str] = ()
+    ) -> None:
+        """Add the summary, which names the databases that were not selected or could not be read."""
         lines = _shorten(lines) or ["No matching privileges"]
         if result.get("truncated"):
             lines.append("INCOMPLETE: set roles or tables to narrow the result.")
+        if unread:
+            lines.insert(0, escape_invisible(f"INCOMPLETE: could not read {join_names(unread)}"))
+        if omitted:
+            lines.append(escape_invisible(f"Databases that were not examined: {join_names(omitted)}"))
         lines += [escape_invisible(row.text) for row in list_temporary_access(result)]
-        return lines
+        self._result = {**result, "summary": lines}
 
 
-def _list_privileges(db: Database, explanations: Sequence[Explanation]) -> dict[str, Any]:
+def _is_shared(explanation: Explanation) -> bool:
+    """Return whether a privilege belongs to no database in particular."""
+    kind = explanation.held.kind
+    return kind in (ROLE, EVERYTHING) or (kind in SHARED_KINDS and kind != "database")
+
+
+def _report_missing_tables(tables: Sequence[str], found: Collection[str]) -> Iterator[Finding]:
+    for position, name in enumerate(tables):
+        if name not in found:
+            message = f'table "{name}" does not exist in any of the selected databases'
+            hint = None if "." in name else "Qualify the name with its schema."
+            yield Finding(path=f"tables[{position}]", message=message, hint=hint, code="object_missing")
+
+
+def _build_items(explanations: Mapping[str, Sequence[Explanation]], *, brief: bool) -> list[dict[str, Any]]:
+    items = []
+    for database, own in explanations.items():
+        for explanation, item in zip(own, build_items(own, brief=brief)):
+            items.append({**item, "database": None if _is_shared(explanation) else database})
+    return items
+
+
+def _list_privileges(db: Database, explanations: Mapping[str, Sequence[Explanation]]) -> dict[str, Any]:
     """Return ``privileges``, and ``truncated`` if the list had to be shortened because AWX drops large results."""
-    items = build_items(explanations, brief=False)
+    items = _build_items(explanations, brief=False)
     if len(json.dumps(items)) <= _MAX_PRIVILEGES_SIZE:
         return {"privileges": items}
 
-    items = build_items(explanations, brief=True)
+    items = _build_items(explanations, brief=True)
     kept = []
     size = 0
     for item in items:

@@ -9,7 +9,7 @@
 from __future__ import annotations
 
 from ...validation.options import Options
-from .shared import CONNECTION_OPTIONS, MANIFEST_FORMAT, MANIFEST_SOURCES, STORE_OPTIONS
+from .shared import CONNECTION_OPTIONS, EXCLUDE_DATABASES, MANIFEST_FORMAT, MANIFEST_SOURCES, STORE_OPTIONS
 
 ACCESS_INFO_OPTIONS: Options = {
     "roles": {
@@ -50,6 +50,18 @@ ACCESS_INFO_OPTIONS: Options = {
             *MANIFEST_SOURCES,
         ],
     },
+    "databases": {
+        "type": "raw",
+        "description": [
+            "Report the access in several databases of a cluster. By default, only O(login_db) is examined.",
+            "The value is a list of names and patterns, such as V(['*']), or the directory or the dict of manifests"
+            " that M(pg_access.reconcile.pg_role_reconcile) takes. The privileges are compared with those manifests.",
+            "Memberships and shared objects are reported once. They are read through O(login_db), which defaults to"
+            " O(state_db) here. Each of O(tables) must exist in at least one database.",
+            "If a database cannot be read, the task reports all others, and then fails.",
+        ],
+    },
+    **EXCLUDE_DATABASES,
     **MANIFEST_FORMAT,
     **STORE_OPTIONS,
     **CONNECTION_OPTIONS,

@@ -6,13 +6,11 @@
   hosts: "{{ 'localhost' | pg_access.reconcile._require_hosts(groups) }}"
   connection: local
   gather_facts: false
+  vars_files: [vars/common.yml]
   vars:
-    # Resolve relative paths against the current directory, because the playbook is inside the collection.
-    _cwd: "{{ lookup('ansible.builtin.env', 'PWD') }}/"
-    _manifests: >-
-      {{ [manifest | mandatory('The manifest variable is required. Add -e manifest=FILE.')]
-         | flatten | map('regex_replace', '^(?!/)', _cwd) }}
-    _checked: "{{ lookup('pg_access.reconcile._check_assertions', *_manifests) }}"
+    _checked: >-
+      {{ lookup('pg_access.reconcile._check_assertions', *_manifests, exclude_databases=_excluded_databases,
+                databases=_databases if databases is defined else none) }}
   tasks:
     - name: Report the limits of an offline check
       ansible.builtin.debug:

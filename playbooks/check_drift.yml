@@ -8,9 +8,8 @@
 - name: Check for drift
   hosts: "{{ pg_access_hosts | default('localhost') | pg_access.reconcile._require_hosts(groups) }}"
   gather_facts: false
+  vars_files: [vars/common.yml]
   vars:
-    # Resolve relative paths against the current directory, because the playbook is inside the collection.
-    _cwd: "{{ lookup('ansible.builtin.env', 'PWD') }}/"
     _plan: ""
   tasks:
     - name: Make a plan

@@ -8,9 +8,8 @@
 - name: Export a PostgreSQL database as a manifest
   hosts: "{{ pg_access_hosts | default('localhost') | pg_access.reconcile._require_hosts(groups) }}"
   gather_facts: false
+  vars_files: [vars/common.yml]
   vars:
-    # Resolve relative paths against the current directory, because the playbook is inside the collection.
-    _cwd: "{{ lookup('ansible.builtin.env', 'PWD') }}/"
     # Hosts often have databases of the same name.
     _host: "{{ '' if inventory_hostname == 'localhost' else inventory_hostname | replace('/', '%2F') ~ '-' }}"
     # The prefix keeps the default from overwriting a handwritten manifest.
@@ -19,21 +18,22 @@
     - name: Reject facts that are named like variables
       ansible.builtin.import_tasks: tasks/reject_facts.yml
       vars:
-        _inputs: [databases, dest, exclude_databases, ignore_roles, login_db, login_host, login_port, login_user,
-                  pg_access_hosts, roles, schemas, state_db, state_owner, wildcards]
+        _inputs: [dest, ignore_roles, roles, schemas, wildcards]
 
     - name: Export roles and privileges
       pg_access.reconcile.pg_role_export:
         login_host: "{{ login_host | default(omit) }}"
         login_port: "{{ login_port | default(omit) }}"
         login_user: "{{ login_user | default(omit) }}"
+        login_password: "{{ login_password | default(omit) }}"
         login_db: "{{ login_db | default(omit) }}"
+        session_role: "{{ session_role | default(omit) }}"
         state_db: "{{ state_db | default(omit) }}"
         state_owner: "{{ state_owner | default(omit) }}"
-        databases: "{{ databases.split(',') if databases | default(none) is string else databases | default(omit) }}"
-        exclude_databases: >-
-          {{ exclude_databases.split(',') if exclude_databases | default(none) is string
-             else exclude_databases | default(omit) }}
+        databases: >-
+          {{ omit if databases is undefined
+             else _database_names or query('pg_access.reconcile._database_names', _databases) }}
+        exclude_databases: "{{ _excluded_databases | default(omit, true) }}"
         schemas: "{{ schemas | default(omit) }}"
         roles: "{{ roles | default(omit) }}"
         ignore_roles: "{{ ignore_roles | default(omit) }}"

@@ -1,29 +1,20 @@
 ---
 # Grant a login temporary membership in a group, or renew an active one.
 #
-#   ansible-playbook pg_access.reconcile.grant_temporary_access -e manifest=access/shop.yml \
+#   ansible-playbook pg_access.reconcile.grant_temporary_access -e login_db=shop -e manifest=access/shop.yml \
 #     -e group=shop_editor -e member=alice -e duration=2h -e reason=INC-4711
 #
+# For a cluster, set databases instead of login_db.
 # To run it on inventory hosts, add: -e pg_access_hosts=PATTERN --become --become-user postgres
 - name: Grant temporary access
   hosts: "{{ pg_access_hosts | default('localhost') | pg_access.reconcile._require_hosts(groups) }}"
   gather_facts: false
-  vars:
-    # Resolve relative paths against the current directory, because the playbook is inside the collection.
-    _cwd: "{{ lookup('ansible.builtin.env', 'PWD') }}/"
-    _manifests: >-
-      {{ [manifest | mandatory('The manifest variable is required. Add -e manifest=FILE.')]
-         | flatten | map('regex_replace', '^(?!/)', _cwd) }}
-    # Unless the environment selects a database, access/shop.yml implies the database shop.
-    _default_db: >-
-      {{ '' if lookup('ansible.builtin.env', 'PGDATABASE') or lookup('ansible.builtin.env', 'PGSERVICE')
-         else _manifests | first | regex_replace('/$', '') | basename | splitext | first }}
+  vars_files: [vars/common.yml]
   tasks:
     - name: Reject facts that are named like variables
       ansible.builtin.import_tasks: tasks/reject_facts.yml
       vars:
-        _inputs: [approved_by, awx_job_id, duration, group, login_db, login_host, login_port, login_user, manifest,
-                  member, pg_access_hosts, reason, requested_by, state_db, state_owner]
+        _inputs: [approved_by, awx_job_id, duration, group, member, reason, requested_by]
 
     - name: Grant the temporary membership
       connection: "{{ omit if pg_access_hosts is defined else 'local' }}"
@@ -31,10 +22,15 @@
         login_host: "{{ login_host | default(omit) }}"
         login_port: "{{ login_port | default(omit) }}"
         login_user: "{{ login_user | default(omit) }}"
-        login_db: "{{ login_db | default(_default_db) }}"
+        login_password: "{{ login_password | default(omit) }}"
+        login_db: "{{ login_db | default(omit) }}"
+        session_role: "{{ session_role | default(omit) }}"
         state_db: "{{ state_db | default(omit) }}"
         state_owner: "{{ state_owner | default(omit) }}"
-        manifest: "{{ _manifests }}"
+        manifest: "{{ _manifests if manifest is defined else omit }}"
+        manifest_format: "{{ manifest_format | default(omit) }}"
+        databases: "{{ _databases if databases is defined else omit }}"
+        exclude_databases: "{{ _excluded_databases | default(omit, true) }}"
         group: "{{ group | mandatory('The group variable is required. Add -e group=GROUP.') }}"
         member: >-
           {{ omit if awx_job_id is defined

@@ -8,19 +8,13 @@
 - name: Synchronize PostgreSQL roles with an LDAP directory
   hosts: "{{ pg_access_hosts | default('localhost') | pg_access.reconcile._require_hosts(groups) }}"
   gather_facts: false
-  vars:
-    # Resolve relative paths against the current directory, because the playbook is inside the collection.
-    _cwd: "{{ lookup('ansible.builtin.env', 'PWD') }}/"
-    _manifests: >-
-      {{ [manifest | mandatory('The manifest variable is required. Add -e manifest=FILE.')]
-         | flatten | map('regex_replace', '^(?!/)', _cwd) }}
+  vars_files: [vars/common.yml]
   tasks:
     - name: Reject facts that are named like variables
       ansible.builtin.import_tasks: tasks/reject_facts.yml
       vars:
         _inputs: [ldap_base, ldap_bind_dn, ldap_groups, ldap_ignore, ldap_python, ldap_terminate_sessions, ldap_timeout,
-                  ldap_uri, ldap_users_group, login_db, login_host, login_port, login_user, manifest, manifest_format,
-                  max_member_removals, output_dir, pg_access_hosts, plan, state_db, state_owner]
+                  ldap_uri, ldap_users_group, max_member_removals, output_dir, plan]
 
     - name: Search for users and groups
       community.general.ldap_search:
@@ -54,14 +48,20 @@
         login_host: "{{ login_host | default(omit) }}"
         login_port: "{{ login_port | default(omit) }}"
         login_user: "{{ login_user | default(omit) }}"
+        login_password: "{{ login_password | default(omit) }}"
         login_db: "{{ login_db | default(omit) }}"
+        session_role: "{{ session_role | default(omit) }}"
         state_db: "{{ state_db | default(omit) }}"
         state_owner: "{{ state_owner | default(omit) }}"
         max_member_removals: "{{ max_member_removals | default(omit) }}"
         output_dir: "{{ output_dir | regex_replace('^(?!/)', _cwd) if output_dir is defined else omit }}"
         plan: "{{ plan | regex_replace('^(?!/)', _cwd) if plan is defined else omit }}"
         manifest_format: "{{ manifest_format | default(omit) }}"
-        manifest: "{{ _manifests + [_ldap_manifest] }}"
+        manifest: >-
+          {{ _manifests + [_ldap_manifest] if manifest is defined or databases is defined
+             else undef(hint='The manifest variable is required. Add -e manifest=FILE.') }}
+        databases: "{{ _databases if databases is defined else omit }}"
+        exclude_databases: "{{ _excluded_databases | default(omit, true) }}"
       vars:
         _ldap_manifest: >-
           {{ _search.results

@@ -1,6 +1,6 @@
 ---
 # Revoke access whose recorded expiry has passed. Run this playbook on a schedule.
-# One run covers every database of the cluster.
+# One run covers every database of the cluster, whatever the values of databases and exclude_databases.
 #
 #   ansible-playbook pg_access.reconcile.revoke_expired
 #
@@ -8,11 +8,12 @@
 - name: Revoke expired access
   hosts: "{{ pg_access_hosts | default('localhost') | pg_access.reconcile._require_hosts(groups) }}"
   gather_facts: false
+  vars_files: [vars/common.yml]
   tasks:
     - name: Reject facts that are named like variables
       ansible.builtin.import_tasks: tasks/reject_facts.yml
       vars:
-        _inputs: [login_db, login_host, login_port, login_user, pg_access_hosts, state_db, state_owner]
+        _inputs: []
 
     - name: Enforce recorded expiries
       connection: "{{ omit if pg_access_hosts is defined else 'local' }}"
@@ -20,7 +21,9 @@
         login_host: "{{ login_host | default(omit) }}"
         login_port: "{{ login_port | default(omit) }}"
         login_user: "{{ login_user | default(omit) }}"
+        login_password: "{{ login_password | default(omit) }}"
         login_db: "{{ login_db | default(state_db) | default('postgres') }}"
+        session_role: "{{ session_role | default(omit) }}"
         state_db: "{{ state_db | default(omit) }}"
         state_owner: "{{ state_owner | default(omit) }}"
         reconciliation_mode: expired_only

@@ -7,12 +7,12 @@
 - name: Revoke temporary access
   hosts: "{{ pg_access_hosts | default('localhost') | pg_access.reconcile._require_hosts(groups) }}"
   gather_facts: false
+  vars_files: [vars/common.yml]
   tasks:
     - name: Reject facts that are named like variables
       ansible.builtin.import_tasks: tasks/reject_facts.yml
       vars:
-        _inputs: [awx_job_id, group, login_db, login_host, login_port, login_user, member, pg_access_hosts, state_db,
-                  state_owner]
+        _inputs: [awx_job_id, group, member]
 
     - name: Revoke the temporary membership
       connection: "{{ omit if pg_access_hosts is defined else 'local' }}"
@@ -20,7 +20,9 @@
         login_host: "{{ login_host | default(omit) }}"
         login_port: "{{ login_port | default(omit) }}"
         login_user: "{{ login_user | default(omit) }}"
+        login_password: "{{ login_password | default(omit) }}"
         login_db: "{{ login_db | default(state_db) | default('postgres') }}"
+        session_role: "{{ session_role | default(omit) }}"
         state_db: "{{ state_db | default(omit) }}"
         state_owner: "{{ state_owner | default(omit) }}"
         group: "{{ group | mandatory('The group variable is required. Add -e group=GROUP.') }}"

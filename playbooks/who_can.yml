@@ -2,26 +2,34 @@
 # Show the roles that can access a table, or the privileges of a role.
 #
 #   ansible-playbook pg_access.reconcile.who_can -e login_db=shop -e table=orders.items
-#   ansible-playbook pg_access.reconcile.who_can -e login_db=shop -e role=app
+#   ansible-playbook pg_access.reconcile.who_can -e 'databases=*' -e role=app
 #
 # To run it on inventory hosts, add: -e pg_access_hosts=PATTERN --become --become-user postgres
 - name: Show effective access
   hosts: "{{ pg_access_hosts | default('localhost') | pg_access.reconcile._require_hosts(groups) }}"
   gather_facts: false
+  vars_files: [vars/common.yml]
   tasks:
     - name: Reject facts that are named like variables
       ansible.builtin.import_tasks: tasks/reject_facts.yml
       vars:
-        _inputs: [login_db, login_host, login_port, login_user, pg_access_hosts, role, state_db, state_owner, table]
+        _inputs: [role, table]
 
     - name: List privileges and their sources
       pg_access.reconcile.pg_access_info:
         login_host: "{{ login_host | default(omit) }}"
         login_port: "{{ login_port | default(omit) }}"
         login_user: "{{ login_user | default(omit) }}"
+        login_password: "{{ login_password | default(omit) }}"
         login_db: "{{ login_db | default(omit) }}"
+        session_role: "{{ session_role | default(omit) }}"
         state_db: "{{ state_db | default(omit) }}"
         state_owner: "{{ state_owner | default(omit) }}"
+        # Without the manifests of the databases, a comparison would call their privileges undeclared.
+        manifest: "{{ omit if manifest is undefined or (databases is defined and _database_names) else _manifests }}"
+        manifest_format: "{{ manifest_format | default(omit) }}"
+        databases: "{{ (_database_names or _databases) if databases is defined else omit }}"
+        exclude_databases: "{{ _excluded_databases | default(omit, true) }}"
         roles: "{{ role | default(omit, true) }}"
         tables: "{{ table | default(omit, true) }}"
       register: _result

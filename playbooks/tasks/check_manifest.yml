@@ -3,9 +3,8 @@
 - name: Reject facts that are named like variables
   ansible.builtin.import_tasks: reject_facts.yml
   vars:
-    _inputs: [adopt_schema_owners, databases, exclude_databases, fingerprint_key, login_db, login_host, login_password,
-              login_port, login_user, manifest, manifest_format, max_member_removals, max_revokes, passwords,
-              pg_access_hosts, plan_for, reconciliation_mode, session_role, state_db, state_owner]
+    _inputs: [adopt_schema_owners, fingerprint_key, max_member_removals, max_revokes, passwords, plan_for,
+              reconciliation_mode]
 
 - name: Compare the databases with their manifests
   connection: "{{ omit if pg_access_hosts is defined else 'local' }}"
@@ -25,20 +24,12 @@
     max_member_removals: "{{ max_member_removals | default(omit) }}"
     passwords: "{{ passwords | default(omit) }}"
     fingerprint_key: "{{ fingerprint_key | default(omit) }}"
-    manifest: "{{ [manifest] | flatten | map('regex_replace', '^(?!/)', _cwd) | list if manifest is defined else omit }}"
+    manifest: "{{ _manifests if manifest is defined else omit }}"
     manifest_format: "{{ manifest_format | default(omit) }}"
-    databases: >-
-      {{ omit if databases is undefined else databases | regex_replace('^(?!/)', _cwd) if databases is string
-         else dict(databases | zip(_paths)) }}
-    exclude_databases: >-
-      {{ exclude_databases.split(',') if exclude_databases | default(none) is string
-         else exclude_databases | default(omit) }}
+    databases: "{{ _databases if databases is defined else omit }}"
+    exclude_databases: "{{ _excluded_databases | default(omit, true) }}"
     plan: "{{ _plan | default(omit, true) }}"
     facts: false
-  vars:
-    _paths: >-
-      {{ (databases if databases | default(none) is mapping else {}).values() | batch(1) | map('flatten')
-         | map('map', 'regex_replace', '^(?!/)', _cwd) | map('list') | list }}
   check_mode: true
   register: _check
   # The playbook reports a failure later, without dumping the result. Errors in the arguments bypass failed_when.

@@ -21,7 +21,13 @@ options:
     description: Paths of manifest files or directories.
     type: list
     elements: str
-    required: true
+  databases:
+    description: The manifests of a cluster's databases, as a directory or a dict.
+    type: raw
+  exclude_databases:
+    description: The names or patterns of the keys of O(databases) to leave out.
+    type: list
+    elements: str
 """
 
 EXAMPLES = """
@@ -43,7 +49,10 @@ from typing import Any
 
 from ansible.plugins.lookup import LookupBase
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.findings import ManifestInvalid
-from ansible_collections.pg_access.reconcile.plugins.plugin_utils._action import load_manifest_files
+from ansible_collections.pg_access.reconcile.plugins.plugin_utils._action import (
+    load_database_files,
+    load_manifest_files,
+)
 from ansible_collections.pg_access.reconcile.plugins.plugin_utils.offline_assertions import evaluate_assertions
 
 
@@ -53,15 +62,26 @@ class LookupModule(LookupBase):  # type: ignore[misc]
     def run(self, terms: list[str], variables: Any = None, **kwargs: Any) -> list[dict[str, list[str]]]:
         """Return the failures and the contents of the files."""
         search_path = variables.get("ansible_search_path", [])
-        contents = {}
-        failures = []
-        for part in load_manifest_files(list(terms), self._loader, search_path):
-            if "error" in part:
-                failures.append(f"{part['file']!r} {part['error']}")
-            else:
-                contents[part["file"]] = base64.b64decode(part["content"]).decode("utf-8")
+        databases = kwargs.get("databases") or {}
+        failures: list[str] = []
+        if not terms and not databases:
+            failures.append("The manifest variable is required. Add -e manifest=FILE.")
+        if not isinstance(databases, (str, dict)):
+            failures.append("The databases variable must be a directory, or a dict with a manifest for each database.")
+            databases = {}
+
+        shared = _decode(load_manifest_files(list(terms), self._loader, search_path), failures)
+        parts = load_database_files(databases, self._loader, search_path)
+        by_database = {name: _decode(own, failures) for name, own in parts.items()}
         try:
-            failures = failures or evaluate_assertions(contents)
+            failures = failures or evaluate_assertions(shared, by_database, kwargs.get("exclude_databases") or ())
         except ManifestInvalid as error:
             failures = [problem.text for problem in error.problems]
+        contents = {path: text for files in (shared, *by_database.values()) for path, text in files.items()}
         return [{"failures": failures, "contents": [] if failures else list(contents.values())}]
+
+
+def _decode(parts: list[Any], failures: list[str]) -> dict[str, str]:
+    """Return the text of each file by path, and add the unreadable ones to ``failures``."""
+    failures += [f"{part['file']!r} {part['error']}" for part in parts if "error" in part]
+    return {part["file"]: base64.b64decode(part["content"]).decode("utf-8") for part in parts if "error" not in part}

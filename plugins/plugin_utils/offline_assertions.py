@@ -10,7 +10,7 @@ from __future__ import annotations
 
 import base64
 import itertools
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from typing import Any
 
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.findings import (
@@ -50,31 +50,52 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planne
 )
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.diff.scope import compute_scope
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.plan import make_plan
-from ansible_collections.pg_access.reconcile.plugins.plugin_utils._loading.compile import compile_policy
+from ansible_collections.pg_access.reconcile.plugins.plugin_utils._loading.compile import (
+    compile_cluster,
+    compile_policy,
+)
 
 from ..module_utils._engine.access.planned import PlannedAccess
 from ..module_utils._engine.analysis.assertions.evaluate import find_violations
+from ..module_utils._engine.common.patterns import matches_any
+from ..module_utils._engine.common.secrets import Secrets
 from ..module_utils._engine.model.object_links import ObjectLinks
+from ..module_utils._engine.tasks.cluster_manifest import ClusterManifest
 
 _DATABASE = "the database"
 _DATABASE_OID = 1
 _VERSION = SUPPORTED_SERVERS[-1]
 
 
-def evaluate_assertions(files: Mapping[str, str]) -> list[str]:
+def evaluate_assertions(
+    files: Mapping[str, str], databases: Mapping[str, Mapping[str, str]] | None = None, excluded: Sequence[str] = ()
+) -> list[str]:
     """Return a message for each assertion violation that the manifest's own entries cause.
 
     Args:
         files: The content of each manifest file, by path.
+        databases: For a cluster, the files for each database name or pattern. A pattern counts as one database.
+        excluded: The patterns of the databases to leave out.
 
     Raises:
         ManifestInvalid: The manifest is invalid, or cannot be planned.
     """
-    parts = []
-    for path, text in files.items():
-        parts.append({"file": path, "content": base64.b64encode(text.encode("utf-8")).decode("ascii")})
-    policy = compile_policy({"manifest": parts})
+    if not databases:
+        return _evaluate(compile_policy({"manifest": _encode(files)}))
+    arguments = {"manifest": _encode(files), "databases": {key: _encode(own) for key, own in databases.items()}}
+    cluster = ClusterManifest(compile_cluster(arguments, Secrets()))
+    messages = []
+    for key in cluster.keys:
+        if not matches_any(key, excluded):
+            messages += [f'database "{key}": {message}' for message in _evaluate(cluster.combine(key))]
+    return list(dict.fromkeys(messages))
 
+
+def _encode(files: Mapping[str, str]) -> list[dict[str, str]]:
+    return [{"file": path, "content": base64.b64encode(text.encode()).decode()} for path, text in files.items()]
+
+
+def _evaluate(policy: Policy) -> list[str]:
     catalog = _SyntheticCatalog(policy)
     snapshot = catalog.snapshot
     policy = expand_schema_patterns(policy, snapshot)

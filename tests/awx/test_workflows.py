@@ -194,6 +194,7 @@ def test_approver_revokes_access_from_the_collections_playbook(
     awx: Launcher, db: Connection, project: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     variables = {"manifest": str(project / "access/shop.yml"), "member": "mallory", "approved_by": "mallory"}
+    variables["login_db"] = "shop"
     plays = [
         {"import_playbook": "pg_access.reconcile.check_awx_job"},
         {"import_playbook": "pg_access.reconcile.grant_temporary_access", "vars": variables},

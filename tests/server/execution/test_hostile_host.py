@@ -130,7 +130,9 @@ def test_playbook_checks_every_variable_that_it_reads(path: Path) -> None:
     # Facts override neither Ansible's special variables nor those that the play defines, which begin with an underscore.
     # reject_facts.yml always checks omit.
     special = {"omit", "groups", "inventory_hostname", "ansible_playbook_python"}
-    read = {name for name in list_variables(only_play) - special if not name.startswith("_")}
+    common = yaml.safe_load((path.parent / "vars" / "common.yml").read_text(encoding="utf-8"))
+    read = {name for name in list_variables([only_play, common]) - special if not name.startswith("_")}
     first = only_play["tasks"][0]
     assert first["ansible.builtin.import_tasks"] == "tasks/reject_facts.yml"
-    assert set(first["vars"]["_inputs"]) == read
+    # The revocations and the export read no manifest.
+    assert {*common["_common_inputs"], *first["vars"]["_inputs"]} == read | {"manifest_format"}

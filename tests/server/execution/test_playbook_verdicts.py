@@ -11,6 +11,7 @@ import sys
 from pathlib import Path
 
 import pytest
+import yaml
 
 from tests.support.harness import Database
 from tests.support.paths import CHECKOUT
@@ -81,3 +82,40 @@ def test_undeclared_login_or_database_is_drift(db: Database, tmp_path: Path) -> 
     assert played.status == 2 and played.output.count("backdoor") == 1, played.output
     assert play(db, tmp_path, "pg_access.reconcile.check_pull_request", *check[1:]).status == 0
     assert "backdoor" in (tmp_path / "comment.md").read_text(encoding="utf-8")
+
+
+def test_one_inventory_configures_every_playbook(db: Database, tmp_path: Path) -> None:
+    select = "grants: [{role: %s, privileges: SELECT, object: {type: table, schema: public, name: %s}}]\n"
+    files = {
+        "cluster.yml": "roles: [{name: ann, login: true}, {name: support, temporary_access: {eligible: ann, max_duration: 1h}}]",
+        "dbs/billing.yml": select % ("support", "cards"),
+        "dbs/crm.yml": select % ("support", "leads") + "assertions: [{role: support, may_not: write}]",
+        "dbs/gone.yml": select % ("ann", "cards") + "assertions: [{role: ann, may_not: read}]",
+    }
+    (tmp_path / "dbs").mkdir()
+    for name, text in files.items():
+        (tmp_path / name).write_text(text, encoding="utf-8")
+    for name, table in (("billing", "cards"), ("crm", "leads")):
+        db.sql(f"CREATE DATABASE {name} {db.cluster.template}")
+        db.connect(dbname=name).execute(f"CREATE TABLE {table} ()")
+    databases = {name: yaml.safe_load(files[f"dbs/{name}.yml"]) for name in ("billing", "crm")}
+    assert not db.reconcile(files["cluster.yml"], databases=databases, state_db=db.name).failed
+    settings = f"manifest=cluster.yml databases=dbs exclude_databases=gone,postgres state_db={db.name}"
+    (tmp_path / "hosts.ini").write_text(f"localhost ansible_connection=local {settings}", encoding="utf-8")
+
+    def run(name: str, variables: str = "", status: int = 0) -> str:
+        words = ("-i", "hosts.ini", "-e", f"ansible_python_interpreter={sys.executable} {variables}")
+        played = play(db, tmp_path, f"pg_access.reconcile.{name}", *words)
+        assert played.status == status, played.output
+        return played.output
+
+    granted = run("grant_temporary_access", "group=support member=ann duration=1h reason=INC-1")
+    for output in (granted, run("who_can", "role=ann"), run("who_can", "role=ann databases=*")):
+        assert "public.cards" in output and "public.leads" in output, output
+    run("revoke_expired")
+    run("revoke_temporary_access", "group=support member=ann")
+    assert "ann" not in db.members("support")
+    run("export", "dest=exported")
+    assert {path.stem for path in tmp_path.glob("exported/databases/*")} == {"billing", "crm"}
+    assert "(2)" in run("check_assertions")
+    assert 'database "gone"' in run("check_assertions", "exclude_databases=crm", status=2)

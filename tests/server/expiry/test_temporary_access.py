@@ -18,7 +18,7 @@ import yaml
 
 from tests.support.harness import UNCONNECTED, Database, Result
 from tests.support.output_files import OutputFiles
-from tests.support.playbooks import play, read_fences
+from tests.support.playbooks import adapt_to_database, play, read_fences
 from tests.support.return_values import check_result
 from tests.support.summaries import list_lines
 
@@ -794,14 +794,15 @@ def test_errors_name_the_database_in_which_the_store_was_sought(shop: Database) 
 
 
 def test_documented_commands_grant_and_revoke(shop: Database, tmp_path: Path) -> None:
-    """The manifest's file name determines its database."""
     (tmp_path / f"{shop.name}.yml").write_text(MANIFEST, encoding="utf-8")
     command = next(
         fence.text
         for fence in read_fences("how-to/temporary-access.md")
         if "reconcile.grant_temporary_access " in fence.text
     )
-    words = command.replace("\\", "").replace("access/shop", str(tmp_path / shop.name)).split()[2:]
+    words = (
+        adapt_to_database(shop, command).replace("\\", "").replace("access/shop", str(tmp_path / shop.name)).split()[2:]
+    )
     for playbook, granted in ((words[0], True), ("pg_access.reconcile.revoke_temporary_access", False)):
         played = play(shop, tmp_path, playbook, *words[1:], "-e", f"state_db={shop.name}")
         assert played.status == 0, played.output

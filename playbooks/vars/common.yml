@@ -1,0 +1,25 @@
+---
+# The variables that all playbooks take, so that one inventory configures them all.
+_common_inputs: [databases, exclude_databases, login_db, login_host, login_password, login_port, login_user, manifest,
+                 manifest_format, pg_access_hosts, session_role, state_db, state_owner]
+
+# Resolve relative paths against the current directory, because the playbook is inside the collection.
+_cwd: "{{ lookup('ansible.builtin.env', 'PWD') }}/"
+
+_manifests: "{{ [manifest | default([])] | flatten | map('regex_replace', '^(?!/)', _cwd) | list }}"
+
+_databases: >-
+  {{ databases | regex_replace('^(?!/)', _cwd) if databases is string
+     else dict(databases | zip(_database_paths)) if databases is mapping else databases }}
+_database_paths: >-
+  {{ (databases if databases is mapping else {}).values() | batch(1) | map('flatten')
+     | map('map', 'regex_replace', '^(?!/)', _cwd) | map('list') | list }}
+
+# The playbooks that need no manifest also take names and patterns. This is empty if databases refers to manifests.
+_database_names: >-
+  {{ [] if databases is mapping else databases if databases is not string
+     else [] if '/' in databases or _databases is ansible.builtin.directory else databases.split(',') }}
+
+_excluded_databases: >-
+  {{ exclude_databases.split(',') if exclude_databases | default(none) is string
+     else exclude_databases | default([]) }}

@@ -404,3 +404,20 @@ def test_cluster_is_reported_even_if_one_database_cannot_be_read(db: Database) -
     cluster["databases"] = {"billing": {"grants": [entry]}, "crm": {"schemas": [{"name": "public"}]}}
     compared = db.access_info(roles=["team"], tables=["public.cards", "public.leads"], **cluster)
     assert [item["status"] for item in compared.privileges] == ["declared", "undeclared"]
+
+
+def test_summary_names_each_source_once(inventory: Database) -> None:
+    inventory.sql(
+        "CREATE ROLE ann LOGIN; CREATE ROLE backup LOGIN IN ROLE pg_read_all_data",
+        "GRANT SELECT ON inventory.orders TO PUBLIC",
+    )
+
+    def list_roles(source: str) -> list[str]:
+        summary = inventory.access_info(tables=["inventory.orders"]).summary
+        return [line.split()[0] for line in summary if source in line]
+
+    assert list_roles("pg_read_all_data") == ["backup"]
+    # Unlike PUBLIC, these roles have USAGE on the schema.
+    assert list_roles("granted to PUBLIC") == ["PUBLIC", "backup", "owner"]
+    inventory.sql("GRANT USAGE ON SCHEMA inventory TO PUBLIC")
+    assert list_roles("granted to PUBLIC") == ["PUBLIC"]

@@ -73,8 +73,9 @@ def explain_access(
         return mark_unusable(explainer.explain(roles, objects), access)
 
     explanations = []
-    kinds = (*_TABLE_KINDS, EVERYTHING)
     for name, selected in selections.items():
+        # A predefined role has an item for each kind of relation.
+        kinds = {EVERYTHING, *(compared.kind for compared in selected)}
         on_table = [item for item in explainer.explain(roles, selected) if item.held.kind in kinds]
         explanations += mark_unusable(on_table, access, selected)
         for ancestor, privileges in _find_ancestors(before, selected, objects):

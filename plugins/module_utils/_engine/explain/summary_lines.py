@@ -9,11 +9,12 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, NamedTuple
 
 from ..common.escaping import escape_invisible
 from ..common.findings import join_names
+from ..model.snapshot import PUBLIC_REF
 from .model import BY_PUBLIC, DIRECT, EVERYTHING, OWNER, OWNS, SUPERUSER
 
 _MAX_ROWS = 100
@@ -48,12 +49,12 @@ def format_explanations(items: Sequence[_Item], roles: Sequence[str], *, by_obje
             superusers.append(item["role"])
 
     tables: dict[str, dict[_Row, list[str]]] = defaultdict(dict)
-    for item in items:
+    for item in _omit_implied_by_public(items, roles):
         if item["role"] in superusers:
             continue
         title, subject = _choose_title(item, by_object=by_object)
         source = _describe_source(item)
-        if reasons:
+        if reasons and not item["source"] == item["status"] == OWNER:
             source += f": {_describe_status(item)}"
         row = _Row(f"  {subject}", source, _describe_unusable(item))
         tables[title].setdefault(row, []).append(_describe_privilege(item))
@@ -67,6 +68,21 @@ def format_explanations(items: Sequence[_Item], roles: Sequence[str], *, by_obje
             f"Superusers bypass all privilege checks: {escape_invisible(join_names(list(dict.fromkeys(superusers))))}"
         )
     return lines
+
+
+def _omit_implied_by_public(items: Sequence[_Item], roles: Sequence[str]) -> Iterator[_Item]:
+    """Yield a grant to PUBLIC only once, except for named roles and those to which PUBLIC's obstacles do not apply."""
+
+    def identify(item: _Item) -> tuple[Any, ...]:
+        return _describe_object(item), *item["objects"], item["privilege"], item["parent_of"]
+
+    obstacles = {identify(item): item["unusable"] for item in items if item["role"] == PUBLIC_REF.name}
+    for item in items:
+        if item["source"] == BY_PUBLIC and item["role"] != PUBLIC_REF.name and item["role"] not in roles:
+            of_public = obstacles.get(identify(item))
+            if of_public in ([], item["unusable"]):
+                continue
+        yield item
 
 
 def _choose_title(item: _Item, *, by_object: bool) -> tuple[str, str]:

@@ -67,3 +67,24 @@ expire:
   environment: {name: $CLUSTER-expire, action: access}
   script:
     - PGPASSWORD="$ADMIN_PASSWORD" ansible-playbook expire.yml --limit "$CLUSTER"
+
+# This uses inputs, because whoever can set a variable can replace any other, even the user's name.
+# The values become part of the script, so the patterns must not allow quotation marks or "$".
+on-call:
+  extends: .each-cluster
+  stage: apply
+  needs: []
+  rules:
+    - if: $CI_PIPELINE_SOURCE != "schedule" && $CI_COMMIT_BRANCH == $CI_DEFAULT_BRANCH
+      when: manual
+      allow_failure: true
+  environment: {name: $CLUSTER-on-call, action: access}
+  inputs:
+    group: {description: A group that allows temporary access, default: "", regex: '^[\w.-]*$'}
+    duration: {description: "For example, 30m or 2h", default: 1h, regex: '^\d+[mhd]$'}
+    reason: {description: "For example, the number of an incident", default: "", regex: '^[\w .,:/#()-]*$'}
+  script:
+    - >-
+      PGPASSWORD="$ADMIN_PASSWORD" REQUESTER="$GITLAB_USER_LOGIN" ACCESS_GROUP='${{ job.inputs.group }}'
+      DURATION='${{ job.inputs.duration }}' REASON='${{ job.inputs.reason }}'
+      ansible-playbook on-call.yml --limit "$CLUSTER"

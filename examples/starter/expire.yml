@@ -3,4 +3,3 @@
   ansible.builtin.import_playbook: pg_access.reconcile.revoke_expired
   vars:
     pg_access_hosts: clusters
-    login_user: "{{ admin_login }}"

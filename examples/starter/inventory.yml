@@ -11,9 +11,13 @@ clusters:
     ansible_python_interpreter: "{{ ansible_playbook_python }}"
     login_port: 5432
     admin_login: access_admin
+    login_user: "{{ admin_login }}"
     state_db: access_state
     manifest: [access/cluster.yml, access/pipeline.yml]
     databases: access/databases
     # The drift check fails for any database that is neither listed here nor has a file in that directory.
     exclude_databases: [postgres, access_state]
     plan: access.plan
+    # The login of each GitHub or GitLab user who requests temporary access.
+    ci_users:
+      carol-example: carol

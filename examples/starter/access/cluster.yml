@@ -10,6 +10,10 @@ roles:
   - {name: contractor, login: true, member_of: analysts, until: "2099-12-31"}
   # This login keeps its undeclared privileges, which every run lists.
   - {name: old_reports, login: true, privilege_reconciliation: additive}
+  # Members of oncall can request membership in shop_editor.
+  - {name: shop_editor, temporary_access: {eligible: oncall, max_duration: 8h}}
+  - {name: oncall}
+  - {name: carol, login: true, member_of: oncall}
 
 assertions:
   - {role: analysts, may_not: write}

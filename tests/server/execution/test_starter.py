@@ -38,6 +38,7 @@ JOBS = {
     "apply": ("apply", "apply"),
     "drift": ("drift", "drift"),
     "expire": ("expire", "expire"),
+    "on-call": ("on-call", "on-call"),
 }
 
 
@@ -95,21 +96,27 @@ class Project:
         assert self.run(command, **self._admin, **SECRETS, **variables), self.output
         assert not re.search(r"\[WARNING\]|ERROR", self.output), self.output
 
-    def run_job(self, system: str, name: str, override: str = "") -> bool:
+    def run_job(self, system: str, name: str, override: str = "", user: str = "", **inputs: str) -> bool:
+        """Run a job for staging. ``user`` has started it, and has entered the ``inputs``."""
+        inputs["cluster"] = "staging"
         file, job_name = JOBS[name]
         if system == "gitlab":
             pipeline = yaml.safe_load((self.path / ".gitlab-ci.yml").read_bytes())
             job = pipeline[job_name]
             secrets = {"READER_PASSWORD": SECRETS["READER_PASSWORD"]} if job["stage"] == "plan" else self.secrets
             variables = {**pipeline["variables"], **secrets, "CLUSTER": "staging", "OVERRIDE": override}
-            variables["CI_DEFAULT_BRANCH"] = "main"
-            return all(self.run(command, **variables) for command in job["script"])
+            variables.update(CI_DEFAULT_BRANCH="main", GITLAB_USER_LOGIN=user)
+            script = [
+                re.sub(r"\${{ job\.inputs\.(\w+) }}", lambda name: inputs[name[1]], each) for each in job["script"]
+            ]
+            return all(self.run(command, **variables) for command in script)
 
         workflow = yaml.safe_load((self.path / f".github/workflows/{file}.yml").read_bytes())
         job = workflow["jobs"][job_name]
         context = {"matrix.cluster": "staging", "github.event.number": "7", "inputs.override": override}
         context.update({f"secrets.{key}": value for key, value in SECRETS.items()})
         context["toJSON(secrets)"] = json.dumps(self.secrets)
+        context.update({f"inputs.{key}": value for key, value in inputs.items()}, **{"github.triggering_actor": user})
         for step in job["steps"]:
             variables = {**workflow.get("env", {}), **job["env"], **step.get("env", {})}
             resolved = {key: context[text[4:-3]] if text.startswith("${{") else text for key, text in variables.items()}
@@ -169,6 +176,18 @@ def test_change_goes_through_the_pipeline(db: Database, project: Project, system
     assert "undeclared logins: intern." in project.output
     db.sql("DROP ROLE intern")
     assert project.run_job(system, "drift"), project.output
+
+    db.sql("GRANT pg_signal_backend, pg_read_all_stats TO access_admin")
+    shop.execute("CREATE TABLE sales.orders (); GRANT SELECT ON sales.orders TO shop_editor")
+    shop.execute("GRANT USAGE ON SCHEMA sales TO shop_editor")
+    request = {"group": "shop_editor", "duration": "2h", "reason": "{{ 6 * 7 }} member=bob"}
+    assert not project.run_job(system, "on-call", user="carol", **request) and "ci_users" in project.output
+    assert project.run_job(system, "on-call", user="carol-example", **request), project.output
+    assert "SELECT on sales.orders" in project.output and "carol" in db.members("shop_editor")
+    records = db.connect(dbname="access_state").execute(
+        "SELECT requested_by, reason FROM role_reconcile.temporary_access"
+    )
+    assert records.fetchall() == [("carol-example", request["reason"])]
 
     db.connect(dbname="access_state").execute("UPDATE role_reconcile.entry_expiry SET until = '2020-01-01'")
     assert project.run_job(system, "expire"), project.output
@@ -237,11 +256,13 @@ def test_export_replaces_the_sample(db: Database, project: Project) -> None:
     project.follow_readme(3)
     db.connect(dbname="shop").execute("ALTER TABLE orders RENAME TO purchases")
     assert project.run_job("github", "drift"), project.output
+    project.follow_readme(7)
+    assert "Database shop:" in project.output
     assert db.connect("shop_app", dbname="shop").execute("SELECT count(*) FROM purchases").fetchone() == (0,)
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("playbook", ["site.yml", "plan.yml", "drift.yml", "expire.yml"])
+@pytest.mark.parametrize("playbook", ["site.yml", "plan.yml", "drift.yml", "expire.yml", "on-call.yml"])
 def test_playbook_fails_without_a_cluster(db: Database, tmp_path: Path, playbook: str) -> None:
     project = Project(db, tmp_path)
     project.edit("inventory.yml", "clusters:", "web: {hosts: {frontend: }}\nclusters:")

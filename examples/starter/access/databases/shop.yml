@@ -13,6 +13,10 @@ grants:
     object: {type: table, schema: sales, name: customers}
     columns: [id, country]
     if_exists: true
+  - role: shop_editor
+    privileges: [SELECT, UPDATE]
+    object: {type: table, schema: sales, name: orders}
+    if_exists: true
 
 # A plan cannot know which tables are sensitive. This fails any plan that lets another login read the payment tables.
 assertions:

@@ -20,6 +20,7 @@ import yaml
 from tests.support import servers
 from tests.support.harness import COLLECTIONS, Database
 from tests.support.paths import CHECKOUT, REMOTE_TEMP
+from tests.support.summaries import grant
 
 STARTER = CHECKOUT / "examples" / "starter"
 
@@ -192,6 +193,83 @@ def test_change_goes_through_the_pipeline(db: Database, project: Project, system
     db.connect(dbname="access_state").execute("UPDATE role_reconcile.entry_expiry SET until = '2020-01-01'")
     assert project.run_job(system, "expire"), project.output
     assert db.attribute("contractor", "rolcanlogin") is False
+
+
+@pytest.mark.slow
+@pytest.mark.versions(min=16)
+def test_month_of_everyday_jobs(db: Database, project: Project) -> None:
+    """Only a guard, or a check that has found something, may fail a job."""
+
+    def run(job: str, override: str = "", **inputs: str) -> bool:
+        return project.run_job("gitlab", job, override, **inputs)
+
+    def merge() -> None:
+        assert project.run("git add . && git -c user.name=a -c user.email=a@example.com commit -m Change")
+
+    def can_select(role: str, database: str, table: str) -> bool:
+        query = "SELECT has_table_privilege(%s, %s, 'SELECT')"
+        return db.connect(dbname=database).execute(query, [role, table]).fetchone() == (True,)
+
+    # Adoption. The admin login has created the leaver without the setting that gives it her privileges.
+    db.sql(
+        f"ALTER DATABASE {db.name} OWNER TO access_admin; GRANT pg_signal_backend, pg_read_all_stats TO access_admin"
+    )
+    for name in ("shop", "warehouse"):
+        db.connect("access_admin", dbname=name).execute(
+            f"CREATE ROLE {name}_owner; CREATE ROLE {name}_app LOGIN; CREATE SCHEMA app AUTHORIZATION {name}_owner;"
+            f"SET ROLE {name}_owner; CREATE TABLE app.coupon (); CREATE TABLE app.cards (); CREATE TABLE app.notes ();"
+            f"GRANT USAGE ON SCHEMA app TO {name}_app; GRANT SELECT ON app.coupon TO {name}_app"
+        )
+    db.connect("access_admin").execute("SET createrole_self_grant = ''; CREATE ROLE erin LOGIN")
+    for name in ("shop", "warehouse"):
+        db.connect(dbname=name).execute("ALTER TABLE app.notes OWNER TO erin")
+    project.follow_readme(2)
+    project.follow_readme(3)
+    assert project.run("git init -b main && git remote add origin .")
+
+    # A new engineer, who is on call.
+    shop = project.path / "access/databases/shop.yml"
+    manifest = yaml.safe_load(shop.read_bytes())
+    manifest["roles"] = [
+        {"name": "carol", "login": True, "managed_password": True},
+        {"name": "urgent", "temporary_access": {"eligible": "carol", "max_duration": "8h"}},
+    ]
+    manifest["grants"].append(grant("urgent", "SELECT", "app", "cards"))
+    shop.write_text(yaml.safe_dump(manifest), encoding="utf-8")
+    project.secrets["ROLE_PASSWORD_CAROL"] = "un-guess-able-5"
+    merge()
+    assert run("plan") and run("apply"), project.output
+    assert db.logs_in("carol", "un-guess-able-5")
+    assert run("on-call", user="carol-example", group="urgent", duration="2h", reason="INC-1"), project.output
+    assert "app.cards" in project.output and can_select("carol", "shop", "app.cards")
+
+    # A migration in one database neither hides a manual grant in another, nor keeps it from being revoked.
+    db.connect(dbname="shop").execute("ALTER TABLE app.coupon RENAME TO voucher")
+    db.connect(dbname="warehouse").execute("GRANT SELECT ON app.cards TO warehouse_app")
+    assert not run("drift")
+    assert "app.coupon" in project.output and "app.cards" in project.output
+    assert not run("plan")
+    (digest,) = set(re.findall(r"sha256:\w{64}", (project.path / "comment.md").read_text(encoding="utf-8")))
+    assert not run("apply") and "unsafe_plan" in project.output
+    assert run("apply", digest), project.output
+    assert not can_select("warehouse_app", "warehouse", "app.cards")
+    project.edit("access/databases/shop.yml", "coupon", "voucher")
+
+    # An offboarding, without an override.
+    cluster = project.path / "access/cluster.yml"
+    manifest = yaml.safe_load(cluster.read_bytes())
+    manifest["roles"] = [role for role in manifest["roles"] if role["name"] != "erin"]
+    exceptions = {"warehouse": {"reassign_owned_to": "warehouse_owner"}}
+    manifest["retirements"] = [{"role": "erin", "reassign_owned_to": "shop_owner", "databases": exceptions}]
+    cluster.write_text(yaml.safe_dump(manifest), encoding="utf-8")
+    merge()
+    assert run("plan") and run("apply"), project.output
+    assert "erin" not in db.roles()
+    assert all(can_select(f"{name}_owner", name, "app.notes") for name in ("shop", "warehouse"))
+
+    db.connect(dbname="access_state").execute("UPDATE role_reconcile.temporary_access SET until = now()")
+    assert run("expire") and run("drift"), project.output
+    assert not can_select("carol", "shop", "app.cards")
 
 
 @pytest.mark.slow(ci=False)

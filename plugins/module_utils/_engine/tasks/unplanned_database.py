@@ -46,7 +46,7 @@ def is_local(failure: Failure) -> bool:
 
 @dataclass(frozen=True)
 class UnplannedDatabase:
-    """A database that the plan leaves as it is, with the errors that prevented its preview."""
+    """A database whose part the plan leaves out, with the errors that prevented its preview."""
 
     name: str
     errors: tuple[Finding, ...]
@@ -65,7 +65,7 @@ class UnplannedDatabase:
     def guard(self) -> Finding:
         """The finding that stops an apply."""
         message = (
-            f'database "{self.name}" could not be planned, so it stays as it is, and its guards and assertions do not'
+            f'database "{self.name}" could not be planned, so its own part is left out, and its guards and assertions do not'
             " cover the changes to roles"
         )
         hint = "Fix its errors, or override the guard as check mode shows."

@@ -65,8 +65,8 @@ class UnplannedDatabase:
     def guard(self) -> Finding:
         """The finding that stops an apply."""
         message = (
-            f'database "{self.name}" could not be planned, so its own part is left out, and its guards and assertions do not'
-            " cover the changes to roles"
+            f'database "{self.name}" could not be planned, so its manifest is not applied, and none of its guards or'
+            " assertions checks the effect of retirements and role changes"
         )
         hint = "Fix its errors, or override the guard as check mode shows."
         return Finding(object=self.name, message=message, hint=hint, code="unsafe_plan", objects=(self.name,))

@@ -27,8 +27,8 @@ MAX_THREADS = 4
 #: How often the main thread updates the progress report, in seconds.
 _POLL_INTERVAL = 0.1
 
-#: How long the server may take to release the slots of closed and refused connections, in seconds.
-_RELEASE_TIME = 0.3
+#: The seconds before each sequential attempt. The server releases the slot of a closed connection only after a moment.
+_DELAYS = (0, 0.5)
 
 _Value = TypeVar("_Value")
 
@@ -88,18 +88,18 @@ def read_databases(
     journal.signals.resume()
     if len(reads) > 1:
         _run_in_threads(task, reads)
-        if any(read.is_pending for read in reads):
-            time.sleep(_RELEASE_TIME)
 
     for number, read in enumerate(reads, 1):
-        if read.is_pending:
-            journal.activity.follow(read.journal.activity, f"{number} of {len(reads)}")
-            read.run()
-            journal.signals.resume()  # Raises if a failure came from a signal.
+        journal.activity.follow(read.journal.activity, f"{number} of {len(reads)}")
+        for delay in _DELAYS:
             if read.is_pending:
-                # If the server is gone, each database would wait for its own timeout.
-                time.sleep(_RELEASE_TIME)
-                leader.reconnect().connection.close()
+                time.sleep(delay)
+                read.run()
+                journal.signals.resume()  # Raises if a failure came from a signal.
+        if read.is_pending:
+            # If the server is gone, each database would wait for its own timeouts.
+            time.sleep(_DELAYS[-1])
+            leader.reconnect().connection.close()
         journal.merge(read.journal)
     journal.activity.follow(None, "")
     return [read.result for read in reads]

@@ -47,13 +47,14 @@ def test_new_owner_differs_by_database_and_trips_no_guard(db: Database, admin: s
     transfers = [item for item in result.cluster["access_changes"] if item["dangerous"] and item["action"] == "alter"]
     assert sorted(item["roles"][1] for item in transfers) == ["keeper", "keeper", "other"]
     for name, owner in zip(tenants.names, list_owners(tenants)):
-        gains = [item for item in result.databases[name]["access_changes"] if item["action"] == "gain"]
-        assert {role for item in gains for role in item["roles"]} & {"keeper", "other"} == {owner}
+        named = {role for item in result.databases[name]["access_changes"] for role in item["roles"]}
+        assert named & {"keeper", "other"} == {owner}
 
 
 def test_connected_database_can_be_the_exception(db: Database) -> None:
     tenants = prepare(db, db.create_admin())
-    assert db.reconcile(retire(**OWNERS), login_db="t_b", **tenants.admin).changed
+    result = db.reconcile(retire(**OWNERS), login_db="t_b", **tenants.admin)
+    assert any("other" in item["roles"] for item in result.access_changes if item["action"] == "privileged")
     assert list_owners(tenants) == ["keeper", "other", "keeper"]
 
 

@@ -19,10 +19,11 @@ from ...access.authentication import AuthenticationChange
 from ...common.display_names import join_roles, pluralize, quote_name, quote_role
 from ...common.grouping import group_by, select
 from ...common.timestamps import AFTER_RANGE, INFINITY, is_past
-from ...model.changes import AddMember, AlterRole, Change, Plan, ReassignOwned, SetPassword
+from ...model.changes import AddMember, AlterRole, Change, Plan, SetPassword
 from ...model.memberships import find_inheriting, omit_creator_rows
 from ...model.parts import Part
 from ...model.policy import TemporaryAccessPolicy
+from ...model.prediction.retirements import RetiringRoles
 from ...model.records import MEMBERSHIP, ROLE
 from ...model.snapshot import Snapshot
 from ...model.state_changes import (
@@ -158,7 +159,7 @@ def list_privileged_lines(
         known: The plan's other lines. A new membership is not reported for a danger that they already state.
     """
     before, after = sides
-    new_owners = {change.role.oid: change.new_owner.oid for change in select(plan.changes, ReassignOwned)}
+    new_owners = {old: new.oid for old, new in RetiringRoles.from_changes(plan.changes).new_owners.items()}
     owners = {name: new_owners.get(owner, owner) for name, owner in before.database_owners.items()}
     after = replace(after, database_owners=owners)
 

@@ -235,3 +235,10 @@ def test_later_database_is_not_applied_without_its_script(table: Database, outpu
     assert (result.error_code, result.cause) == ("partially_applied", "concurrent_update"), result
     assert result.sql == result.cluster["sql"] + result["databases"][table.name]["sql"]
     assert {path.name.partition("-")[0] for path in output.directory.glob("*-undo-*")} == {"@cluster", table.name}
+
+
+def test_script_drops_the_other_new_roles_besides_a_state_reader(db: Database, output: OutputFiles) -> None:
+    manifest = {"roles": [{"name": "reviewer", "state_reader": True}, {"name": "other"}]}
+    assert db.reconcile(manifest, output_dir=output.output_dir).changed
+    db.runs(output.undo)
+    assert db.roles() == {"reviewer"}

@@ -34,6 +34,7 @@ from ...model.changes import (
 from ...model.prediction.retirements import RetiringRoles
 from ...model.quoting import compose
 from ...model.snapshot import RoleRef, Snapshot
+from ...model.state_changes import SetStateReader
 from ...model.statement import Section, Statement
 from ..checks.permissions.authority import Authority
 from ..checks.permissions.defaults import authorize_defaults
@@ -99,7 +100,14 @@ def compose_undo(
     for change in defaults.changes:
         if not (isinstance(change, (GrantDefault, RevokeDefault)) and change.owner.name in denied_owners):
             permitted_defaults.append(change)
-    created_roles = [change.role.name for change in select(plan.changes, CreateRole)]
+    # A script does not change the state store, whose privileges would make the one DROP ROLE fail for all new roles.
+    readers = {change.role for change in select(plan.state_changes, SetStateReader) if change.granted}
+    created_roles = []
+    for creation in select(plan.changes, CreateRole):
+        if creation.role.name in readers:
+            limitations.append(f"role {creation.role.name} is not dropped, because it can read the state store")
+        else:
+            created_roles.append(creation.role.name)
 
     blocks = [
         ("restore memberships", to_statements(memberships.first)),

@@ -45,12 +45,14 @@ _raw:
   elements: str
 """
 
-from collections.abc import Mapping
 from typing import Any
 
 from ansible.plugins.lookup import LookupBase
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.secrets import Secrets
-from ansible_collections.pg_access.reconcile.plugins.plugin_utils._action import load_manifest_files
+from ansible_collections.pg_access.reconcile.plugins.plugin_utils._action import (
+    load_database_files,
+    load_manifest_files,
+)
 from ansible_collections.pg_access.reconcile.plugins.plugin_utils._loading.sources import read_declarations
 
 
@@ -60,11 +62,12 @@ class LookupModule(LookupBase):  # type: ignore[misc]
     def run(self, terms: list[Any], variables: Any = None, **kwargs: Any) -> list[str]:
         """Return the names of the logins with ``managed_password``."""
         self.set_options(direct=kwargs)
-        databases = self.get_option("databases") or {}
-        manifests = [*terms, *(databases.values() if isinstance(databases, Mapping) else [databases])]
+        search_path = variables.get("ansible_search_path", [])
+        manifests = [load_manifest_files(term, self._loader, search_path) for term in terms]
+        # Several databases can have an entry for the same role.
+        manifests += load_database_files(self.get_option("databases") or {}, self._loader, search_path).values()
         logins: set[str] = set()
-        for manifest in manifests:
-            parts = load_manifest_files(manifest, self._loader, variables.get("ansible_search_path", []))
+        for parts in manifests:
             declared = read_declarations("manifest", parts, None, Secrets())
             logins.update(name for name, role in declared.roles.items() if role.managed_password)
         return sorted(logins)

@@ -40,7 +40,7 @@ apply:
   environment: {name: $CLUSTER-apply}
   resource_group: $CLUSTER
   script:
-    - >-
+    - &require-latest-commit >-
       test "$(git ls-remote origin "refs/heads/$CI_DEFAULT_BRANCH" | cut -f1)" = "$(git rev-parse HEAD)"
       || { echo "A later commit has replaced this one. Use its pipeline."; exit 1; }
     - >-
@@ -84,6 +84,7 @@ on-call:
     duration: {description: "For example, 30m or 2h", default: 1h, regex: '^\d+[mhd]$'}
     reason: {description: "For example, the number of an incident", default: "", regex: '^[\w .,:/#()-]*$'}
   script:
+    - *require-latest-commit
     - >-
       PGPASSWORD="$ADMIN_PASSWORD" REQUESTER="$GITLAB_USER_LOGIN" ACCESS_GROUP='${{ job.inputs.group }}'
       DURATION='${{ job.inputs.duration }}' REASON='${{ job.inputs.reason }}'

@@ -34,6 +34,8 @@ jobs:
         with:
           python-version: "3.13"
       - run: pip install -r requirements.txt && ansible-galaxy collection install -r requirements.yml
+      - name: Fail if a later commit has replaced this one
+        run: test "$(git ls-remote origin refs/heads/main | cut -f1)" = "$(git rev-parse HEAD)"
       - run: ansible-playbook on-call.yml --limit "$CLUSTER"
         env:
           PGPASSWORD: ${{ secrets.ADMIN_PASSWORD }}

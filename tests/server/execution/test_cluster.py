@@ -61,12 +61,16 @@ def test_patterns_skip_special_databases(db: Database) -> None:
 @pytest.mark.each_version
 @pytest.mark.parametrize(
     ("fault", "clue"),
-    [("ALTER TABLE s.t RENAME TO renamed", "s.t"), ("REVOKE CONNECT ON DATABASE t_b FROM PUBLIC, adm", "permission")],
-    ids=["migration", "lockout"],
+    [
+        ("ALTER TABLE s.t RENAME TO renamed", "s.t"),
+        ("REVOKE CONNECT ON DATABASE t_b FROM PUBLIC, adm", "permission"),
+        ("ALTER TABLE s.t OWNER TO postgres", "s.t"),
+    ],
+    ids=["migration", "lockout", "missing privilege"],
 )
 def test_database_that_cannot_be_planned_stops_only_at_a_guard(db: Database, fault: str, clue: str) -> None:
     tenants = Tenants(db, db.create_admin())
-    tenants.execute("t_b", f"GRANT CREATE ON SCHEMA s TO PUBLIC; {fault}")
+    db.connect(dbname="t_b").execute(f"GRANT CREATE ON SCHEMA s TO PUBLIC; {fault}")
     planned = tenants.run(READER, check=True)
     assert not planned.failed and planned.stopped_by_guard, planned
     assert list(planned.databases) == ["t_a", "t_c"]
@@ -444,9 +448,10 @@ def test_plan_begins_with_everything_that_would_stop_an_apply(db: Database) -> N
     for name in ("t_a", "t_b"):
         db.connect(dbname=name).execute("ALTER TABLE s.t OWNER TO postgres")
     tenants.execute("t_c", "CREATE ROLE old LOGIN; GRANT USAGE ON SCHEMA s TO old")
-    manifest = {"roles": [*READER["roles"], {"name": "boss", "createrole": True}]}
+    manifest = {"roles": [*READER["roles"], {"name": "boss", "superuser": True}]}
     result = tenants.run(manifest, {"t_*": TENANT, "t_d": {}}, check=True)
-    _header, failure, missing, stopped, _blank, _heading, guard, danger, *rest = result.summary
+    _header, on_roles, failure, missing, stopped, _blank, _heading, guard, danger, *rest = result.summary
+    assert on_roles.startswith("An apply would fail: ") and "boss" in on_roles
     assert failure.startswith("An apply would fail: in t_a, t_b") and "s.t" in failure
     assert missing.endswith("t_d") and stopped == "An apply would stop at a guard."
     assert guard.startswith("  ! in t_c: guard: ") and "boss" in danger

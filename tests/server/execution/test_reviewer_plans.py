@@ -11,6 +11,7 @@ from typing import Any
 
 import psycopg
 import pytest
+from ansible_collections.pg_access.reconcile.plugins.plugin_utils._check_results import describe_failed_check
 from ansible_collections.pg_access.reconcile.plugins.plugin_utils._controller.plans import make_plans
 
 from tests.support.harness import Database, Result
@@ -365,11 +366,12 @@ def test_review_fails_if_the_admin_login_cannot_connect(db: Database, others: Ot
     name = others("_b").info.dbname
     db.sql(sql.format(name), f"GRANT CONNECT ON DATABASE {name} TO {REVIEWER}")
     options: dict[str, Any] = {"databases": {db.name: {}, name: {}}}
-    assert db.reconcile(APP, **admin, **options).error_code == "authentication_failed"
+    assert db.reconcile(APP, **admin, **options).failed
     refused = db.reconcile(APP, check=True, login_user=REVIEWER, plan_for="adm", **options)
-    assert refused.error_code == "insufficient_privilege", refused
-    db.sql(refused.msg.partition("run: ")[2])
-    assert not db.reconcile(APP, check=True, login_user=REVIEWER, plan_for="adm", **options).failed
+    assert describe_failed_check(refused), refused
+    (error,) = [each for each in refused.findings if each["code"] in ("insufficient_privilege", "database_unplanned")]
+    db.sql(f"{error['message']} {error['hint'] or ''}".partition("run: ")[2])
+    assert not describe_failed_check(db.reconcile(APP, check=True, login_user=REVIEWER, plan_for="adm", **options))
     assert db.reconcile(APP, **admin, **options).changed
 
 

@@ -21,9 +21,6 @@ from .rows import ATTENTION, BLANK, STOPPED, Row, put_guards_first
 
 _PLACEHOLDER = "{database}"
 
-#: For one database. A dropped schema must not displace the rest of the plan.
-_MAX_ERRORS = 10
-
 
 def list_cluster_rows(
     cluster: Sequence[Row],
@@ -44,9 +41,7 @@ def list_cluster_rows(
     failures = []
     for name, errors in unplanned.items():
         failures.append(Row("", f"Database {quote_name(name)} could not be planned:"))
-        failures += [Row("", error, 1) for error in errors[:_MAX_ERRORS]]
-        if len(errors) > _MAX_ERRORS:
-            failures.append(Row("", f"and {len(errors) - _MAX_ERRORS} more", 1))
+        failures += [Row("", line, 1) for line in errors]
     failures += _list_failures(cluster, databases, missing)
     attention = [row for row in cluster if row.sign == "!"]
     dangers: dict[Row, list[str]] = defaultdict(list)

@@ -233,7 +233,7 @@ class ClusterRun:
                 message = "an apply would fail here: pg_access_approve does not have the digest of this plan"
                 first.db.report(Finding.warning("apply_would_stop", message))
         elif problems := check_approval_of_parts(whole, parts, guards, options) or stops:
-            errors = [error for each in self._unplanned for error in each.errors]
+            errors = [each.warning for each in self._unplanned]
             raise as_failure(problems, plan=[text for part in parts for text in part.sql]).with_problems(errors)
         return whole
 
@@ -360,7 +360,7 @@ class ClusterRun:
         by_database = {each.values["server"]["database"]: each.list_own_rows() for each in rendered}
         missing = values["missing_databases"] = [name for part in results for name in part["missing_databases"]]
         own_rows = [*self._list_guard_rows(self._whole), *cluster.rendered.list_own_rows()]
-        errors = {each.name: [error.text for error in each.errors] for each in self._unplanned}
+        errors = {each.name: each.lines for each in self._unplanned}
         body = list_cluster_rows(own_rows, by_database, missing, errors, MAX_SUMMARY_LENGTH)
         values["needs_attention"] = [escape_invisible(row.text) for row in body.rows if row.sign == "!"]
         if body.notice is not None:
@@ -405,7 +405,13 @@ def _preview_database(
     options = options.assuming(AssumedChanges(state_changes=tuple(creation)))
     part = PartOptions(DatabasePart(run.database), run.get_identity(), first.part.overridden, first.outcome.plan)
     goal = ObservedManifest(run.policy, run.get_cutoff(), [run.database], report=options.report)
-    return _preview(run, goal, db, store, options, part)
+    preview = _preview(run, goal, db, store, options, part)
+    # Check mode goes on despite missing privileges, but an apply leaves such a database out, and both must agree. If no
+    # apply can run anyway, the whole plan and all its prerequisites are more useful.
+    problems = preview.outcome.verdict.problems
+    if problems and first.outcome.snapshot.can_manage_roles and not first.outcome.verdict.problems:
+        raise as_failure(problems)
+    return preview
 
 
 def _preview(

@@ -11,7 +11,8 @@ from __future__ import annotations
 from dataclasses import dataclass, replace
 
 from ..common.failure import Failure
-from ..common.findings import PREREQUISITES, Finding, join_names
+from ..common.findings import Finding
+from ..common.problem_summary import summarize_problems
 from ..common.redaction import Redactor
 
 #: The errors that a migration, the database's owner or its manifest can cause, and that say nothing against the rest
@@ -22,6 +23,7 @@ _LOCAL_CODES = frozenset(
         "concurrent_update",
         "connection_failed",
         "dependent_privileges",
+        "insufficient_privilege",
         "lock_timeout",
         "manifest_invalid",
         "not_supported",
@@ -31,17 +33,10 @@ _LOCAL_CODES = frozenset(
     }
 )
 
-#: The number of errors in a warning.
-_MAX_ERRORS = 3
-
 
 def is_local(failure: Failure) -> bool:
-    """Return whether the failure of a database's preview leaves the rest of the plan valid.
-
-    Missing privileges alone do not count, because check mode plans such a database and lists their remedies.
-    """
-    codes = {problem.code for problem in failure.as_problems()}.difference(PREREQUISITES)
-    return bool(codes) and codes <= _LOCAL_CODES
+    """Return whether the failure of a database's preview leaves the rest of the plan valid."""
+    return {problem.code for problem in failure.as_problems()} <= _LOCAL_CODES
 
 
 @dataclass(frozen=True)
@@ -62,6 +57,11 @@ class UnplannedDatabase:
         )
 
     @property
+    def lines(self) -> list[str]:
+        """The errors in at most about fifteen lines, with one remedy for all missing privileges."""
+        return summarize_problems(self.errors, self.name, is_warning=True)
+
+    @property
     def guard(self) -> Finding:
         """The finding that stops an apply."""
         message = (
@@ -74,6 +74,5 @@ class UnplannedDatabase:
     @property
     def warning(self) -> Finding:
         """The finding that fails the pull request check and the drift check."""
-        errors = join_names([error.text for error in self.errors], most=_MAX_ERRORS, comma=" ")
-        message = f'database "{self.name}" could not be planned: {errors}'
+        message = f'database "{self.name}" could not be planned: {" ".join(self.lines)}'
         return Finding.warning("database_unplanned", message, objects=[self.name])

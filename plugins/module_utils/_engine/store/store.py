@@ -8,10 +8,10 @@
 
 from __future__ import annotations
 
-import copy
 import threading
 from collections.abc import Iterator
 from contextlib import contextmanager
+from copy import copy
 from dataclasses import replace
 from typing import Any
 
@@ -93,7 +93,7 @@ class Store:
 
     def share(self) -> Store:
         """Return a store on the same connection, with which another thread can serve a database and read."""
-        return copy.copy(self)
+        return copy(self)
 
     @contextmanager
     def serving(self, db: Database, identity: Identity) -> Iterator[Store]:

@@ -295,7 +295,7 @@ def test_objects_created_by_the_member_are_listed(shop: Database) -> None:
 
 
 @pytest.mark.versions(max=15)
-@pytest.mark.parametrize("options", [{}, {"plan": {}}], ids=["alone", "beside another failure"])
+@pytest.mark.parametrize("options", [{"approve": True}, {"plan": {}}], ids=["alone", "beside another failure"])
 def test_objects_created_as_the_group_fail_the_run(shop: Database, options: dict[str, Any]) -> None:
     shop.sql("CREATE ROLE team; GRANT team TO shop_editor; GRANT CREATE, USAGE ON SCHEMA shop TO PUBLIC")
     grant(shop)

@@ -274,6 +274,7 @@ CASES = {
             Item("lose", "maker", lost=True, undeclared=["maker"], privileges=["USAGE", "CREATE"], **NEW_SCHEMA),
             Item("gain", "successor", privileges=["OWNER"], **NEW_SCHEMA),
             Item("gain", "successor", privileges=["USAGE", "CREATE"], **NEW_SCHEMA),
+            Item("privileged", "successor", says=["fresh"]),
         ],
         counts={"schemas.owner_changed": 1},
         setup="CREATE SCHEMA fresh AUTHORIZATION maker",

@@ -176,7 +176,7 @@ def test_sessions_of_dropped_roles_cause_a_warning(db: Database, privileged: boo
 
 
 @pytest.mark.each_version
-@pytest.mark.parametrize("reassign", [True, False])
+@pytest.mark.parametrize("reassign", [True, pytest.param(False, marks=pytest.mark.versions(min=16))])
 def test_all_missing_privileges_for_a_drop_are_reported_at_once(old: Database, reassign: bool) -> None:
     old.sql("CREATE TABLE public.t (a int); ALTER TABLE public.t OWNER TO old", "CREATE ROLE adm LOGIN CREATEROLE")
     before = old.edges()
@@ -184,11 +184,12 @@ def test_all_missing_privileges_for_a_drop_are_reported_at_once(old: Database, r
     failed = old.fails(want, "insufficient_privilege", login_user="adm")
     helps = {problem["hint"] for problem in failed.problems}
     inherit = " WITH INHERIT TRUE" if old.version >= 16 else ""
-    expected = {f'GRANT "old" TO "adm"{inherit}'}
+    expected = set()
     if reassign:
         expected.add(f'GRANT "new" TO "adm"{inherit}')
+    # Before PostgreSQL 16, CREATEROLE lets the plan grant the membership in the retired role.
     if old.version >= 16:
-        expected.add('GRANT "old" TO "adm" WITH ADMIN TRUE')
+        expected |= {'GRANT "old" TO "adm" WITH INHERIT TRUE', 'GRANT "old" TO "adm" WITH ADMIN TRUE'}
     # Minor releases since November 2026 check SET separately.
     assert helps - {'GRANT "new" TO "adm" WITH SET TRUE'} == expected
     assert old.edges() == before

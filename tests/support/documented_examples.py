@@ -137,6 +137,8 @@ def compose_setup(manifest: dict[str, Any]) -> list[str]:
         for name in dict.fromkeys(roles)
         if not re.match(r"pg_|postgres$|PUBLIC$|\{\{|.*\*", name)
     ]
+    for entry in manifest.get("retirements", []):
+        statements += [f"CREATE DATABASE {quoted(name)}" for name in entry.get("databases", {})]
     objects: list[tuple[str, str, str]] = []
     columns = {"id"}
     for rule in rules:
@@ -188,6 +190,8 @@ def _find_role_names(manifest: dict[str, Any]) -> Iterator[str]:
         for entry in manifest.get("roles", [])
         for name in _as_list(entry.get("temporary_access", {}).get("eligible"))
     ]
+    for entry in manifest.get("retirements", []):
+        named += [each["reassign_owned_to"] for each in entry.get("databases", {}).values()]
     for rule in manifest.get("default_privileges", []):
         named += [name for item in rule["grant"] for name in _as_list(item["role"])]
     for name in named:

@@ -348,7 +348,7 @@ def test_unusable_privileges_are_marked_with_the_reason(db: Database) -> None:
         "limited": ["connection_limit"],
         "setter": ["no_schema_usage", "needs_set_role"],
     }
-    (line,) = (line for line in result.summary if line.startswith("  no_usage"))
+    (line,) = (line for line in result.summary if line.startswith("  PUBLIC"))
     assert line.endswith("SELECT  [unusable: no USAGE on schema s]")
 
 

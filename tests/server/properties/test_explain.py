@@ -96,6 +96,15 @@ UNION ALL
 SELECT 'large_object', NULL, m.oid::text, NULL, p, 'has_largeobject_privilege(%s, ' || m.oid || '::oid, %s)'
 FROM pg_largeobject_metadata m CROSS JOIN unnest('{{SELECT,UPDATE}}'::text[]) p
 """
+#: All direct and indirect memberships, except those that look like the one that a role's creator receives.
+WITHOUT_CREATORS = """
+WITH RECURSIVE direct(member, roleid) AS (
+    SELECT member, roleid FROM pg_auth_members m JOIN pg_roles r ON r.oid = m.member WHERE NOT ({automatic})
+    UNION SELECT datdba, 'pg_database_owner'::regrole FROM pg_database WHERE datname = current_database()
+), reached AS (TABLE direct UNION SELECT r.member, d.roleid FROM reached r JOIN direct d ON d.member = r.roleid)
+SELECT pg_get_userbyid(member), pg_get_userbyid(roleid) FROM reached
+"""
+AUTOMATIC = "rolcreaterole AND grantor = 10 AND admin_option AND NOT inherit_option AND NOT set_option"
 OURS = r"n.nspname !~ '^pg_' AND n.nspname NOT IN ('information_schema', 'role_reconcile')"
 
 
@@ -139,6 +148,10 @@ class ServerPrivileges:
                 for by_role, granted in ((self.inherits, inherits), (self.sets, sets), (self.member, member_of)):
                     if granted:
                         by_role[member].add(group)
+            self.listed: dict[str, set[str]] = defaultdict(set)
+            cursor.execute(WITHOUT_CREATORS.format(automatic=AUTOMATIC if version >= 16 else "false"))
+            for member, group in cursor.fetchall():
+                self.listed[member].add(group)
             cursor.execute("SELECT rolname FROM pg_roles WHERE rolsuper")
             self.superusers = {row[0] for row in cursor.fetchall()}
             cursor.execute("RESET search_path")
@@ -207,7 +220,7 @@ def check_explanation(result: Result, truth: ServerPrivileges, plan: str, names:
             continue
         assert groups["INHERIT"] == truth.inherits[name] - {name}
         assert groups["SET"] == truth.sets[name] - {name}
-        assert groups["INHERIT"] | groups["SET"] | groups["MEMBER"] | groups["ADMIN"] >= truth.member[name] - {name}
+        assert groups["INHERIT"] | groups["SET"] | groups["MEMBER"] | groups["ADMIN"] >= truth.listed[name] - {name}
         assert groups["MEMBER"] <= truth.member[name]
         after_set_role = [
             entry for entry in entries if entry["object"]["type"] != "role" and entry["privilege"] != "OWNER"

@@ -38,5 +38,5 @@ def _list_lines(result: Result) -> list[str]:
     for line in result.get("summary", []):
         if not line.startswith(f"Planned by {REVIEWER}."):
             # The session of the previous task may still be closing.
-            lines.append(line.replace(" (connected)", "").replace("; connected)", ")"))
+            lines.append(line.replace(" (connected)", "").replace("; connected", "").replace("(connected; ", "("))
     return lines

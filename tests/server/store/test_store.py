@@ -92,7 +92,8 @@ def test_nothing_is_granted_until_the_store_can_be_written(db: Database) -> None
 def test_second_admin_and_reviewer_are_told_which_grants_they_need(db: Database) -> None:
     admin = create_shop(db, db.create_admin)
     db.converge(declare("privilege", SOON))
-    follow_hint(db, db.fails({}, "insufficient_privilege", login_user="ben", **EXPIRED_ONLY))
+    db.fails({}, "insufficient_privilege", "state_reader: true", login_user="ben", **EXPIRED_ONLY)
+    assert db.reconcile({"roles": [{"name": "ben", "external": True, "state_reader": True}]}).changed
     reviewed = db.reconcile(declare("privilege", LATER), check=True, login_user="ben")
     with pytest.raises(psycopg.errors.InsufficientPrivilege):
         db.connect("ben", dbname="postgres").execute("TABLE role_reconcile.password_fingerprint")

@@ -56,6 +56,8 @@ _TEXTS = (
         inherit: false
         config: {search_path: '"$user", public', work_mem: 64MB, log_statement: all, "app.x": 1.5}
         password_encryption: server
+        managed_password: true
+        state_reader: true
         password_valid_until: "2030-01-01T00:00:00Z"
       - {name: plain, comment: "", config: {}, database_config: {work_mem: 8MB}}
       - {name: app, login: false, member_of: [plain, {name: admin, admin: false, inherit: true, set: true}]}
@@ -111,6 +113,7 @@ _TEXTS = (
     retirements:
       - {role: old_batch, reassign_owned_to: app_owner, drop_owned: true, terminate_sessions: true}
       - {role: older}
+      - {role: leaver, reassign_owned_to: app_owner, databases: {wiki: {reassign_owned_to: app}}}
     """,
 )
 

@@ -83,8 +83,10 @@ def test_script_does_not_wait_for_an_unprivileged_login(db: Database, output: Ou
 
 @pytest.mark.versions(min=17)
 def test_transaction_timeout_of_the_database_is_ignored(db: Database) -> None:
-    db.sql(f"ALTER DATABASE {db.name} SET transaction_timeout = '1ms'")
-    assert db.reconcile(APP).changed
+    # The timeout must leave a busy server enough time to reach the statement that disables it.
+    db.add_event_trigger("PERFORM pg_sleep(1.2)")
+    db.sql(f"ALTER DATABASE {db.name} SET transaction_timeout = '1s'")
+    assert db.reconcile("schemas: [{name: slow}]").changed
 
 
 def test_session_timeout_of_the_database_is_reported(db: Database) -> None:

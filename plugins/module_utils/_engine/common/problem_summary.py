@@ -19,7 +19,7 @@ from .display_names import format_count
 from .escaping import escape_invisible
 from .findings import INSUFFICIENT_PRIVILEGE, Finding, join_names
 from .grouping import group_by
-from .remedies import SUPERUSER, Prerequisite, compose_statements, format_declarations
+from .remedies import SUPERUSER, MissingPrivilege, Prerequisite, compose_statements, format_declarations
 
 _MAX_LINES = 15
 _MAX_STATEMENTS = 8
@@ -76,7 +76,9 @@ def _describe_causes(problems: Sequence[Finding], *, is_warning: bool) -> str:
 
 def _describe_remedy(by_runner: Mapping[str, Sequence[Prerequisite]], database: str, reference: str) -> list[str]:
     """Return the lines that list the statements, under one heading for each role that can run them."""
-    location = f' in database "{database}"' if database else ""
+    # Memberships and role attributes are the same in every database, and a new one does not exist yet.
+    on_objects = any(isinstance(each, MissingPrivilege) for same in by_runner.values() for each in same)
+    location = f' in database "{database}"' if database and on_objects else ""
     merged = []
     for runner, prerequisites in by_runner.items():
         merged += [(runner, statement) for statement in compose_statements(prerequisites)]

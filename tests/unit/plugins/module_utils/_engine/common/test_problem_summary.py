@@ -36,7 +36,7 @@ def test_statements_that_solve_most_problems_come_first() -> None:
         Finding(path="grants[3].object", message="table s.x does not exist", code="object_missing"),
     ]
     assert summarize_problems(problems, "shop") == [
-        'missing privileges cause 17 problems (listed in "findings"). Hint: Run as a superuser in database "shop":',
+        'missing privileges cause 17 problems (listed in "findings"). Hint: Run as a superuser:',
         'GRANT "o" TO "adm" WITH SET TRUE;',
         'ALTER ROLE "adm" CREATEROLE CREATEDB;',
         "1 other problem:",

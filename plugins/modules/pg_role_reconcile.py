@@ -662,6 +662,10 @@ counts:
       description: The number of memberships V(added), V(altered) and V(removed).
       type: dict
       sample: {added: 2, altered: 0, removed: 1}
+    databases:
+      description: The number of databases V(created).
+      type: dict
+      sample: {created: 0}
     schemas:
       description: The number of schemas V(created), and of schemas that get a new owner (V(owner_changed)).
       type: dict

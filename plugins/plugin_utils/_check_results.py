@@ -34,6 +34,7 @@ _GUARD_CODE = "apply_would_stop"
 _DRIFT_CODES = {
     "logins_undeclared": "the cluster has undeclared logins",
     "databases_undeclared": "the cluster has undeclared databases",
+    "database_owner_differs": "a database has another owner",
 }
 
 

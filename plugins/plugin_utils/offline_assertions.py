@@ -131,7 +131,8 @@ class _SyntheticCatalog:
         self._argument_types: dict[int, tuple[int, ...]] = {}
 
         roles = _make_roles(policy)
-        self._add_schemas({role.name: oid for oid, role in roles.items()})
+        role_oids = {role.name: oid for oid, role in roles.items()}
+        self._add_schemas(role_oids)
         groups = self._make_object_groups()
         self.lookups = Lookups(self._argument_types, self._type_oids, self._find_tables_by_column())
         self.snapshot = Snapshot(
@@ -139,7 +140,7 @@ class _SyntheticCatalog:
             roles=roles,
             memberships=(),
             schemas={schema.oid: schema for schema in self._schemas.values()},
-            databases=_make_databases(policy),
+            databases=_make_databases(policy, role_oids),
             groups=tuple(group for group in groups if group.schema is not None),
             named=tuple(group for group in groups if group.schema is None),
             settings=_make_settings(policy),
@@ -218,7 +219,7 @@ def _make_roles(policy: Policy) -> dict[int, Role]:
     return roles
 
 
-def _make_databases(policy: Policy) -> dict[int, DatabaseRow]:
+def _make_databases(policy: Policy, role_oids: Mapping[str, int]) -> dict[int, DatabaseRow]:
     other_names = set()
     for grant in policy.grants:
         if grant.kind == "database" and grant.name is not None:
@@ -227,6 +228,10 @@ def _make_databases(policy: Policy) -> dict[int, DatabaseRow]:
     databases = {}
     for oid, name in enumerate([_DATABASE, *sorted(other_names)], _DATABASE_OID):
         databases[oid] = DatabaseRow(oid, name, BOOTSTRAP_OID, acl)
+    if policy.database_owner is not None:
+        owner = role_oids[policy.database_owner.role]
+        acl = default_acl("database", owner, _VERSION)
+        databases[_DATABASE_OID] = DatabaseRow(_DATABASE_OID, _DATABASE, owner, acl)
     return databases
 
 

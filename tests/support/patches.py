@@ -33,7 +33,7 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.reconc
     database as inspection,
 )
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.store import store, trust
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.tasks import results
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.tasks import new_database, results
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.tasks.reconcile import ReconcileTask
 
 from tests.support import task_program
@@ -44,6 +44,7 @@ STEPS = {
     "inspect": (inspection, "inspect_objects"),
     "plan": (planning, "make_plan"),
     "commit other database": (other_databases, "commit"),
+    "create database": (new_database, "create_database"),
     "apply": (statements, "run_plan"),
     "verify": (pipeline, "verify_plan"),
     "commit": (pipeline, "commit_plan"),
@@ -183,6 +184,17 @@ def inject_fault_in_part(fault: str, step: str, number: int, conninfo: str) -> N
         return value
 
     _replace(module, name, run_step_with_fault)
+
+
+def execute_before_creation(conninfo: str, statements: str) -> None:
+    create = new_database.create_database
+
+    def execute_and_create(*args: Any) -> None:
+        with psycopg.connect(conninfo, autocommit=True) as connection:
+            connection.execute(statements)
+        create(*args)
+
+    _replace(new_database, "create_database", execute_and_create)
 
 
 def exit_before_commit(exit_code: int) -> None:

@@ -35,7 +35,7 @@ _MEMBERSHIP = re.compile(
 _ROLE = re.compile(
     rf"{_DATABASE}(?:(?:CREATE|ALTER|DROP|COMMENT ON) ROLE|(?:REASSIGN|DROP) OWNED BY) (?P<roles>{_NAMES}).*", re.S
 )
-_SCHEMA = re.compile(rf"(?:CREATE|ALTER) SCHEMA (?P<schema>{_IDENTIFIER}).*", re.S)
+_CONTAINER = re.compile(rf"(?:CREATE|ALTER) (?P<keyword>SCHEMA|DATABASE) (?P<name>{_IDENTIFIER}).*", re.S)
 _OWNER = re.compile(
     rf"ALTER (?P<keyword>[A-Z ]+) (?P<schema>{_IDENTIFIER})\.(?P<name>{_IDENTIFIER}|[^\s\w]+)"
     rf".*? OWNER TO (?P<owner>{_IDENTIFIER})(?: /\*.*)?",
@@ -110,8 +110,8 @@ def _parse(statement: str) -> Iterator[Atom]:
     elif match := _ROLE.fullmatch(statement):
         for role in _split_roles(match["roles"]):
             yield Atom("ALTER", role)
-    elif match := _SCHEMA.fullmatch(statement):
-        yield Atom("ALTER", "", "", "SCHEMA", _unquote(match["schema"]))
+    elif match := _CONTAINER.fullmatch(statement):
+        yield Atom("ALTER", "", "", match["keyword"], _unquote(match["name"]))
     elif match := _OWNER.fullmatch(statement):
         name = match["name"] if match["keyword"] == "OPERATOR" else _unquote(match["name"])
         yield Atom("OWNER", _unquote(match["owner"]), "", match["keyword"], f"{_unquote(match['schema'])}.{name}")
@@ -142,8 +142,8 @@ def _list_reported(item: Mapping[str, Any]) -> Iterator[Atom]:
         return
     if not item["privileges"] or item["type"] is None:
         yield from (Atom("ALTER", role) for role in item["roles"])
-        if item["type"] == "schema":
-            yield from (Atom("ALTER", "", "", "SCHEMA", name) for name in item["objects"])
+        if item["type"] in ("schema", "database"):
+            yield from (Atom("ALTER", "", "", item["type"].upper(), name) for name in item["objects"])
         elif item["action"] == "alter" and item["objects"] and ": owner " in item["text"]:
             yield from _list_transferred(item)
         return

@@ -48,9 +48,11 @@ def compile_policies(arguments: Mapping[str, Any], secrets: Secrets) -> dict[str
     if databases is None:
         return {"": compile_policy(arguments, secrets)}
     policies = compile_cluster(arguments, secrets)
-    if len(databases) == 1 and not any(map(is_pattern, databases)) and not arguments.get("exclude_databases"):
-        return {name: ClusterManifest(policies).combine(name) for name in databases}
-    return policies
+    name, *others = databases
+    # A database with an owner may have to be created, which takes a connection to another one.
+    if others or is_pattern(name) or arguments.get("exclude_databases") or policies[name].database_owner:
+        return policies
+    return {name: ClusterManifest(policies).combine(name)}
 
 
 def compile_cluster(arguments: Mapping[str, Any], secrets: Secrets) -> dict[str, Policy]:

@@ -20,9 +20,11 @@ import yaml
 from tests.support import servers
 from tests.support.harness import COLLECTIONS, Database
 from tests.support.paths import CHECKOUT, REMOTE_TEMP
+from tests.support.playbooks import read_fences
 from tests.support.summaries import grant
 
 STARTER = CHECKOUT / "examples" / "starter"
+BILLING = "access/databases/billing.yml"
 
 SECRETS = {
     "ADMIN_PASSWORD": "un-guess-able-1",
@@ -254,6 +256,14 @@ def test_month_of_everyday_jobs(db: Database, project: Project) -> None:
     assert run("apply", digest), project.output
     assert not can_select("warehouse_app", "warehouse", "app.cards")
     project.edit("access/databases/shop.yml", "coupon", "voucher")
+
+    # A new service, in one pull request. The reviewer plans it before its database exists.
+    (service,) = [fence.text for fence in read_fences("how-to/cluster.md") if fence.file == BILLING]
+    (project.path / BILLING).write_text(service, encoding="utf-8")
+    merge()
+    assert run("plan") and run("apply"), project.output
+    db.connect("billing_migrations", dbname="billing").execute("CREATE TABLE billing.invoices ()")
+    db.connect("billing_app", dbname="billing").execute("TABLE billing.invoices")
 
     # An offboarding, without an override.
     cluster = project.path / "access/cluster.yml"

@@ -602,7 +602,8 @@ def read_counts(result: Result) -> dict[str, int]:
 
 def test_every_kind_has_a_case() -> None:
     kinds = list_kinds(changes.Change) | list_kinds(state_changes.StateChange)
-    assert {case.kind for case in CASES.values()} == kinds
+    # Only a task for a cluster creates a database: see test_new_databases.py.
+    assert {case.kind for case in CASES.values()} == kinds - {changes.CreateDatabase}
 
 
 @pytest.mark.parametrize("admin", ["superuser", "createrole"])

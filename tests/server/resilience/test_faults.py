@@ -39,6 +39,7 @@ from tests.support.fault_plans import FaultPlan
 from tests.support.faults import AtMoment, Fault, Trial
 from tests.support.harness import Cluster, Database, Runner, start_another_server
 from tests.support.interference import ACQUIRE_RUN_LOCK, APP, holder, through_proxy
+from tests.support.new_service import NewService
 from tests.support.passwords import KEY
 from tests.support.paths import CHECKOUT
 from tests.support.tenants import CAN_READ, READER, TENANT, Tenants
@@ -187,8 +188,9 @@ def test_plan_contains_every_change(db: Database) -> None:
     planned = outcome.plan.changes
     classes = [value for value in vars(changes).values() if isinstance(value, type)]
     kinds = {value for value in classes if issubclass(value, changes.Change) and not value.__subclasses__()}
-    # A superuser needs no membership. test_offboarding.py interrupts a plan that has one.
-    assert {type(change) for change in planned} == kinds - {changes.TransientMembership}
+    # A superuser needs no membership. test_offboarding.py interrupts a plan that has one. A database is created
+    # outside the transaction, and has its own tests below.
+    assert {type(change) for change in planned} == kinds - {changes.TransientMembership, changes.CreateDatabase}
 
     def contains(kind: str, **values: Any) -> bool:
         return any(
@@ -286,6 +288,57 @@ def test_fault_in_any_part_leaves_the_rest_to_the_next_run(db: Database, fault: 
         assert committed == (result.get("committed_databases", []) if result.failed else list(parts))
     remaining = [text for name, part in parts.items() if name not in committed for text in part["sql"]]
     assert tenants.converge(READER).sql == remaining
+
+
+# ---- a new database, which is created between two transactions
+
+
+@pytest.mark.parametrize("fault", ["SIGTERM", "SIGKILL", "backend"])
+@pytest.mark.parametrize(
+    ("step", "number", "done"),
+    [("create database", 0, 2), ("verify", 1, 2), *([("verify", 0, 0), ("commit", 0, 1), ("commit", 1, 3)] * LONG)],
+)
+def test_fault_around_a_creation_leaves_the_rest_to_the_next_run(
+    db: Database, fault: str, step: str, number: int, done: int
+) -> None:
+    service = NewService(db, db.create_admin())
+    planned = service.run(check=True)
+    creation, *rest = planned.databases["billing"]["sql"]
+    steps = [planned.cluster["sql"], [creation], rest]
+    patch = partial(patches.inject_fault_in_part, fault, step, number, make_conninfo(**db.cluster.address(db.name)))
+    answer = db.run_module(**service.build_options(), patch=patch)
+
+    if (fault, step) == ("backend", "commit"):
+        done = 3  # That session is no longer needed.
+    assert (service.owner is not None) == (done >= 2)
+    if fault != "SIGKILL":
+        result = Trial.parse_result(answer)
+        assert result.sql == [text for sql in steps[:done] for text in sql]
+        assert not result.failed or result.get("committed_databases", []) == ["@cluster", "billing"][:done]
+    assert service.converge().sql == [text for sql in steps[done:] for text in sql]
+
+
+@pytest.mark.parametrize("fault", ["SIGTERM", "SIGKILL", "backend"])
+def test_fault_during_a_creation_leaves_the_rest_to_the_next_run(db: Database, fault: str) -> None:
+    service = NewService(db, db.create_admin())
+    creating = "SELECT pid FROM pg_stat_activity WHERE state = 'active' AND starts_with(query, 'CREATE DATABASE')"
+    # The statement waits for this session.
+    with db.connect(dbname="template1"):
+        run = db.start_reconcile(**service.build_options())
+        backend = run.wait_for(db, creating, seconds=30)
+        if fault == "backend":
+            db.query("SELECT pg_terminate_backend(%s, 10000)", backend)
+        else:
+            run.program.send_signal(signal.Signals[fault])
+    if fault == "SIGKILL":
+        run.program.communicate()
+        while db.query(creating):
+            time.sleep(0.02)
+    else:
+        result = run.result()
+        assert result.committed_databases == ["@cluster", "billing"][: 2 if service.owner else 1]
+        assert (result.cause == "outcome_unknown") == (service.owner is None) == (fault == "backend")
+    service.converge()
 
 
 # ---- waits, and the key file

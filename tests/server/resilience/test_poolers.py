@@ -23,6 +23,7 @@ import pytest
 from tests.support import pgbouncer, preludes, servers
 from tests.support.downloads import fetch_or_skip
 from tests.support.harness import Background, Cluster, Database, parse
+from tests.support.new_service import NewService
 
 KEY = {"fingerprint_key": "the key of the poolers' tests"}
 MANIFEST = """
@@ -252,6 +253,14 @@ def test_missing_database_is_recognized_through_a_pooler(db: Database, pooled: C
     assert db.reconcile({}, check=True, login_db="fresh", **options).missing_databases == ["fresh"]
     # An alias is never in pg_database, so its absence there proves nothing.
     assert db.reconcile({}, check=True, login_db="broken_alias", **options).error_code == "connection_failed"
+
+
+def test_database_is_not_created_through_a_pooler(db: Database, pooled: Pooled) -> None:
+    service = NewService(db, {})
+    result = service.run(**pooled(5).options)
+    assert (result.error_code, service.owner) == ("unsafe_plan", None) and "pooler" in result.msg
+    # A pooled connection to the template would block this.
+    service.converge()
 
 
 def test_plan_for_an_alias_can_be_approved(db: Database, pooled: Callable[..., pgbouncer.Pooler]) -> None:

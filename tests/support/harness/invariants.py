@@ -31,6 +31,7 @@ _COUNTS = {
     "roles": {"created", "altered", "dropped"},
     "passwords": {"set"},
     "memberships": {"added", "altered", "removed"},
+    "databases": {"created"},
     "schemas": {"created", "owner_changed"},
     "objects": {"owner_changed"},
     "grants": {"granted", "revoked"},

@@ -12,6 +12,7 @@ from collections import defaultdict
 from collections.abc import Iterable, Sequence
 
 from ..model.changes import Change
+from ..model.prediction.databases import remove_database
 from ..model.prediction.predict import predict
 from ..model.snapshot import Snapshot
 from .changes import AccessChange
@@ -27,8 +28,10 @@ class PlannedAccess:
         changes: The plan's changes.
         preceding: The changes of an earlier transaction of the same plan.
         names: The numbering of roles to continue, so that role sets are comparable with those of another instance.
+        new_database: Whether the plan creates the database, so that nobody has access to it before.
 
     Attributes:
+        state: As above.
         before: The current effective access.
         after: The effective access after the plan. For an empty plan, it is the same object as ``before``.
         changes: The access that roles lose and gain.
@@ -40,11 +43,14 @@ class PlannedAccess:
         changes: Sequence[Change],
         preceding: Sequence[Change] = (),
         names: list[str] | None = None,
+        *,
+        new_database: bool = False,
     ) -> None:
-        self.before = EffectiveAccess(state, names)
+        self.state = state
+        self.before = EffectiveAccess(remove_database(state) if new_database else state, names)
         self.after = self.before
         self.changes: list[AccessChange] = []
-        if changes or preceding:
+        if changes or preceding or new_database:
             self.after = EffectiveAccess(predict(predict(state, preceding), changes), self.before.roles.names)
             self.changes = compare_access(self.before, self.after)
 

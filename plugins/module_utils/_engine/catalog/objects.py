@@ -478,9 +478,14 @@ def query_serial_sequences(schemas: Sequence[int]) -> Reader[Mapping[int, tuple[
     return sequences
 
 
-def has_user_objects(connection: Connection) -> bool:
-    """Return whether the database has relations or routines other than built-in ones and extension members."""
-    (rows,) = fetch(connection, [(_HAS_USER_OBJECTS, ())])
+def query_has_user_objects(*, needed: bool = True) -> Reader[bool | None]:
+    """Return whether the database has relations or routines other than built-in ones and extension members.
+
+    Unless ``needed``, the result is None.
+    """
+    if not needed:
+        return None
+    (rows,) = yield [(_HAS_USER_OBJECTS, ())]
     return bool(rows[0][0])
 
 

@@ -58,7 +58,7 @@ def commit(db: Database, *, changed: bool, interruptible: bool = True) -> list[F
         db.journal.signals.defer()
 
     try:
-        with _canceled_after(connection, db.settings.statement_timeout):
+        with canceled_after(connection, db.settings.statement_timeout):
             connection.execute("COMMIT")
     except psycopg.Error as exc:
         if not connection.closed:
@@ -88,7 +88,7 @@ def commit(db: Database, *, changed: bool, interruptible: bool = True) -> list[F
 
 
 @contextmanager
-def _canceled_after(connection: Connection, seconds: int) -> Iterator[None]:
+def canceled_after(connection: Connection, seconds: int) -> Iterator[None]:
     """Cancel the running statement after a number of seconds. 0 means never.
 
     ``statement_timeout`` does not apply while COMMIT waits for a synchronous standby. Canceling that wait leaves the

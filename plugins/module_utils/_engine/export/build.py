@@ -19,7 +19,7 @@ from typing import Any, NamedTuple
 from ..common.durations import format_duration
 from ..common.grouping import group_by
 from ..common.names import can_be_named, describe_object
-from ..common.privileges import is_system_schema
+from ..common.privileges import is_predefined, is_system_schema
 from ..model.policy import Policy
 from ..model.records import Records
 from ..model.snapshot import DefaultAcl, Schema, Snapshot
@@ -116,6 +116,7 @@ class _ManifestBuilder:
             declared_names.update(names)
 
         sections: dict[str, Any] = {
+            "database_owner": self._find_database_owner(),
             "schemas": list(self._build_schema_entries()),
             "roles": self._export_roles(leaks, records),
             "memberships": memberships,
@@ -128,6 +129,12 @@ class _ManifestBuilder:
             # A manifest without any section is invalid.
             manifest = {"roles": []}
         return ExportedManifest(manifest, tuple(sorted(self._omissions, key=_get_sort_key)))
+
+    def _find_database_owner(self) -> str | None:
+        owner = self._state.ref(self._state.database.owner)
+        if self._selection.database_owner and self._roles.can_name(owner.oid) and not is_predefined(owner.name):
+            return owner.name
+        return None
 
     def _export_privileges(self) -> None:
         outside = self._grant_exporter.export_outside_schemas()

@@ -23,12 +23,14 @@ class ExportPatterns:
         roles: The roles to export, or None for all.
         ignore_roles: The roles that the manifest must not mention.
         wildcards: The option of that name.
+        database_owner: Whether to export the owner of the database.
     """
 
     schemas: tuple[str, ...] | None = None
     roles: tuple[str, ...] | None = None
     ignore_roles: tuple[str, ...] = ()
     wildcards: bool = False
+    database_owner: bool = False
 
     def includes_schema(self, name: str) -> bool:
         """Return whether a schema is selected."""

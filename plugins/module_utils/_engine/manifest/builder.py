@@ -26,6 +26,7 @@ from ..common.privileges import COVERS, PUBLIC, is_predefined, is_provider
 from ..model.policy import (
     ATTRIBUTE_DEFAULTS,
     Assertion,
+    DatabaseOwner,
     DefaultPrivilegeEntry,
     DesiredMembership,
     DesiredRetirement,
@@ -73,6 +74,7 @@ class Builder:
             if fields[key] is not None:
                 self._declared.set_global(key, fields[key], fields.path_of(key))
         self.read_role_name(fields, "default_owner")
+        self._read_database_owner(fields)
         profiles = fields["profiles"] or {}
         for name, profile in profiles.items():
             self.add_profile(name, profile)
@@ -97,6 +99,16 @@ class Builder:
                 add_entry(entry)
                 self._record_reason(entry)
         self._declared.ignore_roles += fields.elements("ignore_roles")
+
+    def _read_database_owner(self, fields: Fields) -> None:
+        owner = self.read_role_name(fields, "database_owner")
+        if owner is None:
+            return
+        path = fields.path_of("database_owner")
+        if is_predefined(owner):
+            self._report.add(path, "must not be a predefined role", role=owner)
+        else:
+            self._declared.set_database_owner(DatabaseOwner(owner, path))
 
     def _record_reason(self, fields: Fields) -> None:
         if fields["reason"]:

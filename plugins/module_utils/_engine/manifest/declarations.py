@@ -15,6 +15,7 @@ from ..common.findings import Finding
 from ..common.formatting import show_value
 from ..model.policy import (
     Assertion,
+    DatabaseOwner,
     DefaultPrivilegeEntry,
     DesiredMembership,
     DesiredRetirement,
@@ -24,6 +25,7 @@ from ..model.policy import (
     ExpectedDatabase,
     GrantEntry,
 )
+from ..validation.database_owner import merge_database_owners
 from ..validation.report import Report
 
 
@@ -106,6 +108,7 @@ class EntryCollector:
         self.ignore_roles: tuple[str, ...] = ()
         self.claims: list[tuple[str, str | None, str]] = []
         self.databases: list[ExpectedDatabase] = []
+        self.database_owner: DatabaseOwner | None = None
         self.clusters: list[ClusterReference] = []
         self.named_roles: list[SourcedValue] = []
         self.directory_users: list[SourcedValue] = []
@@ -162,6 +165,10 @@ class EntryCollector:
         """Add a role, and report a duplicate."""
         self.roles.setdefault(role.name, role)
         self.declare_once("role", role.name, role.source, role.name)
+
+    def set_database_owner(self, owner: DatabaseOwner) -> None:
+        """Set the owner of the database, and report a conflict."""
+        self.database_owner = merge_database_owners(self.database_owner, owner, self.report)
 
     def add_retirement(self, retirement: DesiredRetirement) -> None:
         """Add a retirement, and report a duplicate."""

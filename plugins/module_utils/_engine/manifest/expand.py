@@ -72,6 +72,7 @@ def expand_profiles(declared: EntryCollector, passwords: Any = None) -> Policy:
         assertions=tuple(declared.assertions),
         ignore_roles=declared.ignore_roles,
         databases=tuple(declared.databases),
+        database_owner=declared.database_owner,
         named_roles=_find_first_references(declared),
         named_as_nonmember=frozenset(name for name, path in declared.named_roles if ".members" not in path),
         api_roles=_find_api_roles(grants, defaults),

@@ -187,6 +187,16 @@ _ASSERTION_OPTIONS: Options = {
 
 #: The top-level keys of a manifest.
 SECTIONS: Options = {
+    "database_owner": {
+        "type": "str",
+        "check": "role",
+        "in_effect": "not checked, and a missing database is an error",
+        "description": [
+            "The owner of the database. A task with the C(databases) option creates a missing database from"
+            " C(template1) if this key is in the manifest for its exact name.",
+            "A database is never dropped or altered, so a different owner is only reported, and fails the drift check.",
+        ],
+    },
     "schemas": {
         "type": "list",
         "elements": "dict",

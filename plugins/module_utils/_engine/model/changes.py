@@ -20,6 +20,7 @@ from typing import Union
 from ..common.findings import Finding
 from ..common.grouping import select
 from .change_kinds.base import BATCH, Change, ChangeSubject
+from .change_kinds.databases import TEMPLATE, CreateDatabase
 from .change_kinds.memberships import AddMember, RemoveMember
 from .change_kinds.owners import AlterOwner
 from .change_kinds.privileges import Grant, GrantDefault, Revoke, RevokeDefault, Target, TransientUsage
@@ -32,12 +33,14 @@ from .state_changes import StateChange
 
 __all__ = [
     "BATCH",
+    "TEMPLATE",
     "AddMember",
     "AlterOwner",
     "AlterRole",
     "AlterSchemaOwner",
     "Change",
     "CommentRole",
+    "CreateDatabase",
     "CreateRole",
     "CreateSchema",
     "DefaultChange",

@@ -99,6 +99,13 @@ class PrivilegeEffect(NamedTuple):
         return len(self.privileges) * (len(self.names) or 1) * (len(self.columns) or 1)
 
 
+class DatabaseEffect(NamedTuple):
+    """A database is created."""
+
+    name: str
+    owner: str
+
+
 class SchemaEffect(NamedTuple):
     """A schema gets a new owner, or is created if ``before`` is None. Without ``owner``, the admin login owns it."""
 
@@ -144,5 +151,12 @@ class RetirementEffect(NamedTuple):
 
 
 Effect = Union[
-    RoleEffect, PropertyEffect, MembershipEffect, PrivilegeEffect, SchemaEffect, TransferEffect, RetirementEffect
+    RoleEffect,
+    PropertyEffect,
+    MembershipEffect,
+    PrivilegeEffect,
+    DatabaseEffect,
+    SchemaEffect,
+    TransferEffect,
+    RetirementEffect,
 ]

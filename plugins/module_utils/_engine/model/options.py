@@ -13,7 +13,7 @@ from dataclasses import dataclass, field, replace
 from enum import Enum
 from typing import Any
 
-from .changes import Change, Plan
+from .changes import Change, CreateDatabase, Plan
 from .parts import Part
 from .snapshot import Identity
 from .state_changes import StateChange
@@ -153,6 +153,9 @@ class PartOptions:
         overridden: Whether the part may run despite its guards.
         preceding: The cluster part, while it is not committed and has to be predicted.
         digest: The result of ``identify_part`` that the transaction must repeat. None while the part is previewed.
+        creation: The creation of the part's database, which precedes its transaction. While the part is previewed, the
+            template stands in for that database.
+        new_databases: For the cluster part, the owner of each database that the plan creates, by name.
     """
 
     scope: Part
@@ -160,6 +163,8 @@ class PartOptions:
     overridden: bool
     preceding: Plan | None = None
     digest: str | None = None
+    creation: CreateDatabase | None = None
+    new_databases: Mapping[str, str] = field(default_factory=dict)
 
 
 @dataclass(frozen=True)
@@ -179,6 +184,11 @@ class Options:
     guards: Guards = field(default_factory=Guards)
     report: bool = False
     part: PartOptions | None = None
+
+    @property
+    def creations(self) -> tuple[CreateDatabase, ...]:
+        """The creation of the transaction's database, if that belongs to its plan."""
+        return () if self.part is None or self.part.creation is None else (self.part.creation,)
 
     def with_planning(self, **changes: Any) -> Options:
         """Return a copy with some fields of ``planning`` replaced."""

@@ -443,6 +443,14 @@ class ExpectedDatabase:
 
 
 @dataclass(frozen=True)
+class DatabaseOwner:
+    """The value of ``database_owner``, and its source location."""
+
+    role: str
+    source: str
+
+
+@dataclass(frozen=True)
 class Policy:
     """Everything that a manifest declares for one database. It does not depend on the server or on the time.
 
@@ -461,6 +469,7 @@ class Policy:
         assertions: The conditions that must hold after the plan.
         ignore_roles: Names and patterns of roles that the run must not change.
         databases: The databases that must exist as described.
+        database_owner: The role that should own the database itself, if one is declared.
         named_roles: The first source location of each role that the manifest names anywhere.
         named_as_nonmember: The roles that it also names as something other than a member.
         api_roles: The ``API_ROLES`` that an entry grants privileges to, even if it has expired or matches no object.
@@ -483,6 +492,7 @@ class Policy:
     assertions: tuple[Assertion, ...] = ()
     ignore_roles: tuple[str, ...] = ()
     databases: tuple[ExpectedDatabase, ...] = ()
+    database_owner: DatabaseOwner | None = None
     named_roles: Mapping[str, str] = field(default_factory=dict)
     named_as_nonmember: frozenset[str] = frozenset()
     api_roles: frozenset[str] = frozenset()

@@ -21,6 +21,7 @@ from ..model.changes import (
     describe_changes,
 )
 from ..model.effects import (
+    DatabaseEffect,
     MembershipEffect,
     PrivilegeEffect,
     PropertyEffect,
@@ -69,6 +70,7 @@ def _count_changes(changes: Sequence[Change]) -> dict[str, dict[str, int]]:
         "roles": {"created": len(created), "altered": len(altered - created), "dropped": len(dropped)},
         "passwords": {"set": sum(effect.key == ("password",) for effect in properties)},
         "memberships": _count_memberships(select(effects, MembershipEffect)),
+        "databases": {"created": len(select(effects, DatabaseEffect))},
         "schemas": {
             "created": sum(effect.before is None for effect in schemas),
             "owner_changed": sum(effect.before is not None for effect in schemas),

@@ -23,6 +23,7 @@ from ..common.timestamps import format_timestamp
 from ..common.yaml_text import RESERVED_WORDS, format_flow
 from ..model.changes import Plan, describe_changes
 from ..model.effects import (
+    DatabaseEffect,
     Effect,
     MembershipEffect,
     PrivilegeEffect,
@@ -92,6 +93,7 @@ def format_diff(
     sections = {
         "roles": _diff_roles(effects, leaks),
         "memberships": _diff_memberships(effects),
+        "databases": _diff_databases(effects),
         "schemas": _diff_schemas(effects),
         "grants": _diff_grants(effects, totals, "with_grant_option"),
         "default_privileges": _diff_default_privileges(effects, "with_grant_option"),
@@ -186,6 +188,10 @@ def _diff_memberships(effects: Sequence[Effect]) -> _Sides:
         for (_database, group), members in sorted(groups.items()):
             sides[side] += _format_membership(group, members)
     return sides
+
+
+def _diff_databases(effects: Sequence[Effect]) -> _Sides:
+    return {_BEFORE: [], _AFTER: [_format_item(effect._asdict()) for effect in select(effects, DatabaseEffect)]}
 
 
 def _diff_schemas(effects: Sequence[Effect]) -> _Sides:

@@ -25,7 +25,7 @@ from ..common.escaping import escape_invisible, require_visible
 from ..common.findings import Finding
 from ..common.grouping import select
 from ..db.settings import ConnectionSettings
-from ..model.changes import ReassignOwned, select_sent_passwords
+from ..model.changes import CreateDatabase, ReassignOwned, select_sent_passwords
 from ..model.options import Planning
 from ..model.quoting import compose, quote, to_text
 from ..model.scripts import Script
@@ -101,6 +101,7 @@ def make_plan_script(
     statements: Sequence[Statement],
     problems: Sequence[Finding] = (),
     state_changes: Sequence[StateChange] = (),
+    creations: Sequence[CreateDatabase] = (),
 ) -> Script:
     """Return a plan as a script. If running it by hand would be unsafe, its statements are commented out.
 
@@ -109,6 +110,7 @@ def make_plan_script(
         statements: The plan's statements.
         problems: Why an apply would stop before the first statement.
         state_changes: The plan's changes to the state store, which the script only lists.
+        creations: The creation of the database, which the script only lists too.
     """
     lines = _compose_header(context, "Plan")
     lines += _comment(f"An apply would fail ({problem.code}): {problem.text}" for problem in problems[:MAX_PROBLEMS])
@@ -116,6 +118,7 @@ def make_plan_script(
         lines.append(f"-- and {len(problems) - MAX_PROBLEMS} more")
     expiry_sql = context.planning.assumed.sql
     lines += _comment(f"An apply first revokes expired access: {text}" for text in expiry_sql)
+    lines += _comment(f"Run this first, in another database: {creation.text};" for creation in creations)
     state_lines = describe_state_changes(state_changes)
     lines += _comment(f"Not included in this script: {text}" for text in state_lines)
 
@@ -123,7 +126,7 @@ def make_plan_script(
     if hazard is not None:
         lines += _comment([f"{hazard}, so the statements are commented out."])
 
-    if not statements and (problems or state_lines or expiry_sql):
+    if not statements and (problems or state_lines or expiry_sql or creations):
         lines.append("-- There are no statements.")
     elif not statements:
         lines.append("-- There is nothing to do.")

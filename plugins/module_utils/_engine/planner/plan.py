@@ -37,7 +37,7 @@ from .checks.feasibility import CheckedChanges
 from .checks.new_owners import OwnerComparer
 from .checks.passwords import check_passwords
 from .decision import Decision, Differences
-from .diff.databases import check_databases
+from .diff.databases import check_databases, note_other_owner
 from .diff.filters import ADDITIVE_OWNER, OBJECT_MISSING, FilterContext, apply_filters, suppress_revokes, wait_for_owner
 from .diff.owners import find_owner_changes
 from .diff.privileges.binding import bind_entries
@@ -92,7 +92,8 @@ def make_plan(
 
     after = predict(snapshot, checked.changes)
     skipped = (*differences.skipped, *checked.skipped)
-    notes = describe_provider_privileges(skipped, scope)
+    notes = note_other_owner(desired, after)
+    notes += describe_provider_privileges(skipped, scope)
     notes += describe_stray_children(desired, differences)
     notes += note_hypertable_changes(checked.changes, prepared)
     notes += note_unneeded_overrides(_find_unneeded_overrides(desired, differences), "this database")

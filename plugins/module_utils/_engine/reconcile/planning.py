@@ -20,6 +20,7 @@ from ..db.database import Database
 from ..model.options import Options
 from ..model.snapshot import Snapshot
 from ..output.outcome import Outcome
+from ..planner.checks.permissions.databases import check_database_creation
 from ..planner.checks.permissions.expiries import check_expiry_permissions
 from ..planner.checks.store import check_store_use
 from ..planner.decision import Decision
@@ -56,6 +57,8 @@ def plan_changes(db: Database, goal: Goal, inspection: Inspection, options: Opti
     decision = replace(decision, plan=replace(plan, state_changes=(*plan.state_changes, *fingerprints)))
     decision = plan_state_readers(decision, inspection.records.status, planning.policy.mode)
     decision = check_expiry_permissions(decision)
+    for creation in options.creations:
+        decision = replace(decision, problems=tuple(check_database_creation(creation, snapshot, decision.problems)))
     decision = check_store_use(
         decision,
         inspection.records.status,
@@ -117,9 +120,10 @@ def compose_outcome(
     statements, locks = _compose_statements(proposal, db.settings.plan_session_role)
     findings = (*assessment.notes, *note_slow_form(locks, snapshot.server.lock_table), *proposal.plan.findings)
 
-    # The commits of earlier attempts in other databases belong to the plan too.
-    plan = replace(proposal.plan, changes=(*progress.changes, *proposal.plan.changes), findings=findings)
-    sql = progress.sql + [statement.text for statement in statements]
+    # The creation of the database, and the commits of earlier attempts in other databases, belong to the plan too.
+    changes = (*options.creations, *progress.changes, *proposal.plan.changes)
+    plan = replace(proposal.plan, changes=changes, findings=findings)
+    sql = [*(each.text for each in options.creations), *progress.sql, *(each.text for each in statements)]
     progress.planned_sql = sql
     impact = assessment.impact
     digest = compute_digest(

@@ -39,9 +39,10 @@ def record_scripts(db: Database, proposal: Proposal, outcome: Outcome, options: 
     verdict = outcome.verdict
     context = _make_context(db, outcome, options)
     rejections = verdict.errors or verdict.stops
-    db.journal.scripts.append(make_plan_script(context, outcome.statements, rejections, outcome.plan.state_changes))
+    script = make_plan_script(context, outcome.statements, rejections, outcome.plan.state_changes, options.creations)
+    db.journal.scripts.append(script)
 
-    if options.mode.is_check_mode and outcome.statements and not verdict.errors:
+    if options.mode.is_check_mode and _has_undo_script(outcome, options) and not verdict.errors:
         db.journal.scripts.append(_compose_undo_script(db, proposal, outcome, options))
 
 
@@ -52,7 +53,7 @@ def saving_undo_script(db: Database, proposal: Proposal, outcome: Outcome, optio
     Raises:
         Failure: The script is not on disk, so the plan must not be committed.
     """
-    if not (options.report and options.mode is Mode.APPLY and outcome.statements):
+    if not (options.report and options.mode is Mode.APPLY and _has_undo_script(outcome, options)):
         yield
         return
     script = replace(_compose_undo_script(db, proposal, outcome, options), status=UNCONFIRMED)
@@ -63,8 +64,12 @@ def saving_undo_script(db: Database, proposal: Proposal, outcome: Outcome, optio
 
 def confirm_undo_script(db: Database, outcome: Outcome, options: Options) -> None:
     """Mark the script from ``saving_undo_script`` as belonging to a plan that has just been committed."""
-    if options.report and outcome.statements:
+    if options.report and _has_undo_script(outcome, options):
         db.journal.scripts[-1] = replace(db.journal.scripts[-1], status=APPLIED)
+
+
+def _has_undo_script(outcome: Outcome, options: Options) -> bool:
+    return bool(outcome.statements or options.creations)
 
 
 def _compose_undo_script(db: Database, proposal: Proposal, outcome: Outcome, options: Options) -> Script:
@@ -74,7 +79,12 @@ def _compose_undo_script(db: Database, proposal: Proposal, outcome: Outcome, opt
     decision = proposal.decision
     session_role = db.settings.plan_session_role
     undo = compose_undo(
-        decision.plan, outcome.snapshot, decision.prepared, decision.authority, session_role=session_role
+        decision.plan,
+        outcome.snapshot,
+        decision.prepared,
+        decision.authority,
+        session_role=session_role,
+        new_databases=options.part.new_databases if options.part else {},
     )
     # If the login cannot even run the plan, check mode says so already.
     if undo.denied and not outcome.verdict.problems:
@@ -86,7 +96,7 @@ def _compose_undo_script(db: Database, proposal: Proposal, outcome: Outcome, opt
                 objects=sorted({problem.object for problem in undo.denied if problem.object}),
             )
         )
-    limitations = list(undo.limitations)
+    limitations = [*(creation.describe_irreversible() for creation in options.creations), *undo.limitations]
     for description in describe_state_changes(outcome.plan.state_changes):
         limitations.append(f"state change not reverted: {description}")
     undo = replace(undo, limitations=tuple(limitations))

@@ -15,7 +15,8 @@ from ..common.findings import Finding, ManifestInvalid
 from ..common.patterns import is_pattern, matches, matches_any
 from ..common.privileges import PUBLIC, SHARED_KINDS
 from ..model.parts import CLUSTER
-from ..model.policy import DesiredRole, DesiredSchema, GrantEntry, Policy
+from ..model.policy import DatabaseOwner, DesiredRole, DesiredSchema, GrantEntry, Policy
+from ..validation.database_owner import merge_database_owners
 from ..validation.grants import check_grants
 from ..validation.report import Report
 
@@ -60,6 +61,10 @@ class ClusterManifest:
         if report.problems:
             raise ManifestInvalid(report.problems)
         return policy
+
+    def get_own_owner(self, database: str) -> DatabaseOwner | None:
+        """Return the owner that the manifest for this exact name declares. No other one can have a database created."""
+        return self._policies.get(database, Policy()).database_owner
 
     def for_database(self, database: str) -> Policy:
         """Return the policy of a database's part. It has the entries for the database itself from all manifests."""
@@ -122,6 +127,7 @@ class ClusterManifest:
             assertions=() if databases else on_superusers,
             ignore_roles=tuple(dict.fromkeys(pattern for each in policies for pattern in each.ignore_roles)),
             databases=(),
+            database_owner=None,
         )
 
 
@@ -159,6 +165,7 @@ def _add_entries(policy: Policy, other: Policy, report: Report) -> Policy:
         assertions=policy.assertions + other.assertions,
         ignore_roles=policy.ignore_roles + other.ignore_roles,
         databases=policy.databases + other.databases,
+        database_owner=merge_database_owners(policy.database_owner, other.database_owner, report),
         named_roles={**other.named_roles, **policy.named_roles},
         api_roles=policy.api_roles | other.api_roles,
     )

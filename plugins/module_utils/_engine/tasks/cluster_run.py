@@ -18,11 +18,11 @@ from ..catalog.databases import ListedDatabase, check_names, list_databases, lis
 from ..common.display_names import format_count
 from ..common.escaping import escape_invisible
 from ..common.failure import Failure, as_failure
-from ..common.findings import Finding, ManifestInvalid
+from ..common.findings import Finding, ManifestInvalid, join_names
 from ..common.grouping import select
 from ..db.database import Database
 from ..db.signals import Interrupted
-from ..model.changes import SetPassword
+from ..model.changes import TEMPLATE, SetPassword
 from ..model.options import AssumedChanges, Mode, Options, PartOptions, PasswordOptions
 from ..model.parts import CLUSTER, ClusterPart, DatabasePart
 from ..model.policy import DesiredRole, Policy
@@ -43,6 +43,7 @@ from .cluster_manifest import ClusterManifest
 from .concurrent_reads import read_databases
 from .manifest_run import ManifestRun
 from .missing_database import MissingDatabase
+from .new_database import check_new_database, plan_creation, run_creation
 from .observed_manifest import ObservedManifest
 from .results import MAX_SUMMARY_LENGTH, combine_results
 from .task import Task
@@ -103,6 +104,8 @@ class ClusterRun:
             self._undeclared = list_undeclared(listed, names, self._excluded)
             # Without the entries of its pattern, a skipped database would lose privileges.
             self._excluded += [name for each in warnings if each.code == "databases_skipped" for name in each.objects]
+            if cluster.only_revokes:
+                names = [name for name in names if name in listed or not self._manifest.get_own_owner(name)]
             cluster.warn_if_empty(db)
             self._enforce_expiries(db, store, names, listed)
             self._compile(db, store, listed)
@@ -132,12 +135,22 @@ class ClusterRun:
                 run.follow(cluster, listed[name].oid)
                 if name in overdue:
                     run.revoke_expired_privileges(store)
+            elif owner := self._manifest.get_own_owner(name):
+                run.future_owner = owner
+                run.follow(cluster, listed[TEMPLATE].oid if TEMPLATE in listed else 0)
         cluster.handle_overdue(db, store, sorted(overdue.difference(names)))
 
     def _compile(self, db: Database, store: Store, listed: Mapping[str, ListedDatabase]) -> None:
         """Give each run its policy."""
         cluster, *runs = self.runs
         databases = [listed[run.database] for run in self.runs if run.database in listed]
+        for run in [run for run in runs if run.future_owner]:
+            try:
+                check_new_database(db, run.database)
+            except Failure as failure:
+                self._set_aside(db, run, failure)
+            else:
+                databases += [each._replace(name=run.database) for each in listed.values() if each.name == TEMPLATE]
         check_names(databases, ())
         for run in runs:
             try:
@@ -158,7 +171,7 @@ class ClusterRun:
     def _plan(self, db: Database, store: Store) -> list[_Preview]:
         """Return the previews of the cluster part and of each database that can be planned."""
         cluster, *runs = self.runs
-        first = _preview_cluster(cluster, db, store, [run.database for run in runs])
+        first = _preview_cluster(cluster, db, store, runs)
         for run in runs:
             if run.identity is None:
                 self._skip_missing(run, first)
@@ -196,18 +209,22 @@ class ClusterRun:
             if not isinstance(result, Failure):
                 values[run] = result
             elif is_local(result):
-                unplanned = UnplannedDatabase.from_failure(run.database, result, db.journal.redactor)
-                self._unplanned.append(unplanned)
-                db.report(unplanned.warning)
+                self._set_aside(db, run, result)
             else:
                 fatal.append(result)
         if fatal:
             raise fatal[0]
         return values
 
+    def _set_aside(self, db: Database, run: ManifestRun, failure: Failure) -> None:
+        self._task.journal.signals.resume()  # Raises if the failure came from a signal.
+        unplanned = UnplannedDatabase.from_failure(run.database, failure, db.journal.redactor)
+        self._unplanned.append(unplanned)
+        db.report(unplanned.warning)
+
     def _skip_missing(self, run: ManifestRun, first: _Preview) -> None:
         if not self._task.request.check_mode:
-            hint = "Create it first, or add it to exclude_databases."
+            hint = "Declare database_owner in its manifest to have it created, or add it to exclude_databases."
             raise Failure("connection_failed", f'database "{run.database}" does not exist', hint=hint)
         address = f"{run.database}@{first.db.address.rpartition('@')[2]}"
         run.skip(MissingDatabase(run.database, address, describe_server(first.outcome.snapshot)))
@@ -248,7 +265,9 @@ class ClusterRun:
             expected = replace(expected, impact=replace(expected.impact, digest=expected.impact.own_digest))
             overridden = overridden or any(map(needs_approval, cluster.changes))
         digest = identify_part(expected, preview.options.planning.policy)
-        part = replace(preview.part, overridden=overridden, preceding=None, digest=digest)
+        part = replace(
+            preview.part, database=preview.run.get_identity(), overridden=overridden, preceding=None, digest=digest
+        )
         return replace(preview.options, part=part)
 
     def _try_parts(self, db: Database, store: Store, whole: Outcome) -> None:
@@ -258,7 +277,11 @@ class ClusterRun:
             return
         first.run.attempt(db, store, first.goal, replace(self._hold_to_preview(first, whole), report=False))
         sql = tuple(each.text for each in first.outcome.statements if not select(each.changes, SetPassword))
-        for preview in self._count([each for each in others if each.outcome.changed]):
+        new = [each.run.database for each in others if each.part.creation]
+        if new:
+            message = f"a trial apply does not create databases, so their parts were not tried: {join_names(new)}"
+            db.report(Finding.warning("trial_incomplete", message, objects=new))
+        for preview in self._count([each for each in others if each.outcome.changed and not each.part.creation]):
             options = replace(self._hold_to_preview(preview, whole), report=False).assuming(AssumedChanges(sql=sql))
             with preview.run.visit(store) as other:
                 preview.run.attempt(other, store, preview.goal, options)
@@ -277,8 +300,10 @@ class ClusterRun:
         # Roles may now depend on privileges that are yet to be granted, so one database must not hold up the others.
         failures = []
         for preview in self._count([each for each in others if each.outcome.changed]):
-            options = self._hold_to_preview(preview, whole).with_planning(assumed=AssumedChanges())
             try:
+                if preview.part.creation is not None:
+                    run_creation(db, first.run, preview.run, preview.part.creation)
+                options = self._hold_to_preview(preview, whole).with_planning(assumed=AssumedChanges())
                 with preview.run.visit(store) as other:
                     outcome = preview.run.attempt(other, store, preview.goal, options)
                     self._finish(preview, other, store, _include_cluster_part(outcome, preview), whole)
@@ -386,24 +411,29 @@ def _expand_policy(run: ManifestRun, db: Database, _store: Store) -> Policy:
         return expand_schema_patterns(run.policy, read_roles(db.connection, run.policy, Options()))
 
 
-def _preview_cluster(run: ManifestRun, db: Database, store: Store, databases: Sequence[str]) -> _Preview:
-    """Plan the roles, memberships, passwords and shared objects. ``databases`` have parts of their own."""
+def _preview_cluster(run: ManifestRun, db: Database, store: Store, others: Sequence[ManifestRun]) -> _Preview:
+    """Plan the roles, memberships, passwords and shared objects. ``others`` are the runs of the databases."""
     options = run.complete_options(db, CLUSTER)
     guards = options.guards
     # An override names the digest of the whole plan, so it can be verified only once all parts are planned.
     overridden = guards.requires_approval if guards.in_workflow else bool(guards.overriding_plans)
     scope = ClusterPart(frozenset(str(entry.name) for entry in run.policy.grants if entry.kind == "database"))
-    goal = ObservedManifest(run.policy, run.get_cutoff(), databases, report=False)
-    return _preview(run, goal, db, store, options, PartOptions(scope, run.get_identity(), overridden))
+    goal = ObservedManifest(run.policy, run.get_cutoff(), [each.database for each in others], report=False)
+    new_databases = {each.database: each.future_owner.role for each in others if each.future_owner}
+    part = PartOptions(scope, run.get_identity(), overridden, new_databases=new_databases)
+    return _preview(run, goal, db, store, options, part)
 
 
 def _preview_database(
-    first: _Preview, creation: Sequence[CreateStore], run: ManifestRun, db: Database, store: Store
+    first: _Preview, store_creation: Sequence[CreateStore], run: ManifestRun, db: Database, store: Store
 ) -> _Preview:
     """Plan a database, given the cluster part and any creation of the store in an earlier part."""
     options = replace(run.options, guards=first.options.guards).with_planning(passwords=PasswordOptions())
-    options = options.assuming(AssumedChanges(state_changes=tuple(creation)))
+    options = options.assuming(AssumedChanges(state_changes=tuple(store_creation)))
     part = PartOptions(DatabasePart(run.database), run.get_identity(), first.part.overridden, first.outcome.plan)
+    if run.future_owner is not None:
+        roles = first.outcome.prepared or first.outcome.snapshot
+        part = replace(part, creation=plan_creation(run.database, run.future_owner, roles))
     goal = ObservedManifest(run.policy, run.get_cutoff(), [run.database], report=options.report)
     preview = _preview(run, goal, db, store, options, part)
     # Check mode goes on despite missing privileges, but an apply leaves such a database out, and both must agree. If no

@@ -20,8 +20,9 @@ from ..common.findings import INFO, Finding, add_line_numbers, find_line
 from ..db.database import Database
 from ..db.journal import Journal
 from ..expiry.due import DueRecord
+from ..model.changes import TEMPLATE
 from ..model.options import AssumedChanges, Options
-from ..model.policy import Policy
+from ..model.policy import DatabaseOwner, Policy
 from ..model.records import Revocation
 from ..model.snapshot import Identity
 from ..output.outcome import Outcome
@@ -55,6 +56,9 @@ class DatabaseRun:
         database: The database's name on the server, which can differ from a pooler's alias. ``connect`` sets it.
         identity: The cluster and the database. ``connect`` sets it.
         cutoff: The server time against which every expiry is compared. The first connection sets it.
+        future_owner: The owner with which the task will create the database. Until then, ``visit`` connects to the
+            template.
+        created: The statement with which the task has created the database, if it has.
         preliminary: The transactions before the main one: expiries, and disabling removed directory users.
         main: The main transaction, once it is committed or, in check mode, planned.
         problems: Why the task fails after it has done everything else that it can.
@@ -69,6 +73,8 @@ class DatabaseRun:
         self.database = name
         self.identity: Identity | None = None
         self.cutoff: datetime | None = None
+        self.future_owner: DatabaseOwner | None = None
+        self.created: str | None = None
         self.preliminary: list[Outcome] = []
         self.main: Outcome | None = None
         self.problems: list[Finding] = []
@@ -115,10 +121,21 @@ class DatabaseRun:
             Failure: The connection or the block failed. The message names the database.
         """
         try:
-            with self._task.connect(self._name, journal) as db, store.serving(db, self.get_identity()):
+            with self._connect_for_visit(journal) as db, store.serving(db, self.get_identity()):
                 yield db
         except Failure as failure:
             raise failure.with_lines(self.policy.line_numbers).in_database(self._name) from None
+
+    def _connect_for_visit(self, journal: Journal | None) -> Database:
+        if self.future_owner is None:
+            return self._task.connect(self._name, journal)
+        try:
+            db = self._task.connect(TEMPLATE, journal)
+        except Failure as failure:
+            message = f"could not read {TEMPLATE}, from which it would be created: {failure.message}"
+            hint = f"Allow the login to connect to {TEMPLATE}, or create the database first."
+            raise Failure(failure.code, message, hint=hint) from None
+        return replace(db, address=self._name + db.address.removeprefix(TEMPLATE))
 
     def get_identity(self) -> Identity:
         """Return ``identity``. ``connect`` or ``follow`` must have been called."""

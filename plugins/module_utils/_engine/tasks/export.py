@@ -14,16 +14,15 @@ from dataclasses import replace
 from typing import Any
 
 from ..catalog.cluster import read_identity
-from ..catalog.databases import check_destination, check_names, list_databases, select_databases
+from ..catalog.databases import check_names, list_databases, select_databases
 from ..catalog.dependencies import read_databases_using
 from ..common.escaping import escape_invisible
-from ..common.failure import MAX_RESULT_SIZE, Failure, as_failure
+from ..common.failure import MAX_RESULT_SIZE, as_failure
 from ..common.findings import Finding, join_names
 from ..common.formatting import show_value
 from ..common.patterns import matches
 from ..common.privileges import is_system_schema
 from ..common.yaml_text import to_yaml
-from ..db.connection import format_address
 from ..db.database import Database
 from ..export.build import build_manifest
 from ..export.catalog import read_catalog, verify_export
@@ -33,6 +32,7 @@ from ..export.omissions import list_warnings, summarize_omissions
 from ..model.snapshot import Identity, Snapshot
 from ..output.server import describe_server, list_names
 from ..store.store import Store
+from .read_only_visit import visit_read_only
 from .specs.export import EXPORT_OPTIONS
 from .task import Task
 
@@ -102,15 +102,8 @@ class ExportTask(Task):
         exports = {"": cluster}
         schemas: set[str] = set()
         for name in names:
-            expected = identity._replace(database=name, database_oid=listed[name].oid)
-            self.journal.enter_database(name, "inspect")
-            try:
-                with db.connect_to(name) as connected, store.serving(connected, expected):
-                    other = replace(connected, address=format_address(connected.connection))
-                    own, exported = self._export(other, store, selection, names)
-                check_destination(own.server.system_identifier, own.server.database_oid, expected)
-            except Failure as failure:
-                raise failure.in_database(name) from None
+            with visit_read_only(db, store, identity, listed[name]) as other:
+                own, exported = self._export(other, store, replace(selection, database_owner=True), names)
             schemas.update(_list_schemas(own))
             exports[name] = select_database_part(exported, cluster)
         _check_patterns(db, snapshot, selection, schemas)

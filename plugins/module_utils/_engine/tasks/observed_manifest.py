@@ -56,7 +56,7 @@ class ObservedManifest(ApplyManifest):
             from ..explain.overview import build_overview
 
             progress.start("explain")
-            snapshot = add_built_in_objects(db.connection, access.before.state)
+            snapshot = add_built_in_objects(db.connection, access.state)
             db.journal.redactor.allow(lambda: list_names(snapshot))
             initial = read_initial_privileges(db.connection)
             plan = replace(proposal.plan, changes=(*inspection.preceding.changes, *proposal.plan.changes))

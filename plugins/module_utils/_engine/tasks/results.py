@@ -183,13 +183,17 @@ def describe_partial_failure(
     for outcome in committed:
         sql += outcome.sql
 
+    created = {run.database: run.created for run in runs if run.created and run.result is None and run.main is None}
+    sql += created.values()
+
     result = dict(completed)
     has_unfinished_database = any(run.result is None for run in runs)
-    if completed.get("changed") and has_unfinished_database:
+    if created or (completed.get("changed") and has_unfinished_database):
         result["state_changes"] = [*completed["state_changes"], *list_all_state_changes(committed)]
         parts = {CLUSTER: completed.get("cluster", {}), **completed.get("databases", {})}
         names = [name for name, part in parts.items() if part.get("changed")]
         names += [run.main.name for run in runs if run.result is None and run.main and run.main.changed]
+        names += created
         failure = failure.after_parts(names, [*completed["sql"], *sql])
     elif committed:
         result["state_changes"] = list_all_state_changes(committed)
@@ -198,6 +202,6 @@ def describe_partial_failure(
         else:
             failure = failure.after_expiries(list(dict.fromkeys(outcome.name for outcome in committed)), sql)
     result.update(describe_failure(failure, redactor))
-    if committed or completed.get("changed"):
+    if committed or created or completed.get("changed"):
         result["changed"] = True
     return result

@@ -13,6 +13,7 @@ from __future__ import annotations
 
 #: The top-level keys of a manifest.
 SECTION_NAMES = (
+    "database_owner",
     "schemas",
     "roles",
     "memberships",

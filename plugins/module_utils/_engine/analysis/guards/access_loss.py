@@ -25,7 +25,16 @@ from ...common.findings import Finding, join_names
 from ...common.grouping import select
 from ...common.patterns import matches
 from ...common.privileges import KINDS, PUBLIC_OID
-from ...model.changes import AlterOwner, AlterRole, AlterSchemaOwner, DropRole, Plan, RemoveMember, Revoke
+from ...model.changes import (
+    AlterOwner,
+    AlterRole,
+    AlterSchemaOwner,
+    CreateDatabase,
+    DropRole,
+    Plan,
+    RemoveMember,
+    Revoke,
+)
 from ...model.desired_state import DesiredState
 from ...planner.diff.filters import is_ignored, is_undeclared
 from ..impact.effective import list_effective_facts, list_role_names
@@ -117,12 +126,17 @@ class AccessLossGuard:
         return problems
 
     def list_notes(self) -> list[Finding]:
-        """Return a note if the plan grants privileges to logins that cannot connect to the database."""
+        """Return a note if the plan gives privileges to logins that cannot connect to the database."""
         after = self._access.after
         gaining: RoleSet = 0
         for change in self._access.changes:
-            if not change.lost and _concerns_objects(change) and change.key.kind not in ("tablespace", "parameter"):
+            is_local = _concerns_objects(change) and change.key.kind not in ("tablespace", "parameter")
+            # A gain of PUBLIC includes every login of the cluster.
+            if is_local and not change.lost and not change.roles & PUBLIC_BIT:
                 gaining |= change.roles
+        if select(self._plan.changes, CreateDatabase):
+            # Backup and monitoring logins have privileges in every database, and pg_dumpall fails without CONNECT.
+            gaining |= self._privileged_after
         unable = gaining & after.roles.logins & ~after.find_connecting() & ~PUBLIC_BIT
         if not unable:
             return []
@@ -131,7 +145,7 @@ class AccessLossGuard:
         return [
             Finding.info(
                 "cannot_connect",
-                f'{names} cannot connect to database "{self._database}", although the plan grants privileges there',
+                f'{names} cannot connect to database "{self._database}", despite having privileges there',
                 roles=logins,
             )
         ]

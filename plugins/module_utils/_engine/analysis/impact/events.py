@@ -15,7 +15,7 @@ from datetime import datetime
 from typing import NamedTuple
 
 from ...access.authentication import AuthenticationChange
-from ...common.display_names import join_roles, pluralize, quote_role
+from ...common.display_names import join_roles, pluralize, quote_name, quote_role
 from ...common.findings import Finding
 from ...common.grouping import group_by, select
 from ...common.privileges import ACCESS_ATTRIBUTES
@@ -28,6 +28,7 @@ from ...model.changes import (
 )
 from ...model.dependencies import OWNER, Dependency
 from ...model.effects import (
+    DatabaseEffect,
     MembershipEffect,
     PropertyEffect,
     RetirementEffect,
@@ -63,6 +64,7 @@ def list_events(changes: Sequence[Change], snapshot: Snapshot, settings: Setting
     return [
         *_list_created_and_dropped_roles(select(effects, RoleEffect)),
         *_list_role_properties(select(effects, PropertyEffect), snapshot, settings),
+        *map(_describe_database, select(effects, DatabaseEffect)),
         *_list_schemas(select(effects, SchemaEffect)),
         *_list_terminations(changes, snapshot),
         *_list_temporary_memberships(select(effects, MembershipEffect)),
@@ -175,6 +177,14 @@ def _format_attribute(value: object) -> str:
     if isinstance(value, datetime):
         return format_timestamp(value)
     return str(value).lower()
+
+
+def _describe_database(effect: DatabaseEffect) -> EventLine:
+    """Return the line, which needs attention, because the database may have been dropped or renamed by mistake."""
+    subject = f"database {quote_name(effect.name)}"
+    predicate = _passive(f"created with owner {quote_role(effect.owner)}")
+    line = EventLine(Action.CREATE, subject, predicate, (effect.owner,), "database", (effect.name,), dangerous=True)
+    return _in_blocks(line, f"ownership of new {subject}")
 
 
 def _list_schemas(effects: Sequence[SchemaEffect]) -> Iterator[EventLine]:

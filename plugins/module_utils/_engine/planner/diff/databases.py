@@ -4,15 +4,17 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Check the databases that a manifest names. A plan never creates a database or changes its owner."""
+"""Check the databases that a manifest names. A plan never changes the owner of a database."""
 
 from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import replace
 
+from ...common.display_names import quote_name, quote_role
 from ...common.findings import Finding
 from ...model.policy import ExpectedDatabase, Policy
+from ...model.quoting import compose, to_text
 from ...model.snapshot import Snapshot
 
 
@@ -26,6 +28,21 @@ def check_databases(policy: Policy, snapshot: Snapshot) -> list[Finding]:
             # Several parts of a manifest can name the same database.
             problems.setdefault(problem.message, problem)
     return list(problems.values())
+
+
+def note_other_owner(policy: Policy, after: Snapshot) -> list[Finding]:
+    """Return a note if the database does not belong to its declared owner after the plan."""
+    declared = policy.database_owner
+    owner = after.ref(after.database.owner).name
+    if declared is None or declared.role == owner:
+        return []
+    name = after.server.database
+    statement = to_text(compose("ALTER DATABASE {} OWNER TO {}", name, declared.role))
+    message = (
+        f"database {quote_name(name)} belongs to {quote_role(owner)}, not {quote_role(declared.role)}."
+        f" Correct database_owner, or run: {statement}"
+    )
+    return [Finding.info("database_owner_differs", message, roles=[owner, declared.role], objects=[name])]
 
 
 def _check_database(entry: ExpectedDatabase, owners: Mapping[str, str], connected: str) -> Finding | None:
@@ -42,7 +59,7 @@ def _check_database(entry: ExpectedDatabase, owners: Mapping[str, str], connecte
             problem,
             path=entry.source if entry.connected else f"{entry.source}.name",
             message=f'database "{entry.name}" does not exist',
-            hint="Create it first. This collection does not create databases.",
+            hint="Create it first.",
             code="object_missing",
         )
     if entry.owner is not None and entry.owner != owner:

@@ -13,8 +13,9 @@ predict the entries after the plan, compare them with the original ones, and res
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
+from types import MappingProxyType
 from typing import NamedTuple
 
 from ...common.findings import Finding
@@ -65,7 +66,13 @@ class Undo:
 
 
 def compose_undo(
-    plan: Plan, before: Snapshot, prepared: Snapshot, authority: Authority | None, *, session_role: str | None = None
+    plan: Plan,
+    before: Snapshot,
+    prepared: Snapshot,
+    authority: Authority | None,
+    *,
+    session_role: str | None = None,
+    new_databases: Mapping[str, str] = MappingProxyType({}),
 ) -> Undo:
     """Return the statements that undo a plan in the connected database.
 
@@ -75,6 +82,7 @@ def compose_undo(
         prepared: The same snapshot with the plan's roles and schemas.
         authority: The authority in effect for the plan's grants and revokes, or None if it has none.
         session_role: The role to return to after each SET ROLE, or None for the login itself.
+        new_databases: The owner of each database that later parts of the plan create, by name.
     """
 
     def to_statements(changes: Iterable[Change]) -> list[Statement]:
@@ -102,10 +110,14 @@ def compose_undo(
             permitted_defaults.append(change)
     # A script does not change the state store, whose privileges would make the one DROP ROLE fail for all new roles.
     readers = {change.role for change in select(plan.state_changes, SetStateReader) if change.granted}
+    owned = {owner: name for name, owner in new_databases.items()}
     created_roles = []
     for creation in select(plan.changes, CreateRole):
         if creation.role.name in readers:
             limitations.append(f"role {creation.role.name} is not dropped, because it can read the state store")
+        elif creation.role.name in owned:
+            database = owned[creation.role.name]
+            limitations.append(f"role {creation.role.name} is not dropped, because it owns the new database {database}")
         else:
             created_roles.append(creation.role.name)
 

@@ -53,7 +53,7 @@ def verify_plan(
     if assessment.access is None:
         raise RuntimeError("a plan has run without a prediction")
     progress.start("verify")
-    before = assessment.access.before.state
+    before = assessment.access.state
     predicted = assessment.access.after.state
     session_role = db.settings.session_role
     login_access, fired = read_together(

@@ -20,6 +20,7 @@ from ...expiry.due import assume_closed
 from ...expiry.renames import follow_renames
 from ...model.changes import Change, Grant, Revoke
 from ...model.options import Options, Planning
+from ...model.prediction.databases import copy_template
 from ...model.prediction.predict import predict
 from ...model.records import Records
 from ...model.snapshot import Snapshot
@@ -53,13 +54,15 @@ def inspect_database(
     progress.start("inspect")
     connection = db.connection
     snapshot = assume_admin_login(connection, read_roles(connection, goal.policy, options), db.settings.plan_for)
+    part = options.part
+    if part is not None and part.creation is not None and part.digest is None:
+        snapshot = copy_template(snapshot, part.creation)
     on_objects = [change for change in assumed if isinstance(change, (Grant, Revoke))]
     snapshot = predict(snapshot, [change for change in assumed if not isinstance(change, (Grant, Revoke))])
     # A record is committed before its grant. Reading the store second means that no grant is seen without its record.
     records = _read_records(db, store, goal, snapshot, options.planning)
     snapshot = snapshot.with_fingerprints(records.fingerprints)
 
-    part = options.part
     if part is not None:
         check_destination(snapshot.server.system_identifier, snapshot.server.database_oid, part.database)
     desired = goal.resolve(db, snapshot, records)

@@ -15,12 +15,18 @@ from ...catalog.cluster import query_settings, read_cluster
 from ...catalog.dependencies import read_role_dependencies
 from ...catalog.extensions import add_extension_schemas
 from ...catalog.inheritance import query_inheritance
-from ...catalog.objects import query_default_acls, query_objects, query_schemaless_objects, query_triggers
+from ...catalog.objects import (
+    query_default_acls,
+    query_has_user_objects,
+    query_objects,
+    query_schemaless_objects,
+    query_triggers,
+)
 from ...catalog.owners import ExpectedOwner, query_stray_objects, read_subscribed_tables
 from ...common.driver import Connection
 from ...common.failure import Failure
 from ...common.findings import Finding
-from ...common.privileges import NAMED_KINDS
+from ...common.privileges import NAMED_KINDS, SHARED_KINDS
 from ...db.queries import read_together
 from ...model.changes import Change, Plan
 from ...model.desired_state import DesiredState
@@ -114,13 +120,15 @@ def inspect_objects(connection: Connection, desired: DesiredState, snapshot: Sna
     wanted_databases = _list_databases(desired)
     known_databases = {database.name for database in snapshot.databases.values()}
     if not wanted_databases <= known_databases:
-        snapshot = replace(snapshot, databases=read_cluster(connection, wanted_databases).databases)
+        databases = read_cluster(connection, wanted_databases).databases
+        snapshot = replace(snapshot, databases={**databases, **snapshot.databases})
 
     scope = compute_scope(desired, snapshot.server.database)
     schemas = find_schema_oids(snapshot, scope.inspected)
     expected_owners = _list_expected_owners(desired, snapshot)
-    inheritance, groups, default_acls, triggers, (named, untrusted), settings, strays, columns, serials = read_together(
+    has_objects, *results = read_together(
         connection,
+        query_has_user_objects(needed=desired.database_owner is not None),
         query_inheritance(needed=bool(scope.inspected or desired.assertions)),
         query_objects(schemas),
         query_default_acls(),
@@ -131,6 +139,9 @@ def inspect_objects(connection: Connection, desired: DesiredState, snapshot: Sna
         query_columns(desired, snapshot),
         query_serials(desired, snapshot),
     )
+    inheritance, groups, default_acls, triggers, (named, untrusted), settings, strays, columns, serials = results
+    if has_objects is False or options.creations:
+        desired = _await_first_migration(desired)
     inspected = inheritance.add_child_schemas(scope.inspected)
     child_schemas = find_schema_oids(snapshot, inspected - scope.inspected)
     child_groups, child_triggers = read_together(
@@ -157,6 +168,12 @@ def inspect_objects(connection: Connection, desired: DesiredState, snapshot: Sna
         look_up_routines(connection, desired, snapshot), columns=columns, serials=serials, untrusted=untrusted
     )
     return Inspection(snapshot, desired, replace(scope, inspected=inspected), lookups)
+
+
+def _await_first_migration(desired: DesiredState) -> DesiredState:
+    """Skip the missing objects of a new or empty database. Nothing can create them before the database exists."""
+    grants = [entry if entry.kind in SHARED_KINDS else replace(entry, if_exists=True) for entry in desired.grants]
+    return replace(desired, grants=tuple(grants))
 
 
 def _list_databases(policy: Policy) -> set[str]:

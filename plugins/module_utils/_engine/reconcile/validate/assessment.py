@@ -105,7 +105,7 @@ def assess_plan(
     preceding = inspection.preceding
     plan = replace(
         own,
-        changes=(*preceding.changes, *own.changes),
+        changes=(*preceding.changes, *options.creations, *own.changes),
         state_changes=(*preceding.state_changes, *own.state_changes),
         scheduled_revokes=(*preceding.scheduled_revokes, *own.scheduled_revokes),
     )
@@ -120,7 +120,8 @@ def assess_plan(
     snapshot = goal.read_all_objects(db, inspection.current or inspection.snapshot, inspection.scope, plan.changes)
     snapshot = predict(snapshot, inspection.assumed)
     db.journal.redactor.allow(lambda: list_names(snapshot))
-    access = PlannedAccess(snapshot, own.changes, preceding.changes)
+    is_new = bool(options.creations)
+    access = PlannedAccess(snapshot, own.changes, preceding.changes, new_database=is_new)
 
     connection = db.connection
     desired = inspection.desired
@@ -157,9 +158,25 @@ def assess_plan(
         findings = _check_assertions(connection, desired, access)
         assessment.problems += findings.problems
         assessment.warnings += findings.warnings
-    if own.changes and preceding.changes:
+    if is_new:
+        # It has no data and no users until its part is committed, so only a lockout matters in between.
+        created = predict(snapshot, preceding.changes)
+        assessment.problems += find_lockout(PlannedAccess(created, own.changes))
+        remaining = PlannedAccess(created, own.changes, new_database=True)
+        _add_own_digest(connection, assessment, remaining, desired, own, goal)
+    elif own.changes and preceding.changes:
         _assess_state_between_parts(connection, assessment, snapshot, inspection, own, goal)
     return assessment
+
+
+def _add_own_digest(
+    connection: Connection, assessment: Assessment, access: PlannedAccess, desired: DesiredState, own: Plan, goal: Goal
+) -> None:
+    """Add the digest that a database's part will find once the cluster part is committed, when it sees ``access``."""
+    marks = _assess_losses(connection, access, own, desired, goal).marks
+    visible = select_for_part(access.changes, desired.part)
+    remainder = assess_impact(own.changes, (access.before, access.after), visible, marks, {}, {})
+    assessment.impact = replace(assessment.impact, own_digest=remainder.digest)
 
 
 def _assess_state_between_parts(
@@ -172,10 +189,7 @@ def _assess_state_between_parts(
     desired = inspection.desired
     first = PlannedAccess(snapshot, inspection.preceding.changes)
     second = PlannedAccess(first.after.state, own.changes, names=first.after.roles.names)
-    marks = _assess_losses(connection, second, own, desired, goal).marks
-    visible = select_for_part(second.changes, desired.part)
-    remainder = assess_impact(own.changes, (second.before, second.after), visible, marks, {}, {})
-    assessment.impact = replace(assessment.impact, own_digest=remainder.digest)
+    _add_own_digest(connection, assessment, second, desired, own, goal)
 
     first.changes = select_reverted(first.changes, second.changes)
     losses = _assess_losses(connection, first, inspection.preceding, desired, goal)

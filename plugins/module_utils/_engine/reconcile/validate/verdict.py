@@ -79,7 +79,9 @@ def validate_plan(
     warnings += warn_about_plan(db.connection, outcome)
     guards = [*assessment.guards, *goal.check_changes(proposal, outcome, options)]
     is_overridden = bool(guards) and overrides_guards(outcome, options)
-    limits = (*check_max_revokes(outcome.plan, options.guards.max_revokes), *check_primary(outcome))
+    # A revocation in a new database takes nothing from anybody.
+    max_revokes = None if options.creations else options.guards.max_revokes
+    limits = (*check_max_revokes(outcome.plan, max_revokes), *check_primary(outcome))
     label = "guard:" if options.mode.is_check_mode else "overridden guard:"
     lines = list_findings(Action.GUARD, label, [replace(guard, hint=None) for guard in guards])
     verdict = replace(verdict, guards=tuple(guards), overridden=is_overridden, limits=limits, lines=tuple(lines))

@@ -10,10 +10,11 @@ from __future__ import annotations
 
 from ...analysis.warnings.roles import find_suspicious_new_schema
 from ...catalog.hba_rules import are_hba_rules_hidden
-from ...catalog.objects import has_user_objects
+from ...catalog.objects import query_has_user_objects
 from ...common.driver import Connection
 from ...common.findings import Finding
 from ...db.commit_status import has_synchronous_standby
+from ...db.queries import read
 from ...model.changes import AddMember, DropRole, Plan, RemoveMember, select_sent_passwords
 from ...model.snapshot import Snapshot
 from ...output.outcome import Outcome
@@ -27,7 +28,7 @@ def warn_about_plan(connection: Connection, outcome: Outcome) -> list[Finding]:
 
     database = outcome.server.database
     schema = find_suspicious_new_schema(outcome.desired, outcome.plan.changes, outcome.snapshot)
-    if schema is not None and (database == "postgres" or has_user_objects(connection)):
+    if schema is not None and (database == "postgres" or read(connection, query_has_user_objects())):
         warnings.append(
             Finding.warning(
                 "database_suspicious",

@@ -264,6 +264,7 @@ def test_the_summary_counts_each_thing_once() -> None:
         "roles": {"created": 1, "altered": 1, "dropped": 0},
         "passwords": {"set": 0},
         "memberships": {"added": 1, "altered": 1, "removed": 1},
+        "databases": {"created": 0},
         "schemas": {"created": 1, "owner_changed": 1},
         "objects": {"owner_changed": 0},
         "grants": {"granted": 2, "revoked": 2},

@@ -189,7 +189,9 @@ EXAMPLES = (
 
 
 def test_every_kind_has_an_example() -> None:
-    assert Counter(type(example.change) for example in EXAMPLES) == Counter(kinds_of_changes())
+    # The planner never sees the creation of a database.
+    planned = [kind for kind in kinds_of_changes() if kind is not model.CreateDatabase]
+    assert Counter(type(example.change) for example in EXAMPLES) == Counter(planned)
 
 
 @pytest.mark.parametrize("example", EXAMPLES, ids=lambda example: type(example.change).__name__)

@@ -1,0 +1,297 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Test ``database_owner``: a task creates a missing database, and only reports another owner."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from functools import partial
+from pathlib import Path
+from typing import Any
+
+import psycopg
+import pytest
+from ansible_collections.pg_access.reconcile.plugins.plugin_utils._check_results import describe_failed_check
+from psycopg.conninfo import make_conninfo
+
+from tests.support import patches
+from tests.support.harness import Cluster, Database, Result, Runner, start_another_server
+from tests.support.new_service import BILLING, ON_DATABASE, NewService
+from tests.support.playbooks import play
+from tests.support.scripts import read_not_undone
+from tests.support.state_store import EXPIRED_ONLY, AdminLogin
+from tests.support.summaries import grant, write_playbook
+
+CREATE = 'CREATE DATABASE "billing" OWNER "billing_owner"'
+CAN_CONNECT = "SELECT has_database_privilege(%s, 'billing', 'CONNECT')"
+
+
+@pytest.fixture
+def service(db: Database, admin_login: AdminLogin) -> NewService:
+    return NewService(db, admin_login())
+
+
+@pytest.fixture
+def own_server(server: Cluster, runner: Runner) -> Iterator[NewService]:
+    """The service on a server whose template the test may change."""
+    with start_another_server(server.version) as cluster:
+        db = Database(cluster, runner)
+        yield NewService(db, db.create_admin())
+
+
+def list_gains(result: Result, role: str) -> set[tuple[str, str, str]]:
+    gains: set[tuple[str, str, str]] = set()
+    for item in result.databases["billing"]["access_changes"]:
+        if item["action"] == "gain" and role in item["roles"]:
+            gains.update((word, item["type"], name) for word in item["privileges"] for name in item["objects"])
+    return gains
+
+
+def with_grants(*grants: dict[str, Any]) -> dict[str, Any]:
+    return {**BILLING, "grants": [*BILLING["grants"], *grants]}
+
+
+@pytest.mark.smoke
+@pytest.mark.each_version
+def test_one_plan_creates_the_owner_the_database_and_the_access(service: NewService) -> None:
+    db = service.db
+    # Closing an existing database to this login would trip a guard.
+    db.sql("CREATE ROLE monitor LOGIN IN ROLE pg_monitor; CREATE ROLE stranger LOGIN")
+    result = service.converge(max_revokes=0)
+    assert result.databases["billing"]["sql"][0] == CREATE
+    assert result.databases["billing"]["counts"]["databases"] == {"created": 1}
+    assert list_gains(result, "app") >= {("CONNECT", "database", "billing"), ("USAGE", "schema", "s")}
+    assert list_gains(result, "PUBLIC") == {("USAGE", "schema", "public")}
+    assert [each["roles"] for each in result.find_findings("cannot_connect")] == [["monitor"]]
+    assert service.owner == "billing_owner"
+    assert [db.value(CAN_CONNECT, role) for role in ("app", "monitor")] == [True, False]
+    db.connect(dbname="billing").execute("SET ROLE billing_owner; CREATE TABLE s.t ()")
+    db.connect("app", dbname="billing").execute("TABLE s.t")
+
+
+def test_plan_shows_what_public_gets_in_a_database_without_entries(service: NewService) -> None:
+    planned = service.run({"database_owner": "billing_owner"}, check=True, diff=True)
+    assert list_gains(planned, "PUBLIC") == {
+        ("CONNECT", "database", "billing"),
+        ("TEMPORARY", "database", "billing"),
+        ("USAGE", "schema", "public"),
+    }
+    assert ["PUBLIC" in text for text in planned.needs_attention] == [True, True, False]
+    assert "{name: billing, owner: billing_owner}" in planned.diff[-1]["after"]
+    assert service.converge({"database_owner": "billing_owner"}).databases["billing"]["sql"] == [CREATE]
+
+
+def test_existing_roles_and_several_databases_share_a_plan(service: NewService) -> None:
+    service.converge()
+    databases = dict.fromkeys(("billing", 'Büro "1"', "third"), BILLING)
+    result = service.converge(databases=databases)
+    assert [name for name, part in result.databases.items() if part["changed"]] == ['Büro "1"', "third"]
+    assert not result.cluster["changed"]
+
+
+@pytest.mark.parametrize("place", ["nowhere", "pattern", "manifest"])
+def test_only_an_exact_name_with_its_own_owner_is_created(db: Database, place: str) -> None:
+    owner: dict[str, Any] = {"database_owner": "postgres"}
+    manifest = owner if place == "manifest" else {"roles": []}
+    databases = {"billing": {"grants": []}, "b*": owner if place == "pattern" else {"grants": []}}
+    run = partial(db.reconcile, manifest, databases=databases, login_db=None)
+    assert run(check=True).missing_databases == ["billing"]
+    assert run().error_code == "connection_failed"
+    assert NewService(db, {}).owner is None
+
+
+@pytest.mark.parametrize(
+    ("databases", "code"),
+    [
+        ({"billing": {"database_owner": "typo"}}, "object_missing"),
+        ({"billing": {"database_owner": "pg_monitor"}}, "manifest_invalid"),
+        ({"billing": {"database_owner": "PUBLIC"}}, "manifest_invalid"),
+        ({"billing": BILLING, "b*": {"database_owner": "app"}}, "manifest_invalid"),
+        ({"billing": {"database_owner": "old", "retirements": [{"role": "old"}]}}, "manifest_invalid"),
+        ({"b" * 64: BILLING}, "unsafe_plan"),
+        ({"bill\ning": BILLING}, "unsafe_plan"),
+    ],
+)
+def test_invalid_declaration_changes_nothing(db: Database, databases: Any, code: str) -> None:
+    before = (db.snapshot(), db.query("SELECT datname FROM pg_database"))
+    assert NewService(db, {}).run(databases=databases).error_code == code
+    assert (db.snapshot(), db.query("SELECT datname FROM pg_database")) == before
+
+
+def test_expiry_job_neither_creates_nor_needs_the_database(service: NewService) -> None:
+    result = service.run(**EXPIRED_ONLY)
+    assert (result.failed, result.changed, service.owner) == (False, False, None)
+
+
+@pytest.mark.parametrize("whole_cluster", [True, False])
+def test_other_owner_is_drift_and_its_remedy_works(db: Database, whole_cluster: bool) -> None:
+    db.sql("CREATE ROLE wanted")
+    manifest = {"database_owner": "wanted"}
+    options = {"databases": {db.name: manifest}, "exclude_databases": ["postgres"]} if whole_cluster else {}
+    run = partial(db.reconcile, {"roles": []} if whole_cluster else manifest, **options)
+    assert run().sql == []
+    result = run(check=True)
+    assert not describe_failed_check(result) and describe_failed_check(result, drift=True)
+    (finding,) = result.find_findings("database_owner_differs")
+    assert any(finding["message"] in line for line in result.summary)
+    db.sql(finding["message"].partition("run: ")[2])
+    assert not describe_failed_check(run(check=True), drift=True)
+
+
+def test_owner_is_compared_after_a_retirement(db: Database) -> None:
+    db.sql(f"CREATE ROLE old; CREATE ROLE new; ALTER DATABASE {db.name} OWNER TO old")
+    manifest = {"database_owner": "new", "retirements": [{"role": "old", "reassign_owned_to": "new"}]}
+    result = db.reconcile({"roles": []}, databases={db.name: manifest}, check=True)
+    assert result.changed and result.find_findings("database_owner_differs") == []
+
+
+@pytest.mark.each_version
+def test_missing_privileges_stop_the_apply_and_their_hints_work(db: Database) -> None:
+    db.sql("CREATE ROLE billing_owner")
+    admin = db.create_admin("billing_owner")
+    manifest = {"roles": [{"name": "app"}]}
+    billing = {"database_owner": "billing_owner", "schemas": BILLING["schemas"]}
+    run = partial(db.reconcile, manifest, databases={"billing": billing}, **admin)
+    planned = run(check=True)
+    assert describe_failed_check(planned)
+    assert run().failed and "app" not in db.roles()
+    statements = [line.strip() for line in planned.summary if line.strip().startswith(("GRANT", "ALTER ROLE"))]
+    assert len(statements) == 2, planned.summary
+    db.sql(*statements)
+    assert CREATE in run().sql
+
+
+@pytest.mark.each_version
+def test_admin_that_does_not_inherit_acts_as_the_owner_and_keeps_connect(db: Database) -> None:
+    service = NewService(db, db.create_admin())
+    db.sql("ALTER ROLE adm SET createrole_self_grant = 'set'" if db.version >= 16 else "ALTER ROLE adm NOINHERIT")
+    assert service.run().error_code == "self_protection"
+    assert service.owner is None
+    result = service.converge(with_grants({"role": "adm", "privileges": "CONNECT", "object": ON_DATABASE}))
+    assert 'SET LOCAL ROLE "billing_owner"' in result.sql
+
+
+def test_database_is_created_as_the_session_role_despite_hostile_settings(db: Database) -> None:
+    db.sql("CREATE ROLE boss SUPERUSER; CREATE ROLE login LOGIN NOINHERIT IN ROLE boss")
+    for setting in ("default_transaction_read_only = on", "statement_timeout = 1"):
+        db.sql(f"ALTER ROLE login SET {setting}")
+    service = NewService(db, {})
+    service.converge({"database_owner": "billing_owner"}, login_user="login", session_role="boss")
+    assert service.owner == "billing_owner"
+
+
+def test_reviewer_makes_the_plan_of_the_admin_login(service: NewService) -> None:
+    service.db.sql("CREATE ROLE reader LOGIN")
+    reviewed = service.run(check=True, login_user="reader", plan_for=service.admin.get("login_user", "postgres"))
+    applied = service.run(plan={"@cluster": {"digest": reviewed.plan_digest}})
+    assert not applied.failed and applied.sql == reviewed.sql, applied
+
+
+def test_trial_apply_says_that_it_does_not_create_the_database(service: NewService) -> None:
+    result = service.run(check=True, trial_apply=True)
+    assert [each["objects"] for each in result.find_findings("trial_incomplete")] == [["billing"]]
+    assert CREATE in result.sql and service.owner is None
+
+
+def test_assertions_apply_to_the_new_database(service: NewService) -> None:
+    service.db.sql("CREATE ROLE stranger LOGIN")
+    assertions = [{"only": ["billing_owner", "app", *service.admin.values()], "may": "connect"}]
+    assert service.run({**BILLING, "grants": [], "assertions": assertions}).error_code == "assertion_failed"
+    service.converge({**BILLING, "assertions": assertions})
+
+
+def test_named_objects_are_skipped_only_until_the_first_migration(service: NewService) -> None:
+    billing = with_grants(grant("app", "INSERT", "s", "invoices"))
+    skipped = service.converge(billing).databases["billing"]["skipped_changes"]
+    assert [item["object"]["name"] for item in skipped if item["reason"] == "object_missing"] == ["invoices"]
+    session = service.db.connect(dbname="billing")
+    session.execute("SET ROLE billing_owner; CREATE TABLE s.bills ()")
+    assert service.run(billing, check=True).find_findings("database_unplanned")
+    session.execute("ALTER TABLE s.bills RENAME TO invoices")
+    assert service.converge(billing).sql == ['GRANT INSERT ON TABLE "s"."invoices" TO "app"']
+
+
+@pytest.mark.each_version
+def test_contents_of_the_template_are_predicted_without_its_acl_and_settings(own_server: NewService) -> None:
+    service, db = own_server, own_server.db
+    with db.connect(dbname="template1") as template:
+        template.execute(
+            """
+            SET ROLE adm; CREATE ROLE bi LOGIN; RESET ROLE;
+            CREATE SCHEMA extra; GRANT USAGE ON SCHEMA extra TO bi;
+            CREATE TABLE extra.t (a int PRIMARY KEY, b int REFERENCES extra.t); GRANT UPDATE (a) ON extra.t TO bi;
+            CREATE VIEW extra.v AS TABLE extra.t; GRANT SELECT ON extra.v TO bi;
+            CREATE FUNCTION extra.f() RETURNS int LANGUAGE sql AS 'SELECT 1';
+            ALTER DEFAULT PRIVILEGES GRANT SELECT ON TABLES TO bi;
+            GRANT CREATE ON DATABASE template1 TO bi; ALTER ROLE bi IN DATABASE template1 SET work_mem = '5MB'
+            """
+        )
+    service.roles.append({"name": "bi", "login": True, "database_config": {}})
+    billing = {**BILLING, "assertions": [{"role": "app", "may_not": "write"}]}
+    result = service.converge(billing, output_dir="unused")
+    assert list_gains(result, "bi") >= {("SELECT", "view", "extra.v"), ("UPDATE", "table", "extra.t")}
+    assert ("CREATE", "database", "billing") not in list_gains(result, "bi")
+    assert (
+        result.databases["billing"]["skipped_changes"] == service.run(billing).databases["billing"]["skipped_changes"]
+    )
+
+
+def test_change_to_the_template_makes_the_plan_stale(own_server: NewService) -> None:
+    service, db = own_server, own_server.db
+    digest = service.run(check=True).plan_digest
+    with db.connect(dbname="template1") as template:
+        template.execute("GRANT CREATE ON SCHEMA public TO PUBLIC")
+    assert service.run(plan={"@cluster": {"digest": digest}}).error_code == "not_approved"
+
+    # Within a run, the database is compared with its preview.
+    conninfo = make_conninfo(**db.cluster.address("template1"))
+    patch = partial(patches.execute_before_creation, conninfo, "CREATE SCHEMA x; GRANT USAGE ON SCHEMA x TO PUBLIC")
+    result = service.run(patch=patch)
+    assert (result.cause, result.committed_databases) == ("concurrent_update", ["@cluster", "billing"])
+    assert db.value(CAN_CONNECT, "public")
+
+
+def test_unreadable_template_stops_the_plan_before_any_change(own_server: NewService) -> None:
+    service, db = own_server, own_server.db
+    db.sql("REVOKE CONNECT ON DATABASE template1 FROM PUBLIC")
+    (finding,) = service.run(check=True).find_findings("database_unplanned")
+    assert "template1" in finding["message"]
+    result = service.run()
+    assert (result.error_code, db.roles()) == ("unsafe_plan", {"adm"})
+
+
+def test_busy_template_fails_only_the_creation(db: Database) -> None:
+    service = NewService(db, {})
+    with db.connect(dbname="template1"):
+        result = service.run()
+    assert (result.committed_databases, result.sqlstate, service.owner) == (["@cluster"], "55006", None)
+    assert service.converge().sql[0] == CREATE
+
+
+def test_database_that_appears_after_the_preview_is_left_alone(db: Database) -> None:
+    service = NewService(db, {})
+    conninfo = make_conninfo(**db.cluster.address("postgres"))
+    result = service.run(patch=partial(patches.execute_before_creation, conninfo, "CREATE DATABASE billing"))
+    assert (result.cause, result.committed_databases) == ("concurrent_update", ["@cluster"])
+    assert service.owner == "postgres" and db.value(CAN_CONNECT, "public")
+
+
+def test_undo_scripts_leave_the_database_and_its_owner(service: NewService, tmp_path: Path) -> None:
+    db = service.db
+    options = service.build_options(output_dir="out")
+    write_playbook(tmp_path, {name: value for name, value in options.items() if value is not None})
+    assert play(db, tmp_path, "site.yml", "--check").status == 0
+    (script,) = tmp_path.glob("out/*/billing.sql")
+    assert CREATE in script.read_text(encoding="utf-8") and list(tmp_path.glob("out/*/billing.html"))
+    assert play(db, tmp_path, "site.yml").status == 0
+
+    user = service.admin.get("login_user", "postgres")
+    for name, database in (("billing", "billing"), ("@cluster", "postgres")):
+        (undo,) = tmp_path.glob(f"out/*/{name}-undo-*-applied.sql")
+        assert any("database billing" in text for text in read_not_undone(undo))
+        db.runs(undo, user=user, database=database)
+    assert (service.owner, db.roles() - {"adm"}) == ("billing_owner", {"billing_owner"})
+    with pytest.raises(psycopg.errors.InvalidSchemaName):
+        db.connect(dbname="billing").execute("CREATE TABLE s.t ()")

@@ -193,6 +193,8 @@ def _describe_type(option: Option) -> str:
         return "item or list" if option.get("or_one") else "list"
     if "choices" in option:
         return _list_choices(option, " or ")
+    if option.get("of_strings"):
+        return "dictionary of strings"
     return _TYPE_NAMES[option["type"]]
 
 

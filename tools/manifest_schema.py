@@ -101,6 +101,8 @@ class SchemaBuilder:
         if "values" in option:
             value = {"anyOf": [self._build_object(option["values"]), _NULL]}
             return {"type": "object", "additionalProperties": value}
+        if option.get("of_strings"):
+            return {"type": "object", "additionalProperties": {"type": ["string", "null"]}}
         if option.get("settings"):
             return {"type": "object", "additionalProperties": {"type": ["string", "number", "boolean", "null"]}}
         return self._build_object(option["options"])

@@ -460,6 +460,11 @@ analysis/guards/limits.py:
     tests: tests/unit/plugins/module_utils/_engine/expiry/test_expiry.py::test_an_expiry_on_existing_access_counts_as_a_revoke
 
 planner/checks/self_protection.py:
+  - fault: The admin login changes its own security label
+    in: check_admin_labels
+    replace: change.role.oid == state.server.session_user
+    with: "False"
+    tests: tests/server/roles/test_security_labels.py::test_admin_login_keeps_its_labels
   - fault: The last superuser who can log in is dropped
     in: check_protected_roles
     replace: "_find_usable_superusers(after) - dropped"
@@ -1289,6 +1294,11 @@ plugin_utils/_controller/reconcile.py:
     tests: tests/server/output/test_undo_before_commit.py::test_refused_plan_leaves_no_script
 
 analysis/impact/events.py:
+  - fault: A change to the security label of an existing role needs no attention
+    in: _describe_label
+    replace: effect.role not in settings.new_roles
+    with: "False"
+    tests: tests/server/roles/test_security_labels.py::test_reviewed_plan_covers_the_label
   - fault: The summary omits the policies that a retirement drops
     in: _describe_drop_owned
     replace: 'if effect.policies'

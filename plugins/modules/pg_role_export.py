@@ -229,8 +229,8 @@ not_exported:
           collection set. A run as a more privileged login would remove them, so export as that login, or set them in
           C(passwords).
         - V(database_setting) is a role's setting for another database (C(ALTER ROLE ... IN DATABASE)).
-        - V(secret) is a comment or setting that contains a secret or appears to. If one of a role's settings is
-          omitted, all of them are, because applying the manifest would reset the missing ones.
+        - V(secret) is a comment, setting or security label that contains a secret or appears to. If one of a role's
+          settings is omitted, all of them are, because applying the manifest would reset the missing ones.
         - V(unknown_setting) is a setting that the server does not recognize or does not show to the login. None of the
           role's settings are exported.
         - V(text) is a string that a manifest cannot contain, such as a Jinja2 template.
@@ -245,7 +245,7 @@ not_exported:
         - V(automatic_membership) is a membership that a role received by creating another role.
         - V(partition) is a privilege that only some partitions or inheritance children have in common with their parent,
           one on their columns, or one on a relation that TimescaleDB generated. Applying the manifest keeps it, but does not grant it.
-        - V(security_label) is a security label, such as the one that links a role to Microsoft Entra ID. A run keeps it.
+        - V(security_label) is a security label on the database or one of its objects. A run keeps it.
         - V(uncovered_type) is a privilege on a table's row type, an array type or a multirange type.
         - V(sequence_column) is a privilege on a column of a sequence.
         - V(toast_table) is a privilege on a TOAST table or its columns, which is never managed.

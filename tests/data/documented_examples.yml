@@ -22,6 +22,9 @@ docs/how-to/ci.md:
 docs/how-to/managed-services.md:
   "# managed-service.yml": {by: tests/server/execution/test_operations_recipes.py}
   "# access/api.yml": {by: tests/server/checks/test_api_roles.py}
+  "# access/entra.yml": {by: tests/server/roles/test_security_labels.py}
+docs/reference/manifest.md:
+  "# access/labels.yml": {by: tests/server/roles/test_security_labels.py}
 docs/how-to/passwords.md:
   "# managed-passwords.yml": {by: tests/server/execution/test_operations_recipes.py}
   "# rotation.yml": {by: tests/server/execution/test_operations_recipes.py}

@@ -33,7 +33,9 @@ _MEMBERSHIP = re.compile(
     re.S,
 )
 _ROLE = re.compile(
-    rf"{_DATABASE}(?:(?:CREATE|ALTER|DROP|COMMENT ON) ROLE|(?:REASSIGN|DROP) OWNED BY) (?P<roles>{_NAMES}).*", re.S
+    rf"{_DATABASE}(?:(?:CREATE|ALTER|DROP|COMMENT ON|SECURITY LABEL FOR {_IDENTIFIER} ON) ROLE"
+    rf"|(?:REASSIGN|DROP) OWNED BY) (?P<roles>{_NAMES}).*",
+    re.S,
 )
 _CONTAINER = re.compile(rf"(?:CREATE|ALTER) (?P<keyword>SCHEMA|DATABASE) (?P<name>{_IDENTIFIER}).*", re.S)
 _OWNER = re.compile(

@@ -86,14 +86,11 @@ def test_wildcards_survive_a_rename_and_cover_new_tables(db: Database, admin: di
     assert list_readable(db) == {"history", "events_2026", "rest", "new"}
 
 
-def test_security_labels_are_listed_as_omitted(db: Database, admin: dict[str, Any]) -> None:
+def test_security_labels_on_objects_are_listed_as_omitted(db: Database, admin: dict[str, Any]) -> None:
     # SECURITY LABEL needs a loaded provider.
-    db.sql(
-        "INSERT INTO pg_shseclabel VALUES ('bi'::regrole, 'pg_authid'::regclass, 'pgaadauth', 'aadauth,oid=1234')",
-        "INSERT INTO pg_seclabel VALUES ('logs.events'::regclass, 'pg_class'::regclass, 1, 'anon', 'MASKED')",
-    )
+    db.sql("INSERT INTO pg_seclabel VALUES ('logs.events'::regclass, 'pg_class'::regclass, 1, 'anon', 'MASKED')")
     omitted = [each for each in db.run_export(**admin).not_exported if each["reason"] == "security_label"]
-    assert {(each["role"], (each["object"] or {}).get("name")) for each in omitted} == {("bi", None), (None, db.name)}
+    assert {(each["role"], (each["object"] or {}).get("name")) for each in omitted} == {(None, db.name)}
 
 
 def test_login_that_cannot_connect_is_rebuilt_with_notes(db: Database, tmp_path: Path) -> None:

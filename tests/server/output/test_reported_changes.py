@@ -18,6 +18,7 @@ import pytest
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model import changes, state_changes
 
 from tests.support.harness import Database, Result
+from tests.support.label_provider import load_label_provider
 from tests.support.passwords import KEY
 from tests.support.state_store import (
     EXPIRED_ONLY,
@@ -206,6 +207,12 @@ CASES = {
         [Item("alter", "ann", says=["work_mem", "reset"])],
         counts={"roles.altered": 1},
         setup="ALTER ROLE ann SET work_mem = '8MB'",
+    ),
+    "set a security label": Case(
+        changes.SetSecurityLabel,
+        ann(security_labels={"anon": "MASKED"}),
+        [Item("alter", "ann", says=["anon", "MASKED"])],
+        counts={"roles.altered": 1},
     ),
     "set a password": Case(
         changes.SetPassword,
@@ -611,6 +618,8 @@ def test_every_kind_has_a_case() -> None:
 def test_plan_and_approval(db: Database, name: str, admin: str) -> None:
     case = CASES[name]
     db.sql(SETUP)
+    if case.kind is changes.SetSecurityLabel:
+        load_label_provider(db)
     login = {}
     if admin == "createrole":
         login = db.create_admin("ann", "editors")

@@ -188,9 +188,10 @@ def test_plan_contains_every_change(db: Database) -> None:
     planned = outcome.plan.changes
     classes = [value for value in vars(changes).values() if isinstance(value, type)]
     kinds = {value for value in classes if issubclass(value, changes.Change) and not value.__subclasses__()}
-    # A superuser needs no membership. test_offboarding.py interrupts a plan that has one. A database is created
-    # outside the transaction, and has its own tests below.
-    assert {type(change) for change in planned} == kinds - {changes.TransientMembership, changes.CreateDatabase}
+    kinds.remove(changes.TransientMembership)  # A superuser needs none. test_offboarding.py interrupts such a plan.
+    kinds.remove(changes.SetSecurityLabel)  # It needs a provider. test_security_labels.py rolls it back.
+    kinds.remove(changes.CreateDatabase)  # It runs outside the transaction, and has its own tests below.
+    assert {type(change) for change in planned} == kinds
 
     def contains(kind: str, **values: Any) -> bool:
         return any(

@@ -97,6 +97,8 @@ def valid_values(option: dict[str, Any]) -> st.SearchStrategy[Any]:
     if kind == "dict" and option.get("settings"):
         values = st.sampled_from(("on", "a, b", '"$user", public', "5MB", 7, True, 1.5))
         return st.dictionaries(st.sampled_from(SETTINGS), values, max_size=2)
+    if kind == "dict" and option.get("of_strings"):
+        return st.dictionaries(st.sampled_from(TEXTS[None]), st.sampled_from((*TEXTS[None], None)), max_size=2)
     if kind == "dict" and "options" in option:
         return valid_entries(option["options"])
     if kind == "dict":

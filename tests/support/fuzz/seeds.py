@@ -55,6 +55,7 @@ _TEXTS = (
         bypassrls: false
         inherit: false
         config: {search_path: '"$user", public', work_mem: 64MB, log_statement: all, "app.x": 1.5}
+        security_labels: {anon: MASKED, pgaadauth: null}
         password_encryption: server
         managed_password: true
         state_reader: true

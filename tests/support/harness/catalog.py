@@ -44,6 +44,7 @@ UNION ALL SELECT 'default ' || concat_ws('|', pg_get_userbyid(d.defaclrole), d.d
 UNION ALL SELECT 'role ' || r.rolname, concat_ws('|', r.oid, r.rolsuper, r.rolinherit, r.rolcreaterole, r.rolcreatedb,
   r.rolcanlogin, r.rolreplication, r.rolbypassrls, r.rolconnlimit, r.rolpassword, coalesce(r.rolvaliduntil::text, 'never'),
   shobj_description(r.oid, 'pg_authid')) FROM pg_authid r
+UNION ALL SELECT 'label ' || pg_get_userbyid(l.objoid) || '|' || l.provider, l.label FROM pg_shseclabel l
 UNION ALL SELECT 'setting ' || s.setdatabase || '|' || s.setrole::regrole, s.setconfig::text FROM pg_db_role_setting s
 UNION ALL SELECT 'membership ' || concat_ws('|', pg_get_userbyid(m.roleid), pg_get_userbyid(m.member), pg_get_userbyid(m.grantor)),
   (to_jsonb(m) - 'oid' - 'roleid' - 'member' - 'grantor')::text FROM pg_auth_members m
@@ -211,7 +212,7 @@ class Catalog:
         return self.value(f"SELECT {name} FROM pg_roles WHERE rolname = %s", role)
 
     def snapshot(self) -> dict[str, str]:
-        """Return owners, ACLs, roles with their passwords, memberships, comments, settings and the state store."""
+        """Return owners, ACLs, roles with their passwords, memberships, comments, labels, settings and the state store."""
         # Prepared, because planning takes longer than running it.
         rows = self.query(_SNAPSHOT.format(acl=_AclExpressions()), prepare=True)
         rows += side_effects.read_state(self.state).items()

@@ -84,17 +84,20 @@ SELECT r.oid::int8, r.rolname, r.rolsuper, r.rolinherit, r.rolcreaterole, r.rolc
             ELSE r.rolvaliduntil::text END,
        {comment},
        CASE WHEN r.rolconfig IS NOT NULL THEN ARRAY(SELECT {item} FROM unnest(r.rolconfig) AS item) END,
-       CASE WHEN s.setconfig IS NOT NULL THEN ARRAY(SELECT {item} FROM unnest(s.setconfig) AS item) END
+       CASE WHEN s.setconfig IS NOT NULL THEN ARRAY(SELECT {item} FROM unnest(s.setconfig) AS item) END,
+       l.providers, l.labels
 FROM pg_roles AS r
 LEFT JOIN pg_shdescription AS d ON d.objoid = r.oid AND d.classoid = 'pg_authid'::regclass
 LEFT JOIN pg_db_role_setting AS s ON s.setrole = r.oid
      AND s.setdatabase = (SELECT oid FROM pg_database WHERE datname = current_database())
+LEFT JOIN (SELECT objoid, array_agg({provider}) AS providers, array_agg({label}) AS labels
+           FROM pg_shseclabel WHERE classoid = 'pg_authid'::regclass GROUP BY objoid) AS l ON l.objoid = r.oid
 """
 
 _SHORTENED_ITEM = "CASE WHEN octet_length(item) > 100000 THEN left(item, 100000) ELSE item END"
 
-# The stored bytes of a string. A comment or setting has the encoding of whichever database wrote it, and the server
-# fails the whole query if it cannot convert one from the encoding of this database.
+# The stored bytes of a string. A comment, setting or label has the encoding of whichever database wrote it, and the
+# server fails the whole query if it cannot convert one from the encoding of this database.
 # quote_literal() doubles every backslash, whereas replace() skips one that seems to continue a multibyte character.
 _AS_HEX = "encode(decode(quote_literal({}), 'escape'), 'hex')"
 
@@ -176,11 +179,12 @@ def read_cluster(connection: Connection, databases: Iterable[str], verifiers_of:
     option_columns = ", inherit_option, set_option" if version >= 16 else ""
     codec = _find_codec(connection)
     text = _AS_HEX if codec else "{}"
+    columns = {"comment": "d.description", "item": _SHORTENED_ITEM, "provider": "provider", "label": "label"}
     server_rows, role_rows, membership_rows, schema_rows, database_rows = fetch(
         connection,
         [
             (_SERVER, ()),
-            (_ROLES.format(comment=text.format("d.description"), item=text.format(_SHORTENED_ITEM)), ()),
+            (_ROLES.format_map({name: text.format(column) for name, column in columns.items()}), ()),
             (_MEMBERSHIPS.format(options=option_columns), ()),
             (_SCHEMAS, ()),
             (_DATABASES, (sorted(databases),)),
@@ -274,7 +278,7 @@ def _find_codec(connection: Connection) -> str | None:
 
 
 def _decode_role(row: tuple[Any, ...], codec: str | None) -> Role:
-    *values, valid_until, comment, config, database_config = row
+    *values, valid_until, comment, config, database_config, providers, labels = row
     if codec is not None:
 
         def decode(text: str) -> str:
@@ -284,8 +288,11 @@ def _decode_role(row: tuple[Any, ...], codec: str | None) -> Role:
         comment = comment and decode(comment)
         config = list(map(decode, config or ()))
         database_config = list(map(decode, database_config or ()))
+        providers = list(map(decode, providers or ()))
+        labels = list(map(decode, labels or ()))
     valid_until = INFINITY if valid_until is None else parse_catalog_timestamp(valid_until)
     values += [valid_until, comment, _decode_config(config), _decode_config(database_config)]
+    values.append(dict(sorted(zip(providers or (), labels or ()))))
     return Role(*values)
 
 

@@ -271,6 +271,18 @@ def _run_pipeline(
     return last
 
 
+def _find_manifest_hint(exc: psycopg.Error, message: str) -> str | None:
+    """Return the hint for an error that a manifest key causes, but that no plan can predict."""
+    if "only supports being given plaintext passwords" in message:
+        return "This service rejects hashed passwords. Set password_encryption: server on each role with a password."
+    if exc.sqlstate == "22023" and exc.diag.source_function == "ExecSecLabelStmt":
+        return (
+            "Check the provider's name in security_labels, and that the server loads its library, usually through"
+            " shared_preload_libraries."
+        )
+    return None
+
+
 def failure_from_error(
     exc: psycopg.Error,
     connection: Connection,
@@ -308,8 +320,8 @@ def failure_from_error(
         if statement is not None:
             message += f": {truncate_text(statement, MAX_STATEMENT_LENGTH)}"
         hint = "Run the task again when that session, which is probably running a migration, has finished."
-    elif "only supports being given plaintext passwords" in message:
-        hint = "This service rejects hashed passwords. Set password_encryption: server on each role with a password."
+    elif manifest_hint := _find_manifest_hint(exc, message):
+        hint = manifest_hint
     elif code == "insufficient_privilege" and statement is None:
         hint = hint or CATALOG_ACCESS_HINT
     elif exc.sqlstate in ("22021", "22P05") and statement is None:

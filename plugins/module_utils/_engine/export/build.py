@@ -100,7 +100,7 @@ class _ManifestBuilder:
 
         self._grants = GrantEntries()
         self._omissions = list(omissions)
-        for provider in extras.security_labels.get(None, ()):
+        for provider in extras.label_providers:
             database = describe_object("database", None, state.server.database)
             description = f'the security labels for provider "{provider}" on the database or its objects'
             self._omissions.append(Omission("security_label", None, database, description, "security_label"))

@@ -46,11 +46,10 @@ WHERE c.relpersistence <> 't' AND (
 """
 
 _SECURITY_LABELS = """
-SELECT objoid::int8, provider FROM pg_shseclabel WHERE classoid = 'pg_authid'::regclass
-UNION SELECT NULL, provider FROM pg_seclabel
-UNION SELECT NULL, provider FROM pg_shseclabel JOIN pg_database AS d ON (d.tableoid, d.oid) = (classoid, objoid)
+SELECT provider FROM pg_seclabel
+UNION SELECT provider FROM pg_shseclabel JOIN pg_database AS d ON (d.tableoid, d.oid) = (classoid, objoid)
       WHERE d.datname = current_database()
-ORDER BY 1, 2
+ORDER BY 1
 """
 
 _MAY_SEE_PASSWORDS = "SELECT has_column_privilege('pg_authid', 'rolpassword', 'SELECT')"
@@ -126,7 +125,7 @@ class ExportCatalog:
         initial_acls: The ACLs that initdb or an extension's script created.
         database_settings: The settings of roles for other databases.
         with_password: The OIDs of the roles that have a password. It is empty if the admin login cannot see that.
-        security_labels: The providers of the labels on each role by OID, and under None, of those in the database.
+        label_providers: The providers of the security labels on the database and its objects.
         uncovered_types: The ACLs of row, array and multirange types.
         toast_acls: The ACLs of TOAST tables.
         untrusted_languages: The names of the languages on which no privileges can be granted.
@@ -138,7 +137,7 @@ class ExportCatalog:
     initial_acls: Mapping[InitialKey, Acl] = field(default_factory=dict)
     database_settings: Sequence[DatabaseSettings] = ()
     with_password: frozenset[int] = frozenset()
-    security_labels: Mapping[int | None, Sequence[str]] = field(default_factory=dict)
+    label_providers: Sequence[str] = ()
     uncovered_types: Sequence[UncoveredType] = ()
     toast_acls: Sequence[ToastAcl] = ()
     untrusted_languages: frozenset[str] = frozenset()
@@ -180,9 +179,6 @@ def read_extras(connection: Connection, schemas: Sequence[int]) -> ExportCatalog
     uncovered_types = []
     for schema, name, category, owner, acl in rows["uncovered"]:
         uncovered_types.append(UncoveredType(schema, name, category, owner, decode_acl(acl)))
-    security_labels: dict[int | None, list[str]] = {}
-    for role, provider in rows["labels"]:
-        security_labels.setdefault(role, []).append(provider)
     toast_acls = []
     for table, column, owner, acl in rows["toast"]:
         toast_acls.append(ToastAcl(table, column, owner, decode_acl(acl)))
@@ -192,7 +188,7 @@ def read_extras(connection: Connection, schemas: Sequence[int]) -> ExportCatalog
         database_settings=database_settings,
         with_password=with_password,
         uncovered_types=uncovered_types,
-        security_labels=security_labels,
+        label_providers=[row[0] for row in rows["labels"]],
         toast_acls=toast_acls,
         untrusted_languages=frozenset(row[0] for row in rows["untrusted"]),
         supertypes=frozenset(row[0] for row in rows["supertypes"]),

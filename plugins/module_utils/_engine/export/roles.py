@@ -71,7 +71,6 @@ class RoleExporter:
         self._state = state
         self._with_password = extras.with_password
         self._database_settings = group_by(extras.database_settings, lambda settings: settings.role)
-        self._security_labels = extras.security_labels
         self._leaks = leaks
         self.omissions: list[Omission] = []
 
@@ -93,11 +92,11 @@ class RoleExporter:
             else:
                 entry[name] = value
         entry.update(self._build_settings(role))
+        if labels := self._build_labels(role):
+            entry["security_labels"] = labels
 
         if role.oid in self._with_password:
             self._omit("password", role, "the password", "password")
-        for provider in self._security_labels.get(role.oid, ()):
-            self._omit("security_label", role, f'the security label for provider "{provider}"', "security_label")
         for settings in self._database_settings.get(role.oid, ()):
             description = f'settings in database "{settings.database}": {", ".join(settings.names)}'
             self._omit("config", role, description, "database_setting")
@@ -132,6 +131,19 @@ class RoleExporter:
             self._omit("comment", role, "a comment that a manifest cannot contain", "text")
             return False
         return True
+
+    def _build_labels(self, role: Role) -> dict[str, str]:
+        """Return the security labels that can be exported. A run keeps the others, whose providers are not named."""
+        labels = {}
+        for provider, label in role.security_labels.items():
+            description = f'the security label for provider "{provider}"'
+            if self._contains_secret(label):
+                self._omit("security_label", role, description, "secret")
+            elif not (is_valid_in_manifest(provider, "name") and is_valid_in_manifest(label, "comment")):
+                self._omit("security_label", role, description, "text")
+            else:
+                labels[provider] = label
+        return labels
 
     def _build_settings(self, role: Role) -> dict[str, dict[str, str]]:
         """Return the keys ``config`` and ``database_config``, unless they would be empty."""

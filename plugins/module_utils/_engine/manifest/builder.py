@@ -205,6 +205,7 @@ class Builder:
             comment=fields["comment"],
             config=fields["config"],
             database_config=fields["database_config"],
+            security_labels=fields["security_labels"],
             attributes=_read_attributes(fields),
             until=fields["until"],
             managed_password=self._read_managed_password(name, fields),

@@ -149,6 +149,15 @@ ROLE_OPTIONS: Options = {
             " not changed.",
         ],
     },
+    "security_labels": {
+        "type": "dict",
+        "of_strings": True,
+        "in_effect": "unchanged",
+        "description": [
+            "The role's security labels by provider, as set by C(SECURITY LABEL FOR ... ON ROLE). V(null) removes a"
+            " provider's label, and the labels of providers that are not listed do not change.",
+        ],
+    },
     "member_of": {
         "type": "list",
         "elements": "raw",

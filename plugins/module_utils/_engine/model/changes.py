@@ -25,7 +25,16 @@ from .change_kinds.memberships import AddMember, RemoveMember
 from .change_kinds.owners import AlterOwner
 from .change_kinds.privileges import Grant, GrantDefault, Revoke, RevokeDefault, Target, TransientUsage
 from .change_kinds.retirements import DropOwned, DropRole, OwnerRelation, ReassignOwned, TransientMembership
-from .change_kinds.roles import AlterRole, CommentRole, CreateRole, RoleChange, SetConfig, SetPassword, Value
+from .change_kinds.roles import (
+    AlterRole,
+    CommentRole,
+    CreateRole,
+    RoleChange,
+    SetConfig,
+    SetPassword,
+    SetSecurityLabel,
+    Value,
+)
 from .change_kinds.schemas import AlterSchemaOwner, CreateSchema
 from .effects import Effect
 from .snapshot import RoleRef
@@ -59,6 +68,7 @@ __all__ = [
     "RoleChange",
     "SetConfig",
     "SetPassword",
+    "SetSecurityLabel",
     "SkippedChange",
     "SkippedEntry",
     "Target",

@@ -104,6 +104,7 @@ class DesiredRole:
         comment: Its comment, or None if the entry omits it.
         config: Its settings, or None if they are unmanaged.
         database_config: Its settings for the connected database, or None if they are unmanaged.
+        security_labels: Its label for each managed provider, where None means that it must have none.
         attributes: The keys of ``ATTRIBUTE_DEFAULTS`` that the entry specifies. Empty for an external role.
         password: Its password, if one is supplied.
         managed_password: Whether a task with the ``passwords`` option must supply its password.
@@ -129,6 +130,7 @@ class DesiredRole:
     comment: str | None = None
     config: Config | None = None
     database_config: Config | None = None
+    security_labels: Mapping[str, str | None] | None = None
     attributes: Mapping[str, bool | int | Timestamp] = field(default_factory=dict)
     password: Password | None = None
     managed_password: bool = False

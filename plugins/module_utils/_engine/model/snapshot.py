@@ -42,6 +42,7 @@ class Role:
         valid_until: The password's expiry. NULL is represented by the equivalent ``infinity``.
         config: The role's settings for all databases.
         database_config: Its settings for the connected database, which take precedence there.
+        security_labels: Its security labels, by provider.
     """
 
     oid: int
@@ -58,6 +59,7 @@ class Role:
     comment: str | None = None
     config: Mapping[str, str] = field(default_factory=dict)
     database_config: Mapping[str, str] = field(default_factory=dict)
+    security_labels: Mapping[str, str] = field(default_factory=dict)
 
     @property
     def ref(self) -> RoleRef:

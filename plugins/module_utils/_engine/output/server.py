@@ -35,6 +35,7 @@ def list_names(snapshot: Snapshot) -> list[str]:
         names.append(role.name)
         names.extend(role.config)
         names.extend(role.database_config)
+        names.extend(role.security_labels)
     for schema in snapshot.schemas.values():
         names.append(schema.name)
     for group in (*snapshot.groups, *snapshot.named):

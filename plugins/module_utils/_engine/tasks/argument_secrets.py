@@ -214,7 +214,7 @@ def find_names(raw: Mapping[str, Any]) -> Iterator[str]:
 def _find_names_under(key: str, raw: Any) -> Iterator[str]:
     value = parse_collection(raw)
     if isinstance(value, Mapping):
-        if key in ("profiles", "config", "database_config"):
+        if key in ("profiles", "config", "database_config", "security_labels"):
             yield from map(str, value)
         for inner_key, item in value.items():
             yield from _find_names_under(str(inner_key), item)

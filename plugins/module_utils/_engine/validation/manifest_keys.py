@@ -44,6 +44,7 @@ ROLE_KEYS = frozenset(
         "connection_limit",
         "config",
         "database_config",
+        "security_labels",
         "member_of",
         "external",
         "privilege_reconciliation",

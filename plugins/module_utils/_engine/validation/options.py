@@ -16,6 +16,7 @@ An option is a dict with the keys of Ansible's argument spec. It can also have t
 - ``or_one``: A single value is accepted in place of the list.
 - ``nonempty``: An empty list is an error.
 - ``values``: For a dict with arbitrary keys, the options of each value.
+- ``of_strings``: The dict maps arbitrary names to strings. A null value is kept, and does not count as omitted.
 - ``of_dict``: For the type ``raw``, which is a string or a dict, the options of the dict.
 - ``settings``: The dict holds configuration parameters. Only ``ManifestValidator`` supports this.
 - ``about``: For a list of dicts, the key that names the role to which an item's problems are attributed.

@@ -21,7 +21,7 @@ from ..common.formatting import describe_value, join_path, show_value
 from ..common.nested import parse_collection
 from ..common.secrets import could_be_coincidence
 from ..common.suggestions import Suggester
-from ..common.text_checks import CHECKS, InvalidValue, check_name, check_string
+from ..common.text_checks import CHECKS, InvalidValue, check_name, check_string, check_text
 from .fields import INVALID, Fields, Item
 from .key_hints import find_key_hint
 from .options import Option, Options
@@ -200,6 +200,8 @@ class Validator:
     def _read_dict(self, raw: Any, option: Option, path: str) -> Any:
         if "values" in option:
             return self._read_named_dicts(raw, option, path)
+        if option.get("of_strings"):
+            return self._read_named_strings(raw, path)
         if "options" in option:
             return self.read_fields(raw, option, path) or INVALID
         parsed = parse_collection(raw)
@@ -216,10 +218,7 @@ class Validator:
         entries = {}
         for key, item in raw.items():
             entry_path = join_path(path, key)
-            try:
-                check_name(check_string(key))
-            except InvalidValue as error:
-                self._reject(entry_path, f"the name {error.message}", error.hint)
+            if not self._check_key(key, entry_path):
                 continue
             fields = None
             if item is None:
@@ -232,6 +231,30 @@ class Validator:
                 fields.invalid.update(holder["options"])
             entries[key] = fields
         return entries
+
+    def _read_named_strings(self, raw: Any, path: str) -> dict[str, str | None]:
+        """Validate a dict of strings and nulls whose keys are user-defined names."""
+        if not isinstance(raw, Mapping):
+            raise InvalidValue(f"must be a dict, not {describe_value(raw, secret=self._secret)}")
+        option: Option = {"type": "str", "check": check_text, "no_log": self._secret}
+        entries = {}
+        for key, item in raw.items():
+            entry_path = join_path(path, key)
+            if not self._check_key(key, entry_path):
+                continue
+            value = None if item is None else self.read_value(item, option, entry_path)
+            if value is not INVALID:
+                entries[key] = value
+        return entries
+
+    def _check_key(self, key: Any, path: str) -> bool:
+        """Return whether a user-defined key is a valid name, and report it if not."""
+        try:
+            check_name(check_string(key))
+        except InvalidValue as error:
+            self._reject(path, f"the name {error.message}", error.hint)
+            return False
+        return True
 
     def _read_name_or_dict(self, raw: Any, option: Option, path: str) -> Any:
         if isinstance(raw, Mapping):

@@ -144,6 +144,8 @@ def _list_role_properties(
     for effect in effects:
         if effect.key[0] in ("config", "database_config"):
             roles[_describe_setting(effect, settings)].add(effect.role)
+        elif effect.key[0] == "security_labels":
+            roles[_describe_label(effect, settings)].add(effect.role)
         elif effect.key[0] not in ACCESS_ATTRIBUTES:  # Those have privilege lines.
             roles[_describe_property(effect, snapshot)].add(effect.role)
     for change, found in sorted(roles.items(), key=lambda item: (sorted(item[1]), item[0])):
@@ -154,14 +156,25 @@ def _list_role_properties(
 
 
 def _describe_setting(effect: PropertyEffect, settings: SettingFacts) -> _PropertyChange:
-    _key, parameter = effect.key
+    outcome = _add_previous_value(effect, settings)
+    dangerous = not settings.is_harmless(effect.role, effect.key[1], effect.after)
+    return _PropertyChange(effect.label, _passive(outcome), outcome, dangerous=dangerous)
+
+
+def _describe_label(effect: PropertyEffect, settings: SettingFacts) -> _PropertyChange:
+    outcome = _add_previous_value(effect, settings)
+    # A label can decide who may log in as the role, and which data it sees.
+    dangerous = effect.role not in settings.new_roles
+    return _PropertyChange(effect.label, _passive(outcome), outcome, effect.lost, dangerous)
+
+
+def _add_previous_value(effect: PropertyEffect, settings: SettingFacts) -> str:
     outcome = effect.outcome
-    if (parameter, effect.before) in settings.public:
+    if (effect.key[1], effect.before) in settings.public:
         outcome += " (was '" + str(effect.before).replace("'", "''") + "')"
     elif effect.before is not None:
         outcome += " (previous value not shown)"
-    dangerous = not settings.is_harmless(effect.role, parameter, effect.after)
-    return _PropertyChange(effect.label, _passive(outcome), outcome, dangerous=dangerous)
+    return outcome
 
 
 def _describe_property(effect: PropertyEffect, snapshot: Snapshot) -> _PropertyChange:

@@ -19,7 +19,7 @@ from ...access.authentication import AuthenticationChange
 from ...common.display_names import join_roles, pluralize, quote_name, quote_role
 from ...common.grouping import group_by, select
 from ...common.timestamps import AFTER_RANGE, INFINITY, is_past
-from ...model.changes import AddMember, AlterRole, Change, Plan, SetPassword
+from ...model.changes import AddMember, AlterRole, Change, Plan, SetPassword, SetSecurityLabel
 from ...model.memberships import find_inheriting, omit_creator_rows
 from ...model.parts import Part
 from ...model.policy import TemporaryAccessPolicy
@@ -135,9 +135,16 @@ def _list_role_openings(changes: Sequence[Change], before: Snapshot) -> Iterator
                 yield Opening(change.role.name, "VALID UNTIL is removed")
             elif isinstance(new, datetime) and new > old:
                 yield Opening(change.role.name, "a later VALID UNTIL")
+    yield from _list_new_credentials(changes)
+
+
+def _list_new_credentials(changes: Sequence[Change]) -> Iterator[Opening]:
     for password in select(changes, SetPassword):
         if not (password.clear or password.created):
             yield Opening(password.role.name, "a new password")
+    for label in select(changes, SetSecurityLabel):
+        if not label.created:
+            yield Opening(label.role.name, "a change to its security labels")
 
 
 def list_privileged_lines(

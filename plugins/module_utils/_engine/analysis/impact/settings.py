@@ -8,11 +8,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Set
+from collections.abc import Callable, Sequence, Set
 from typing import NamedTuple
 
 from ...common.grouping import select
-from ...model.changes import Change, SetConfig
+from ...model.changes import Change, SetConfig, SetSecurityLabel
 from ...model.settings import fold_name, may_hold_secret
 from ...model.snapshot import Snapshot
 
@@ -48,7 +48,7 @@ class SettingFacts(NamedTuple):
 
     Attributes:
         new_roles: The roles that the plan creates, in any of its parts.
-        public: The parameters and previous values that cannot be secrets.
+        public: The previous values that cannot be secrets, each after its parameter or label provider.
     """
 
     new_roles: Set[str] = frozenset()
@@ -65,13 +65,14 @@ class SettingFacts(NamedTuple):
 
 
 def examine_settings(
-    changes: Iterable[Change], before: Snapshot, after: Snapshot, leaks: Callable[[str], bool]
+    changes: Sequence[Change], before: Snapshot, after: Snapshot, leaks: Callable[[str], bool]
 ) -> SettingFacts:
     """Return the facts about a plan. ``leaks`` returns whether a string contains one of the task's secrets."""
     public = set()
-    for change in select(changes, SetConfig):
-        old = change.before
-        if old is not None and len(old) <= _LONGEST_VALUE and not (may_hold_secret(change.name) or leaks(old)):
-            public.add((change.name, old))
+    previous = [(each.name, each.before) for each in select(changes, SetConfig) if not may_hold_secret(each.name)]
+    previous += [(each.provider, each.before) for each in select(changes, SetSecurityLabel)]
+    for name, old in previous:
+        if old is not None and len(old) <= _LONGEST_VALUE and not leaks(old):
+            public.add((name, old))
     new_roles = frozenset(role.name for oid, role in after.roles.items() if oid not in before.roles)
     return SettingFacts(new_roles, public)

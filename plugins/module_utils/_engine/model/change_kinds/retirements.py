@@ -216,12 +216,14 @@ class DropRole(RoleChange):
     Attributes:
         terminate_sessions: Whether its sessions are terminated after the commit.
         in_all_databases: Whether REASSIGN OWNED and DROP OWNED run in the other databases first.
+        security_labels: The provider and the text of each label that is dropped with the role.
     """
 
     role: RoleRef
     source: str = field()
     terminate_sessions: bool = False
     in_all_databases: bool = False
+    security_labels: tuple[tuple[str, str], ...] = ()
 
     result_name = "drop_role"
     only_adds = False
@@ -246,7 +248,10 @@ class DropRole(RoleChange):
             yield statement, batch
 
     def describe_irreversible(self) -> str:
-        return f"role {self.role.name} is dropped with its attributes, password, settings, comment and memberships"
+        text = f"role {self.role.name} is dropped with its attributes, password, settings, comment and memberships"
+        for provider, label in self.security_labels:
+            text += f", and loses its security label for {provider} ({label})"
+        return text
 
     def describe(self) -> Iterator[Effect]:
         yield RoleEffect(self.role.name, created=False)

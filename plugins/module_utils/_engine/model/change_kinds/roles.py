@@ -4,7 +4,7 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Changes to a role's attributes, comment, settings and password."""
+"""Changes to a role's attributes, comment, settings, security labels and password."""
 
 from __future__ import annotations
 
@@ -246,6 +246,41 @@ class SetConfig(RoleChange):
         if self.overrides:
             return ChangeSubject(self.role, "parameter", None, self.name)
         return super().get_subject()
+
+
+@dataclass(frozen=True)
+class SetSecurityLabel(RoleChange):
+    """Set a role's security label for one provider, or remove it if ``label`` is None."""
+
+    role: RoleRef
+    provider: str
+    label: str | None
+    before: str | None
+    source: str = field()
+    created: bool = False
+    external: bool = False
+
+    result_name = "alter_role"
+    only_adds = False  # Even a first label can restrict a role.
+    locks = ("role",)
+
+    def to_sql(self) -> Iterator[Any]:
+        yield compose("SECURITY LABEL FOR {} ON ROLE {} IS {}", self.provider, self.role, sql.Literal(self.label))
+
+    def undo(self) -> Change | None:
+        return None if self.describe_irreversible() else replace(self, label=self.before, before=self.label)
+
+    def describe_irreversible(self) -> str:
+        # A database with another encoding may have written it.
+        if self.before is None or self.before.encode(errors="ignore").decode() == self.before:
+            return ""
+        return f"the previous security label for {self.provider} of role {self.role.name} was not valid UTF-8"
+
+    def describe(self) -> Iterator[Effect]:
+        key = ("security_labels", self.provider)
+        name = f"security label for {quote_name(self.provider)}"
+        outcome = "removed" if self.label is None else "set to '" + self.label.replace("'", "''") + "'"
+        yield PropertyEffect(self.role.name, key, name, self.before, self.label, outcome, lost=self.label is None)
 
 
 @dataclass(frozen=True)

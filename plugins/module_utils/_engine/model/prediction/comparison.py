@@ -27,7 +27,7 @@ class CatalogFact(NamedTuple):
     Attributes:
         text: A noun phrase, such as ``SELECT for app from owner``.
         roles: The role that it applies to, followed by the group if it is a membership.
-        value: The value of a setting or a comment, which may be a secret and must not be shown.
+        value: The value of a setting, comment or label, which may be a secret and must not be shown.
     """
 
     text: str
@@ -78,6 +78,8 @@ def _list_role_facts(state: Snapshot) -> Iterator[tuple[str, CatalogFact]]:
                 yield subject, CatalogFact(f"attribute {attribute} = {str(value).lower()}", roles)
         if role.comment:
             yield subject, CatalogFact("comment", roles, role.comment)
+        labels = role.security_labels.items()
+        yield from ((subject, CatalogFact(f"security label for {name}", roles, label)) for name, label in labels)
         for text, settings in (("value", role.config), ("value in this database", role.database_config)):
             for name, stored in settings.items():
                 yield (

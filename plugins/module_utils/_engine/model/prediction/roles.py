@@ -4,7 +4,7 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Predict roles, with their attributes, comments and settings."""
+"""Predict roles, with their attributes, comments, settings and security labels."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from typing import Any
 
 from ...common.grouping import select
 from ...common.privileges import BOOTSTRAP_OID
-from ..changes import AlterRole, Change, CommentRole, CreateRole, SetConfig
+from ..changes import AlterRole, Change, CommentRole, CreateRole, SetConfig, SetSecurityLabel
 from ..policy import ATTRIBUTE_DEFAULTS
 from ..settings import fold_name, format_value
 from ..snapshot import Membership, Role, Snapshot
@@ -53,10 +53,16 @@ def _list_creator_rows(role: int, snapshot: Snapshot) -> Iterator[Membership]:
 
 
 def apply_setting_changes(snapshot: Snapshot, changes: Sequence[Change]) -> Snapshot:
-    """Return the snapshot with the comments and settings that these changes give to its roles."""
+    """Return the snapshot with the comments, settings and security labels that these changes give to its roles."""
     roles: dict[int, Role] = {}
     for comment in select(changes, CommentRole):
         roles[comment.role.oid] = replace(snapshot.roles[comment.role.oid], comment=comment.comment or None)
+    for item in select(changes, SetSecurityLabel):
+        role = roles.get(item.role.oid, snapshot.roles[item.role.oid])
+        labels = {provider: label for provider, label in role.security_labels.items() if provider != item.provider}
+        if item.label is not None:
+            labels[item.provider] = item.label
+        roles[role.oid] = replace(role, security_labels=labels)
     for change in select(changes, SetConfig):
         role = roles.get(change.role.oid, snapshot.roles[change.role.oid])
         current = role.config if change.in_database is None else role.database_config

@@ -50,7 +50,7 @@ from .permissions.retirements import check_retirement_permissions, plan_transien
 from .permissions.roles import check_roles
 from .permissions.schemas import authorize_schemas
 from .permissions.settings import check_setting_permissions
-from .self_protection import check_admin_settings, check_protected_roles
+from .self_protection import check_admin_labels, check_admin_settings, check_protected_roles
 
 
 class CheckedChanges(NamedTuple):
@@ -108,6 +108,7 @@ def check_feasibility(differences: Differences, policy: DesiredState, options: P
 
     problems += check_setting_permissions(differences.roles, differences.before)
     problems += check_admin_settings(differences.roles, prepared)
+    problems += check_admin_labels(differences.roles, prepared)
 
     privileges = merge_columns(defaults.changes)
     changes = (*differences.roles, *memberships.changes, *schemas, *privileges, *differences.retired)

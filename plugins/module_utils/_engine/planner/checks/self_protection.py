@@ -22,7 +22,7 @@ from ...common.findings import Finding
 from ...common.grouping import group_by, select
 from ...common.privileges import BOOTSTRAP_OID
 from ...common.timestamps import is_past
-from ...model.changes import AlterRole, Change, DropRole, SetConfig, SkippedChange
+from ...model.changes import AlterRole, Change, DropRole, RoleChange, SetConfig, SetSecurityLabel, SkippedChange
 from ...model.memberships import Memberships
 from ...model.snapshot import RoleRef, Snapshot
 
@@ -160,7 +160,7 @@ def _report_alteration(change: AlterRole, harmed: Sequence[str], protection: str
     return _report(change, f'role "{change.role.name}", {protection}, would {effects}', hint)
 
 
-def _report(change: AlterRole | DropRole | SetConfig, message: str, hint: str) -> Finding:
+def _report(change: RoleChange, message: str, hint: str) -> Finding:
     name = change.role.name
     return Finding(path=change.source, role=name, object=f"role {name}", message=message, hint=hint, code=CODE)
 
@@ -190,6 +190,18 @@ def _can_prevent_login(name: str, value: str) -> bool:
     # With less than a second, the session might end before its first statement can override the timeout.
     seconds = float(match[1]) * _SECONDS.get(match[2], 1)
     return 0 < seconds < 1
+
+
+def check_admin_labels(changes: Iterable[Change], state: Snapshot) -> list[Finding]:
+    """Return a problem for each change to the admin login's security labels, whose meaning only the provider knows."""
+    problems = []
+    for change in select(changes, SetSecurityLabel):
+        if change.role.oid == state.server.session_user:
+            label = f'a change to its security label for "{change.provider}"'
+            message = f'role "{change.role.name}", {_ADMIN_LOGIN}, could be locked out by {label}'
+            hint = "Remove the provider from this role's entry, or have another administrator change the label."
+            problems.append(_report(change, message, hint))
+    return problems
 
 
 def find_lockout(access: PlannedAccess) -> list[Finding]:

@@ -216,7 +216,7 @@ def _filter_transfer(change: AlterOwner, context: FilterContext) -> str | None:
 
 
 def _filter_role_change(change: RoleChange, context: FilterContext) -> str | None:
-    """Filter a change to a role's attributes, settings, comment or password."""
+    """Filter a change to a role's attributes, settings, comment, security labels or password."""
     if isinstance(change, SetConfig) and not change.managed:
         return "database_setting"
     if change.external:

@@ -63,6 +63,7 @@ ORDER: Sequence[type[Change] | Callable[[ByKind, Inventory], Iterable[Section]]]
     model.AlterRole,
     model.SetConfig,
     model.CommentRole,
+    model.SetSecurityLabel,
     model.SetPassword,
     _grant_memberships,
     model.CreateSchema,

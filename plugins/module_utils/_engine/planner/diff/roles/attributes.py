@@ -4,7 +4,7 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Find the roles to create, and the attributes, settings and comments to change."""
+"""Find the roles to create, and the attributes, settings, comments and security labels to change."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from ....common.findings import Finding
 from ....common.privileges import BOOTSTRAP_OID, is_predefined
 from ....common.suggestions import Suggester
 from ....common.timestamps import MINUS_INFINITY, is_past
-from ....model.changes import AlterRole, CommentRole, CreateRole, RoleChange, Value
+from ....model.changes import AlterRole, CommentRole, CreateRole, RoleChange, SetSecurityLabel, Value
 from ....model.policy import ATTRIBUTE_DEFAULTS, DesiredRole, Policy
 from ....model.snapshot import Role, RoleRef, Snapshot
 from .settings import compare_settings
@@ -101,6 +101,8 @@ def _create_role(declared: DesiredRole, ref: RoleRef, snapshot: Snapshot) -> Ite
         yield replace(change, created=True)
     if declared.comment:
         yield CommentRole(ref, declared.comment, None, declared.source, created=True)
+    for label in _compare_labels(declared, Role(ref.oid, ref.name)):
+        yield replace(label, created=True)
 
 
 def _compare_role(declared: DesiredRole, role: Role, snapshot: Snapshot) -> Iterator[RoleChange]:
@@ -110,6 +112,16 @@ def _compare_role(declared: DesiredRole, role: Role, snapshot: Snapshot) -> Iter
         yield replace(change, external=external)
     if declared.comment is not None and declared.comment != (role.comment or ""):
         yield CommentRole(role.ref, declared.comment, role.comment, declared.source, external=external)
+    for label in _compare_labels(declared, role):
+        yield replace(label, external=external)
+
+
+def _compare_labels(declared: DesiredRole, role: Role) -> Iterator[SetSecurityLabel]:
+    """Yield the changes to the labels of the providers that the entry names."""
+    for provider, label in sorted((declared.security_labels or {}).items()):
+        before = role.security_labels.get(provider)
+        if label != before:
+            yield SetSecurityLabel(role.ref, provider, label, before, declared.source)
 
 
 def _compare_attributes(declared: DesiredRole, role: Role) -> Iterator[AlterRole]:

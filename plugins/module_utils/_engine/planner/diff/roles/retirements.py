@@ -79,7 +79,11 @@ def find_retirement_changes(policy: Policy, snapshot: Snapshot) -> list[RoleChan
             destroyed = find_destroyed_objects(dependencies[oid], new_owner is not None)
             changes.append(DropOwned(role, source, policies, *destroyed))
         drop = DropRole(
-            role, source, terminate_sessions=retirement.terminate_sessions, in_all_databases=retirement.in_all_databases
+            role,
+            source,
+            terminate_sessions=retirement.terminate_sessions,
+            in_all_databases=retirement.in_all_databases,
+            security_labels=tuple(snapshot.roles[oid].security_labels.items()),
         )
         changes.append(drop)
     return changes

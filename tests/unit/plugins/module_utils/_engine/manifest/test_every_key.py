@@ -68,6 +68,7 @@ SAMPLES: dict[str, list[Any]] = {
     "password_valid_until": ["2090-01-01T00:00Z", "2091-01-01T00:00Z"],
     "privileges": [["SELECT"], ["UPDATE"]],
     "role_pattern": ["a_{schema}_{profile}", "b_{schema}_{profile}"],
+    "security_labels": [{"anon": "MASKED"}, {"anon": None}],
     "until": ["2090-01-01", "2091-01-01"],
 }
 

@@ -87,6 +87,13 @@ EXAMPLES = (
         ("- {name: a, config: {}}", "+ {name: a, config: {work_mem: 1MB}}"),
     ),
     Example(
+        model.SetSecurityLabel(A, "anon", "MASKED", None, "roles[0]"),
+        'SECURITY LABEL FOR "anon" ON ROLE "a" IS \'MASKED\'',
+        "roles[0]",
+        'SECURITY LABEL FOR "anon" ON ROLE "a" IS NULL',
+        ("- {name: a, security_labels: {}}", "+ {name: a, security_labels: {anon: MASKED}}"),
+    ),
+    Example(
         model.SetPassword(A, "roles[0].password"),
         "ALTER ROLE \"a\" PASSWORD '********'",
         "roles[0].password",

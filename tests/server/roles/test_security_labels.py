@@ -217,9 +217,13 @@ def test_label_in_another_encoding_does_not_stop_a_run(db: Database, output: Out
     manifest = {"roles": [entry("ann", anon="あ")]}
     assert [db.reconcile(manifest, login_db="legacy").changed for _run in range(2)] == [True, False]
 
-    assert db.reconcile({"roles": [entry("ann", anon="x")]}, diff=True, output_dir=output.output_dir).changed
-    (line,) = read_not_undone(output.undo)
-    assert "anon" in line
+    db.connect(dbname="legacy", client_encoding="UTF8").execute(
+        "COMMENT ON ROLE ann IS 'あ'; ALTER ROLE ann SET app.name = 'あ'"
+    )
+    role = {**entry("ann", anon="x"), "comment": "x", "config": {}}
+    assert db.reconcile({"roles": [role]}, diff=True, output_dir=output.output_dir).changed
+    lines = read_not_undone(output.undo)
+    assert [sum(word in line for line in lines) for word in ("anon", "comment", "app.name")] == [1, 1, 1]
 
 
 @UNCONNECTED

@@ -268,13 +268,7 @@ class SetSecurityLabel(RoleChange):
         yield compose("SECURITY LABEL FOR {} ON ROLE {} IS {}", self.provider, self.role, sql.Literal(self.label))
 
     def undo(self) -> Change | None:
-        return None if self.describe_irreversible() else replace(self, label=self.before, before=self.label)
-
-    def describe_irreversible(self) -> str:
-        # A database with another encoding may have written it.
-        if self.before is None or self.before.encode(errors="ignore").decode() == self.before:
-            return ""
-        return f"the previous security label for {self.provider} of role {self.role.name} was not valid UTF-8"
+        return replace(self, label=self.before, before=self.label)
 
     def describe(self) -> Iterator[Effect]:
         key = ("security_labels", self.provider)

@@ -32,6 +32,7 @@ from ...model.changes import (
     RemoveMember,
     RevokeDefault,
 )
+from ...model.effects import PropertyEffect
 from ...model.prediction.retirements import RetiringRoles
 from ...model.quoting import compose
 from ...model.snapshot import RoleRef, Snapshot
@@ -41,7 +42,7 @@ from ..checks.permissions.authority import Authority
 from ..checks.permissions.defaults import authorize_defaults
 from ..checks.permissions.owners import authorize_transfers
 from ..checks.permissions.schemas import authorize_schemas
-from ..sql.order import compose_statements, switch_roles
+from ..sql.order import compose_statements, format_sql, switch_roles
 from .defaults import restore_defaults
 from .memberships import restore_memberships
 from .privileges import restore_privileges
@@ -121,6 +122,15 @@ def compose_undo(
         else:
             created_roles.append(creation.role.name)
 
+    inverses = []
+    for inverse in _invert_changes(plan.changes):
+        if format_sql(inverse):
+            inverses.append(inverse)
+        else:
+            # A database with another encoding may have written the comment, setting or label.
+            for effect in select(list(inverse.describe()), PropertyEffect):
+                limitations.append(f"the previous {effect.label} of role {effect.role} is not valid UTF-8")
+
     blocks = [
         ("restore memberships", to_statements(memberships.first)),
         ("restore the owners of schemas", to_statements(schema_owners.changes)),
@@ -135,7 +145,7 @@ def compose_undo(
         ("restore default privileges", to_statements(permitted_defaults)),
         ("drop new schemas", list(switch_roles(_drop_schemas(plan, before, authority), session_role))),
         ("remove new memberships", to_statements(memberships.last)),
-        ("restore roles", to_statements(_invert_changes(plan.changes))),
+        ("restore roles", to_statements(inverses)),
         (DROP_ROLES, _compose_drops("ROLE", created_roles)),
     ]
 

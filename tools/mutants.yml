@@ -1351,3 +1351,36 @@ model/prediction/memberships.py:
     replace: -change.depth
     with: change.depth
     tests: tests/unit/plugins/module_utils/_engine/planner/diff/test_memberships.py::test_memberships_that_depend_on_an_early_removal_are_revoked_before_it
+
+tasks/cluster_manifest.py:
+  - fault: A pattern's owner has a misspelled database created
+    in: ClusterManifest.get_own_owner
+    replace: self._policies.get(database, Policy())
+    with: self.combine(database)
+    tests: tests/server/execution/test_new_databases.py::test_only_an_exact_name_with_its_own_owner_is_created
+
+model/prediction/databases.py:
+  - fault: The plan hides that PUBLIC can connect to a new database
+    in: remove_database
+    replace: ", acl=Acl()"
+    with: ""
+    tests: tests/server/execution/test_new_databases.py::test_plan_shows_what_public_gets_in_a_database_without_entries
+  - fault: A new database is planned with the role settings of its template
+    in: copy_template
+    replace: database_config={}
+    with: database_config=role.database_config
+    tests: tests/server/execution/test_new_databases.py::test_contents_of_the_template_are_predicted_without_its_acl_and_settings
+
+reconcile/validate/assessment.py:
+  - fault: The admin login is locked out of the database that it has just created
+    in: assess_plan
+    replace: find_lockout(PlannedAccess(created, own.changes))
+    with: "[]"
+    tests: tests/server/execution/test_new_databases.py::test_admin_that_does_not_inherit_acts_as_the_owner_and_keeps_connect
+
+tasks/new_database.py:
+  - fault: A database that exists after a failure is missing from committed_databases
+    in: run_creation
+    replace: run.created = creation.text
+    with: pass
+    tests: tests/server/resilience/test_faults.py::test_fault_around_a_creation_leaves_the_rest_to_the_next_run

@@ -58,8 +58,9 @@ options:
       - The summary names the cluster's logins and databases that are neither declared, ignored nor excluded. They do not
         stop an apply.
       - The task plans everything first. It then commits the roles and shared objects through O(login_db), which defaults
-        to O(state_db) here, and each database in its own transaction. If the only key is a database name and nothing is
-        excluded, there is only one transaction.
+        to O(state_db) here, and each database in its own transaction. If the only key is a database name, its manifest
+        has no C(database_owner), and nothing is excluded, there is only one transaction.
+      - A missing database is created if the manifest for its exact name has C(database_owner).
     type: raw
   manifest_format:
     description:
@@ -75,7 +76,7 @@ options:
   exclude_databases:
     description:
       - The names or patterns of databases to leave out, even if O(databases) names them. The roles and memberships in their
-        manifests still apply, so V(*) applies only the cluster part of the plan.
+        manifests still apply.
     type: list
     elements: str
   reconciliation_mode:
@@ -787,7 +788,9 @@ cluster:
     - The return values for the cluster part of the plan, in the form of an item of RV(databases).
     - Besides the totals, the top level then has only RV(server), RV(state_store), RV(findings), and
       RV(plan_digest), RV(needs_attention) and RV(stopped_by_guard) for the whole plan.
-  returned: if O(databases) has several keys or a pattern, or if O(exclude_databases) is set
+  returned: >-
+    if O(databases) has several keys, a pattern or a manifest with C(database_owner), or if O(exclude_databases)
+    is set
   type: dict
   sample: {changed: true}
 committed_databases:

@@ -140,6 +140,16 @@ def test_other_owner_is_drift_and_its_remedy_works(db: Database, whole_cluster: 
     assert not describe_failed_check(run(check=True), drift=True)
 
 
+@pytest.mark.parametrize(
+    ("owner", "exported", "omitted"), [("postgres", True, 0), ("v-1", False, 0), ("pg_monitor", False, 1)]
+)
+def test_export_has_the_owner_if_a_manifest_can_name_it(db: Database, owner: str, exported: bool, omitted: int) -> None:
+    db.sql(f'CREATE ROLE "v-1"; ALTER DATABASE {db.name} OWNER TO "{owner}"')
+    part = db.run_export(databases=[db.name], ignore_roles=["v-*"]).databases[db.name]
+    assert part["manifest"].get("database_owner") == (owner if exported else None)
+    assert sum(each["kind"] == "owner" for each in part["not_exported"]) == omitted
+
+
 def test_owner_is_compared_after_a_retirement(db: Database) -> None:
     db.sql(f"CREATE ROLE old; CREATE ROLE new; ALTER DATABASE {db.name} OWNER TO old")
     manifest = {"database_owner": "new", "retirements": [{"role": "old", "reassign_owned_to": "new"}]}
@@ -214,7 +224,9 @@ def test_named_objects_are_skipped_only_until_the_first_migration(service: NewSe
 
 
 @pytest.mark.each_version
-def test_contents_of_the_template_are_predicted_without_its_acl_and_settings(own_server: NewService) -> None:
+def test_contents_of_the_template_are_predicted_without_its_acl_and_settings(
+    own_server: NewService, tmp_path: Path
+) -> None:
     service, db = own_server, own_server.db
     with db.connect(dbname="template1") as template:
         template.execute(
@@ -230,7 +242,7 @@ def test_contents_of_the_template_are_predicted_without_its_acl_and_settings(own
         )
     service.roles.append({"name": "bi", "login": True, "database_config": {}})
     billing = {**BILLING, "assertions": [{"role": "app", "may_not": "write"}]}
-    result = service.converge(billing, output_dir="unused")
+    result = service.converge(billing, output_dir=str(tmp_path))
     assert list_gains(result, "bi") >= {("SELECT", "view", "extra.v"), ("UPDATE", "table", "extra.t")}
     assert ("CREATE", "database", "billing") not in list_gains(result, "bi")
     assert (

@@ -319,6 +319,16 @@ def test_fault_around_a_creation_leaves_the_rest_to_the_next_run(
     assert service.converge().sql == [text for sql in steps[done:] for text in sql]
 
 
+def test_database_that_has_been_open_is_closed_only_with_approval(db: Database) -> None:
+    service = NewService(db, db.create_admin())
+    db.sql("CREATE ROLE monitor LOGIN IN ROLE pg_monitor")
+    db.run_module(
+        **service.build_options(), patch=partial(patches.inject_fault_in_part, "SIGKILL", "create database", 0, "")
+    )
+    assert service.run().error_code == "unsafe_plan"
+    assert service.run(approve=True).changed and not service.run().changed
+
+
 @pytest.mark.parametrize("fault", ["SIGTERM", "SIGKILL", "backend"])
 def test_fault_during_a_creation_leaves_the_rest_to_the_next_run(db: Database, fault: str) -> None:
     service = NewService(db, db.create_admin())

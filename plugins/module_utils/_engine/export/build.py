@@ -132,9 +132,13 @@ class _ManifestBuilder:
 
     def _find_database_owner(self) -> str | None:
         owner = self._state.ref(self._state.database.owner)
-        if self._selection.database_owner and self._roles.can_name(owner.oid) and not is_predefined(owner.name):
-            return owner.name
-        return None
+        if not self._selection.database_owner:
+            return None
+        if is_predefined(owner.name) or owner.oid in self._roles.with_invalid_name:
+            database = describe_object("database", None, self._state.server.database)
+            self._omissions.append(Omission("owner", owner.name, database, "the owner of the database", "name"))
+            return None
+        return owner.name if self._roles.can_name(owner.oid) else None
 
     def _export_privileges(self) -> None:
         outside = self._grant_exporter.export_outside_schemas()

@@ -37,6 +37,7 @@ from ..model.policy import (
     ObjectSelector,
     TemporaryAccessPolicy,
 )
+from ..validation.database_owner import merge_database_owners
 from ..validation.fields import Fields, Item
 from .declarations import Binding, EntryCollector, Profile, SourcedValue
 from .policy_checks import check_expiry_conflicts, describe_reserved_role
@@ -108,7 +109,10 @@ class Builder:
         if is_predefined(owner):
             self._report.add(path, "must not be a predefined role", role=owner)
         else:
-            self._declared.set_database_owner(DatabaseOwner(owner, path))
+            declared = self._declared
+            declared.database_owner = merge_database_owners(
+                declared.database_owner, DatabaseOwner(owner, path), self._report
+            )
 
     def _record_reason(self, fields: Fields) -> None:
         if fields["reason"]:

@@ -25,7 +25,6 @@ from ..model.policy import (
     ExpectedDatabase,
     GrantEntry,
 )
-from ..validation.database_owner import merge_database_owners
 from ..validation.report import Report
 
 
@@ -165,10 +164,6 @@ class EntryCollector:
         """Add a role, and report a duplicate."""
         self.roles.setdefault(role.name, role)
         self.declare_once("role", role.name, role.source, role.name)
-
-    def set_database_owner(self, owner: DatabaseOwner) -> None:
-        """Set the owner of the database, and report a conflict."""
-        self.database_owner = merge_database_owners(self.database_owner, owner, self.report)
 
     def add_retirement(self, retirement: DesiredRetirement) -> None:
         """Add a retirement, and report a duplicate."""

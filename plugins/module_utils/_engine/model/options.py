@@ -155,7 +155,7 @@ class PartOptions:
         digest: The result of ``identify_part`` that the transaction must repeat. None while the part is previewed.
         creation: The creation of the part's database, which precedes its transaction. While the part is previewed, the
             template stands in for that database.
-        new_databases: For the cluster part, the owner of each database that the plan creates, by name.
+        new_owners: For the cluster part, the roles that will own a new database, each with one such database.
     """
 
     scope: Part
@@ -164,7 +164,7 @@ class PartOptions:
     preceding: Plan | None = None
     digest: str | None = None
     creation: CreateDatabase | None = None
-    new_databases: Mapping[str, str] = field(default_factory=dict)
+    new_owners: Mapping[str, str] = field(default_factory=dict)
 
 
 @dataclass(frozen=True)

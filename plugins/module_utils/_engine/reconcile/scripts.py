@@ -84,7 +84,7 @@ def _compose_undo_script(db: Database, proposal: Proposal, outcome: Outcome, opt
         decision.prepared,
         decision.authority,
         session_role=session_role,
-        new_databases=options.part.new_databases if options.part else {},
+        new_owners=options.part.new_owners if options.part else {},
     )
     # If the login cannot even run the plan, check mode says so already.
     if undo.denied and not outcome.verdict.problems:

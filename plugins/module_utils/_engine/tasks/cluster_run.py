@@ -149,8 +149,9 @@ class ClusterRun:
                 check_new_database(db, run.database)
             except Failure as failure:
                 self._set_aside(db, run, failure)
-            else:
-                databases += [each._replace(name=run.database) for each in listed.values() if each.name == TEMPLATE]
+                continue
+            if TEMPLATE in listed:
+                databases.append(listed[TEMPLATE]._replace(name=run.database))
         check_names(databases, ())
         for run in runs:
             try:
@@ -419,8 +420,8 @@ def _preview_cluster(run: ManifestRun, db: Database, store: Store, others: Seque
     overridden = guards.requires_approval if guards.in_workflow else bool(guards.overriding_plans)
     scope = ClusterPart(frozenset(str(entry.name) for entry in run.policy.grants if entry.kind == "database"))
     goal = ObservedManifest(run.policy, run.get_cutoff(), [each.database for each in others], report=False)
-    new_databases = {each.database: each.future_owner.role for each in others if each.future_owner}
-    part = PartOptions(scope, run.get_identity(), overridden, new_databases=new_databases)
+    new_owners = {each.future_owner.role: each.database for each in others if each.future_owner}
+    part = PartOptions(scope, run.get_identity(), overridden, new_owners=new_owners)
     return _preview(run, goal, db, store, options, part)
 
 

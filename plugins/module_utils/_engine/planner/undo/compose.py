@@ -73,7 +73,7 @@ def compose_undo(
     authority: Authority | None,
     *,
     session_role: str | None = None,
-    new_databases: Mapping[str, str] = MappingProxyType({}),
+    new_owners: Mapping[str, str] = MappingProxyType({}),
 ) -> Undo:
     """Return the statements that undo a plan in the connected database.
 
@@ -83,7 +83,7 @@ def compose_undo(
         prepared: The same snapshot with the plan's roles and schemas.
         authority: The authority in effect for the plan's grants and revokes, or None if it has none.
         session_role: The role to return to after each SET ROLE, or None for the login itself.
-        new_databases: The owner of each database that later parts of the plan create, by name.
+        new_owners: The roles that will own a database that a later part of the plan creates, each with one of those.
     """
 
     def to_statements(changes: Iterable[Change]) -> list[Statement]:
@@ -109,27 +109,9 @@ def compose_undo(
     for change in defaults.changes:
         if not (isinstance(change, (GrantDefault, RevokeDefault)) and change.owner.name in denied_owners):
             permitted_defaults.append(change)
-    # A script does not change the state store, whose privileges would make the one DROP ROLE fail for all new roles.
-    readers = {change.role for change in select(plan.state_changes, SetStateReader) if change.granted}
-    owned = {owner: name for name, owner in new_databases.items()}
-    created_roles = []
-    for creation in select(plan.changes, CreateRole):
-        if creation.role.name in readers:
-            limitations.append(f"role {creation.role.name} is not dropped, because it can read the state store")
-        elif creation.role.name in owned:
-            database = owned[creation.role.name]
-            limitations.append(f"role {creation.role.name} is not dropped, because it owns the new database {database}")
-        else:
-            created_roles.append(creation.role.name)
-
-    inverses = []
-    for inverse in _invert_changes(plan.changes):
-        if format_sql(inverse):
-            inverses.append(inverse)
-        else:
-            # A database with another encoding may have written the comment, setting or label.
-            for effect in select(list(inverse.describe()), PropertyEffect):
-                limitations.append(f"the previous {effect.label} of role {effect.role} is not valid UTF-8")
+    created_roles, kept_roles = _list_new_roles(plan, new_owners)
+    inverses, invalid = _invert_changes(plan.changes)
+    limitations += [*kept_roles, *invalid]
 
     blocks = [
         ("restore memberships", to_statements(memberships.first)),
@@ -185,14 +167,37 @@ def _describe_dropped_owners(plan: Plan) -> Iterator[str]:
             yield f"objects in schema {transfer.schema} belonged to {transfer.before.name}, which is dropped"
 
 
-def _invert_changes(changes: Iterable[Change]) -> Iterator[Change]:
-    """Yield the inverse of each change that has one, except for changes to new roles."""
+def _list_new_roles(plan: Plan, new_owners: Mapping[str, str]) -> tuple[list[str], list[str]]:
+    """Return the new roles to drop, and a limitation for each that would make the one DROP ROLE fail for all."""
+    # A script changes neither the state store nor a database.
+    readers = {change.role for change in select(plan.state_changes, SetStateReader) if change.granted}
+    dropped = []
+    limitations = []
+    for name in (creation.role.name for creation in select(plan.changes, CreateRole)):
+        if name in readers:
+            limitations.append(f"role {name} is not dropped, because it can read the state store")
+        elif name in new_owners:
+            limitations.append(f"role {name} is not dropped, because it owns the new database {new_owners[name]}")
+        else:
+            dropped.append(name)
+    return dropped, limitations
+
+
+def _invert_changes(changes: Iterable[Change]) -> tuple[list[Change], list[str]]:
+    """Return the inverses of the changes to existing roles, and a limitation for each that SQL cannot express."""
+    inverses = []
+    limitations = []
     for change in changes:
-        if change.created:
+        inverse = None if change.created else change.undo()
+        if inverse is None:
             continue
-        inverse = change.undo()
-        if inverse is not None:
-            yield inverse
+        if format_sql(inverse):
+            inverses.append(inverse)
+            continue
+        # A database with another encoding may have written the comment, setting or label.
+        for effect in select(list(inverse.describe()), PropertyEffect):
+            limitations.append(f"the previous {effect.label} of role {effect.role} is not valid UTF-8")
+    return inverses, limitations
 
 
 def _invert_schema_owners(plan: Plan, prepared: Snapshot) -> Iterator[tuple[Change, Change]]:

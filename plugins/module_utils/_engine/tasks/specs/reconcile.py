@@ -43,7 +43,8 @@ MANIFEST_OPTIONS: Options = {
             " They do not stop an apply.",
             "The task plans everything first. It then commits the roles and shared objects through O(login_db), which"
             " defaults to O(state_db) here, and each database in its own transaction. If the only key is a database"
-            " name and nothing is excluded, there is only one transaction.",
+            " name, its manifest has no C(database_owner), and nothing is excluded, there is only one transaction.",
+            "A missing database is created if the manifest for its exact name has C(database_owner).",
         ],
     },
 }
@@ -57,7 +58,7 @@ RUN_OPTIONS: Options = {
         "check": "pattern",
         "description": [
             "The names or patterns of databases to leave out, even if O(databases) names them. The roles and"
-            " memberships in their manifests still apply, so V(*) applies only the cluster part of the plan.",
+            " memberships in their manifests still apply.",
         ],
     },
     "reconciliation_mode": {

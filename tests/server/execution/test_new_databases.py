@@ -112,6 +112,7 @@ def test_only_an_exact_name_with_its_own_owner_is_created(db: Database, place: s
         ({"billing": {"database_owner": "old", "retirements": [{"role": "old"}]}}, "manifest_invalid"),
         ({"b" * 64: BILLING}, "unsafe_plan"),
         ({"bill\ning": BILLING}, "unsafe_plan"),
+        ({"postgresql://a/b": BILLING}, "unsafe_plan"),
     ],
 )
 def test_invalid_declaration_changes_nothing(db: Database, databases: Any, code: str) -> None:
@@ -217,6 +218,8 @@ def test_named_objects_are_skipped_only_until_the_first_migration(service: NewSe
     skipped = service.converge(billing).databases["billing"]["skipped_changes"]
     assert [item["object"]["name"] for item in skipped if item["reason"] == "object_missing"] == ["invoices"]
     session = service.db.connect(dbname="billing")
+    session.execute("CREATE TEMPORARY TABLE scratch (a text)")
+    service.converge(billing)
     session.execute("SET ROLE billing_owner; CREATE TABLE s.bills ()")
     assert service.run(billing, check=True).find_findings("database_unplanned")
     session.execute("ALTER TABLE s.bills RENAME TO invoices")
@@ -244,6 +247,7 @@ def test_contents_of_the_template_are_predicted_without_its_acl_and_settings(
     billing = {**BILLING, "assertions": [{"role": "app", "may_not": "write"}]}
     result = service.converge(billing, output_dir=str(tmp_path))
     assert list_gains(result, "bi") >= {("SELECT", "view", "extra.v"), ("UPDATE", "table", "extra.t")}
+    assert result.warnings == []
     assert ("CREATE", "database", "billing") not in list_gains(result, "bi")
     assert (
         result.databases["billing"]["skipped_changes"] == service.run(billing).databases["billing"]["skipped_changes"]
@@ -265,13 +269,48 @@ def test_change_to_the_template_makes_the_plan_stale(own_server: NewService) -> 
     assert db.value(CAN_CONNECT, "public")
 
 
-def test_unreadable_template_stops_the_plan_before_any_change(own_server: NewService) -> None:
+@pytest.mark.parametrize(
+    "obstacle",
+    [
+        ["REVOKE CONNECT ON DATABASE template1 FROM PUBLIC"],
+        ["ALTER DATABASE template1 IS_TEMPLATE false"],
+        ["CREATE DATABASE billing", "UPDATE pg_database SET datconnlimit = -2 WHERE datname = 'billing'"],
+    ],
+    ids=["unreadable template", "no template", "invalid database"],
+)
+def test_obstacle_stops_the_plan_before_any_change(own_server: NewService, obstacle: list[str]) -> None:
     service, db = own_server, own_server.db
-    db.sql("REVOKE CONNECT ON DATABASE template1 FROM PUBLIC")
-    (finding,) = service.run(check=True).find_findings("database_unplanned")
-    assert "template1" in finding["message"]
-    result = service.run()
-    assert (result.error_code, db.roles()) == ("unsafe_plan", {"adm"})
+    db.sql(*obstacle)
+    assert [each["objects"] for each in service.run(check=True).find_findings("database_unplanned")] == [["billing"]]
+    assert (service.run().error_code, db.roles()) == ("unsafe_plan", {"adm"})
+
+
+@pytest.mark.parametrize("own_part", [False, True])
+def test_changes_to_the_template_in_the_same_plan_are_predicted(own_server: NewService, own_part: bool) -> None:
+    db = own_server.db
+    with db.connect(dbname="template1") as template:
+        template.execute("CREATE ROLE old; CREATE ROLE a; CREATE ROLE b; CREATE SCHEMA x AUTHORIZATION old")
+    connect = {"role": "app", "privileges": "CONNECT", "object": {**ON_DATABASE, "name": "template1"}}
+    retirement = {"role": "old", "reassign_owned_to": "a", "databases": {"template1": {"reassign_owned_to": "b"}}}
+    databases = {"zoo": {"database_owner": "billing_owner", "grants": [connect], "retirements": [retirement]}}
+    if own_part:
+        databases["template1"] = {"schemas": [{"name": "later"}]}
+    service = NewService(db, {})
+    result = service.run(databases=databases, approve=True)
+    assert not result.failed, result.msg
+    gains = [item for item in result.databases["zoo"]["access_changes"] if "CONNECT" in item["privileges"]]
+    assert "app" not in {role for item in gains for role in item["roles"]}
+    schemas = db.connect(dbname="zoo").execute(
+        "SELECT nspname, nspowner::regrole::text FROM pg_namespace WHERE oid > 16383"
+    )
+    assert schemas.fetchall() == [("x", "b")]
+
+
+def test_dropped_database_is_created_again_despite_its_recorded_expiries(service: NewService) -> None:
+    billing = with_grants({"role": "app", "privileges": "TEMPORARY", "object": ON_DATABASE, "until": "2099-01-01"})
+    service.converge(billing)
+    service.db.sql("DROP DATABASE billing WITH (FORCE)")
+    assert service.converge(billing).sql[0] == CREATE
 
 
 def test_busy_template_fails_only_the_creation(db: Database) -> None:

@@ -264,7 +264,7 @@ _HAS_USER_OBJECTS = """
 SELECT EXISTS (
     SELECT FROM (SELECT 'pg_class'::regclass, oid, relnamespace FROM pg_class
                  UNION ALL SELECT 'pg_proc'::regclass, oid, pronamespace FROM pg_proc) AS o(catalog, oid, schema)
-    WHERE o.oid >= 16384 AND o.schema <> 'pg_toast'::regnamespace
+    WHERE o.oid >= 16384 AND o.schema NOT IN (SELECT oid FROM pg_namespace WHERE nspname ~ '^pg_(toast|temp_)')
       AND NOT EXISTS (SELECT FROM pg_depend AS d WHERE d.classid = o.catalog AND d.objid = o.oid AND d.deptype = 'e')
 )
 """
@@ -479,7 +479,7 @@ def query_serial_sequences(schemas: Sequence[int]) -> Reader[Mapping[int, tuple[
 
 
 def query_has_user_objects(*, needed: bool = True) -> Reader[bool | None]:
-    """Return whether the database has relations or routines other than built-in ones and extension members.
+    """Return whether the database has relations or routines that are not built in, temporary or in an extension.
 
     Unless ``needed``, the result is None.
     """

@@ -84,7 +84,8 @@ SELECT r.id::text, r.kind, coalesce(u.rolname::text, r.role), coalesce(g.rolname
 FROM {_table("entry_expiry")}
 {_join_role("u", "role")}
 {_join_role("g", "object")} AND r.kind = 'membership'
-WHERE (r.database IS NULL OR {_DATABASE} = %s::oid) AND (r.revoked_at IS NULL OR r.kind = 'role')
+WHERE (r.database IS NULL OR {_DATABASE} = %s::oid OR r.database = %s::text)
+  AND (r.revoked_at IS NULL OR r.kind = 'role')
 ORDER BY r.until, 2, 3, 4, 5, 6, 7
 """
 
@@ -345,8 +346,10 @@ def read_records(
         role_names: The names to use for roles, by OID. Other roles keep the names that ``connection`` sees.
     """
     cluster = identity.system_identifier
+    # A database that is yet to be created takes over the records of its name. The store's encoding may lack others.
+    name = identity.database if identity.database.isascii() else None
     queries: list[tuple[str, tuple[Any, ...]]] = [
-        (_EXPIRIES, (identity.database_oid, cluster, identity.database_oid)),
+        (_EXPIRIES, (identity.database_oid, cluster, identity.database_oid, name)),
         (_OVERDUE_DATABASES, (cluster, identity.database_oid)),
         (_TEMPORARY_ACCESS, (cluster,)),
         (_POLICIES, (cluster,)),

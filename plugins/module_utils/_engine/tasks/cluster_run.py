@@ -146,12 +146,9 @@ class ClusterRun:
         databases = [listed[run.database] for run in self.runs if run.database in listed]
         for run in [run for run in runs if run.future_owner]:
             try:
-                check_new_database(db, run.database)
+                databases.append(check_new_database(db, run.database, listed))
             except Failure as failure:
                 self._set_aside(db, run, failure)
-                continue
-            if TEMPLATE in listed:
-                databases.append(listed[TEMPLATE]._replace(name=run.database))
         check_names(databases, ())
         for run in runs:
             try:
@@ -300,7 +297,10 @@ class ClusterRun:
 
         # Roles may now depend on privileges that are yet to be granted, so one database must not hold up the others.
         failures = []
-        for preview in self._count([each for each in others if each.outcome.changed]):
+        pending = [each for each in others if each.outcome.changed]
+        # New databases were planned as copies of the template before its own part.
+        pending.sort(key=lambda each: each.run.database == TEMPLATE)
+        for preview in self._count(pending):
             try:
                 if preview.part.creation is not None:
                     run_creation(db, first.run, preview.run, preview.part.creation)

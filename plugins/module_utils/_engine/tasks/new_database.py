@@ -8,32 +8,48 @@
 
 from __future__ import annotations
 
-from ..catalog.cluster import read_identity
-from ..catalog.databases import check_destination, list_databases
+from collections.abc import Mapping
+
+from ..catalog.cluster import query_database_owners, read_identity
+from ..catalog.databases import ListedDatabase, check_destination, list_databases
 from ..common.failure import Failure
 from ..common.text_checks import NAME_BYTES
 from ..db.create_database import create_database
 from ..db.database import Database
+from ..db.queries import read
 from ..model.changes import TEMPLATE, CreateDatabase
 from ..model.policy import DatabaseOwner
 from ..model.snapshot import Snapshot
 from .database_run import DatabaseRun
 
 
-def check_new_database(db: Database, name: str) -> None:
-    """Raise Failure if a task with this connection must not even connect to the template to plan the database."""
-    if len(name.encode(errors="replace")) > NAME_BYTES or not name.isprintable():
-        hint = f"Use a printable name of at most {NAME_BYTES} bytes."
+def check_new_database(db: Database, name: str, listed: Mapping[str, ListedDatabase]) -> ListedDatabase:
+    """Return the row that a missing database will have, with the OID of its template.
+
+    Raises:
+        Failure: A task with this connection could not create it, and must not even connect to the template.
+    """
+    if len(name.encode(errors="replace")) > NAME_BYTES or not name.isprintable() or "=" in name or "://" in name:
+        hint = f"Use a printable name of at most {NAME_BYTES} bytes that does not resemble a connection string."
         raise Failure("not_supported", "cannot create a database with this name", hint=hint)
+    template = listed.get(TEMPLATE)
+    if template is None or template.ordinary:
+        message = f"cannot create a database, because {TEMPLATE} is missing or is not a template"
+        raise Failure("not_supported", message, hint="Create the database first.")
     with db.transaction(read_only=True) as transaction:
         # A pooler invents the process ID that it announces to a client.
         is_pooled = transaction.process != db.connection.info.backend_pid
+        existing = read(db.connection, query_database_owners())
+    if name in existing:
+        hint = "If a DROP DATABASE was interrupted, repeat it. Then run the task again."
+        raise Failure("not_supported", "a database with this name is invalid, or has just been created", hint=hint)
     if is_pooled:
         message = (
             f"cannot create a database through a connection pooler, which would stay connected to {TEMPLATE} and"
             " block every CREATE DATABASE"
         )
         raise Failure("not_supported", message, hint="Connect directly to the server, or create the database first.")
+    return template._replace(name=name)
 
 
 def plan_creation(name: str, owner: DatabaseOwner, roles: Snapshot) -> CreateDatabase:

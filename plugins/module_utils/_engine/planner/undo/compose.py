@@ -177,7 +177,7 @@ def _list_new_roles(plan: Plan, new_owners: Mapping[str, str]) -> tuple[list[str
         if name in readers:
             limitations.append(f"role {name} is not dropped, because it can read the state store")
         elif name in new_owners:
-            limitations.append(f"role {name} is not dropped, because it owns the new database {new_owners[name]}")
+            limitations.append(f"role {name} is not dropped, because it is to own the new database {new_owners[name]}")
         else:
             dropped.append(name)
     return dropped, limitations

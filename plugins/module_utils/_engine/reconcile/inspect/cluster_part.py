@@ -15,7 +15,7 @@ from ...common.failure import as_failure
 from ...common.findings import Finding
 from ...common.grouping import select
 from ...db.send import concurrent_update
-from ...model.changes import AddMember, Change, DropOwned, Plan, ReassignOwned, RoleChange
+from ...model.changes import TEMPLATE, AddMember, Change, DropOwned, Grant, Plan, ReassignOwned, Revoke, RoleChange
 from ...model.desired_state import DesiredState
 from ...model.prediction.predict import predict
 from ...model.prediction.retirements import RetiringRoles
@@ -24,14 +24,18 @@ from ...planner.diff.roles.retirements import exclude_dropped_objects
 from .objects import Inspection
 
 
-def predict_cluster_part(inspection: Inspection, cluster: Plan) -> Inspection:
+def predict_cluster_part(inspection: Inspection, cluster: Plan, *, in_template: bool) -> Inspection:
     """Return the inspection of a database as it will be once the cluster part is committed.
+
+    ``in_template`` is whether the inspection is that of a new database, which was read from its template.
 
     Raises:
         Failure: A role of the cluster part no longer exists, or a retirement conflicts with the database's manifest.
     """
     current = inspection.snapshot
-    changes = tuple(_list_changes_in(current.server.database, cluster))
+    changes = tuple(_list_changes_in(TEMPLATE if in_template else current.server.database, cluster))
+    if in_template:
+        changes = tuple(change for change in changes if not _is_on_template(change))
     roles = [change.role for change in select(changes, RoleChange)]
     roles += [role for change in select(changes, AddMember) for role in (change.group, change.member)]
     if any(role.oid > 0 and role.oid not in current.roles for role in roles):
@@ -51,6 +55,13 @@ def _list_changes_in(database: str, cluster: Plan) -> Iterator[Change]:
         if isinstance(change, ReassignOwned):
             change = replace(change, new_owner=change.for_database(database).new_owner)
         yield change
+
+
+def _is_on_template(change: Change) -> bool:
+    """Return whether a change concerns the template's own ACL, which a copy does not get."""
+    if not isinstance(change, (Grant, Revoke)) or change.target.kind != "database":
+        return False
+    return change.target.objects[0].name == TEMPLATE
 
 
 def _check_retirements(desired: DesiredState, current: Snapshot, retiring: RetiringRoles) -> None:

@@ -74,7 +74,7 @@ def inspect_database(
 
     inspection = replace(inspection, snapshot=snapshot, records=records, assumed=on_objects)
     if part is not None and part.preceding is not None:
-        inspection = predict_cluster_part(inspection, part.preceding)
+        inspection = predict_cluster_part(inspection, part.preceding, in_template=part.creation is not None)
     elif goal.retires_roles and desired.part.has_roles and find_retired_roles(inspection.desired, snapshot):
         progress.start("other_databases")
         inspection = replace(inspection, snapshot=read_other_databases(db, inspection.desired, snapshot))

@@ -13,9 +13,10 @@ from ...catalog.hba_rules import are_hba_rules_hidden
 from ...catalog.objects import query_has_user_objects
 from ...common.driver import Connection
 from ...common.findings import Finding
+from ...common.grouping import select
 from ...db.commit_status import has_synchronous_standby
 from ...db.queries import read
-from ...model.changes import AddMember, DropRole, Plan, RemoveMember, select_sent_passwords
+from ...model.changes import AddMember, CreateDatabase, DropRole, Plan, RemoveMember, select_sent_passwords
 from ...model.snapshot import Snapshot
 from ...output.outcome import Outcome
 from ...planner.checks.permissions.hints import compose
@@ -28,6 +29,8 @@ def warn_about_plan(connection: Connection, outcome: Outcome) -> list[Finding]:
 
     database = outcome.server.database
     schema = find_suspicious_new_schema(outcome.desired, outcome.plan.changes, outcome.snapshot)
+    if select(outcome.plan.changes, CreateDatabase):
+        schema = None
     if schema is not None and (database == "postgres" or read(connection, query_has_user_objects())):
         warnings.append(
             Finding.warning(

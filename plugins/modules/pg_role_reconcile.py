@@ -795,8 +795,9 @@ cluster:
   sample: {changed: true}
 committed_databases:
   description:
-    - The databases in which changes were committed before the failure, either their parts of the plan or
-      C(REASSIGN OWNED) and C(DROP OWNED). V(@cluster) stands for the cluster part. RV(sql) lists the statements.
+    - The databases in which changes were committed before the failure, whether their parts of the plan, expiries, or a
+      retirement's C(REASSIGN OWNED) and C(DROP OWNED). V(@cluster) stands for the cluster part. RV(sql) lists the
+      statements.
   returned: if RV(error_code) is V(partially_applied)
   type: list
   elements: str

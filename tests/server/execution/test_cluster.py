@@ -194,6 +194,16 @@ def test_part_runs_only_as_it_was_planned(tenants: Tenants) -> None:
     assert tenants.select(CAN_READ) == tenants.names
 
 
+def test_failure_names_the_databases_of_a_committed_retirement(tenants: Tenants) -> None:
+    tenants.execute("t_a", "CREATE ROLE old; GRANT USAGE ON SCHEMA s TO old")
+    manifest = {"roles": [{"name": "readers"}], "retirements": [{"role": "old", "drop_owned": True}]}
+    conninfo = make_conninfo(**tenants.db.cluster.address("t_b"))
+    patch = partial(patches.run_sql_before_apply, conninfo, "GRANT DELETE ON s.t TO PUBLIC")
+    result = tenants.run(manifest, {"t_b": TENANT, "t_c": TENANT}, approve=True, patch=patch)
+    assert result.committed_databases == ["@cluster", "t_c", "t_a"]
+    assert "old" not in tenants.db.roles()
+
+
 def test_part_has_only_the_planned_effect(tenants: Tenants) -> None:
     tenants.db.sql("CREATE ROLE readers; CREATE ROLE intruder LOGIN; CREATE ROLE app")
     if tenants.admin:
@@ -323,6 +333,7 @@ def test_unreachable_database_does_not_delay_other_expiries(tenants: Tenants, op
     result = tenants.db.reconcile(**EXPIRED_ONLY, **options, **tenants.admin)
     tenants.db.sql("ALTER DATABASE t_a ALLOW_CONNECTIONS true")
     assert result.error_code == "partially_applied" and '"t_a"' in result.msg, result
+    assert sorted(result.committed_databases) == ["t_b", "t_c"]
     assert len(result.find_statements("REVOKE SELECT")) == 2
     assert tenants.select(CAN_READ) == ["t_a"]
 

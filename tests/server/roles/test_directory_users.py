@@ -156,6 +156,7 @@ def test_removed_user_is_disabled_even_if_a_membership_remains(db: Database) -> 
     result = db.reconcile(build_manifest("alice", "carol", "dave", "erin"), **admin)
     assert result.error_code == "partially_applied"
     assert "all other changes were applied" in result.text
+    assert result.committed_databases == [db.name]
     assert (
         'cannot revoke the membership of "bob" in "editor" without the privileges of its grantor "postgres"'
         in result.text

@@ -181,6 +181,10 @@ class Failure(Exception):
         """Return the failure of a task that has already applied all that it could, by committing ``sql``."""
         return self._after_commit("all other changes were applied", sql)
 
+    def with_databases(self, names: Sequence[str]) -> Failure:
+        """Return the failure with further databases in which changes were committed."""
+        return self._copy(databases=list(dict.fromkeys([*self.databases, *names])))
+
     def _after_commit(self, progress: str, sql: Sequence[str], **changes: Any) -> Failure:
         return self._copy(
             code="partially_applied",

@@ -187,13 +187,10 @@ def describe_partial_failure(
     sql += created.values()
 
     result = dict(completed)
+    names = [*_list_changed_parts(runs, completed), *created]
     has_unfinished_database = any(run.result is None for run in runs)
     if created or (completed.get("changed") and has_unfinished_database):
         result["state_changes"] = [*completed["state_changes"], *list_all_state_changes(committed)]
-        parts = {CLUSTER: completed.get("cluster", {}), **completed.get("databases", {})}
-        names = [name for name, part in parts.items() if part.get("changed")]
-        names += [run.main.name for run in runs if run.result is None and run.main and run.main.changed]
-        names += created
         failure = failure.after_parts(names, [*completed["sql"], *sql])
     elif committed:
         result["state_changes"] = list_all_state_changes(committed)
@@ -201,7 +198,19 @@ def describe_partial_failure(
             failure = failure.after_other_changes(sql)
         else:
             failure = failure.after_expiries(list(dict.fromkeys(outcome.name for outcome in committed)), sql)
+    # A retirement commits in other databases too, whether or not they have parts of their own.
+    cleaned = [change.database for run in runs if run.main for change in run.main.plan.changes if change.database]
+    failure = failure.with_databases([*names, *(outcome.name for outcome in committed), *cleaned])
     result.update(describe_failure(failure, redactor))
     if committed or created or completed.get("changed"):
         result["changed"] = True
     return result
+
+
+def _list_changed_parts(runs: Sequence[DatabaseRun], completed: dict[str, Any]) -> list[str]:
+    """Return the names of the parts that were committed, or that of a task's only database."""
+    parts = {CLUSTER: completed.get("cluster", {}), **completed.get("databases", {})}
+    if completed and "databases" not in completed:
+        parts = {completed["server"]["database"]: completed}
+    names = [name for name, part in parts.items() if part.get("changed")]
+    return names + [run.main.name for run in runs if run.result is None and run.main and run.main.changed]

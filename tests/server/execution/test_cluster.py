@@ -7,6 +7,7 @@
 from __future__ import annotations
 
 import json
+import re
 import signal
 from functools import partial
 from pathlib import Path
@@ -87,6 +88,22 @@ def test_database_that_cannot_be_planned_stops_only_at_a_guard(db: Database, fau
     assert tenants.select("SELECT has_schema_privilege('public', 's', 'CREATE')") == ["t_b"]
     # Even without changes, a run must not pass for a complete one.
     assert tenants.run(READER).error_code == "unsafe_plan"
+
+
+def test_apply_leaves_no_planned_undo_script(db: Database, tmp_path: Path) -> None:
+    tenants = Tenants(db, db.create_admin())
+    db.connect(dbname="t_b").execute("ALTER TABLE s.t OWNER TO postgres")
+    planned = tenants.run(READER, check=True, output_dir=str(tmp_path))
+    parts = {"@cluster": planned.cluster, **planned.databases}
+    digests = {name: part["plan_digest"].removeprefix("sha256:")[:12] for name, part in parts.items()}
+    assert list(digests) == ["@cluster", "t_a", "t_c"]
+
+    def list_scripts() -> list[str]:
+        return sorted(re.sub("-undo-[^-]+", "", path.stem) for path in tmp_path.glob("*/*-undo-*"))
+
+    assert list_scripts() == [f"{name}-{digest}-planned" for name, digest in digests.items()]
+    assert tenants.run(READER, approve=planned.plan_digest, output_dir=str(tmp_path)).changed
+    assert list_scripts() == [f"{name}-{digest}-applied" for name, digest in digests.items()]
 
 
 def test_override_covers_only_the_databases_that_its_plan_left_out(tenants: Tenants) -> None:

@@ -441,6 +441,8 @@ def _preview_database(
     # apply can run anyway, the whole plan and all its prerequisites are more useful.
     problems = preview.outcome.verdict.problems
     if problems and first.outcome.snapshot.can_manage_roles and not first.outcome.verdict.problems:
+        # The journal is this database's own. No apply would replace an undo script for a part that it leaves out.
+        db.journal.scripts = [script for script in db.journal.scripts if script.undo_checksum is None]
         raise as_failure(problems)
     return preview
 

@@ -93,6 +93,8 @@ def test_database_that_cannot_be_planned_stops_only_at_a_guard(db: Database, fau
 def test_apply_leaves_no_planned_undo_script(db: Database, tmp_path: Path) -> None:
     tenants = Tenants(db, db.create_admin())
     db.connect(dbname="t_b").execute("ALTER TABLE s.t OWNER TO postgres")
+    # In t_a, the new membership has an effect that the transaction of that database does not see.
+    tenants.execute("t_a", "CREATE ROLE readers; GRANT USAGE ON SCHEMA s TO readers")
     planned = tenants.run(READER, check=True, output_dir=str(tmp_path))
     parts = {"@cluster": planned.cluster, **planned.databases}
     digests = {name: part["plan_digest"].removeprefix("sha256:")[:12] for name, part in parts.items()}

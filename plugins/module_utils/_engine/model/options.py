@@ -156,6 +156,8 @@ class PartOptions:
         creation: The creation of the part's database, which precedes its transaction. While the part is previewed, the
             template stands in for that database.
         new_owners: For the cluster part, the roles that will own a new database, each with one such database.
+        shown_digest: The digest of the preview, which names the scripts. The transaction's own digest lacks the effect
+            of the cluster part.
     """
 
     scope: Part
@@ -165,6 +167,7 @@ class PartOptions:
     digest: str | None = None
     creation: CreateDatabase | None = None
     new_owners: Mapping[str, str] = field(default_factory=dict)
+    shown_digest: str | None = None
 
 
 @dataclass(frozen=True)

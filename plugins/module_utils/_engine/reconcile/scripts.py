@@ -108,7 +108,7 @@ def _make_context(db: Database, outcome: Outcome, options: Options) -> ScriptCon
 
     return ScriptContext(
         snapshot=outcome.snapshot,
-        digest=outcome.digest,
+        digest=(options.part and options.part.shown_digest) or outcome.digest,
         planning=options.planning,
         settings=db.settings,
         address=db.address,

@@ -263,9 +263,9 @@ class ClusterRun:
             expected = replace(expected, impact=replace(expected.impact, digest=expected.impact.own_digest))
             overridden = overridden or any(map(needs_approval, cluster.changes))
         digest = identify_part(expected, preview.options.planning.policy)
-        part = replace(
-            preview.part, database=preview.run.get_identity(), overridden=overridden, preceding=None, digest=digest
-        )
+        part = replace(preview.part, overridden=overridden, preceding=None, digest=digest, shown_digest=expected.digest)
+        # A new database has an OID of its own by now.
+        part = replace(part, database=preview.run.get_identity())
         return replace(preview.options, part=part)
 
     def _try_parts(self, db: Database, store: Store, whole: Outcome) -> None:

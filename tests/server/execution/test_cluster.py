@@ -90,6 +90,20 @@ def test_database_that_cannot_be_planned_stops_only_at_a_guard(db: Database, fau
     assert tenants.run(READER).error_code == "unsafe_plan"
 
 
+def test_missing_privileges_fail_the_apply_of_a_login_that_cannot_manage_roles(db: Database) -> None:
+    tenants = Tenants(db, db.create_admin())
+    db.sql("CREATE ROLE readers; ALTER ROLE adm NOCREATEROLE")
+    db.connect(dbname="t_b").execute("ALTER TABLE s.t OWNER TO postgres")
+    planned = tenants.run({}, check=True)
+    assert planned.find_findings("apply_would_fail") and not planned.stopped_by_guard
+    failed = tenants.run({})
+    assert (failed.error_code, failed.changed) == ("insufficient_privilege", False) and '"t_b"' in failed.msg
+
+    db.connect(dbname="t_b").execute("REVOKE SELECT ON pg_class FROM PUBLIC")
+    digest = tenants.run({}, check=True).plan_digest
+    assert list(tenants.run({}, approve=digest).databases) == ["t_a", "t_c"]
+
+
 def test_apply_leaves_no_planned_undo_script(db: Database, tmp_path: Path) -> None:
     tenants = Tenants(db, db.create_admin())
     db.connect(dbname="t_b").execute("ALTER TABLE s.t OWNER TO postgres")

@@ -240,6 +240,7 @@ class ClusterRun:
         whole = combine_parts(parts, guards, options.planning.policy)
         whole = replace(whole, verdict=replace(whole.verdict, overridden=overrides_guards(whole, options)))
         stops = whole.verdict.stops
+        denials = [each.denial for each in self._unplanned if each.denial]
         if options.mode.is_check_mode:
             first.db.report(*warn_about_removed_users(whole, options.planning.policy.mode))
             if stops:
@@ -247,6 +248,9 @@ class ClusterRun:
             if stops and first.part.overridden:
                 message = "an apply would fail here: pg_access_approve does not have the digest of this plan"
                 first.db.report(Finding.warning("apply_would_stop", message))
+        elif denials and not first.outcome.snapshot.can_manage_roles:
+            # Such a login can be a reviewer's, so check mode has shown the whole plan, without a guard to override.
+            raise denials[0].with_problems([each.to_problem() for each in denials[1:]])
         elif problems := check_approval_of_parts(whole, parts, guards, options) or stops:
             errors = [each.warning for each in self._unplanned]
             raise as_failure(problems, plan=[text for part in parts for text in part.sql]).with_problems(errors)

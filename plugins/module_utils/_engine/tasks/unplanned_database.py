@@ -11,7 +11,7 @@ from __future__ import annotations
 from dataclasses import dataclass, replace
 
 from ..common.failure import Failure
-from ..common.findings import Finding
+from ..common.findings import INSUFFICIENT_PRIVILEGE, Finding
 from ..common.problem_summary import summarize_problems
 from ..common.redaction import Redactor
 
@@ -41,10 +41,17 @@ def is_local(failure: Failure) -> bool:
 
 @dataclass(frozen=True)
 class UnplannedDatabase:
-    """A database whose part the plan leaves out, with the errors that prevented its preview."""
+    """A database whose part the plan leaves out.
+
+    Attributes:
+        name: Its name.
+        errors: The problems that prevented its preview.
+        denial: The failure, if the database could be read and the login only lacks the privileges for its changes.
+    """
 
     name: str
     errors: tuple[Finding, ...]
+    denial: Failure | None
 
     @classmethod
     def from_failure(cls, name: str, failure: Failure, redactor: Redactor) -> UnplannedDatabase:
@@ -52,9 +59,9 @@ class UnplannedDatabase:
         if failure.sqlstate is not None:
             failure = failure.masked(redactor.mask_secrets)
         prefix = f'database "{name}": '
-        return cls(
-            name, tuple(replace(each, message=each.message.removeprefix(prefix)) for each in failure.as_problems())
-        )
+        errors = tuple(replace(each, message=each.message.removeprefix(prefix)) for each in failure.as_problems())
+        is_denied = failure.sqlstate is None and {each.code for each in errors} == {INSUFFICIENT_PRIVILEGE}
+        return cls(name, errors, failure if is_denied else None)
 
     @property
     def lines(self) -> list[str]:

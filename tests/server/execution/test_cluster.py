@@ -76,7 +76,8 @@ def test_database_that_cannot_be_planned_stops_only_at_a_guard(db: Database, fau
     assert not planned.failed and planned.stopped_by_guard, planned
     assert list(planned.databases) == ["t_a", "t_c"]
     assert "t_b" in planned.summary[1] and clue in planned.summary[2]
-    assert [each["objects"] for each in planned.find_findings("database_unplanned")] == [["t_b"]]
+    (warning,) = planned.find_findings("database_unplanned")
+    assert (warning["objects"], warning["address"].partition("@")[0]) == (["t_b"], "t_b")
     assert describe_failed_check(planned) and describe_failed_check(planned, drift=True)
 
     stopped = tenants.run(READER)

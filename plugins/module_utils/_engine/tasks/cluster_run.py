@@ -218,7 +218,8 @@ class ClusterRun:
         self._task.journal.signals.resume()  # Raises if the failure came from a signal.
         unplanned = UnplannedDatabase.from_failure(run.database, failure, db.journal.redactor)
         self._unplanned.append(unplanned)
-        db.report(unplanned.warning)
+        address = f"{run.database}@{db.address.rpartition('@')[2]}"
+        db.journal.findings.append(replace(unplanned.warning, address=address))
 
     def _skip_missing(self, run: ManifestRun, first: _Preview) -> None:
         if not self._task.request.check_mode:

@@ -372,7 +372,8 @@ def _advise_on_names(entry: GrantEntry, columns: tuple[str, ...]) -> str:
     if name.upper() in ("ALL", "ALL_IN_SCHEMA"):
         return 'To select all objects, write "*".'
     if all(re.fullmatch(r"[\w$*-]*", each) for each in names):
-        return "If a pending migration creates it, set if_exists: true."
+        # With only the old name, if_exists would revoke the privileges on a renamed object.
+        return "If it was renamed, use its new name. If a pending migration creates it, set if_exists: true."
     return ""
 
 

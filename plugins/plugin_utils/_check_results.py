@@ -12,6 +12,7 @@ from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import Any
 
 from ..module_utils._engine.common.escaping import escape_invisible
+from ..module_utils._engine.common.findings import Finding
 from ..module_utils._engine.output.rows import shorten
 from ._controller.plans import DIGEST
 
@@ -70,7 +71,13 @@ def _list_problems(result: Mapping[str, Any]) -> list[str]:
 
 
 def _list_warnings(result: Mapping[str, Any], codes: Collection[str]) -> list[str]:
-    return [f"{item['address']}: {item['message']}" for item in result.get("findings", ()) if item["code"] in codes]
+    return [_format_finding(item) for item in result.get("findings", ()) if item["code"] in codes]
+
+
+def _format_finding(item: Mapping[str, Any]) -> str:
+    """Return an item of ``findings`` on one line, as a warning shows it."""
+    text = Finding(item["path"], message=item["message"], hint=item["hint"]).text
+    return f"{item['address']}: {text}" if item["address"] else text
 
 
 def format_comment(results: Mapping[str, Mapping[str, Any]]) -> str:
@@ -85,7 +92,7 @@ def format_comment(results: Mapping[str, Mapping[str, Any]]) -> str:
         guards += [label + guard for guard in _list_warnings(result, [_GUARD_CODE])]
         for item in result.get("findings", ()):
             if item["severity"] == "warning" and item["code"] not in (*_FAILING_CODES, _GUARD_CODE):
-                warnings.append(label + ": ".join(filter(None, (item["address"], item["path"], item["message"]))))
+                warnings.append(label + _format_finding(item))
         if "summary" in result:
             plans.append(result)
 

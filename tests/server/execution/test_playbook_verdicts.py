@@ -12,6 +12,7 @@ from pathlib import Path
 
 import pytest
 import yaml
+from ansible_collections.pg_access.reconcile.plugins.plugin_utils._check_results import format_comment
 
 from tests.support.harness import Database
 from tests.support.paths import CHECKOUT
@@ -82,6 +83,13 @@ def test_undeclared_login_or_database_is_drift(db: Database, tmp_path: Path) -> 
     assert played.status == 2 and played.output.count("backdoor") == 1, played.output
     assert play(db, tmp_path, "pg_access.reconcile.check_pull_request", *check[1:]).status == 0
     assert "backdoor" in (tmp_path / "comment.md").read_text(encoding="utf-8")
+
+
+def test_comment_has_the_hints_of_the_warnings(db: Database) -> None:
+    db.sql(f"CREATE DATABASE closed ALLOW_CONNECTIONS false {db.cluster.template}")
+    result = db.reconcile({}, databases={"c*": {}}, check=True)
+    (warning,) = result.find_findings("databases_skipped")
+    assert warning["hint"] in format_comment({"localhost": result}).partition("**Warnings**")[2]
 
 
 def test_one_inventory_configures_every_playbook(db: Database, tmp_path: Path) -> None:

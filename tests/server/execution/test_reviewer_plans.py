@@ -360,7 +360,10 @@ def test_only_the_creation_of_the_store_changes_the_digest_of_the_apply(db: Data
     assert is_equal == [False, True]
 
 
-@pytest.mark.parametrize("sql", ["ALTER ROLE adm NOLOGIN", "REVOKE CONNECT ON DATABASE {} FROM PUBLIC, adm"])
+@pytest.mark.parametrize(
+    "sql",
+    ["ALTER ROLE adm NOLOGIN", "ALTER ROLE adm CONNECTION LIMIT 0", "REVOKE CONNECT ON DATABASE {} FROM PUBLIC, adm"],
+)
 def test_review_fails_if_the_admin_login_cannot_connect(db: Database, others: Others, sql: str) -> None:
     admin = db.create_admin()
     name = others("_b").info.dbname

@@ -43,18 +43,23 @@ SELECT coalesce(
 )
 """
 
+# Connection limits do not apply to superusers.
 _LOGIN = """
-SELECT rolcanlogin, has_database_privilege(oid, current_database(), 'CONNECT'), current_database()::text
+SELECT current_database()::text,
+       rolcanlogin, rolsuper OR rolconnlimit <> 0, has_database_privilege(oid, current_database(), 'CONNECT')
 FROM pg_roles WHERE rolname = %s
 """
+
+#: The statement that fulfills each condition of ``_LOGIN``.
+_REMEDIES = ("ALTER ROLE {0} LOGIN", "ALTER ROLE {0} CONNECTION LIMIT -1", "GRANT CONNECT ON DATABASE {1} TO {0}")
 
 
 def find_login_problem(connection: Connection, admin: AdminLogin) -> Finding | None:
     """Return a problem if the admin login exists, but could not connect to the database that the reviewer has."""
     (rows,) = fetch(connection, [(_LOGIN, (admin.name,))])
-    for can_log_in, can_connect, database in rows:
-        if not (can_log_in and can_connect):
-            statement = "GRANT CONNECT ON DATABASE {1} TO {0}" if can_log_in else "ALTER ROLE {0} LOGIN"
+    for database, *conditions in rows:
+        if not all(conditions):
+            statement = _REMEDIES[conditions.index(False)]
             message = f'role "{admin.name}" cannot connect to database "{database}", so it could not apply a plan'
             hint = f"Check plan_for, or run: {to_text(compose(statement, admin.name, database))}"
             return Finding(path="plan_for", role=admin.name, message=message, hint=hint, code=INSUFFICIENT_PRIVILEGE)

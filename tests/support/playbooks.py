@@ -105,15 +105,15 @@ def _start_zygote() -> tuple[Zygote, dict[str, str]]:
     return zygote, settings
 
 
-def play(db: Database, directory: Path, playbook: str, *words: str) -> Played:
+def play(db: Database, directory: Path, playbook: str, *words: str, **variables: str) -> Played:
     """Run a playbook in a directory, as a user would.
 
-    The connection parameters come from the environment unless the playbook sets them.
+    The connection parameters come from the environment unless the playbook sets them. ``variables`` are added to it.
     """
     zygote, settings = _start_zygote()
     connection = {"PGHOST": str(db.server.socket_directory), "PGPORT": str(db.server.port), "PGUSER": "postgres"}
     environment = {**_copy_environment(), **settings, **connection, "HOME": str(directory), "PWD": str(directory)}
-    status, output = zygote.play((playbook, *words), directory, environment)
+    status, output = zygote.play((playbook, *words), directory, {**environment, **variables})
     # On a busy machine, any task can take long enough to report its progress.
     output = re.sub(r"(?m)^.* \(\d+ s elapsed\)\n", "", output)
     address = f"@{db.server.socket_directory}:{db.server.port}:"

@@ -7,6 +7,7 @@
 from __future__ import annotations
 
 import json
+import re
 import sys
 from pathlib import Path
 
@@ -60,6 +61,16 @@ def test_error_is_printed_once(db: Database, tmp_path: Path, name: str) -> None:
     played = play(db, tmp_path, f"pg_access.reconcile.{name}", "-e", json.dumps(variables))
     output = " ".join(played.output.split())
     assert played.status == 2 and output.count('role "nobody" does not exist') == 1, played.output
+
+
+@pytest.mark.parametrize("result_format", ["json", "yaml"])
+def test_each_problem_has_a_line(db: Database, tmp_path: Path, result_format: str) -> None:
+    (tmp_path / "access.yml").write_text("roles: [{name: a, logn: true}, {name: b, logn: true}]", encoding="utf-8")
+    check = ("pg_access.reconcile.check_drift", "-e", "manifest=access.yml")
+    played = play(db, tmp_path, *check, ANSIBLE_CALLBACK_RESULT_FORMAT=result_format)
+    lines = played.output.splitlines()
+    assert played.status == 2 and sum("unknown key" in line for line in lines) == 2, played.output
+    assert not [line for line in lines if re.match(r"\d+ #", line)]
 
 
 @pytest.mark.parametrize(("name", "error"), [("access.yml", 'unknown key "nme"'), ("absent.yml", "absent.yml")])

@@ -3,8 +3,12 @@
 - name: Manage access to PostgreSQL
   # With "hosts: clusters", Ansible would succeed even if the inventory or --limit left no cluster.
   hosts: >-
-    {{ groups.clusters | default([]) | select('in', query('inventory_hostnames', ansible_limit | default('all', true)))
+    {{ groups.clusters | default([]) | select('in', query('inventory_hostnames', *limit))
        | list or undef(hint='no host matches. Check the inventory and --limit.') }}
+  vars:
+    limit_items: "{{ ansible_limit | default('all', true) | split(',') }}"
+    limit_files: "{{ query('file', *limit_items | select('match', '@') | map('trim', '@')) }}"
+    limit: "{{ limit_items | reject('match', '@') | list + limit_files | map('split') | flatten }}"
   gather_facts: false
   tasks:
     - name: Reconcile roles, privileges and passwords

@@ -361,6 +361,16 @@ def test_playbook_fails_without_a_cluster(db: Database, tmp_path: Path, playbook
     assert "no host matches" in project.output
 
 
+@pytest.mark.parametrize(("limit", "runs"), [("frontend,@retry", True), ("@web", False)])
+def test_limit_can_name_a_file(db: Database, tmp_path: Path, limit: str, runs: bool) -> None:
+    project = Project(db, tmp_path)
+    project.edit("inventory.yml", "clusters:", "web: {hosts: {frontend: }}\nclusters:")
+    (project.path / "retry").write_text("staging\n", encoding="utf-8")
+    (project.path / "web").write_text("frontend\n", encoding="utf-8")
+    assert project.run(f"ansible-playbook site.yml --list-hosts --limit {limit}") == runs, project.output
+    assert ("hosts (1):\n      staging" if runs else "no host matches") in project.output
+
+
 def test_actions_are_pinned_to_commits() -> None:
     workflows = [yaml.safe_load(path.read_bytes()) for path in STARTER.glob(".github/workflows/*.yml")]
     steps = [step for workflow in workflows for job in workflow["jobs"].values() for step in job["steps"]]

@@ -83,14 +83,25 @@ def test_the_engine_does_not_import_pyyaml() -> None:
         assert not re.search(r"^\s*(import|from) yaml\b", path.read_text(encoding="utf-8"), re.MULTILINE), path
 
 
-def test_the_reconcile_module_imports_optional_features_on_demand() -> None:
+def list_loaded_modules(*names: str) -> set[str]:
+    """Import plugin files in a new process, and return all modules in it, without the prefix of the engine."""
     collection = "ansible_collections.pg_access.reconcile.plugins"
-    code = f"import sys, {collection}.modules.pg_role_reconcile; print(*sys.modules)"
+    code = f"import sys, {', '.join(f'{collection}.{name}' for name in names)}; print(*sys.modules)"
     # The directory that contains ansible_collections.
     search_path = Path(importlib.import_module(collection).__path__[0]).parents[3]
     output = subprocess.run(
         [sys.executable, "-B", "-c", code], cwd=search_path, capture_output=True, text=True, check=True
     )
-    loaded = {name.removeprefix(f"{collection}.module_utils._engine.") for name in output.stdout.split()}
+    return {name.removeprefix(f"{collection}.module_utils._engine.") for name in output.stdout.split()}
+
+
+def test_the_reconcile_module_imports_optional_features_on_demand() -> None:
+    loaded = list_loaded_modules("modules.pg_role_reconcile")
     optional = {"explain", "report", "analysis.assertions", "planner.undo", "tasks.cluster_run"}
     assert loaded & {"planner", *optional} == {"planner"}
+
+
+def test_the_controller_does_not_import_psycopg() -> None:
+    controllers = ("access_info", "export", "reconcile", "temporary_access")
+    loaded = list_loaded_modules(*(f"plugin_utils._controller.{name}" for name in controllers))
+    assert "model.policy" in loaded and "common.driver" not in loaded

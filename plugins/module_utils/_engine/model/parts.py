@@ -11,7 +11,6 @@ from __future__ import annotations
 from dataclasses import dataclass
 
 from ..common.privileges import KINDS, SHARED_KINDS
-from .changes import Change, Grant, Revoke, SetConfig
 
 #: Stands for the cluster part wherever a database name is expected, such as in file names.
 CLUSTER = "@cluster"
@@ -27,12 +26,6 @@ class Part:
     def has_object(self, kind: str, name: str) -> bool:
         """Return whether the part includes an object. Kinds that are not in ``KINDS`` are properties of roles."""
         return self.has_local_objects if kind in KINDS and kind not in SHARED_KINDS else self.has_roles
-
-    def has_change(self, change: Change) -> bool:
-        """Return whether a difference is for this part to correct or to report."""
-        if isinstance(change, (Grant, Revoke)):
-            return self.has_object(change.target.kind, change.target.objects[0].name)
-        return self.has_roles if change.cluster_wide and not _is_database_setting(change) else self.has_local_objects
 
 
 @dataclass(frozen=True)
@@ -57,7 +50,3 @@ class DatabasePart(Part):
 
     def has_object(self, kind: str, name: str) -> bool:
         return name == self.database if kind == "database" else super().has_object(kind, name)
-
-
-def _is_database_setting(change: Change) -> bool:
-    return isinstance(change, SetConfig) and change.in_database is not None

@@ -45,6 +45,7 @@ from ...model.changes import (
 )
 from ...model.desired_state import DesiredState
 from ...model.options import EXPIRY_MODE, PolicyOptions
+from ...model.parts import Part
 from ...model.policy import Policy
 from ...model.snapshot import RoleRef, Snapshot
 
@@ -80,7 +81,7 @@ def apply_filters(changes: Iterable[_Kind], context: FilterContext) -> tuple[lis
     kept: list[_Kind] = []
     skipped: list[SkippedChange] = []
     for change in changes:
-        if not context.desired.part.has_change(change) or names_ignored_role(change, context):
+        if not is_in_part(change, context.desired.part) or names_ignored_role(change, context):
             continue
         reason = find_reason(change, context)
         if reason is not None:
@@ -302,6 +303,14 @@ def is_specifically_ignored(name: str, policy: Policy) -> bool:
     """Return whether a role is ignored by a pattern other than ``*``, which suggests that another tool manages it."""
     patterns = [pattern for pattern in policy.ignore_roles if pattern.strip("*")]
     return matches_any(name, patterns) and is_ignored(name, policy)
+
+
+def is_in_part(change: Change, part: Part) -> bool:
+    """Return whether a difference is for this part of a plan to correct or to report."""
+    if isinstance(change, (Grant, Revoke)):
+        return part.has_object(change.target.kind, change.target.objects[0].name)
+    is_database_setting = isinstance(change, SetConfig) and change.in_database is not None
+    return part.has_roles if change.cluster_wide and not is_database_setting else part.has_local_objects
 
 
 def names_ignored_role(change: Change, context: FilterContext) -> bool:

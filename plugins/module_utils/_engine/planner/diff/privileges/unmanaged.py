@@ -15,7 +15,7 @@ from ....model.changes import Revoke, SkippedChange
 from ....model.desired_state import DesiredState
 from ....model.prediction.retirements import RetiringRoles
 from ....model.snapshot import ObjectGroup, Snapshot, Uninspected
-from ..filters import skip_unmanaged
+from ..filters import is_in_part, skip_unmanaged
 from ..roles.attributes import find_declared_roles
 from ..roles.retirements import find_owners
 from ..scope import Scope
@@ -55,7 +55,7 @@ def find_unmanaged_privileges(
         if not grantees:
             continue
         for change in _compare_group(group, grantees, snapshot, scope, declarations, defaults):
-            if not policy.part.has_change(change):
+            if not is_in_part(change, policy.part):
                 continue
             # DROP OWNED revokes the privileges that a retired role has granted.
             if change.grantor == change.target.owner or change.grantor.oid not in retiring.with_drop_owned:

@@ -20,7 +20,6 @@ from ansible_collections.pg_access.reconcile.plugins.plugin_utils._check_results
 )
 from ansible_collections.pg_access.reconcile.plugins.plugin_utils._hosts import require_hosts
 from ansible_collections.pg_access.reconcile.plugins.plugin_utils._ldap import InvalidSearchResults, build_manifest
-from ansible_collections.pg_access.reconcile.plugins.plugin_utils.offline_assertions import evaluate_assertions
 
 
 def check_awx_job(value: Any) -> Any:
@@ -31,8 +30,11 @@ def check_awx_job(value: Any) -> Any:
 
 def failed_assertions(manifests: Mapping[str, str]) -> list[str]:
     """Return the assertion failures in manifest files, given as their contents by path."""
+    # Every bundled playbook loads this file, and should not spend time importing the planner.
+    from ansible_collections.pg_access.reconcile.plugins.plugin_utils import offline_assertions  # noqa: PLC0415
+
     try:
-        return evaluate_assertions(manifests)
+        return offline_assertions.evaluate_assertions(manifests)
     except ManifestInvalid as error:
         raise AnsibleFilterError("; ".join(problem.text for problem in error.problems)) from None
 

@@ -103,5 +103,5 @@ def test_the_reconcile_module_imports_optional_features_on_demand() -> None:
 
 def test_the_controller_does_not_import_psycopg() -> None:
     controllers = ("access_info", "export", "reconcile", "temporary_access")
-    loaded = list_loaded_modules(*(f"plugin_utils._controller.{name}" for name in controllers))
+    loaded = list_loaded_modules("filter.filters", *(f"plugin_utils._controller.{name}" for name in controllers))
     assert "model.policy" in loaded and "common.driver" not in loaded

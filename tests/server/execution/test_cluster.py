@@ -23,6 +23,7 @@ from psycopg.conninfo import make_conninfo
 
 from tests.support import patches
 from tests.support.harness import Database
+from tests.support.output_files import OutputFiles
 from tests.support.playbooks import play
 from tests.support.state_store import EXPIRED_ONLY, SOON, AdminLogin, pass_expiries, wait_until
 from tests.support.summaries import grant, write_playbook
@@ -121,6 +122,11 @@ def test_apply_leaves_no_planned_undo_script(db: Database, tmp_path: Path) -> No
     assert list_scripts() == [f"{name}-{digest}-planned" for name, digest in digests.items()]
     assert tenants.run(READER, approve=planned.plan_digest, output_dir=str(tmp_path)).changed
     assert list_scripts() == [f"{name}-{digest}-applied" for name, digest in digests.items()]
+
+    for name, database in (("t_c", "t_c"), ("t_a", "t_a"), ("@cluster", "postgres")):
+        db.runs(OutputFiles(tmp_path, name).undo, user="adm", database=database)
+    assert db.roles() == {"adm", "readers"}
+    assert tenants.run(READER, check=True).sql == planned.sql
 
 
 def test_override_covers_only_the_databases_that_its_plan_left_out(tenants: Tenants) -> None:

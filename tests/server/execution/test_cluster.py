@@ -155,7 +155,7 @@ def test_identical_databases_share_a_section_below_the_dangers(db: Database) -> 
     assert headings == [
         "Needs attention:",
         "Cluster:",
-        "Databases t_a, t_b ({database} stands for each name):",
+        "Databases t_a, t_b (shown as {database}):",
         "Database t_c:",
     ]
     assert any(text.startswith("in t_c") and "DELETE on s.t" in text for text in result.needs_attention)

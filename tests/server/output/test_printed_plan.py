@@ -224,7 +224,7 @@ def test_transfer_is_stated_once(db: Database) -> None:
         check=True,
     )
     assert read_blocks(plan.summary) == {
-        "~ role o": ["~ takes ownership of s.t from postgres (takes ACCESS EXCLUSIVE locks)"]
+        "~ role o": ["~ replaces postgres as the owner of s.t (takes ACCESS EXCLUSIVE locks)"]
     }
 
 

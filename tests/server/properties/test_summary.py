@@ -86,7 +86,7 @@ def ask_server(db: Database) -> Answers:
 
 def read_entry(entry: str) -> Iterator[tuple[str, str, str]]:
     """Yield the verb, the privilege and the object of each change in direct access that an entry states."""
-    if entry.startswith("~ takes ownership of schema s1"):
+    if re.match(r"~ replaces \S+ as the owner of schema s1", entry):
         yield from (("has", privilege, "s1") for privilege in ("USAGE", "CREATE"))
     match = _ENTRY.fullmatch(entry)
     if match is None or "(through SET ROLE)" in entry:

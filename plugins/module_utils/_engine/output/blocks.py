@@ -21,6 +21,7 @@ from ..analysis.impact.wording import join_schemas
 from ..common.display_names import join_roles, pluralize, quote_name
 from ..common.grouping import group_by, select
 from ..common.privileges import PUBLIC
+from ..model.memberships import DATABASE_OWNER
 from .entries import list_entries
 from .rows import Row
 
@@ -103,6 +104,8 @@ def _list_marks(role: str, lines: Sequence[PlanLine], context: BlockContext) -> 
     events = select(lines, EventLine)
     privileges = select(lines, PrivilegeLine)
     marks = [line.mark for line in events if line.mark]
+    if role == DATABASE_OWNER:
+        marks.append("whoever owns the database")
     if any(line.form.undeclared for line in privileges):
         marks.append("undeclared")
     if any(role in line.connected for line in privileges):

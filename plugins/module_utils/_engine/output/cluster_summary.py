@@ -53,7 +53,7 @@ def list_cluster_rows(
         quoted = list(map(quote_name, names))
         title = f"{pluralize('Database', len(names))} {', '.join(quoted)}"
         if rows != tuple(databases[names[0]]):
-            title += f" ({_PLACEHOLDER} stands for each name)"
+            title += f" (shown as {_PLACEHOLDER})"
         sections += _make_section(title, rows)
         for row in rows:
             if row.sign == "!" and row not in attention:
@@ -78,7 +78,7 @@ def _list_failures(cluster: Sequence[Row], databases: Mapping[str, Sequence[Row]
         row, *different = set(originals.values())
         if different:
             row = template
-            location += f" ({_PLACEHOLDER} stands for each name)"
+            location += f" (shown as {_PLACEHOLDER})"
         failures.append(Row("", f"{WOULD_FAIL} in {location}:{row.text.removeprefix(WOULD_FAIL)}"))
     if missing:
         failures.append(Row("", f"Not evaluated, because they do not exist: {', '.join(map(quote_name, missing))}"))

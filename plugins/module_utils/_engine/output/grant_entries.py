@@ -31,8 +31,8 @@ _MIN_SCHEMAS_FOR_PATTERN = 4
 
 #: The comments for entries that revoke USAGE, which other entries would imply.
 _IMPLIED_USAGE_COMMENTS = {
-    "schema": "not currently granted, but implied by privileges in the schema",
-    "sequence": "not currently granted, but implied by INSERT",
+    "schema": "without this entry, a privilege on an object would also grant USAGE on its schema",
+    "sequence": "without this entry, INSERT on a table would also grant USAGE on its sequences",
 }
 
 _TYPE_RANKS = {type_: rank for rank, type_ in enumerate(COVERS)}

@@ -251,7 +251,8 @@ def _describe_policy_change(change: SetTemporaryAccessPolicy) -> _Description:
 
 
 def _describe_policy(policy: TemporaryAccessPolicy) -> str:
-    return f"{join_roles(policy.eligible)} and any members, for up to {format_duration(policy.max_duration)}"
+    members = "its members" if len(policy.eligible) == 1 else "their members"
+    return f"{join_roles(policy.eligible)} and {members}, for up to {format_duration(policy.max_duration)}"
 
 
 def _name_temporary_membership(group: str, member: str) -> str:

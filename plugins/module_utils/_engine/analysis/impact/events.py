@@ -218,7 +218,7 @@ def _list_schemas(effects: Sequence[SchemaEffect]) -> Iterator[EventLine]:
         owners = f"from {quote_role(old)} to {quote_role(new)}"
         predicate = Tenses(f"will change {owners}", f"changed {owners}")
         line = EventLine(Action.ALTER, f"{_name_schemas(names)}: owner", predicate, (old, new), "schema", names)
-        yield replace(line, entry=f"takes ownership of {_name_schemas(names)} from {quote_role(old)}", blocks=(new,))
+        yield replace(line, entry=f"replaces {quote_role(old)} as the owner of {_name_schemas(names)}", blocks=(new,))
 
 
 def _name_schemas(names: Sequence[str]) -> str:
@@ -274,7 +274,7 @@ def _list_shared_transfers(retirements: Sequence[RetirementEffect]) -> Iterator[
         owners = f"from {quote_role(old)} to {quote_role(new)}"
         predicate = Tenses(f"will change {owners}", f"changed {owners}")
         line = EventLine(Action.ALTER, f"{objects}: owner", predicate, (old, new), dangerous=True)
-        yield replace(line, entry=f"takes ownership of {objects} from {quote_role(old)}", blocks=(new,))
+        yield replace(line, entry=f"replaces {quote_role(old)} as the owner of {objects}", blocks=(new,))
 
 
 def _describe_reassignment(effect: RetirementEffect, dependencies: Sequence[Dependency], database: str) -> EventLine:

@@ -47,7 +47,7 @@ def list_transfers(transfers: Sequence[TransferEffect], before: Snapshot) -> lis
             lock = " (takes ACCESS EXCLUSIVE locks)" if OWNED_KINDS[kind].catalog == "pg_class" else ""
             predicate = Tenses(f"owner will change {roles}{lock}", f"owner changed {roles}")
             objects = _name_objects(kind, names, inventory)
-            entry = f"takes ownership of {objects} from {old}{lock}"
+            entry = f"replaces {old} as the owner of {objects}{lock}"
             lines.append(_make_line(kind, names, objects, predicate, entry, owners))
         lines += _list_row_security(same, owners, inventory)
     return lines

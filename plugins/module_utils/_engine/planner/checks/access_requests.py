@@ -170,7 +170,7 @@ def _check_eligibility(
     elif not is_eligible(memberships, state, member, policy):
         eligible = join_names([f'"{name}"' for name in policy.eligible])
         message = f'role "{request.member}" is not eligible for temporary access to "{request.group}"'
-        hint = f"Eligibility is limited to {eligible}, including any members."
+        hint = f"Only these roles and their members are eligible: {eligible}."
         yield Finding(path="member", role=request.member, message=message, hint=hint)
 
 

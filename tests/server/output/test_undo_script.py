@@ -152,6 +152,22 @@ def test_undo_stops_if_a_new_schema_is_in_use(table: Database, output: OutputFil
     assert "app" not in table.roles()
 
 
+def test_undo_commits_the_rest_if_a_new_role_cannot_be_dropped(table: Database, output: OutputFiles) -> None:
+    before = table.acl("s.t")
+    assert table.reconcile(READER, output_dir=output.output_dir).changed
+    granted = table.acl("s.t")
+    assert granted != before
+    table.sql("CREATE SCHEMA later AUTHORIZATION app")
+    assert table.psql(output.undo, database="postgres").returncode == 3
+    assert table.acl("s.t") == granted
+
+    done = table.psql(output.undo)
+    assert done.returncode == 3
+    assert 'role "app" cannot be dropped' in done.stderr
+    assert table.query("SELECT has_table_privilege('app', 's.t', 'SELECT')") == [(False,)]
+    assert output.undo.read_text().count("\nBEGIN") == 1
+
+
 def test_undo_ignores_tables_created_later(table: Database, output: OutputFiles) -> None:
     table.sql("CREATE TABLE s.u (a int)", "GRANT SELECT ON ALL TABLES IN SCHEMA s TO old")
     reader = {**READER, "grants": [{**READER["grants"][0], "future": False}]}

@@ -49,6 +49,8 @@ VERSION = "1.0.0"
 #: The maximum number of problems that a script lists.
 MAX_PROBLEMS = 20
 
+_OMITTED_STATEMENT = "-- A statement is omitted here because it contains a secret."
+
 #: The error codes that stop a plan although it is complete.
 _COMPLETE_PLAN_CODES = (
     "insufficient_privilege",
@@ -171,20 +173,36 @@ def _compose_undo_blocks(context: ScriptContext, undo: Undo, leaks: Callable[[st
     if not undo.blocks:
         return ["-- There is nothing to undo."]
     lines = _compose_begin(context)
-    previous_title = None
-    for title, statements in undo.blocks:
-        if title != previous_title:
-            if title == DROP_ROLES:
-                # A role that has since acquired objects cannot be dropped, which must not roll back the rest.
-                lines += ["", "COMMIT;", *_compose_begin(context)]
-            lines += ["", *_comment([title])]
-            previous_title = title
-        for statement in statements:
-            if leaks(statement.text):
-                lines.append("-- A statement is omitted here because it contains a secret.")
-            else:
-                lines.append(_compose_statement(statement))
+    for title, blocks in groupby(undo.blocks, lambda block: block[0]):
+        body = [
+            _OMITTED_STATEMENT if leaks(statement.text) else _compose_statement(statement)
+            for _title, statements in blocks
+            for statement in statements
+        ]
+        lines += ["", *_comment([title])]
+        if title == DROP_ROLES:
+            # This is always the last block.
+            return [*lines, *_compose_commit_despite_failure(body)]
+        lines += body
     return [*lines, "", "COMMIT;"]
+
+
+def _compose_commit_despite_failure(drops: Sequence[str]) -> list[str]:
+    """Drop the new roles and commit. If one cannot be dropped, commit the earlier statements, and then fail."""
+    return [
+        "SAVEPOINT drop_roles;",
+        r"\set ON_ERROR_STOP off",
+        *drops,
+        r"\set ON_ERROR_STOP on",
+        # After an error, all later statements of the transaction fail too, so the last one decides.
+        r"\if :ERROR",
+        "-- A role that has acquired objects cannot be dropped, which must not roll back the rest.",
+        "ROLLBACK TO drop_roles;",
+        "COMMIT;",
+        "SELECT 'the new roles were not dropped'::integer;",
+        r"\endif",
+        "COMMIT;",
+    ]
 
 
 def _find_hazard(

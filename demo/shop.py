@@ -45,12 +45,12 @@ class PlaybookResult:
     Attributes:
         changed: Whether the task reported a change.
         backlog: The number of undeclared privileges that the override kept.
-        override: The arguments that check mode printed for overriding a guard, if any.
+        approval: The arguments that check mode printed for approving a guarded plan, if any.
     """
 
     changed: bool
     backlog: int
-    override: list[str]
+    approval: list[str]
 
 
 @dataclass(frozen=True)
@@ -127,4 +127,4 @@ def _parse_output(output: str) -> PlaybookResult:
     if match:
         backlog = int(match[1])
     option = re.search(r"-e pg_access_approve=sha256:[0-9a-f]+", output)
-    return PlaybookResult(changed="changed=1" in output, backlog=backlog, override=option[0].split() if option else [])
+    return PlaybookResult(changed="changed=1" in output, backlog=backlog, approval=option[0].split() if option else [])

@@ -24,8 +24,8 @@ def run_walkthrough(shop: Shop) -> None:
     echo("The shop database runs on a temporary PostgreSQL server. Its privileges have been granted by hand for years")
     echo("(demo/database.sql). The manifest in demo/access declares what they should be.")
 
-    override = review_plan(shop)
-    apply_plan(shop, legacy_privileges, override)
+    approval = review_plan(shop)
+    apply_plan(shop, legacy_privileges, approval)
     run_again(shop, len(legacy_privileges))
     backlog = declare_needed_privileges(shop, legacy_privileges)
     remove_override(shop, legacy_privileges, backlog)
@@ -34,7 +34,7 @@ def run_walkthrough(shop: Shop) -> None:
 
 
 def review_plan(shop: Shop) -> list[str]:
-    """Save the first plan, and return the arguments that override its guard."""
+    """Save the first plan, and return the arguments that approve it despite its guard."""
     print_step(
         "1. Review the plan",
         f"Check mode saves a plan. Nobody knows yet which privileges the legacy login {LEGACY_LOGIN} needs, so the",
@@ -45,16 +45,16 @@ def review_plan(shop: Shop) -> list[str]:
     result = shop.run_playbook("--check")
     is_untouched = shop.fetch_privileges("intern_2019") == privileges_before
     verify("Check mode revoked nothing from intern_2019.", result.changed and is_untouched)
-    return result.override
+    return result.approval
 
 
-def apply_plan(shop: Shop, legacy_privileges: set[str], override: list[str]) -> None:
+def apply_plan(shop: Shop, legacy_privileges: set[str], approval: list[str]) -> None:
     print_step(
         "2. Apply it",
-        "The losses are intended, so the command overrides the guard for this one plan.",
+        "The losses are intended, so the command approves this one plan despite the guard.",
         "The saved plan runs in one transaction. A stale plan would be rejected.",
     )
-    shop.run_playbook(*override)
+    shop.run_playbook(*approval)
     verify("intern_2019 has no privileges left.", not shop.fetch_privileges("intern_2019"))
     is_untouched = shop.fetch_privileges(LEGACY_LOGIN) == legacy_privileges
     verify(f"{LEGACY_LOGIN} still has all {len(legacy_privileges)} of its privileges.", is_untouched)

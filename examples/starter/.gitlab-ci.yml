@@ -30,7 +30,7 @@ plan:
     when: always
     paths: [comment.md, $CLUSTER.plan]
 
-# Read the log of the plan job before you start this one. To override a guard, set OVERRIDE to the plan's digest.
+# Read the log of the plan job before you start this one. If a guard stops the plan, set APPROVE to its digest.
 apply:
   extends: .each-cluster
   stage: apply
@@ -45,7 +45,7 @@ apply:
       || { echo "A later commit has replaced this one. Use its pipeline."; exit 1; }
     - >-
       PGPASSWORD="$ADMIN_PASSWORD" ansible-playbook site.yml --limit "$CLUSTER" -e "plan=$CLUSTER.plan"
-      -e "pg_access_approve=${OVERRIDE//[^a-z0-9:,]/}"
+      -e "pg_access_approve=${APPROVE//[^a-z0-9:,]/}"
   artifacts:
     when: always
     paths: [output]

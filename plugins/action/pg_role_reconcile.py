@@ -44,12 +44,12 @@ class ActionModule(CollectionAction):
     def finish(self, result: dict[str, Any], host: str) -> None:
         if self.check_mode and not result.get("failed"):
             self._save_plans(result, host)
-            self._print_combined_override(result)
+            self._print_combined_approval(result)
         elif not self.check_mode and self._plan_path is not None and os.path.exists(self._plan_path):
             # A plan that has failed halfway is used up too.
             plans.remove_plans(self._plan_path, host, plans.make_plans(result, self.location))
 
-    def _print_combined_override(self, result: Mapping[str, Any]) -> None:
+    def _print_combined_approval(self, result: Mapping[str, Any]) -> None:
         """Print one option for all guarded plans of the playbook run, because a second -e would replace the first."""
         # The user pastes this line into a shell, and the result can come from a managed host.
         if not (result["stopped_by_guard"] and plans.DIGEST.fullmatch(result["plan_digest"])):

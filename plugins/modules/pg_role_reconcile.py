@@ -110,11 +110,11 @@ options:
         is stale, the task fails and lists the differences.
       - One file holds the plans of all hosts, tasks and loop items. If several databases share new roles or memberships,
         use O(databases), because applying one task's plan would make the others stale.
-      - A saved plan does not override the guards. For that, pass its digest in the extra variable C(pg_access_approve),
+      - A guard stops a saved plan too. To approve it despite the guard, pass its digest in the extra variable C(pg_access_approve),
         as check mode shows.
       - No approval is needed to change a password, or to enforce an expiry that an earlier run recorded. Adding, moving
         or removing an expiry needs approval, as does creating the state store.
-      - In a job of the P(pg_access.reconcile.awx_job_template#role) role, the plan that was approved in AWX overrides this
+      - In a job of the P(pg_access.reconcile.awx_job_template#role) role, the plan that was approved in AWX replaces this
         option. A plan file cannot be combined with C(async).
     type: raw
   plan_for:

@@ -77,13 +77,13 @@ options:
   requested_by:
     description:
       - The person who requested the access. It is recorded in the state store.
-      - In an AWX job, the user who launched the job overrides this value.
+      - In an AWX job, the user who launched the job replaces this value.
     type: str
   approved_by:
     description:
       - The person who approved the request. It is recorded in the state store, and must differ from both O(requested_by)
         and O(member).
-      - In an AWX job, the user who approved the workflow overrides this value, and a grant fails without an approval.
+      - In an AWX job, the user who approved the workflow replaces this value, and a grant fails without an approval.
     type: str
   manifest:
     description:

@@ -99,7 +99,7 @@ def format_comment(results: Mapping[str, Mapping[str, Any]]) -> str:
     top = "### Database access\n" + _format_section("The check failed", problems, _SECTION_SIZE)
     bottom = _format_section("Warnings", warnings, _SECTION_SIZE)
     summaries = [line for plan in plans for line in plan["summary"]]
-    # A single plan that fits already begins with its guards and its dangerous changes, and ends with the override.
+    # A single plan that fits already begins with its guards and its dangerous changes, and ends with the -e option.
     if len(plans) > 1 or _measure([top, *_indent(summaries), bottom]) > _COMMENT_SIZE:
         top += _format_section("An apply would stop at a guard", guards, _SECTION_SIZE)
         top += _format_section("Needs attention", _list_attention(plans), _SECTION_SIZE)

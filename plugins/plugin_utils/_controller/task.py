@@ -63,7 +63,7 @@ class Invocation:
         label: The prefix of summaries and warnings, such as ``[db1] ``. Empty for localhost.
         delegate: The host to which the task is delegated, if any.
         in_workflow: Whether plans are made and approved in an AWX workflow.
-        approved_digests: The digests in ``pg_access_approve``, whose plans override their guards.
+        approved_digests: The digests in ``pg_access_approve``, whose plans may run despite their guards.
         playbook_run: Shared by all tasks of the playbook run, so that they do not overwrite each other's files.
     """
 

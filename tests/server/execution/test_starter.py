@@ -99,7 +99,7 @@ class Project:
         assert self.run(command, **self._admin, **SECRETS, **variables), self.output
         assert not re.search(r"\[WARNING\]|ERROR", self.output), self.output
 
-    def run_job(self, system: str, name: str, override: str = "", user: str = "", **inputs: str) -> bool:
+    def run_job(self, system: str, name: str, approve: str = "", user: str = "", **inputs: str) -> bool:
         """Run a job for staging. ``user`` has started it, and has entered the ``inputs``."""
         inputs["cluster"] = "staging"
         file, job_name = JOBS[name]
@@ -107,7 +107,7 @@ class Project:
             pipeline = yaml.safe_load((self.path / ".gitlab-ci.yml").read_bytes())
             job = pipeline[job_name]
             secrets = {"READER_PASSWORD": SECRETS["READER_PASSWORD"]} if job["stage"] == "plan" else self.secrets
-            variables = {**pipeline["variables"], **secrets, "CLUSTER": "staging", "OVERRIDE": override}
+            variables = {**pipeline["variables"], **secrets, "CLUSTER": "staging", "APPROVE": approve}
             variables.update(CI_DEFAULT_BRANCH="main", GITLAB_USER_LOGIN=user)
             script = [
                 re.sub(r"\${{ job\.inputs\.(\w+) }}", lambda name: inputs[name[1]], each) for each in job["script"]
@@ -116,7 +116,7 @@ class Project:
 
         workflow = yaml.safe_load((self.path / f".github/workflows/{file}.yml").read_bytes())
         job = workflow["jobs"][job_name]
-        context = {"matrix.cluster": "staging", "github.event.number": "7", "inputs.override": override}
+        context = {"matrix.cluster": "staging", "github.event.number": "7", "inputs.approve": approve}
         context.update({f"secrets.{key}": value for key, value in SECRETS.items()})
         context["toJSON(secrets)"] = json.dumps(self.secrets)
         context.update({f"inputs.{key}": value for key, value in inputs.items()}, **{"github.triggering_actor": user})
@@ -202,8 +202,8 @@ def test_change_goes_through_the_pipeline(db: Database, project: Project, system
 def test_month_of_everyday_jobs(db: Database, project: Project) -> None:
     """Only a guard, or a check that has found something, may fail a job."""
 
-    def run(job: str, override: str = "", **inputs: str) -> bool:
-        return project.run_job("gitlab", job, override, **inputs)
+    def run(job: str, approve: str = "", **inputs: str) -> bool:
+        return project.run_job("gitlab", job, approve, **inputs)
 
     def merge() -> None:
         assert project.run("git add . && git -c user.name=a -c user.email=a@example.com commit -m Change")
@@ -265,7 +265,7 @@ def test_month_of_everyday_jobs(db: Database, project: Project) -> None:
     db.connect("billing_migrations", dbname="billing").execute("CREATE TABLE billing.invoices ()")
     db.connect("billing_app", dbname="billing").execute("TABLE billing.invoices")
 
-    # An offboarding, without an override.
+    # An offboarding, without a guard.
     cluster = project.path / "access/cluster.yml"
     manifest = yaml.safe_load(cluster.read_bytes())
     manifest["roles"] = [role for role in manifest["roles"] if role["name"] != "erin"]

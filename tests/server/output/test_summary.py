@@ -57,7 +57,7 @@ def test_summary_names_privileges_in_the_right_tense(db: Database, admin_login: 
     assert applied.summary[0] == f"Applied to {where}: 5 statements"
     assert {"! intern (undeclared) lost SELECT on s.t", "+ login app was created"} <= set(list_lines(applied))
     assert list_lines(applied)[-2] == "+ app gained SELECT, INSERT on s.t"
-    assert applied.needs_attention == ["overridden guard: undeclared roles will lose access: intern"]
+    assert applied.needs_attention == ["approved despite guard: undeclared roles will lose access: intern"]
     assert db.reconcile(manifest, **login).summary == [f"{where}: no changes"]
 
 

@@ -105,7 +105,7 @@ def test_existing_role_becomes_a_directory_user_only_with_approval(db: Database)
         'roles "owner", "webshop" already exist',
         check_too=False,
     )
-    assert "override the guard" in refused.text
+    assert "approve the plan" in refused.text
     assert not db.value("SELECT rolcanlogin FROM pg_roles WHERE rolname = 'owner'")
     db.sql("ALTER ROLE webshop CREATEDB")
     assert not db.reconcile(build_manifest("alice", "webshop"), approve=True).failed

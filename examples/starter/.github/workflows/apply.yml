@@ -6,7 +6,7 @@ name: Apply
     branches: [main]
   workflow_dispatch:
     inputs:
-      override:
+      approve:
         description: The digest of a plan to apply despite its guards
 
 # Do not add a concurrency group: a run that waits for its approval would hold up all later ones.
@@ -68,13 +68,13 @@ jobs:
           name: plan-${{ matrix.cluster }}
       - name: Fail if a later commit has replaced this one
         run: test "$(git ls-remote origin refs/heads/main | cut -f1)" = "$(git rev-parse HEAD)"
-      - run: ansible-playbook site.yml --limit "$CLUSTER" -e "pg_access_approve=${OVERRIDE//[^a-z0-9:,]/}"
+      - run: ansible-playbook site.yml --limit "$CLUSTER" -e "pg_access_approve=${APPROVE//[^a-z0-9:,]/}"
         env:
           PGPASSWORD: ${{ secrets.ADMIN_PASSWORD }}
           FINGERPRINT_KEY: ${{ secrets.FINGERPRINT_KEY }}
           # site.yml uses only those that start with ROLE_PASSWORD_.
           SECRETS_JSON: ${{ toJSON(secrets) }}
-          OVERRIDE: ${{ inputs.override }}
+          APPROVE: ${{ inputs.approve }}
       - uses: actions/upload-artifact@bbbca2ddaa5d8feaa63e36b76fdaad77386f024f  # v7.0.0
         if: always()
         with:

@@ -22,7 +22,7 @@ ERROR_CODES: Mapping[str, tuple[str, str]] = {
     ),
     "unsafe_plan": (
         "A [guard](guards.md) stopped the plan, for example because logins would lose access that they may need.",
-        "Declare the access that they need, or [override the guard](../how-to/approve-plans.md#override-a-guard).",
+        "Declare the access that they need, or [approve the plan](../how-to/approve-plans.md#approve-a-guarded-plan).",
     ),
     "not_approved": (
         "There is no approved plan, or the approved plan is stale.",

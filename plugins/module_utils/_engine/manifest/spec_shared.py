@@ -16,7 +16,7 @@ CONFIG: Option = {
     "in_effect": "unchanged",
     "description": [
         "Session defaults for the role, as set by C(ALTER ROLE ... SET). Parameters that are not listed are reset, so"
-        " V({}) resets all of them. A setting for the connected database that overrides one of them is reported"
+        " V({}) resets all of them. A setting for the connected database that masks one of them is reported"
         " in RV(skipped_changes).",
         "Write a list-valued parameter such as C(search_path) as one comma-separated string.",
     ],

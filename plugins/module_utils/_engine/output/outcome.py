@@ -33,7 +33,7 @@ class Verdict:
             read-only login still needs the plan.
         guards: The findings of the guards. They are evaluated only if there are no errors.
         overridden: Whether the plan may run despite them.
-        limits: The reasons to stop that nothing overrides: ``max_revokes``, and a standby server.
+        limits: The reasons to stop that no approval lifts: ``max_revokes``, and a standby server.
         lines: The summary lines about the guards and, in check mode, about the other findings.
     """
 

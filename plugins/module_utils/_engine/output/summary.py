@@ -83,7 +83,7 @@ def list_rows(
 
 
 def add_footer(result: Mapping[str, Any], rows: Iterable[Row], notice: str | None) -> list[Row]:
-    """Return the rows with the digest or the override, and with the notice of an incomplete ``Body``."""
+    """Return the rows with the digest or its approval option, and with the notice of an incomplete ``Body``."""
     rows = list(rows)
     if "reviewer" in result["server"]:
         rows.append(Row("", _describe_review(result)))
@@ -91,7 +91,7 @@ def add_footer(result: Mapping[str, Any], rows: Iterable[Row], notice: str | Non
         # The notice is repeated at the end, where the reader of a long plan looks for the digest.
         rows = [Row("", notice), *rows, Row("", notice)]
     if result["stopped_by_guard"] and result["plan_digest"]:
-        rows.append(Row("", "To override the guard and apply this plan, add:"))
+        rows.append(Row("", "To approve this plan despite the guard, add:"))
         rows.append(Row("", f"-e pg_access_approve={result['plan_digest']}", 1))
     elif result["changed"] and result["plan_digest"]:
         rows.append(Row("", f"Plan digest: {result['plan_digest']}"))

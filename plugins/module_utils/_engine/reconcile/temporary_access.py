@@ -93,7 +93,7 @@ class GrantTemporaryAccess(Goal):
         return replace(decision.plan, state_changes=(change,))
 
     def check_losses(self, losses: AccessLossGuard, lockouts: list[Finding]) -> tuple[list[Finding], RoleMarks]:
-        # A request cannot override a guard.
+        # No request is approved despite a guard.
         hint = "Request a group that pg_hba.conf does not treat differently."
         return super().check_losses(losses, [replace(lockout, hint=hint) for lockout in lockouts])
 

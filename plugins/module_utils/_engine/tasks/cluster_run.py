@@ -407,7 +407,7 @@ class ClusterRun:
 
     def _list_guard_rows(self, whole: Outcome) -> list[Row]:
         """Return the rows for the guards that belong to no part."""
-        label = "guard:" if self._task.request.check_mode else "overridden guard:"
+        label = "guard:" if self._task.request.check_mode else "approved despite guard:"
         rows = [Row("!", f"{label} {each.guard.message}", rank=Rank.GUARD) for each in self._unplanned]
         return [*rows, STOPPED] if rows and whole.verdict.stops else rows
 

@@ -44,7 +44,7 @@ class Request:
         runs_on: The machine that executes the request, as messages name it.
         label: The inventory host as a prefix for warnings, such as ``[db1] ``. Empty for localhost.
         in_workflow: Whether plans are made and approved in an AWX workflow.
-        approved_digests: The digests in ``pg_access_approve``, whose plans override their guards.
+        approved_digests: The digests in ``pg_access_approve``, whose plans may run despite their guards.
     """
 
     arguments: Mapping[str, Any] = field(repr=False)

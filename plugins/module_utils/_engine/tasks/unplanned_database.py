@@ -75,7 +75,7 @@ class UnplannedDatabase:
             f'database "{self.name}" could not be planned, so its manifest is not applied, and none of its guards or'
             " assertions checks the effect of retirements and role changes"
         )
-        hint = "Fix its errors, or override the guard as check mode shows."
+        hint = "Fix its errors, or approve the plan as check mode shows."
         return Finding(object=self.name, message=message, hint=hint, code="unsafe_plan", objects=(self.name,))
 
     @property

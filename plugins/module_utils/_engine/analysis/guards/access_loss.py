@@ -43,7 +43,7 @@ from ..impact.impact import RoleMarks, mark_connected
 from ..impact.lines import PrivilegeLine
 from ..impact.wording import describe
 
-_OVERRIDE = "or override the guard as check mode shows"
+_OR_APPROVE = "or approve the plan as check mode shows"
 
 #: Selects the roles for which a change of effective access trips a guard.
 _Selector = Callable[[AccessChange], RoleSet]
@@ -248,17 +248,17 @@ class AccessLossGuard:
 
     def _write_hint(self, line: PrivilegeLine) -> str:
         if self._with_expired_entries.intersection(line.roles):
-            return f"Correct the until date that has passed, declare the required privileges, {_OVERRIDE}."
+            return f"Correct the until date that has passed, declare the required privileges, {_OR_APPROVE}."
         if "CONNECT" in line.privileges:
-            return f"Declare CONNECT on the database, {_OVERRIDE}."
+            return f"Declare CONNECT on the database, {_OR_APPROVE}."
         if line.form.kind == "view":
-            return f"Declare the required privileges, including those of the view's owner, {_OVERRIDE}."
+            return f"Declare the required privileges, including those of the view's owner, {_OR_APPROVE}."
         if "LOGIN" not in line.privileges:
-            return f"Declare the required privileges, {_OVERRIDE}."
+            return f"Declare the required privileges, {_OR_APPROVE}."
         login_key = self._login_keys.get(line.roles[0], "login")
         if login_key != "login":
-            return f"Give it a {login_key} to keep it, {_OVERRIDE}."
-        return f"Set login: true to keep it or login: false to remove it, {_OVERRIDE}."
+            return f"Give it a {login_key} to keep it, {_OR_APPROVE}."
+        return f"Set login: true to keep it or login: false to remove it, {_OR_APPROVE}."
 
 
 class _IntendedLosses:

@@ -27,10 +27,10 @@ def find_authentication_guards(changes: Mapping[str, AuthenticationChange]) -> l
         groups = join_roles(change.groups)
         if change.joined:
             cause = f"joining {groups}"
-            hint = "If the clients are ready for that, override the guard as check mode shows."
+            hint = "If the clients are ready for that, approve the plan as check mode shows."
         else:
             cause = f"leaving {groups}"
-            hint = "Declare the memberships that the plan revokes, or override the guard as check mode shows."
+            hint = "Declare the memberships that the plan revokes, or approve the plan as check mode shows."
         message = f"{join_roles(names)} may be locked out, because {cause} changes how a login authenticates"
         role = names[0] if len(names) == 1 else None
         problems.append(Finding(role=role, roles=tuple(names), message=message, hint=hint, code="unsafe_plan"))

@@ -109,7 +109,9 @@ def _report_removals(group: str, count: int, size: int) -> Finding:
     else:
         members = f"{count} of its {size} members"
     message = f'role "{group}" would lose {members}'
-    hint = f"If the member list is correct, override the guard or set max_member_removals to {count}."
+    hint = (
+        f"If the member list is correct, approve the plan as check mode shows, or set max_member_removals to {count}."
+    )
     return Finding(path="max_member_removals", role=group, message=message, hint=hint, code="plan_too_large")
 
 
@@ -144,7 +146,7 @@ def find_adopted_roles(plan: Plan, state: Snapshot, policy: Policy) -> list[Find
     names = sorted(adopted)
     hint = (
         "Check that the roles belong to these users, and that the bind account can read whether they are locked or"
-        " expired. Then override the guard."
+        " expired. Then approve the plan as check mode shows."
     )
     if len(names) == 1:
         message = f'role "{names[0]}" already exists and would become the login of a directory user'
@@ -162,7 +164,10 @@ def find_unlisted_members(plan: Plan, policy: DesiredState) -> list[Finding]:
     message = (
         f"members that are not listed as directory users would lose LOGIN and all memberships: {_join_quoted(unlisted)}"
     )
-    hint = "If these users have left, override the guard; otherwise, list them or remove them from the group first."
+    hint = (
+        "If these users have left, approve the plan as check mode shows."
+        " Otherwise, list them or remove them from the group first."
+    )
     return [Finding(roles=tuple(sorted(unlisted)), message=message, hint=hint, code="unsafe_plan")]
 
 

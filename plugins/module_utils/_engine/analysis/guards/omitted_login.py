@@ -14,7 +14,7 @@ from ...model.changes import AlterRole, Plan
 
 _HINT = (
     "Add its password to the passwords option or set login: true to keep it. "
-    "Set login: false or override the guard as check mode shows to remove it."
+    "To remove it, set login: false, or approve the plan as check mode shows."
 )
 
 

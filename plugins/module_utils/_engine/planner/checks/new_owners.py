@@ -172,14 +172,14 @@ def _guard_transfer(
     has_consent = isinstance(change, ReassignOwned) and not change.relation.manages_roles
     if not (change.relation.trusted or has_consent):
         message = f'"{previous.name}" may obtain the privileges of "{new.name}" through code in its objects'
-        hint = f'If you trust "{previous.name}" and its members, override the guard as check mode shows.'
+        hint = f'If you trust "{previous.name}" and its members, approve the plan as check mode shows.'
         yield Finding(path=change.source, role=previous.name, message=message, hint=hint, code="unsafe_plan")
     if routines:
         message = (
             f'"{new.name}" can replace the routines that it receives from "{previous.name}", and those with '
             f"SECURITY DEFINER can stop working: {join_names(routines)}"
         )
-        hint = "Review the routines, and override the guard as check mode shows."
+        hint = "Review the routines, and approve the plan as check mode shows."
         yield Finding(
             path=change.source, role=new.name, objects=tuple(routines), message=message, hint=hint, code="unsafe_plan"
         )
@@ -202,5 +202,5 @@ def _guard_subscriptions(changes: Sequence[Change], snapshot: Snapshot, authorit
                 f'subscription "{table.subscription}" in database "{snapshot.server.database}" can stop, because its '
                 "owner could not SET ROLE to the owner of its tables"
             )
-            hint = "Make the subscription's owner a member of that role, or override the guard as check mode shows."
+            hint = "Make the subscription's owner a member of that role, or approve the plan as check mode shows."
             yield Finding(object=f"subscription {table.subscription}", message=message, hint=hint, code="unsafe_plan")

@@ -162,7 +162,8 @@ def find_publication_guards(plan: Plan) -> list[Finding]:
                 "which stops every subscriber that lacks its tables"
             )
             hint = (
-                "Set state_db to another database, or override the guard and then create the tables on each subscriber."
+                "Set state_db to another database, or approve the plan as check mode shows,"
+                " and then create the tables on each subscriber."
             )
             problems.append(Finding(path="state_db", message=message, hint=hint, code="unsafe_plan"))
     return problems
@@ -171,7 +172,7 @@ def find_publication_guards(plan: Plan) -> list[Finding]:
 def _check_planned_trust(plan: Plan, status: StoreStatus, after: Snapshot) -> list[Finding]:
     """Refuse a plan that would drop the store or make it untrusted, or that reassigns an untrusted one.
 
-    No run enforces the expiries in an untrusted store, so an approval cannot override this.
+    No run enforces the expiries in an untrusted store, so no approval lifts this.
     """
     if not (plan.changes and status.owners):
         return []

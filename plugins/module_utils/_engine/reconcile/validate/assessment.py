@@ -221,7 +221,7 @@ def _between_parts(problem: Finding) -> Finding:
 def _assess_losses(
     connection: Connection, access: PlannedAccess, plan: Plan, desired: DesiredState, goal: Goal
 ) -> _Losses:
-    """Evaluate the guards, even if they are overridden, so that the summary can show them."""
+    """Evaluate the guards, even for an approved plan, so that the summary can show them."""
     if not desired.part.has_local_objects:
         # Only the part for the connected database knows which of these losses it makes up for.
         access.changes = select_for_part(access.changes, desired.part)
@@ -284,7 +284,7 @@ def _assess_scheduled_revokes(
 
     guards = []
     for guard in losses.guards:
-        guards.append(_at_expiry(guard, "Check the date, then override the guard as check mode shows."))
+        guards.append(_at_expiry(guard, "Check the date, then approve the plan as check mode shows."))
     problems = []
     for problem in (*check_protected_roles(scheduled.changes, (), before, after), *losses.problems):
         problems.append(_at_expiry(problem, "Remove until, or connect as another role."))

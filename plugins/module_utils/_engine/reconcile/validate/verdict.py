@@ -82,7 +82,7 @@ def validate_plan(
     # A revocation in a new database takes nothing from anybody.
     max_revokes = None if options.creations else options.guards.max_revokes
     limits = (*check_max_revokes(outcome.plan, max_revokes), *check_primary(outcome))
-    label = "guard:" if options.mode.is_check_mode else "overridden guard:"
+    label = "guard:" if options.mode.is_check_mode else "approved despite guard:"
     lines = list_findings(Action.GUARD, label, [replace(guard, hint=None) for guard in guards])
     verdict = replace(verdict, guards=tuple(guards), overridden=is_overridden, limits=limits, lines=tuple(lines))
     outcome = replace(outcome, verdict=verdict, findings=tuple(warnings))

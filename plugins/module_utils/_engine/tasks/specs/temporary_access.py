@@ -82,7 +82,7 @@ TEMPORARY_ACCESS_OPTIONS: Options = {
         "check": "comment",
         "description": [
             "The person who requested the access. It is recorded in the state store.",
-            "In an AWX job, the user who launched the job overrides this value.",
+            "In an AWX job, the user who launched the job replaces this value.",
         ],
     },
     "approved_by": {
@@ -91,7 +91,7 @@ TEMPORARY_ACCESS_OPTIONS: Options = {
         "description": [
             "The person who approved the request. It is recorded in the state store, and must differ from both"
             " O(requested_by) and O(member).",
-            "In an AWX job, the user who approved the workflow overrides this value, and a grant fails without an"
+            "In an AWX job, the user who approved the workflow replaces this value, and a grant fails without an"
             " approval.",
         ],
     },

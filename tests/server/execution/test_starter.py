@@ -90,8 +90,15 @@ class Project:
         self.output = done.stdout + done.stderr
         return done.returncode == 0
 
-    def follow_readme(self, step: int) -> None:
-        section = (STARTER / "README.md").read_text(encoding="utf-8").split("\n## ")[step]
+    def follow_readme(self, heading: int | str) -> None:
+        """Add the entries and run the commands of the section with this number or title."""
+        sections = (STARTER / "README.md").read_text(encoding="utf-8").split("\n## ")
+        (section,) = [text for text in sections if text.startswith(str(heading))]
+        for name, entries in re.findall(r"^```yaml\n# (\S+)\n(.*?)^```", section, re.M | re.S):
+            manifest = yaml.safe_load((self.path / name).read_bytes())
+            for key, items in yaml.safe_load(entries).items():
+                manifest[key] = [*manifest.get(key, []), *items]
+            (self.path / name).write_text(yaml.safe_dump(manifest), encoding="utf-8")
         for command in re.findall(r"^\$ (.*)", section, re.M):
             self.run_as_admin(command)
 
@@ -284,6 +291,33 @@ def test_month_of_everyday_jobs(db: Database, project: Project) -> None:
 
 @pytest.mark.slow(ci=False)
 @pytest.mark.versions(min=16)
+def test_examples_of_everyday_jobs(db: Database, project: Project) -> None:
+    def merge() -> None:
+        assert project.run("git add . && git -c user.name=a -c user.email=a@example.com commit --allow-empty -m Change")
+        assert project.run_job("gitlab", "plan") and project.run_job("gitlab", "apply"), project.output
+
+    db.sql("GRANT pg_signal_backend, pg_read_all_stats TO access_admin")
+    project.follow_readme(3)
+    db.connect(dbname="warehouse").execute("SET ROLE warehouse_owner; CREATE TABLE imports.rates ()")
+    assert project.run("git init -b main && git remote add origin .")
+    without_dana = (project.path / "access/cluster.yml").read_bytes()
+
+    project.follow_readme("Add a login")
+    project.follow_readme("Grant or revoke a privilege")
+    for password in ("un-guess-able-6", "un-guess-able-7"):
+        project.secrets["ROLE_PASSWORD_DANA"] = password
+        merge()
+        assert db.logs_in("dana", password)
+    assert db.connect("dana", dbname="warehouse").execute("TABLE imports.rates").fetchall() == []
+
+    (project.path / "access/cluster.yml").write_bytes(without_dana)
+    project.follow_readme("Offboard someone")
+    merge()
+    assert "dana" not in db.roles()
+
+
+@pytest.mark.slow(ci=False)
+@pytest.mark.versions(min=16)
 def test_assertion_protects_the_payments(db: Database, project: Project) -> None:
     project.follow_readme(3)
     db.connect(dbname="shop").execute("SET ROLE shop_owner; CREATE TABLE sales.payments (id int, country text)")
@@ -344,7 +378,7 @@ def test_export_replaces_the_sample(db: Database, project: Project) -> None:
     project.follow_readme(3)
     db.connect(dbname="shop").execute("ALTER TABLE orders RENAME TO purchases")
     assert project.run_job("github", "drift"), project.output
-    project.follow_readme(7)
+    project.follow_readme("Find out who has access")
     assert "Database shop:" in project.output
     assert db.connect("shop_app", dbname="shop").execute("SELECT count(*) FROM purchases").fetchone() == (0,)
 

@@ -9,6 +9,7 @@ from __future__ import annotations
 import json
 import pwd
 import shlex
+import subprocess
 import sys
 from collections.abc import Iterator
 from dataclasses import dataclass
@@ -18,7 +19,7 @@ import companions
 import pytest
 import yaml
 
-from tests.support import sshd
+from tests.support import servers, sshd
 from tests.support.downloads import fetch_or_skip
 from tests.support.harness import Cluster, Database, Runner
 from tests.support.harness.cluster import start_another_server
@@ -119,6 +120,28 @@ def test_recipe_plans_applies_and_exports(project: Project) -> None:
         assert "WARNING" not in played.output, played.output
         assert "$HOME" not in played.output
     assert project.host.run("sudo find /home /tmp /var/tmp -type f") == ""
+
+
+@pytest.mark.slow(ci=False)
+def test_tunnel_reaches_the_server_from_the_controller(project: Project) -> None:
+    db = project.db
+    db.sql("ALTER ROLE postgres PASSWORD 'un-guess-able'")
+    (fence,) = [fence for fence in FENCES if "$ ssh " in fence.text]
+    text = fence.text.replace("15432", str(servers.find_free_port())).replace(":5432", f":{db.server.port}")
+    tunnel, command = (shlex.split(line)[1:] for line in text.splitlines())
+    ssh = ["ssh", "-F", str(project.host.client_configuration), "-S", str(project.directory / "control")]
+    task = {"pg_access.reconcile.pg_role_reconcile": {"login_db": db.name, "manifest": {"roles": [{"name": "app"}]}}}
+    site = [{"hosts": "localhost", "gather_facts": False, "tasks": [task]}]
+    (project.directory / "site.yml").write_text(json.dumps(site), encoding="utf-8")
+    variables = dict(word.split("=") for word in command[:2])
+
+    # The control socket lets the test close the tunnel.
+    subprocess.run([*ssh, "-M", *tunnel[1:-1], "60"], check=True, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+    try:
+        played = play(db, project.directory, *command[3:], PGPASSWORD="un-guess-able", **variables)
+    finally:
+        subprocess.run([*ssh, "-O", "exit", "db1"], check=True, capture_output=True)
+    assert played.changed == 1 and "127.0.0.1" in played.output, played.output
 
 
 @pytest.mark.slow(ci=False)

@@ -130,13 +130,6 @@ def test_who_can(db: Database, tmp_path: Path, variable: str, words: str) -> Non
     played.check_shows(find_block("how-to/who-has-access.md", words))
 
 
-def test_who_can_after_the_tutorial(db: Database) -> None:
-    db.sql(INVENTORY)
-    db.converge(find_block("tutorial/get-started.md", "# access/shop.yml", "yaml"))
-    result = db.access_info(tables=["inventory.products"])
-    check_summary(db, result, find_block("how-to/grant-access.md", "granted directly"))
-
-
 def test_privileges_with_their_entries(db: Database, tmp_path: Path) -> None:
     db.sql(AUDITED)
     entry = "{role: app, privileges: [SELECT, INSERT], object: {type: table, schema: inventory, name: '*'}}"

@@ -4,51 +4,37 @@ releases:
     changes:
       known_issues:
       - PostgreSQL 19 is tested with a beta release, and AWX and managed services only
-        with simulations.
+        with simulations. Microsoft Entra logins have not been tried on Azure.
       - PostgreSQL does not expire privileges or memberships by itself. Schedule the
         ``revoke_expired`` playbook to enforce expiries promptly.
+      - The collection does not defend against the owner of a database. The threat model
+        lists the other attacks that it does not prevent.
+      - The starter project's pipelines have not been run on GitHub or GitLab, although
+        their commands are tested.
       - pg_role_reconcile - privileges that a role keeps through ``privilege_reconciliation``
         do not affect ``changed``. To detect new grants to such a role, also monitor
         ``suppressed_revoke_count``.
-      major_changes:
-      - The ``check_assertions``, ``check_awx_job``, ``check_drift``, ``check_pull_request``,
-        ``export``, ``grant_temporary_access``, ``ldap_sync``,
-        ``revoke_expired``, ``revoke_temporary_access`` and ``who_can``
-        playbooks run common tasks.
-      - The starter project in ``examples/starter`` has pipelines for GitHub Actions
-        and GitLab CI.
-      - awx_job_template role - create AWX job templates and workflows for approving
-        plans and requesting temporary access.
-      - pg_access_info - report current access and the source of each privilege.
-      - pg_role_export - generate a manifest from an existing database or cluster.
-      - pg_role_reconcile - adopt an existing database gradually with the ``adopt``
-        and ``additive`` modes, or let individual roles keep their undeclared privileges
-        with ``privilege_reconciliation``.
-      - pg_role_reconcile - apply a YAML manifest in one transaction per database,
-        revoking undeclared privileges in managed schemas. A manifest covers roles
-        and their settings, memberships, schemas, object ownership, and object, column
-        and default privileges. Partitions and inheritance children follow their parent,
-        and access can expire.
-      - pg_role_reconcile - manage a whole cluster with one plan, selecting its databases
-        by name or pattern.
-      - pg_role_reconcile - read pgroles files with ``manifest_format``, and the resources
-        of a Kubernetes operator.
-      - pg_role_reconcile - show in check mode which roles gain or lose effective
-        access, and save the plan for approval. With ``plan_for``, a read-only login
-        can produce the admin login's plan in a pull request.
-      - pg_role_reconcile - stop unsafe plans with guards, and enforce access policy
-        with assertions. The extra variable ``pg_access_approve`` overrides the guards
-        for one plan.
-      - pg_role_reconcile - with ``output_dir``, save the plan as an SQL script on
-        the controller, along with an undo script, a searchable HTML report and an
-        access review.
-      - pg_temporary_access - grant or revoke a temporary membership.
-      - reconcile role - run ``pg_role_reconcile`` with options taken from role variables.
-      release_summary: This is the first release of ``pg_access.reconcile``, which
-        manages PostgreSQL roles, memberships, privileges and passwords declaratively.
-        Tasks connect from the controller or run on the database hosts over SSH. The
-        collection requires PostgreSQL 15 to 19, ansible-core 2.16 or later, and psycopg
-        3.1.7 or later.
+      release_summary: |
+        This is the first release of ``pg_access.reconcile``, which makes the roles, memberships, privileges and
+        passwords of PostgreSQL match a YAML manifest. Unlike ``community.postgresql`` tasks, it also revokes undeclared
+        privileges in the schemas that you list.
+
+        - **Declare access** for one database or a whole cluster, including object ownership, default privileges, and
+          the settings and ``security_labels`` of roles, such as those of Microsoft Entra logins.
+        - **Add a service in one change.** A cluster task creates a missing database whose manifest has a
+          ``database_owner``, along with its roles and schemas. It never drops or alters a database.
+        - **Review the plan** in check mode, which shows what each role gains or loses. An apply can be limited to that
+          plan, and verifies the catalogs before each commit.
+        - **Stop mistakes.** Guards stop a risky plan until you approve it, and assertions enforce your own policy.
+        - **Adopt a server gradually.** Start from an export or from pgroles files, and let legacy logins keep their
+          undeclared privileges until you have reviewed them.
+        - **Limit access in time** with expiries and temporary memberships, and synchronize logins from LDAP.
+        - **Keep evidence:** the plan as SQL, an undo script, an access review and an HTML report.
+        - **Automate it** with the starter project in ``examples/starter``, which has pipelines for GitHub Actions and
+          GitLab CI, or with an approval workflow in AWX.
+
+        The collection requires PostgreSQL 15 to 19, ansible-core 2.16 or later, and psycopg 3.1.7 or later. Tasks
+        connect from the controller or run on the database hosts, and do not need a superuser.
     fragments:
     - 1.0.0.yml
     modules:
@@ -80,5 +66,9 @@ releases:
         namespace: null
       - description: Build a manifest from LDAP users and groups
         name: ldap_manifest
+        namespace: null
+      lookup:
+      - description: List the logins that need a password
+        name: password_logins
         namespace: null
     release_date: '2026-12-26'

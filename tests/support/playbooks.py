@@ -57,8 +57,8 @@ class Played(NamedTuple):
         return re.findall(r"\[WARNING\]: \S+@\S+:\d+: (.*)", self.output)
 
     @property
-    def override(self) -> str:
-        """The last value for ``-e`` that check mode has printed to override guards."""
+    def approval(self) -> str:
+        """The last value for ``-e`` that check mode has printed to approve guarded plans."""
         assert self.status == 0, self.output
         return str(re.findall(r"-e (pg_access_approve=\S+)$", self.output, re.M)[-1])
 

@@ -101,9 +101,9 @@ def test_admin_login_applies_the_plan_of_a_pull_request(db: Database, project: P
     assert "@all {{ 6 * 7 }}" in plan
     assert "dashboard" not in db.roles()
 
-    assert checked.override in plan
+    assert checked.approval in plan
     project.run("merge.yml", dashboard_password=PASSWORD, fingerprint_key=KEY, succeeds=False)
-    digest = checked.override.partition("=")[2]
+    digest = checked.approval.partition("=")[2]
     project.run("merge.yml", dashboard_password=PASSWORD, fingerprint_key=KEY, pg_access_approve=digest)
     assert db.logs_in("dashboard", PASSWORD)
     assert json.loads((project.directory / "shop.plan").read_text(encoding="utf-8")) == {}

@@ -45,7 +45,7 @@ def test_readme_shows_real_output(db: Database, tmp_path: Path) -> None:
     checked.check_shows(omit_digest("\n".join(output)))
     assert "shop_app" not in db.roles()
 
-    play(db, tmp_path, "site.yml", "-e", checked.override)
+    play(db, tmp_path, "site.yml", "-e", checked.approval)
     can_read = "SELECT has_table_privilege(%s, 'sales.customers', 'SELECT')"
     assert db.value(can_read, "shop_app")
     assert not db.value(can_read, "old_intern")
@@ -71,7 +71,7 @@ def test_guide_shows_real_output(db: Database, tmp_path: Path, guide: str) -> No
         elif fence.language == "console":
             commands = [line.removeprefix("$ ").split() for line in fence.text.splitlines()]
             for _program, playbook, *words in [command for command in commands if command[0] == "ansible-playbook"]:
-                words = [played.override if played and "pg_access_approve" in word else word for word in words]
+                words = [played.approval if played and "pg_access_approve" in word else word for word in words]
                 played = play(db, tmp_path, playbook, *(adapt_to_database(db, word) for word in words))
                 assert played.status == 0, played.output
                 assert len(played.warnings) == played.output.count("! guard: "), played.output

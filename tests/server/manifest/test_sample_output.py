@@ -17,8 +17,6 @@ from tests.support.playbooks import SHOP, adapt_to_database, play, read_fences
 
 pytestmark = pytest.mark.versions(min=18)
 
-INVENTORY = "CREATE SCHEMA inventory; CREATE TABLE inventory.products (); CREATE TABLE inventory.stock ()"
-
 #: The database of who-has-access.md.
 AUDITED = """
 CREATE ROLE app_owner; CREATE ROLE app LOGIN; CREATE ROLE inventory_reader;

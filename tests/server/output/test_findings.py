@@ -40,13 +40,13 @@ def test_findings_name_every_role(db: Database, admin_login: AdminLogin, tmp_pat
     assert names[-1] in report.partition(result.findings[-1]["message"])[2].partition("<")[0]
 
 
-@pytest.mark.parametrize(("overridden", "severity"), [(False, "error"), (True, "info")])
-def test_check_mode_returns_its_guards(db: Database, overridden: bool, severity: str) -> None:
+@pytest.mark.parametrize(("approved", "severity"), [(False, "error"), (True, "info")])
+def test_check_mode_returns_its_guards(db: Database, approved: bool, severity: str) -> None:
     db.sql("CREATE ROLE app LOGIN; CREATE SCHEMA s; CREATE TABLE s.t ()")
     db.sql("GRANT USAGE ON SCHEMA s TO app; GRANT SELECT ON s.t TO app")
-    digests = [db.reconcile("schemas: [{name: s}]", check=True).plan_digest] if overridden else []
+    digests = [db.reconcile("schemas: [{name: s}]", check=True).plan_digest] if approved else []
     result = db.reconcile("schemas: [{name: s}]", check=True, plan={}, pg_access_approve=digests)
-    assert result.stopped_by_guard != overridden
+    assert result.stopped_by_guard != approved
     assert not result.failed
     assert {(item["severity"], *item["roles"]) for item in result.find_findings("unsafe_plan")} == {(severity, "app")}
 

@@ -33,7 +33,7 @@ def get_warnings(db: Database, result: Result) -> list[str]:
 def run_both(db: Database, manifest: Any, **options: Any) -> list[str]:
     """Check that check mode and the apply have the same warnings, and return them.
 
-    With ``approve``, check mode overrides the guards too, and so does not warn about them.
+    With ``approve``, check mode approves the guarded plan too, and so does not warn about them.
     """
     digests = [db.reconcile(manifest, check=True, **options).plan_digest] if options.get("approve") else []
     predicted = get_warnings(db, db.reconcile(manifest, check=True, pg_access_approve=digests, **options))

@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Test that only ``pg_access_approve``, with the digest of the very plan, overrides a guard."""
+"""Test that only ``pg_access_approve``, with the digest of the very plan, approves a guarded plan."""
 
 from __future__ import annotations
 
@@ -36,11 +36,11 @@ def test_apply_needs_what_check_mode_prints(db: Database, tmp_path: Path, option
     checked = play(db, tmp_path, "site.yml", "--check")
     assert "error_code: unsafe_plan" in play(db, tmp_path, "site.yml").output
     assert db.value(HAS_ACCESS)
-    assert play(db, tmp_path, "site.yml", "-e", checked.override).status == 0
+    assert play(db, tmp_path, "site.yml", "-e", checked.approval).status == 0
     assert not db.value(HAS_ACCESS)
 
 
-def test_override_does_not_carry_over_to_another_plan(db: Database, admin_login: AdminLogin) -> None:
+def test_approval_does_not_carry_over_to_another_plan(db: Database, admin_login: AdminLogin) -> None:
     login = admin_login()
     if login:
         db.sql("GRANT o TO adm")
@@ -55,7 +55,7 @@ def test_override_does_not_carry_over_to_another_plan(db: Database, admin_login:
     assert db.reconcile(MANIFEST, plan=saved, pg_access_approve=[first, second], **login).changed
 
 
-def test_override_must_be_a_literal_extra_variable(db: Database, tmp_path: Path) -> None:
+def test_approval_must_be_a_literal_extra_variable(db: Database, tmp_path: Path) -> None:
     digest = db.reconcile(MANIFEST, check=True).plan_digest
     task = {"login_db": db.name, "manifest": MANIFEST}
     write_playbook(tmp_path, {**task, "keywords": {"vars": {"pg_access_approve": digest, "other": digest}}})
@@ -65,14 +65,14 @@ def test_override_must_be_a_literal_extra_variable(db: Database, tmp_path: Path)
     assert db.value(HAS_ACCESS)
 
 
-def test_override_for_several_databases(db: Database, tmp_path: Path) -> None:
+def test_approval_for_several_databases(db: Database, tmp_path: Path) -> None:
     other = db.cluster.create_database()
     with db.connect(dbname=other) as connection:
         connection.execute(OBJECTS)
     manifest = {"roles": [{"name": "new"}]}
     write_playbook(tmp_path, {"manifest": manifest, "databases": {db.name: MANIFEST, other: MANIFEST}})
-    override = play(db, tmp_path, "site.yml", "--check").override
+    approval = play(db, tmp_path, "site.yml", "--check").approval
     assert play(db, tmp_path, "site.yml").status != 0
     assert db.value(HAS_ACCESS)
-    assert play(db, tmp_path, "site.yml", "-e", override).status == 0
+    assert play(db, tmp_path, "site.yml", "-e", approval).status == 0
     assert db.connect(dbname=other).execute(HAS_ACCESS).fetchone() == (False,)

@@ -129,7 +129,7 @@ def test_apply_leaves_no_planned_undo_script(db: Database, tmp_path: Path) -> No
     assert tenants.run(READER, check=True).sql == planned.sql
 
 
-def test_override_covers_only_the_databases_that_its_plan_left_out(tenants: Tenants) -> None:
+def test_approval_covers_only_the_databases_that_its_plan_left_out(tenants: Tenants) -> None:
     tenants.converge(READER)
     tenants.execute("t_a", "DROP TABLE s.t")
     digest = tenants.run(READER, check=True).plan_digest

@@ -127,7 +127,7 @@ class Guards:
         max_member_removals: The maximum number of removed directory users, or None for the default.
         expected_system_identifier: The system identifier that the cluster must have, or None for any.
         in_workflow: Whether plans are made and approved in an AWX workflow.
-        overriding_plans: The plans that may run despite their guards, in the form of saved plans.
+        guard_approvals: The plans that may run despite their guards, in the form of saved plans.
     """
 
     saved_plans: tuple[Mapping[str, Any], ...] | None = None
@@ -135,7 +135,7 @@ class Guards:
     max_member_removals: int | None = None
     expected_system_identifier: str | None = None
     in_workflow: bool = False
-    overriding_plans: tuple[Mapping[str, Any], ...] = ()
+    guard_approvals: tuple[Mapping[str, Any], ...] = ()
 
     @property
     def requires_approval(self) -> bool:
@@ -150,7 +150,7 @@ class PartOptions:
     Attributes:
         scope: What the transaction may change.
         database: The database that the connection must have reached, as the cluster part's connection sees it.
-        overridden: Whether the part may run despite its guards.
+        guards_approved: Whether the part may run despite its guards.
         preceding: The cluster part, while it is not committed and has to be predicted.
         digest: The result of ``identify_part`` that the transaction must repeat. None while the part is previewed.
         creation: The creation of the part's database, which precedes its transaction. While the part is previewed, the
@@ -162,7 +162,7 @@ class PartOptions:
 
     scope: Part
     database: Identity
-    overridden: bool
+    guards_approved: bool
     preceding: Plan | None = None
     digest: str | None = None
     creation: CreateDatabase | None = None

@@ -136,7 +136,7 @@ def render(lines: Sequence[PlanLine], outcomes: Sequence[Outcome], *, applied: b
         elif not (line.blocks or line.dangerous):
             rows.append(Row(get_sign(line), describe(line, applied=applied)))
     verdict = outcomes[-1].verdict
-    if verdict.guards and not (verdict.overridden or applied):
+    if verdict.guards and not (verdict.guards_approved or applied):
         failures.append(STOPPED)
 
     return limit_rows(rows, failures, limit)

@@ -32,7 +32,7 @@ class Verdict:
         errors: The problems that fail the task. In check mode, missing privileges do not, because a reviewer with a
             read-only login still needs the plan.
         guards: The findings of the guards. They are evaluated only if there are no errors.
-        overridden: Whether the plan may run despite them.
+        guards_approved: Whether the plan may run despite them.
         limits: The reasons to stop that no approval lifts: ``max_revokes``, and a standby server.
         lines: The summary lines about the guards and, in check mode, about the other findings.
     """
@@ -40,14 +40,14 @@ class Verdict:
     problems: tuple[Finding, ...] = ()
     errors: tuple[Finding, ...] = ()
     guards: tuple[Finding, ...] = ()
-    overridden: bool = False
+    guards_approved: bool = False
     limits: tuple[Finding, ...] = ()
     lines: tuple[EventLine, ...] = ()
 
     @property
     def stops(self) -> tuple[Finding, ...]:
         """The guards and limits that stop an apply."""
-        return self.limits if self.overridden else (*self.guards, *self.limits)
+        return self.limits if self.guards_approved else (*self.guards, *self.limits)
 
     @property
     def blocking(self) -> bool:

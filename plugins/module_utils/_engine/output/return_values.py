@@ -121,7 +121,7 @@ def _describe_database(outcomes: Sequence[Outcome]) -> dict[str, Any]:
         "temporary_access": list_temporary_memberships(main.temporary_access),
         "next_expiry": _find_next_expiry(main),
         "plan_digest": main.digest,
-        "stopped_by_guard": bool(main.verdict.guards) and not main.verdict.overridden,
+        "stopped_by_guard": bool(main.verdict.guards) and not main.verdict.guards_approved,
         "server": describe_server(main.snapshot),
         "state_store": _describe_store(main.records.status),
     }

@@ -36,7 +36,7 @@ from ..planner.diff.schema_patterns import expand_schema_patterns
 from ..planner.plan import note_unneeded_overrides
 from ..planner.sql.digest import needs_approval
 from ..reconcile.inspect.objects import read_roles
-from ..reconcile.validate.approval import check_approval_of_parts, combine_parts, identify_part, overrides_guards
+from ..reconcile.validate.approval import approves_guards, check_approval_of_parts, combine_parts, identify_part
 from ..reconcile.validate.warnings import warn_about_removed_users
 from ..store.store import Store
 from .cluster_manifest import ClusterManifest
@@ -232,25 +232,25 @@ class ClusterRun:
         """Return the outcome that stands for all parts. In check mode, warn if an apply would stop.
 
         Raises:
-            Failure: This is an apply, and the plan is not approved or its guards are not overridden.
+            Failure: This is an apply, and the plan is not approved or its guards stop it.
         """
         first = self._previews[0]
         options = first.options
         parts = [preview.outcome for preview in self._previews]
         guards = {each.name: each.guard for each in self._unplanned}
         whole = combine_parts(parts, guards, options.planning.policy)
-        whole = replace(whole, verdict=replace(whole.verdict, overridden=overrides_guards(whole, options)))
+        whole = replace(whole, verdict=replace(whole.verdict, guards_approved=approves_guards(whole, options)))
         stops = whole.verdict.stops
         denials = [each.denial for each in self._unplanned if each.denial]
         if options.mode.is_check_mode:
             first.db.report(*warn_about_removed_users(whole, options.planning.policy.mode))
             if stops:
                 first.db.report(*guards.values())
-            if stops and first.part.overridden:
+            if stops and first.part.guards_approved:
                 message = "an apply would fail here: pg_access_approve does not have the digest of this plan"
                 first.db.report(Finding.warning("apply_would_stop", message))
         elif denials and not first.outcome.snapshot.can_manage_roles:
-            # Such a login can be a reviewer's, so check mode has shown the whole plan, without a guard to override.
+            # Such a login can be a reviewer's, so check mode has shown the whole plan, without a guard to approve.
             raise denials[0].with_problems([each.to_problem() for each in denials[1:]])
         elif problems := check_approval_of_parts(whole, parts, guards, options) or stops:
             errors = [each.warning for each in self._unplanned]
@@ -260,15 +260,17 @@ class ClusterRun:
     def _hold_to_preview(self, preview: _Preview, whole: Outcome) -> Options:
         """Return the options with which a part can do only what its preview has shown."""
         expected = preview.outcome
-        overridden = whole.verdict.overridden
+        guards_approved = whole.verdict.guards_approved
         cluster = preview.part.preceding
         if cluster is not None and cluster.changes:
             # The part will find the cluster part committed, and see only its own effect on access. That can include a
             # loss which the plan as a whole lacks, and the guards concern the whole plan.
             expected = replace(expected, impact=replace(expected.impact, digest=expected.impact.own_digest))
-            overridden = overridden or any(map(needs_approval, cluster.changes))
+            guards_approved = guards_approved or any(map(needs_approval, cluster.changes))
         digest = identify_part(expected, preview.options.planning.policy)
-        part = replace(preview.part, overridden=overridden, preceding=None, digest=digest, shown_digest=expected.digest)
+        part = replace(
+            preview.part, guards_approved=guards_approved, preceding=None, digest=digest, shown_digest=expected.digest
+        )
         # A new database has an OID of its own by now.
         part = replace(part, database=preview.run.get_identity())
         return replace(preview.options, part=part)
@@ -350,7 +352,7 @@ class ClusterRun:
             outcome,
             findings=select_own(outcome.findings),
             plan=replace(outcome.plan, findings=select_own(outcome.plan.findings)),
-            verdict=replace(outcome.verdict, overridden=whole.verdict.overridden),
+            verdict=replace(outcome.verdict, guards_approved=whole.verdict.guards_approved),
         )
         if preview is first:
             inheriting = list_inheriting(line for each in others for line in each.outcome.impact.lines)
@@ -421,12 +423,12 @@ def _preview_cluster(run: ManifestRun, db: Database, store: Store, others: Seque
     """Plan the roles, memberships, passwords and shared objects. ``others`` are the runs of the databases."""
     options = run.complete_options(db, CLUSTER)
     guards = options.guards
-    # An override names the digest of the whole plan, so it can be verified only once all parts are planned.
-    overridden = guards.requires_approval if guards.in_workflow else bool(guards.overriding_plans)
+    # pg_access_approve names the digest of the whole plan, so it can be verified only once all parts are planned.
+    guards_approved = guards.requires_approval if guards.in_workflow else bool(guards.guard_approvals)
     scope = ClusterPart(frozenset(str(entry.name) for entry in run.policy.grants if entry.kind == "database"))
     goal = ObservedManifest(run.policy, run.get_cutoff(), [each.database for each in others], report=False)
     new_owners = {each.future_owner.role: each.database for each in others if each.future_owner}
-    part = PartOptions(scope, run.get_identity(), overridden, new_owners=new_owners)
+    part = PartOptions(scope, run.get_identity(), guards_approved, new_owners=new_owners)
     return _preview(run, goal, db, store, options, part)
 
 
@@ -436,7 +438,7 @@ def _preview_database(
     """Plan a database, given the cluster part and any creation of the store in an earlier part."""
     options = replace(run.options, guards=first.options.guards).with_planning(passwords=PasswordOptions())
     options = options.assuming(AssumedChanges(state_changes=tuple(store_creation)))
-    part = PartOptions(DatabasePart(run.database), run.get_identity(), first.part.overridden, first.outcome.plan)
+    part = PartOptions(DatabasePart(run.database), run.get_identity(), first.part.guards_approved, first.outcome.plan)
     if run.future_owner is not None:
         roles = first.outcome.prepared or first.outcome.snapshot
         part = replace(part, creation=plan_creation(run.database, run.future_owner, roles))

@@ -155,7 +155,7 @@ class ManifestRun(DatabaseRun):
         # The saved form of a reviewer's plan also says what the apply may add to it.
         by_digest = {plan["digest"]: plan for plan in saved or ()}
         approved = tuple(by_digest.get(digest, {"digest": digest}) for digest in self._task.request.approved_digests)
-        options = self.options.with_guards(saved_plans=saved, overriding_plans=approved)
+        options = self.options.with_guards(saved_plans=saved, guard_approvals=approved)
         if db.settings.plan_for is not None:
             # A reviewer cannot compare passwords, and changing one needs no approval.
             options = options.with_planning(passwords=replace(options.planning.passwords, update="on_create"))

@@ -58,15 +58,15 @@ def _check_part(outcome: Outcome, previewed: str | None, policy: PolicyOptions) 
     return [Finding(message=message, hint="Run the task again.", code="concurrent_update")]
 
 
-def overrides_guards(outcome: Outcome, options: Options) -> bool:
+def approves_guards(outcome: Outcome, options: Options) -> bool:
     """Return whether this plan may run despite its guards. A saved plan is not enough: any pipeline can save one."""
     if options.part is not None:
-        return options.part.overridden
+        return options.part.guards_approved
     guards = options.guards
     if guards.in_workflow:
         # There, a plan counts as saved only once a person has approved it.
         return guards.requires_approval
-    return bool(guards.overriding_plans) and _matches_any(outcome, guards.overriding_plans, options.planning.policy)
+    return bool(guards.guard_approvals) and _matches_any(outcome, guards.guard_approvals, options.planning.policy)
 
 
 def has_changes_to_approve(outcome: Outcome) -> bool:
@@ -82,7 +82,7 @@ def identify_part(outcome: Outcome, policy: PolicyOptions) -> str:
 
 
 def combine_parts(parts: Sequence[Outcome], unplanned: Mapping[str, Finding], policy: PolicyOptions) -> Outcome:
-    """Return an outcome that stands for a whole plan in ``check_approval`` and ``overrides_guards``.
+    """Return an outcome that stands for a whole plan in ``check_approval`` and ``approves_guards``.
 
     It is the first of ``parts``, the cluster part, with the guards of all. Its digest covers every database, including
     those without changes, so that an additional one makes the plan stale.

@@ -33,7 +33,7 @@ from ...planner.sql.locks import find_lock_problems, find_lock_warnings
 from ..goals import Goal
 from ..progress import Progress
 from ..proposal import Proposal
-from .approval import check_approval, overrides_guards
+from .approval import approves_guards, check_approval
 from .assessment import Assessment
 from .server_checks import check_encoding, check_setting_values
 from .warnings import warn_about_plan, warn_about_removed_users
@@ -78,13 +78,13 @@ def validate_plan(
     warnings += find_lock_warnings(outcome.locks, outcome.server.lock_table)
     warnings += warn_about_plan(db.connection, outcome)
     guards = [*assessment.guards, *goal.check_changes(proposal, outcome, options)]
-    is_overridden = bool(guards) and overrides_guards(outcome, options)
+    guards_approved = bool(guards) and approves_guards(outcome, options)
     # A revocation in a new database takes nothing from anybody.
     max_revokes = None if options.creations else options.guards.max_revokes
     limits = (*check_max_revokes(outcome.plan, max_revokes), *check_primary(outcome))
     label = "guard:" if options.mode.is_check_mode else "approved despite guard:"
     lines = list_findings(Action.GUARD, label, [replace(guard, hint=None) for guard in guards])
-    verdict = replace(verdict, guards=tuple(guards), overridden=is_overridden, limits=limits, lines=tuple(lines))
+    verdict = replace(verdict, guards=tuple(guards), guards_approved=guards_approved, limits=limits, lines=tuple(lines))
     outcome = replace(outcome, verdict=verdict, findings=tuple(warnings))
     if not options.mode.is_check_mode:
         return outcome
@@ -164,13 +164,13 @@ def _announce_findings(outcome: Outcome, options: Options) -> Outcome:
     warnings += [
         Finding.warning("apply_would_fail", f"an apply would fail here: {problem.text}") for problem in failures
     ]
-    if not verdict.overridden:
+    if not verdict.guards_approved:
         # The summary lists each loss, so one warning is enough for all findings of a guard.
         for same in group_by(verdict.guards, lambda guard: guard.brief or guard.text).values():
             text = replace(same[0], message=same[0].brief or same[0].message).text
             warnings.append(Finding.warning("apply_would_stop", f"an apply would fail here: {text}"))
     warnings += [*verdict.problems, *verdict.stops]
-    if verdict.overridden:
+    if verdict.guards_approved:
         warnings += [replace(guard, severity=INFO) for guard in verdict.guards]
     warnings += warn_about_removed_users(outcome, options.planning.policy.mode)
     return replace(outcome, verdict=replace(verdict, lines=tuple(lines)), findings=tuple(warnings))

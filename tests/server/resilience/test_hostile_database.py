@@ -172,3 +172,12 @@ def test_settings_that_are_too_large_to_read_can_be_reset(db: Database) -> None:
     result = db.reconcile({"roles": [{"name": "fat", "login": True, "config": {}}]}, check=True, diff=True)
     assert result.sql == ['ALTER ROLE "fat" RESET "application_name"']
     assert result.diff, "it would be omitted if the result were too large"
+
+
+@pytest.mark.each_version
+def test_view_over_a_foreign_table_without_a_handler_does_not_stop_a_run(db: Database) -> None:
+    db.sql(
+        "CREATE FOREIGN DATA WRAPPER w; CREATE SERVER s FOREIGN DATA WRAPPER w; CREATE FOREIGN TABLE f (a int) SERVER s",
+        "CREATE VIEW near AS TABLE f; CREATE VIEW far AS TABLE near",
+    )
+    assert db.converge(APP).changed

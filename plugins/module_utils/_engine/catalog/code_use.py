@@ -40,11 +40,23 @@ calls AS (
 
 # The fourth to sixth columns use the bits of pg_relation_is_updatable(): UPDATE 4, INSERT 8, DELETE 16.
 # That function locks the view, so it is not called for a view that uses no relation. OFFSET 0 keeps the planner from
-# parsing a rule again for each column.
+# parsing a rule again for each column. The function fails for a view over a foreign table whose wrapper has no
+# handler, such as dblink_fdw, so such a view counts as updatable.
 _VIEWS = f"""
+WITH RECURSIVE without_handler(oid) AS (
+    SELECT ftrelid FROM pg_foreign_table
+    JOIN pg_foreign_server AS s ON s.oid = ftserver JOIN pg_foreign_data_wrapper AS w ON w.oid = s.srvfdw
+    WHERE w.fdwhandler = 0
+    UNION
+    SELECT r.ev_class FROM without_handler AS h
+    JOIN pg_depend AS d ON d.refclassid = 'pg_class'::regclass AND d.refobjid = h.oid
+    JOIN pg_rewrite AS r ON d.classid = 'pg_rewrite'::regclass AND r.oid = d.objid
+)
 SELECT c.oid::int8, c.relnamespace::int8, {SECURITY_INVOKER},
-       CASE WHEN count(t.oid) > 0 THEN pg_relation_is_updatable(c.oid, false) ELSE i.events END,
-       CASE WHEN count(t.oid) > 0 THEN pg_relation_is_updatable(c.oid, true) ELSE i.events END,
+       CASE WHEN c.oid IN (TABLE without_handler) THEN 28
+            WHEN count(t.oid) > 0 THEN pg_relation_is_updatable(c.oid, false) ELSE i.events END,
+       CASE WHEN c.oid IN (TABLE without_handler) THEN 28
+            WHEN count(t.oid) > 0 THEN pg_relation_is_updatable(c.oid, true) ELSE i.events END,
        i.events,
        json_agg(json_build_array(
            t.oid::int8, t.relnamespace::int8, a.attname,

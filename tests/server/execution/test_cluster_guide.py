@@ -87,6 +87,10 @@ def test_cluster_is_exported_extended_and_rebuilt(db: Database, project: Path) -
     assert [run(db, project, "site.yml").changed for _time in range(2)] == [1, 0]
     assert db.roles() == {"app", "app_owner", "staff", "wiki_owner"}
 
+    (project / "access/databases/billing.yml").write_text(find_fence("database_owner:"), encoding="utf-8")
+    assert [run(db, project, "site.yml").changed for _time in range(2)] == [1, 0]
+    db.connect("billing_app", dbname="billing")
+
     with start_another_server(db.version) as server:
         fresh = Database(server, db.runner)
         assert [run(fresh, project, "site.yml").changed for _time in range(2)] == [1, 0]

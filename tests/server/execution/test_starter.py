@@ -20,11 +20,9 @@ import yaml
 from tests.support import servers
 from tests.support.harness import COLLECTIONS, Database
 from tests.support.paths import CHECKOUT, REMOTE_TEMP
-from tests.support.playbooks import read_fences
 from tests.support.summaries import grant
 
 STARTER = CHECKOUT / "examples" / "starter"
-BILLING = "access/databases/billing.yml"
 
 SECRETS = {
     "ADMIN_PASSWORD": "un-guess-able-1",
@@ -95,9 +93,9 @@ class Project:
         sections = (STARTER / "README.md").read_text(encoding="utf-8").split("\n## ")
         (section,) = [text for text in sections if text.startswith(str(heading))]
         for name, entries in re.findall(r"^```yaml\n# (\S+)\n(.*?)^```", section, re.M | re.S):
-            manifest = yaml.safe_load((self.path / name).read_bytes())
+            manifest = yaml.safe_load((self.path / name).read_bytes()) if (self.path / name).exists() else {}
             for key, items in yaml.safe_load(entries).items():
-                manifest[key] = [*manifest.get(key, []), *items]
+                manifest[key] = manifest[key] + items if key in manifest else items
             (self.path / name).write_text(yaml.safe_dump(manifest), encoding="utf-8")
         for command in re.findall(r"^\$ (.*)", section, re.M):
             self.run_as_admin(command)
@@ -265,8 +263,10 @@ def test_month_of_everyday_jobs(db: Database, project: Project) -> None:
     project.edit("access/databases/shop.yml", "coupon", "voucher")
 
     # A new service, in one pull request. The reviewer plans it before its database exists.
-    (service,) = [fence.text for fence in read_fences("how-to/cluster.md") if fence.file == BILLING]
-    (project.path / BILLING).write_text(service, encoding="utf-8")
+    project.follow_readme("Add a service")
+    project.secrets.update(
+        ROLE_PASSWORD_BILLING_APP="un-guess-able-8", ROLE_PASSWORD_BILLING_MIGRATIONS="un-guess-able-9"
+    )
     merge()
     assert run("plan") and run("apply"), project.output
     db.connect("billing_migrations", dbname="billing").execute("CREATE TABLE billing.invoices ()")

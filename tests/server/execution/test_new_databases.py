@@ -184,6 +184,24 @@ def test_admin_that_does_not_inherit_acts_as_the_owner_and_keeps_connect(db: Dat
     assert 'SET LOCAL ROLE "billing_owner"' in result.sql
 
 
+@pytest.mark.versions(min=16)
+def test_missing_membership_is_not_also_reported_as_a_lockout(db: Database) -> None:
+    service = NewService(db, db.create_admin())
+    db.sql("ALTER ROLE adm RESET createrole_self_grant")
+    (finding,) = service.run(check=True).find_findings("database_unplanned")
+    assert "createrole_self_grant" in finding["message"]
+
+
+def test_service_is_removed_in_three_steps(service: NewService) -> None:
+    service.converge()
+    db = service.db
+    run = partial(db.reconcile, databases={db.name: {"grants": []}}, exclude_databases=["billing"], **service.admin)
+    assert not run({"retirements": [{"role": "app", "reassign_owned_to": "billing_owner"}]}).failed
+    db.sql("DROP DATABASE billing WITH (FORCE)")
+    assert not run({"retirements": [{"role": "billing_owner"}]}).failed
+    assert db.roles() <= {"adm"}
+
+
 def test_database_is_created_as_the_session_role_despite_hostile_settings(db: Database) -> None:
     db.sql("CREATE ROLE boss SUPERUSER; CREATE ROLE login LOGIN NOINHERIT IN ROLE boss")
     for setting in ("default_transaction_read_only = on", "statement_timeout = 1"):

@@ -161,7 +161,8 @@ def assess_plan(
     if is_new:
         # It has no data and no users until its part is committed, so only a lockout matters in between.
         created = predict(snapshot, preceding.changes)
-        assessment.problems += find_lockout(PlannedAccess(created, own.changes))
+        if not decision.problems:  # A missing membership in the owner is also the remedy for a lockout.
+            assessment.problems += find_lockout(PlannedAccess(created, own.changes))
         remaining = PlannedAccess(created, own.changes, new_database=True)
         _add_own_digest(connection, assessment, remaining, desired, own, goal)
     elif own.changes and preceding.changes:

@@ -16,6 +16,8 @@
         login_host: "{{ login_host }}"
         login_port: "{{ login_port }}"
         login_user: "{{ admin_login }}"
+        login_db: "{{ login_db | default(omit) }}"
+        session_role: "{{ session_role | default(omit) }}"
         state_db: "{{ state_db }}"
         manifest: "{{ manifest }}"
         databases: "{{ databases }}"

@@ -12,6 +12,7 @@ import yaml
 
 _TEXTS = (
     """
+    database_owner: app_owner
     role_pattern: "{schema}-{profile}"
     profiles:
       editor:

@@ -395,7 +395,7 @@ def test_module_and_server_agree_on_missing_privileges(
     elif admin_login == "only memberships":
         assert {name for name in ("operator", "schema", "publication", "foreign server") if dropped[name]} == set()
         assert dropped["table"]
-    elif dependent_roles.version >= 16 or "inherited" in admin_login:
-        assert (dependent_roles.version >= 16 and admin_login == "no SET on the new owner" and not strict) == dropped[
-            "table"
-        ]
+    elif dependent_roles.version >= 16:
+        # With ADMIN OPTION, the plan gives the admin login the role's privileges for the statements that need them.
+        succeeds = admin_login == "no INHERIT on the role" or (admin_login == "no SET on the new owner" and not strict)
+        assert dropped["table"] == succeeds

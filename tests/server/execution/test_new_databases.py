@@ -195,10 +195,10 @@ def test_missing_membership_is_not_also_reported_as_a_lockout(db: Database) -> N
 def test_service_is_removed_in_three_steps(service: NewService) -> None:
     service.converge()
     db = service.db
-    run = partial(db.reconcile, databases={db.name: {"grants": []}}, exclude_databases=["billing"], **service.admin)
-    assert not run({"retirements": [{"role": "app", "reassign_owned_to": "billing_owner"}]}).failed
+    options = {"databases": {db.name: {"grants": []}}, "exclude_databases": ["billing"], **service.admin}
+    assert not db.reconcile({"retirements": [{"role": "app", "reassign_owned_to": "billing_owner"}]}, **options).failed
     db.sql("DROP DATABASE billing WITH (FORCE)")
-    assert not run({"retirements": [{"role": "billing_owner"}]}).failed
+    assert not db.reconcile({"retirements": [{"role": "billing_owner"}]}, **options).failed
     assert db.roles() <= {"adm"}
 
 

@@ -52,6 +52,12 @@ def test_objects_in_other_databases_block_a_drop(old: Database, elsewhere: str) 
     )
 
 
+def test_owned_database_is_not_located_in_the_connected_one(old: Database) -> None:
+    name = old.cluster.create_database()
+    old.sql(f"ALTER DATABASE {name} OWNER TO old")
+    old.fails(retire(), "drop_blocked", f"because of 1 object in the cluster: owner of database {name}")
+
+
 @pytest.mark.smoke
 def test_hint_asks_only_for_a_new_owner_if_ownership_is_the_only_blocker(old: Database) -> None:
     name = old.cluster.create_database()

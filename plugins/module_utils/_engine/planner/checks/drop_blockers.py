@@ -157,8 +157,10 @@ class _BlockerFinder:
         role = drop.role
         labels = []
         options = set()
-        for label, option in self._list_local_blockers(role):
+        places = set()
+        for label, option, database in self._list_local_blockers(role):
             labels.append(label)
+            places.add(f'database "{database}"' if database else "the cluster")
             options.add(option)
         if not labels:
             return
@@ -171,25 +173,25 @@ class _BlockerFinder:
             hints.append(self._suggest_options(role, options))
         if drop_owned_is_futile:
             hints.append("Revoke the privileges that were not granted by the object's owner; DROP OWNED keeps them.")
-        objects = f'{format_count(len(labels), "object")} in database "{self._state.server.database}"'
+        objects = f"{format_count(len(labels), 'object')} in {' and '.join(sorted(places))}"
         message = f'role "{role.name}" cannot be dropped because of {objects}: {join_names(labels)}'
         yield _report(drop, message, " ".join(hints), objects=labels)
 
-    def _list_local_blockers(self, role: RoleRef) -> Iterator[tuple[str, str]]:
-        """Yield a description of each remaining dependency, with the retirement option that would remove it."""
+    def _list_local_blockers(self, role: RoleRef) -> Iterator[tuple[str, str, str | None]]:
+        """Yield each remaining dependency's description, the retirement option that removes it, and its database."""
         for dependency in self._dependencies[role.oid]:
             if dependency.database not in (None, self._state.server.database):
                 continue
             relationship = _DESCRIPTIONS.get(dependency.deptype, dependency.deptype)
             for address, label in dependency.describe():
                 if self._remains(dependency, address):
-                    yield f"{relationship} {label}", _get_option(dependency)
+                    yield f"{relationship} {label}", _get_option(dependency), dependency.database
 
         if role.oid not in self._retiring.with_drop_owned:
             for row in self._granted_memberships[role.oid]:
                 member = self._state.ref(row.member).name
                 group = self._state.ref(row.group).name
-                yield f"grantor of the membership of {member} in {group}", _DROP_OWNED
+                yield f"grantor of the membership of {member} in {group}", _DROP_OWNED, None
 
     def _remains(self, dependency: Dependency, address: ObjectAddress) -> bool:
         """Return whether an object still depends on its role after the plan."""

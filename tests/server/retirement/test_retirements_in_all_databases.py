@@ -285,6 +285,18 @@ def test_new_owner_in_another_database_must_exist(db: Database, others: Others) 
     db.converge(manifest)
 
 
+@pytest.mark.versions(min=16)
+def test_admin_is_not_told_to_join_a_new_owner_that_does_not_exist(db: Database, others: Others) -> None:
+    others("_b").execute("CREATE SCHEMA mine AUTHORIZATION old")
+    admin = db.create_admin("old")
+    db.sql(f"ALTER ROLE adm SET createrole_self_grant = 'set, inherit'; GRANT CREATE ON DATABASE {db.name}_b TO adm")
+    manifest = {"roles": [{"name": "new"}], "retirements": [{**RETIRE, "reassign_owned_to": "new"}]}
+    result = db.reconcile(manifest, check=True, **admin)
+    assert [problem["code"] for problem in result.problems] == ["object_missing"], result.msg
+    assert db.reconcile({"roles": manifest["roles"]}, **admin).changed
+    assert not db.reconcile(manifest, **admin).failed and "old" not in db.roles()
+
+
 def test_grants_of_the_role_in_another_database_stop_the_run(db: Database, others: Others) -> None:
     other = others("_b")
     other.execute("CREATE TABLE public.t (); GRANT SELECT ON public.t TO old WITH GRANT OPTION")

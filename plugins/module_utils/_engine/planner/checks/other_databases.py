@@ -181,7 +181,10 @@ def check_other_databases(
         known: The problems in the connected database. Those that concern only a role are not repeated.
     """
     problems = list(_check_unreadable_databases(changes, state))
-    problems += _check_missing_new_owners(changes)
+    missing = list(_check_missing_new_owners(changes))
+    problems += missing
+    # No privilege can be granted to, or on, a role that does not exist.
+    missing_roles = {problem.role for problem in missing}
     authority = Authority(before)
     for database, other in state.other_databases.items():
         local_changes = _localize_changes(changes, database, other)
@@ -191,7 +194,7 @@ def check_other_databases(
         found += check_retirement_permissions(local_changes, other, authority)
         for problem in found:
             concerns_role = (problem.object or "").startswith("role ")
-            if not (concerns_role and problem in known):
+            if problem.role not in missing_roles and not (concerns_role and problem in known):
                 problems.append(_mention_database(problem, database))
     return problems
 

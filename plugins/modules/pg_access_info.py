@@ -366,7 +366,7 @@ server:
       sample: access_admin
     reviewer:
       description: The login that the task connected as. C(executor) is then the role that the plan was made for.
-      returned: when a reviewer plans for another role
+      returned: when pg_role_reconcile plans for another role
       type: str
       sample: access_reader
 error_code:

@@ -97,9 +97,7 @@ def main() -> None:
 
         create_example(sandbox)
         assert run_sql(sandbox, CATALOG) == empty
-        # As the guide says, reassigning the objects stops at a guard.
-        digest = sandbox.play(after, "--check").results["plan_digest"]
-        first = sandbox.play(after, "-e", f"pg_access_approve={digest}").results
+        first = sandbox.play(after).results
         assert first["changed"] is True
         after_manifest = run_sql(sandbox, CATALOG)
         assert after_manifest == after_tasks, sorted(set(after_manifest) ^ set(after_tasks))

@@ -183,11 +183,9 @@ class Tab:
             raise RuntimeError(f"{expression}: {answer['exceptionDetails']}")
         return answer["result"].get("value")
 
-    def press(self, key: str, code: int, modifiers: int = 0) -> None:
+    def press(self, key: str, code: int) -> None:
         for kind in ("rawKeyDown", "keyUp"):
-            self.call(
-                "Input.dispatchKeyEvent", type=kind, key=key, code=key, windowsVirtualKeyCode=code, modifiers=modifiers
-            )
+            self.call("Input.dispatchKeyEvent", type=kind, key=key, code=key, windowsVirtualKeyCode=code)
 
     def type(self, text: str) -> None:
         self.call("Input.insertText", text=text)
@@ -217,10 +215,9 @@ class Tab:
     def _get_events(self) -> list[dict[str, Any]]:
         return [event for event in self._browser.events if event.get("sessionId") == self._session]
 
-    def save_screenshot(self, path: Path, *, whole: bool = False) -> None:
-        """Save a PNG screenshot of the viewport or the full page."""
-        options: dict[str, Any] = {"captureBeyondViewport": True} if whole else {}
-        data = self.call("Page.captureScreenshot", format="png", **options)["data"]
+    def save_screenshot(self, path: Path) -> None:
+        """Save a PNG screenshot of the viewport."""
+        data = self.call("Page.captureScreenshot", format="png")["data"]
         path.write_bytes(base64.b64decode(data))
 
     def print_page(self) -> bytes:

@@ -618,7 +618,7 @@ def expect(
     privileges.expect_on_schemas()
     _add_rules_for_future_objects(flat, after)
     privileges.expect_on_others()
-    _expect_defaults(flat, mode, options, after, expected, kept_owners)
+    _expect_defaults(flat, mode, after, expected, kept_owners)
     return expected
 
 
@@ -1045,7 +1045,7 @@ class AclChange:
         self._replace_orphans(before, after, could_grant, can_grant)
         for (grantee, privilege, _grantor), option in restored.items():
             self._grant_as_owner(after, grantee, privilege, option)
-        self._check_grantors(before, after, could_grant)
+        self._check_grantors(before, could_grant)
         self.entries = {Entry(*row, grantable) for row, grantable in after.items()}
 
     def _public_keeps(self, privilege: str) -> bool:
@@ -1127,9 +1127,7 @@ class AclChange:
         row = (grantee, privilege, self.owner)
         after[row] = after.get(row, False) or option
 
-    def _check_grantors(
-        self, before: dict[Grant, bool], after: dict[Grant, bool], could_grant: set[tuple[str, str]]
-    ) -> None:
+    def _check_grantors(self, before: dict[Grant, bool], could_grant: set[tuple[str, str]]) -> None:
         """Record whether a superuser's grant would have to be revoked. A superuser's REVOKE acts as the owner."""
         holders = {row[:2] for row, grantable in before.items() if grantable} | could_grant
         for row in self.revoked | self.lowered:
@@ -1157,7 +1155,6 @@ class AclChange:
 def _expect_defaults(
     flat: FlatManifest,
     mode: str,
-    options: dict[str, Any],
     after: Catalog,
     expected: Expected,
     kept_owners: set[tuple[str, str]],

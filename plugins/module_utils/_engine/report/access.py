@@ -56,7 +56,7 @@ def collect_access(
         "database": outcome.server.database,
         "version": outcome.server.full_version,
         "executor": outcome.snapshot.ref(outcome.server.current_user).name,
-        "roles": _list_roles(outcome, overview, policy, current),
+        "roles": _list_roles(overview, policy, current),
         "reasons": list(policy.reasons.items()),
         "privileges": privileges,
         "memberships": memberships,
@@ -74,7 +74,7 @@ def _is_user_object(kind: str, schema: str | None) -> bool:
     return kind != "schema" and schema is not None and not is_system_schema(schema)
 
 
-def _list_roles(outcome: Outcome, overview: AccessOverview, policy: Policy, current: Snapshot) -> list[Item]:
+def _list_roles(overview: AccessOverview, policy: Policy, current: Snapshot) -> list[Item]:
     connecting_before = _list_connecting(overview.before)
     connecting_after = _list_connecting(overview.after)
     items = []

@@ -231,6 +231,25 @@ def test_assertions_apply_to_the_new_database(service: NewService) -> None:
     service.converge({**BILLING, "assertions": assertions})
 
 
+def test_group_cannot_become_an_owner_during_a_temporary_membership(service: NewService) -> None:
+    db = service.db
+    if service.admin:
+        db.sql("GRANT pg_signal_backend, pg_read_all_stats TO adm")
+    oncall = {"name": "oncall", "temporary_access": {"eligible": ["app"], "max_duration": "1h"}}
+    service.roles.append(oncall)
+    if service.admin and db.version < 16:
+        service.memberships.append({"role": "oncall", "members": ["adm"]})
+    manifest = service.build_options()["manifest"]
+    assert db.reconcile(manifest, **service.admin).changed
+    request = partial(db.temporary_access, manifest, group="oncall", member="app", **service.admin)
+    assert request(duration="30m", reason="incident").changed
+    refused = service.run({"database_owner": "oncall"})
+    assert [each["roles"] for each in refused.find_findings("unsafe_plan")] == [["oncall", "app"]]
+    assert service.owner is None
+    assert request(state="absent").changed
+    assert CREATE.replace("billing_owner", "oncall") in service.run({"database_owner": "oncall"}).sql
+
+
 def test_named_objects_are_skipped_only_until_the_first_migration(service: NewService) -> None:
     billing = with_grants(grant("app", "INSERT", "s", "invoices"))
     skipped = service.converge(billing).databases["billing"]["skipped_changes"]

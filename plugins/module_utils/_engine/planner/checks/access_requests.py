@@ -23,6 +23,7 @@ from ...common.timestamps import format_timestamp
 from ...model.changes import Change, describe_changes
 from ...model.desired_state import TemporaryMembership
 from ...model.effects import (
+    DatabaseEffect,
     Effect,
     MembershipEffect,
     PrivilegeEffect,
@@ -289,7 +290,7 @@ def _describe_lasting_gain(effect: Effect, version: int) -> tuple[str, list[str]
         return effect.role, [effect.key[0].upper()]
     if isinstance(effect, SchemaEffect) and effect.owner is not None:
         return effect.owner.name, ["ownership of objects"]
-    if isinstance(effect, TransferEffect):
+    if isinstance(effect, (TransferEffect, DatabaseEffect)):
         return effect.owner, ["ownership of objects"]
     if isinstance(effect, RetirementEffect):
         return effect.new_owner, ["ownership of objects"]

@@ -250,6 +250,13 @@ def test_group_cannot_become_an_owner_during_a_temporary_membership(service: New
     assert CREATE.replace("billing_owner", "oncall") in service.run({"database_owner": "oncall"}).sql
 
 
+def test_name_that_login_db_would_store_in_another_encoding_is_refused(service: NewService) -> None:
+    service.db.sql("CREATE DATABASE legacy ENCODING 'LATIN1' LOCALE 'C' TEMPLATE template0")
+    result = service.run(databases={"büro": BILLING}, login_db="legacy")
+    assert [(each["code"], each["object"]) for each in result.problems] == [("not_supported", "büro")]
+    assert "billing_owner" not in service.db.roles()
+
+
 def test_named_objects_are_skipped_only_until_the_first_migration(service: NewService) -> None:
     billing = with_grants(grant("app", "INSERT", "s", "invoices"))
     skipped = service.converge(billing).databases["billing"]["skipped_changes"]

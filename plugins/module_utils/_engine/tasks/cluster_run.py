@@ -149,7 +149,7 @@ class ClusterRun:
                 databases.append(check_new_database(db, run.database, listed))
             except Failure as failure:
                 self._set_aside(db, run, failure)
-        check_names(databases, ())
+        check_names(databases, [each.name for each in databases if each.name not in listed])
         for run in runs:
             try:
                 run.policy = self._manifest.for_database(run.database)

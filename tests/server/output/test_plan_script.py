@@ -22,7 +22,7 @@ from tests.support import preludes
 from tests.support.harness import Cluster, Database, Runner
 from tests.support.output_files import OutputFiles
 from tests.support.properties import Trial, examples
-from tests.support.scripts import find_differences, read_access, read_statements
+from tests.support.scripts import find_differences, read_access, read_not_undone, read_statements
 from tests.support.strategies import cases
 
 READER: dict[str, Any] = {
@@ -309,6 +309,7 @@ def test_secret_from_the_catalog_is_omitted(db: Database, output: OutputFiles) -
     assert not result.failed, result
     assert secret not in output.undo.read_text()
     assert "-- A statement is omitted here because it contains a secret." in output.undo.read_text()
+    assert "previous values that contain a secret" in read_not_undone(output.undo)
 
 
 # ---- plans that are refused

@@ -149,10 +149,13 @@ def make_undo_script(context: ScriptContext, undo: Undo, leaks: Callable[[str], 
             settings, in which a password may have been stored. Such lines are omitted.
     """
     lines = _compose_header(context, "Undo plan")
-    if undo.limitations:
-        lines += ["--", "-- This script does not restore everything:"]
-        lines += _comment(f"- {text}" for text in undo.limitations)
+    limitations = list(undo.limitations)
     body = _compose_undo_blocks(context, undo, leaks)
+    if _OMITTED_STATEMENT in body:
+        limitations.append("previous values that contain a secret")
+    if limitations:
+        lines += ["--", "-- This script does not restore everything:"]
+        lines += _comment(f"- {text}" for text in limitations)
     lines += body
     for number, line in enumerate(lines):
         if line.startswith("--") and leaks(line):

@@ -171,13 +171,14 @@ def _list_new_roles(plan: Plan, new_owners: Mapping[str, str]) -> tuple[list[str
     """Return the new roles to drop, and a limitation for each that would make the one DROP ROLE fail for all."""
     # A script changes neither the state store nor a database.
     readers = {change.role for change in select(plan.state_changes, SetStateReader) if change.granted}
+    kept = "remains with its attributes and password"
     dropped = []
     limitations = []
     for name in (creation.role.name for creation in select(plan.changes, CreateRole)):
         if name in readers:
-            limitations.append(f"role {name} is not dropped, because it can read the state store")
+            limitations.append(f"role {name} {kept}, because it can read the state store")
         elif name in new_owners:
-            limitations.append(f"role {name} is not dropped, because it is to own the new database {new_owners[name]}")
+            limitations.append(f"role {name} {kept}, because it is to own the new database {new_owners[name]}")
         else:
             dropped.append(name)
     return dropped, limitations

@@ -52,6 +52,16 @@ def test_objects_in_other_databases_block_a_drop(old: Database, elsewhere: str) 
     )
 
 
+@pytest.mark.versions(min=16)
+@pytest.mark.parametrize("retired", ["person", "team"])
+def test_admin_drops_a_role_whose_membership_a_superuser_granted(db: Database, retired: str) -> None:
+    db.sql("CREATE ROLE team; CREATE ROLE person LOGIN IN ROLE team")
+    admin = db.create_admin("team", "person")
+    kept = {"name": "team"} if retired == "person" else {"name": "person", "login": True, "member_of": []}
+    result = db.converge({"roles": [kept], "retirements": [{"role": retired}]}, **admin)
+    assert result.sql == [f'DROP ROLE "{retired}"']
+
+
 def test_owned_database_is_not_located_in_the_connected_one(old: Database) -> None:
     name = old.cluster.create_database()
     old.sql(f"ALTER DATABASE {name} OWNER TO old")

@@ -45,6 +45,9 @@ def choose_grantors(changes: Sequence[Change], snapshot: Snapshot, retiring: Set
     if snapshot.server.version < 16 or not (removals or additions or retiring):
         return list(changes)
 
+    if find_default_grantor(snapshot) != BOOTSTRAP_OID:
+        # Only a superuser can revoke what a superuser granted, but DROP ROLE removes the row whoever runs it.
+        removals = [change for change in removals if not _can_be_left_to_drop_role(change, retiring)]
     kept, orphaned = _split_rows(removals, additions, snapshot, retiring)
     removals = _remove_orphaned_rows(removals, kept, orphaned, snapshot)
     for edge, rows in orphaned.items():
@@ -63,6 +66,12 @@ def choose_grantors(changes: Sequence[Change], snapshot: Snapshot, retiring: Set
         result.append(_assign_grantor(addition, kept.get(edge, ()), admins, memberships, snapshot))
     result += order_removals(removals, snapshot)
     return result
+
+
+def _can_be_left_to_drop_role(change: RemoveMember, retiring: Set[int]) -> bool:
+    """Return whether a row belongs to a retired role, and has the only grantor that no other change can affect."""
+    group, member, grantor = get_row_key(change)
+    return grantor == BOOTSTRAP_OID and not retiring.isdisjoint((group, member))
 
 
 def _split_rows(

@@ -111,9 +111,32 @@ def test_remedy_for_skipped_default_privileges_lets_the_next_run_succeed(db: Dat
     (finding,) = db.reconcile(manifest, **admin).find_findings("default_privileges_skipped")
     db.sql("SET ROLE app; CREATE TABLE s.t (); RESET ROLE")
     assert db.reconcile(manifest, **admin).error_code == "insufficient_privilege"
-    db.sql(*(step["sql"] for step in finding["remedy"]))
+    (step,) = finding["remedy"]
+    assert step["run_as"] == ("a superuser" if db.version >= 16 else '"adm"')
+    db.sql(step["sql"])
     db.converge(manifest, **admin)
     assert db.value("SELECT has_table_privilege('bi', 's.t', 'SELECT')")
+
+
+@pytest.mark.versions(min=16)
+def test_hint_removes_a_membership_that_a_superuser_granted(db: Database) -> None:
+    db.sql("CREATE ROLE team; CREATE ROLE person IN ROLE team")
+    admin = db.create_admin("team", "person")
+    manifest = {"roles": [{"name": "team"}, {"name": "person"}]}
+    (problem,) = db.reconcile(manifest, **admin).problems
+    db.sql(problem["hint"].partition(": ")[2].partition(";")[0])
+    again = db.reconcile(manifest, **admin)
+    assert not (again.failed or again.changed) and "person" not in db.members("team")
+
+
+def test_hint_admits_an_export_to_a_closed_database(db: Database) -> None:
+    admin = db.create_admin()
+    name = db.cluster.create_database()
+    db.sql(f"REVOKE CONNECT ON DATABASE {name} FROM PUBLIC")
+    refused = db.run_export(databases=[name], **admin)
+    assert refused.error_code == "authentication_failed"
+    db.sql(refused.msg[refused.msg.index("GRANT CONNECT") :].rstrip("."))
+    assert name in db.run_export(databases=[name], **admin).databases
 
 
 def test_expiry_on_a_reassigned_table_is_judged_with_its_new_owner(db: Database, admin_login: AdminLogin) -> None:

@@ -148,7 +148,7 @@ def connect(
     Args:
         options: The task's connection options.
         mask: Removes secrets from libpq's messages.
-        target: libpq parameters that override all other sources. If there are any, a failure has only libpq's message,
+        target: libpq parameters that override all other sources. If there are any, a failure has libpq's bare message,
             for the caller to put in context.
 
     Raises:
@@ -170,7 +170,8 @@ def connect(
         message = mask(join_lines(mask(_get_libpq_message(exc))))
         code, hint = find_hint(message, _get_resolved(exc, "user"))
         if target:
-            raise Failure(code, message.rstrip(".")) from None
+            # The other hints are about the server's address, which has just worked.
+            raise Failure(code, message.rstrip("."), hint=hint if code == "authentication_failed" else None) from None
         message = f"could not connect: {message}"
         problem = Finding(object=_get_requested_database(exc, parameters), message=message, hint=hint, code=code)
         raise Failure(code, message, problems=[problem], hint=hint) from None

@@ -48,6 +48,7 @@ from .permissions.owners import authorize_transfers
 from .permissions.privileges import authorize_privileges, describe_target
 from .permissions.retirements import check_retirement_permissions, plan_transient_memberships
 from .permissions.roles import check_roles
+from .permissions.runners import add_runners
 from .permissions.schemas import authorize_schemas
 from .permissions.settings import check_setting_permissions
 from .self_protection import check_admin_labels, check_admin_settings, check_protected_roles
@@ -118,6 +119,7 @@ def check_feasibility(differences: Differences, policy: DesiredState, options: P
     problems += _find_invalid_names(changes)
 
     warnings = _warn_about_skipped_defaults(defaults.skipped_owners, prepared, authority)
+    warnings = add_runners(warnings, differences.before, policy.retirements)
     return CheckedChanges(
         changes, tuple(harmonize_hints(problems)), authority, tuple(warnings), tuple(defaults.skipped)
     )

@@ -24,6 +24,7 @@ from ....common.remedies import (
 from ....model.changes import AddMember, Change, RemoveMember
 from ....model.prediction.memberships import sort_into_phases
 from ....model.snapshot import RoleRef, Snapshot
+from ...sql.memberships import compose_membership_revokes
 from . import hints
 from .authority import Authority
 
@@ -172,7 +173,8 @@ def _report_other_grantor(
     hint = hints.suggest_membership(admin, grantor, "inherit", state, authority)
     if hint == hints.RUN_AS_SUPERUSER and isinstance(change, RemoveMember):
         declaration = f"{change.option}: true" if change.option else "the membership"
-        hint = Remedy(advice=f"Run as a superuser, or declare {declaration} to keep it.")
+        (revoke,) = compose_membership_revokes([change])
+        hint = Remedy(advice=f"Run as a superuser: {revoke.text}; or declare {declaration} to keep it.")
     return _report(change, message, hint)
 
 

@@ -168,7 +168,11 @@ def check_answer(call: Call, answer: Answer, kind: str) -> None:
     require(isinstance(result.get("msg"), str) and result["msg"].strip(), "it has no message", output)
     require("Traceback" not in output and 'File "' not in output, "it shows a traceback", output)
     # Only a run that reached the server can have changed something.
-    require(answer.connects == (answer.outcome == "connection_failed"), f"{answer.connects} connections", output)
+    attempts = {0}
+    if answer.outcome == "connection_failed":
+        # An expiry job goes on to state_db if login_db is unreachable.
+        attempts = {1, 2} if call.arguments.get("reconciliation_mode") == "expired_only" else {1}
+    require(answer.connects in attempts, f"{answer.connects} connections", output)
     require(len(output) <= LARGEST, f"{len(output)} characters", output)
     require(answer.seconds < SECONDS, f"{answer.seconds:.1f} s", output)
     require(answer.megabytes < MEGABYTES, f"{answer.megabytes:.0f} MB", output)

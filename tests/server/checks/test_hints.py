@@ -225,11 +225,14 @@ def test_hint_works_for_a_new_owner_without_create_on_the_schema(db: Database, m
 
 
 @pytest.mark.versions(min=16)
-def test_hint_is_omitted_if_the_grantor_is_the_problem(db: Database) -> None:
+def test_hint_revokes_a_membership_that_a_superuser_granted(db: Database) -> None:
     """ADMIN OPTION alone would not help."""
     db.sql("CREATE ROLE adm LOGIN CREATEROLE", "CREATE ROLE e", "CREATE ROLE b", "GRANT e TO b")
     result = db.fails("roles: [{name: e}]", "insufficient_privilege", 'its grantor "postgres"', login_user="adm")
-    assert "GRANT" not in str(result.problems[0]["hint"])
+    (problem,) = result.problems
+    assert problem["remedy"] == []
+    db.sql(problem["hint"].partition(": ")[2].partition(";")[0])
+    assert not db.converge("roles: [{name: e}]", login_user="adm").changed and db.members("e") == set()
 
 
 @pytest.mark.versions(min=16)

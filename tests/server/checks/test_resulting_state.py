@@ -118,17 +118,6 @@ def test_remedy_for_skipped_default_privileges_lets_the_next_run_succeed(db: Dat
     assert db.value("SELECT has_table_privilege('bi', 's.t', 'SELECT')")
 
 
-@pytest.mark.versions(min=16)
-def test_hint_removes_a_membership_that_a_superuser_granted(db: Database) -> None:
-    db.sql("CREATE ROLE team; CREATE ROLE person IN ROLE team")
-    admin = db.create_admin("team", "person")
-    manifest = {"roles": [{"name": "team"}, {"name": "person"}]}
-    (problem,) = db.reconcile(manifest, **admin).problems
-    db.sql(problem["hint"].partition(": ")[2].partition(";")[0])
-    again = db.reconcile(manifest, **admin)
-    assert not (again.failed or again.changed) and "person" not in db.members("team")
-
-
 def test_hint_admits_an_export_to_a_closed_database(db: Database) -> None:
     admin = db.create_admin()
     name = db.cluster.create_database()

@@ -217,6 +217,10 @@ def restore(old: Cluster, directory: Path) -> servers.Server:
     """Restore a dump of the cluster. Test servers share a system identifier, but the roles get each other's OIDs."""
     dump = directory / "cluster.sql"
     finish(start_client(old.server, "pg_dumpall", "-f", str(dump)))
+    # With the same identifier, the store relies on its tables getting other OIDs, which must not be left to chance.
+    roles, heading, databases = dump.read_text().partition("\n-- Databases\n")
+    assert heading
+    dump.write_text(f"{roles}\nSELECT lo_unlink(lo_create(0)) FROM generate_series(1, 1000);{heading}{databases}")
     new = servers.start(old.version)
     finish(start_client(new, "psql", "-X", "-c", "CREATE ROLE first LOGIN", "-f", str(dump)))
     return new

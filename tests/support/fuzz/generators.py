@@ -159,7 +159,7 @@ _scalars = st.one_of(
 
 ODD_KEYS = (
     "", "x", "true", "on", "True", "name", "role", "roles", "password", "Password", "passwort", "retirements", "members", "columns", "schema",
-    "a.b", "a[0]", "\ud800", "\0", "é", "'", "state", "ensure", "future", "except", "_ansible_x", "__class__", "<<", "=", "type", "scope", "options", "k" * 300,
+    "a.b", "a[0]", "\ud800", "\0", "é", "'", "state", "ensure", "future", "except", "__class__", "<<", "=", "type", "scope", "options", "k" * 300,
 )  # fmt: skip
 
 

@@ -47,7 +47,7 @@ build_ignore:
   - docs/_static
   - docs/conf.py
   - docs/contributing
-  # The tests, except for tests/config.yml and tests/sanity, which ansible-test sanity needs.
+  # The tests, except for tests/config.yml, which ansible-test sanity needs.
   - tests/awx
   - tests/browser
   - tests/conftest.py
@@ -58,6 +58,7 @@ build_ignore:
   - tests/packaging
   - tests/real_databases
   - tests/runner
+  - tests/sanity
   - tests/server
   - tests/site
   - tests/support

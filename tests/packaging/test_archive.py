@@ -68,7 +68,7 @@ def list_names(archive: Path) -> set[str]:
 
 def is_shipped(name: str) -> bool:
     if name.startswith("tests/"):
-        return name.startswith(("tests/config.yml", "tests/sanity/"))  # For ansible-test sanity.
+        return name == "tests/config.yml"  # For ansible-test sanity.
     return not name.startswith(CHECKOUT_ONLY)
 
 

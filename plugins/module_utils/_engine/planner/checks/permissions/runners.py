@@ -9,7 +9,7 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Collection, Iterable, Iterator
+from collections.abc import Collection, Iterable, Iterator, Sequence
 from dataclasses import replace
 
 from ....common.findings import Finding
@@ -124,7 +124,7 @@ def _list_grantors(container: Schema | DatabaseRow, privilege: str) -> Iterator[
             yield entry.grantee
 
 
-def add_runners(problems: Iterable[Finding], state: Snapshot, retired: Collection[str]) -> list[Finding]:
+def add_runners(problems: Sequence[Finding], state: Snapshot, retired: Collection[str]) -> list[Finding]:
     """Return the problems with the role that can run each statement of their hints.
 
     Args:
@@ -132,6 +132,8 @@ def add_runners(problems: Iterable[Finding], state: Snapshot, retired: Collectio
         state: The snapshot before the plan.
         retired: The names of the roles that the manifest retires.
     """
+    if not problems:
+        return []  # The finder examines every role.
     finder = RunnerFinder(state, retired)
     extended = []
     for problem in problems:

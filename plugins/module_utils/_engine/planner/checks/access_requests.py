@@ -23,14 +23,13 @@ from ...common.timestamps import format_timestamp
 from ...model.changes import Change, describe_changes
 from ...model.desired_state import TemporaryMembership
 from ...model.effects import (
-    DatabaseEffect,
     Effect,
     MembershipEffect,
     PrivilegeEffect,
     PropertyEffect,
     RetirementEffect,
+    RoleEffect,
     SchemaEffect,
-    TransferEffect,
 )
 from ...model.memberships import Memberships
 from ...model.policy import Policy, TemporaryAccessPolicy
@@ -277,24 +276,31 @@ def find_lasting_access_guards(
 
 def _describe_lasting_gain(effect: Effect, version: int) -> tuple[str, list[str]]:
     """Return the role that an effect concerns, and those of its gains that are not known to end with a membership."""
-    if isinstance(effect, PrivilegeEffect) and effect.granted and not (effect.transient or effect.compensating):
+    if isinstance(effect, RoleEffect):
+        return effect.role, []
+    if isinstance(effect, PrivilegeEffect):
+        if not effect.granted or effect.transient or effect.compensating:
+            return effect.role, []
         kind = "table" if effect.kind in COVERS["table"] else effect.kind
         if kind == "table" and effect.schema == "pg_catalog":
             kind = "system_table"
         name = ".".join(filter(None, (effect.schema, effect.names[0]))) if effect.names else None
         held = [HeldPrivilege(0, privilege, effect.grant_option, kind, name) for privilege in effect.privileges]
         return effect.role, _list_refused_privileges(held, version)
-    if isinstance(effect, MembershipEffect) and effect.granted and not effect.regranted:
-        return effect.role, [f'membership in "{effect.group}"']
-    if isinstance(effect, PropertyEffect) and version < 16 and effect.key[0] in _LASTING_ATTRIBUTES and effect.after:
-        return effect.role, [effect.key[0].upper()]
-    if isinstance(effect, SchemaEffect) and effect.owner is not None:
-        return effect.owner.name, ["ownership of objects"]
-    if isinstance(effect, (TransferEffect, DatabaseEffect)):
-        return effect.owner, ["ownership of objects"]
-    if isinstance(effect, RetirementEffect):
-        return effect.new_owner, ["ownership of objects"]
-    return "", []
+    if isinstance(effect, MembershipEffect):
+        is_new = effect.granted and not effect.regranted
+        return effect.role, [f'membership in "{effect.group}"'] if is_new else []
+    if isinstance(effect, PropertyEffect):
+        is_lasting = version < 16 and effect.key[0] in _LASTING_ATTRIBUTES and effect.after
+        return effect.role, [effect.key[0].upper()] if is_lasting else []
+    # Every other effect gives objects to a role. There is no harmless default, through which a new kind could pass.
+    if isinstance(effect, SchemaEffect):
+        owner = effect.owner.name if effect.owner else ""
+    elif isinstance(effect, RetirementEffect):
+        owner = effect.new_owner
+    else:
+        owner = effect.owner
+    return owner, ["ownership of objects"]
 
 
 def _list_refused_privileges(privileges: Iterable[HeldPrivilege], version: int) -> list[str]:

@@ -123,6 +123,14 @@ def test_pg_hba_rejection_is_not_a_missing_database(restricted: Database) -> Non
     assert result.error_code == "authentication_failed"
 
 
+def test_hint_for_a_second_database_on_a_socket_names_only_pg_hba_conf(restricted: Database) -> None:
+    restricted.sql(f"CREATE DATABASE fresh {restricted.cluster.template}")
+    result = restricted.run_export(databases=["fresh"], login_user="barred")
+    assert result.error_code == "authentication_failed"
+    hint = result.msg.partition("Hint: ")[2]
+    assert "pg_hba.conf" in hint and "login_db" not in hint and "ssl_mode" not in hint
+
+
 def test_without_another_database_only_the_exact_message_counts(restricted: Database) -> None:
     options: dict[str, Any] = {"check": True, "login_db": "fresh", "login_user": "confined"}
     result = restricted.reconcile(MANIFEST, **options)

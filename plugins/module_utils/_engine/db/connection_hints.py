@@ -40,12 +40,13 @@ _HINTS: Sequence[tuple[str, str]] = (
         "Set become: true and become_user to the account of the same name as {user}, or set login_host to use TCP",
     ),
     (
-        r"pg_hba\.conf.*no encryption|pg_hba\.conf.*SSL off",
-        "Set ssl_mode: require or stricter. Otherwise, check login_user and login_db, or add a line to pg_hba.conf",
+        # A Unix socket, whose host is "[local]", never uses TLS.
+        r"pg_hba\.conf(?!.*\[local\]).*(no encryption|SSL off)",
+        "Set ssl_mode: require or stricter. Otherwise, allow this user, database and address in pg_hba.conf",
     ),
     (
         r"pg_hba\.conf",
-        "Check login_user and login_db, or add a line for this user, database and address to the server's pg_hba.conf",
+        "If this user and database are correct, allow them from this address in the server's pg_hba.conf",
     ),
     (
         r'role "(?P<name>.+?)" is not permitted to log in',

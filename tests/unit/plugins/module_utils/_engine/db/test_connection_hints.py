@@ -41,7 +41,7 @@ NO_ENTRY = 'FATAL:  no pg_hba.conf entry for host "10.0.0.1", user "app", databa
             "authentication_failed",
             "Set ssl_mode: require or stricter.",
         ),
-        (NO_ENTRY + "SSL encryption", "authentication_failed", "or add a line for this user, database and address to"),
+        (NO_ENTRY + "SSL encryption", "authentication_failed", "allow them from this address in"),
         (
             'role "app" is not permitted to log in',
             "authentication_failed",

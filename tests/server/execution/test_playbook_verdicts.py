@@ -13,6 +13,7 @@ from pathlib import Path
 
 import pytest
 import yaml
+from ansible.release import __version__ as ansible_version
 from ansible_collections.pg_access.reconcile.plugins.plugin_utils._check_results import format_comment
 
 from tests.support.harness import Database
@@ -21,6 +22,9 @@ from tests.support.playbooks import play
 
 #: check_awx_job has no tasks, so its hosts do not matter. ldap_sync needs another collection: see test_ldap_sync.py.
 PLAYBOOKS = sorted({path.stem for path in CHECKOUT.glob("playbooks/*.yml")} - {"check_awx_job", "ldap_sync"})
+
+#: These two releases repeat the message of every failed task in an "[ERROR]" line, which a playbook cannot prevent.
+COPIES = 2 if ansible_version.startswith(("2.19.", "2.20.")) else 1
 
 INVENTORY = "[clusters]\nstaging\n[web]\nfrontend\n[all:vars]\nansible_connection=local\n"
 
@@ -60,7 +64,7 @@ def test_error_is_printed_once(db: Database, tmp_path: Path, name: str) -> None:
     variables = {"manifest": "access.yml", "login_db": db.name, "login_user": "nobody", **request}
     played = play(db, tmp_path, f"pg_access.reconcile.{name}", "-e", json.dumps(variables))
     output = " ".join(played.output.split())
-    assert played.status == 2 and output.count('role "nobody" does not exist') == 1, played.output
+    assert played.status == 2 and output.count('role "nobody" does not exist') == COPIES, played.output
 
 
 @pytest.mark.parametrize("result_format", ["json", "yaml"])
@@ -69,7 +73,9 @@ def test_each_problem_has_a_line(db: Database, tmp_path: Path, result_format: st
     check = ("pg_access.reconcile.check_drift", "-e", "manifest=access.yml")
     played = play(db, tmp_path, *check, ANSIBLE_CALLBACK_RESULT_FORMAT=result_format)
     lines = played.output.splitlines()
-    assert played.status == 2 and sum("unknown key" in line for line in lines) == 2, played.output
+    result = played.output.partition("FAILED!")[2].splitlines()
+    assert played.status == 2 and sum("unknown key" in line for line in result) == 2, played.output
+    assert played.output.count("unknown key") == 2 * COPIES, played.output
     assert not [line for line in lines if re.match(r"\d+ #", line)]
 
 
@@ -77,7 +83,7 @@ def test_each_problem_has_a_line(db: Database, tmp_path: Path, result_format: st
 def test_offline_check_prints_its_error_once(db: Database, tmp_path: Path, name: str, error: str) -> None:
     (tmp_path / "access.yml").write_text("roles: [{nme: app}]", encoding="utf-8")
     played = play(db, tmp_path, "pg_access.reconcile.check_assertions", "-e", f"manifest={name}")
-    assert played.status == 2 and " ".join(played.output.split()).count(error) == 1, played.output
+    assert played.status == 2 and " ".join(played.output.split()).count(error) == COPIES, played.output
 
 
 def test_undeclared_login_or_database_is_drift(db: Database, tmp_path: Path) -> None:

@@ -227,7 +227,8 @@ def test_month_of_everyday_jobs(db: Database, project: Project) -> None:
             f"SET ROLE {name}_owner; CREATE TABLE app.coupon (); CREATE TABLE app.cards (); CREATE TABLE app.notes ();"
             f"GRANT USAGE ON SCHEMA app TO {name}_app; GRANT SELECT ON app.coupon TO {name}_app"
         )
-    db.connect("access_admin").execute("SET createrole_self_grant = ''; CREATE ROLE erin LOGIN")
+    db.connect("access_admin").execute("SET createrole_self_grant = ''; CREATE ROLE erin LOGIN; CREATE ROLE staff")
+    db.sql("GRANT staff TO erin")  # Only a superuser can revoke this.
     for name in ("shop", "warehouse"):
         db.connect(dbname=name).execute("ALTER TABLE app.notes OWNER TO erin")
     project.follow_readme(2)
@@ -276,6 +277,7 @@ def test_month_of_everyday_jobs(db: Database, project: Project) -> None:
     cluster = project.path / "access/cluster.yml"
     manifest = yaml.safe_load(cluster.read_bytes())
     manifest["roles"] = [role for role in manifest["roles"] if role["name"] != "erin"]
+    manifest["memberships"] = [entry for entry in manifest["memberships"] if entry["role"] != "staff"]
     exceptions = {"warehouse": {"reassign_owned_to": "warehouse_owner"}}
     manifest["retirements"] = [{"role": "erin", "reassign_owned_to": "shop_owner", "databases": exceptions}]
     cluster.write_text(yaml.safe_dump(manifest), encoding="utf-8")
@@ -300,20 +302,25 @@ def test_examples_of_everyday_jobs(db: Database, project: Project) -> None:
     project.follow_readme(3)
     db.connect(dbname="warehouse").execute("SET ROLE warehouse_owner; CREATE TABLE imports.rates ()")
     assert project.run("git init -b main && git remote add origin .")
-    without_dana = (project.path / "access/cluster.yml").read_bytes()
+    merge()
 
     project.follow_readme("Add a login")
     project.follow_readme("Grant or revoke a privilege")
+    own_grant = grant("dana", "INSERT", "imports", "rates")
+    project.edit("access/databases/warehouse.yml", "grants:\n", f"grants:\n- {json.dumps(own_grant)}\n")
     for password in ("un-guess-able-6", "un-guess-able-7"):
         project.secrets["ROLE_PASSWORD_DANA"] = password
         merge()
         assert db.logs_in("dana", password)
     assert db.connect("dana", dbname="warehouse").execute("TABLE imports.rates").fetchall() == []
 
-    (project.path / "access/cluster.yml").write_bytes(without_dana)
+    # Revert both files, and retire the new login in the same commit.
+    assert project.run("git checkout HEAD~2 -- access")
     project.follow_readme("Offboard someone")
     merge()
     assert "dana" not in db.roles()
+    granted = "SELECT has_table_privilege('analysts', 'imports.rates', 'SELECT')"
+    assert db.connect(dbname="warehouse").execute(granted).fetchone() == (False,)
 
 
 @pytest.mark.slow(ci=False)

@@ -17,6 +17,7 @@ from tests.support import patches, preludes
 from tests.support.harness import Database, Result
 from tests.support.other_databases import RETIRE
 from tests.support.output_files import OutputFiles
+from tests.support.scripts import read_not_undone
 from tests.support.state_store import SOON, AdminLogin, create_shop, declare, has, pass_expiries
 
 EACH_EXECUTOR = pytest.mark.parametrize("local", [False, True], ids=["module", "worker"])
@@ -240,5 +241,7 @@ def test_later_database_is_not_applied_without_its_script(table: Database, outpu
 def test_script_drops_the_other_new_roles_besides_a_state_reader(db: Database, output: OutputFiles) -> None:
     manifest = {"roles": [{"name": "reviewer", "state_reader": True}, {"name": "other"}]}
     assert db.reconcile(manifest, output_dir=output.output_dir).changed
+    (limitation,) = [text for text in read_not_undone(output.undo) if "role " in text]
+    assert limitation.startswith("role reviewer remains")
     db.runs(output.undo)
     assert db.roles() == {"reviewer"}

@@ -125,7 +125,8 @@ _SETTING_GRANTS = """
 SELECT n.name FROM unnest(%s::text[]) AS n(name) WHERE has_parameter_privilege(%s::oid, n.name, 'SET')
 """
 
-# pg_shdepend omits owners, PUBLIC and the predefined roles, and covers the privileges on columns.
+# pg_shdepend omits owners, PUBLIC and the predefined roles, and covers the privileges on columns. OFFSET 0 keeps
+# this at one lookup per object. With stale statistics, a join can scan the catalogs again for each row of pg_shdepend.
 _RESTRICTED_GRANTEES = """
 WITH here AS (SELECT oid AS dbid FROM pg_database WHERE datname = current_database())
 SELECT DISTINCT refobjid::int8, dbid <> 0
@@ -136,8 +137,10 @@ FROM (
     WHERE pronamespace = 'pg_catalog'::regnamespace AND proacl IS NOT NULL
     UNION ALL
     SELECT 0, 'pg_parameter_acl'::regclass::oid, oid FROM pg_parameter_acl
-) AS restricted(dbid, classid, objid) JOIN pg_shdepend USING (dbid, classid, objid)
-WHERE deptype = 'a'
+) AS r(dbid, classid, objid), LATERAL (
+    SELECT refobjid FROM pg_shdepend AS s
+    WHERE (s.dbid, s.classid, s.objid) = (r.dbid, r.classid, r.objid) AND deptype = 'a' OFFSET 0
+) AS grantees
 """
 
 

@@ -71,4 +71,4 @@ releases:
       - description: List the logins that need a password
         name: password_logins
         namespace: null
-    release_date: '2026-12-26'
+    release_date: '2026-12-29'

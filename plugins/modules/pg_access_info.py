@@ -93,7 +93,7 @@ options:
   state_db:
     description:
       - The database that contains the state store. This is the C(role_reconcile) schema, which records expiries, temporary
-        memberships, directory users and password fingerprints.
+        memberships, directory users, managed passwords and their fingerprints.
       - Use the same value in all tasks for a cluster. The store is created when it is first needed.
     type: str
     default: postgres

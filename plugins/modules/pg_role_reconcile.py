@@ -142,7 +142,7 @@ options:
   state_db:
     description:
       - The database that contains the state store. This is the C(role_reconcile) schema, which records expiries, temporary
-        memberships, directory users and password fingerprints.
+        memberships, directory users, managed passwords and their fingerprints.
       - Use the same value in all tasks for a cluster. The store is created when it is first needed.
     type: str
     default: postgres
@@ -710,8 +710,8 @@ plan_digest:
   description:
     - Identifies the plan for approval. It covers the cluster and database, O(reconciliation_mode), O(adopt_schema_owners),
       the statements, their effect on access, and RV(state_changes).
-    - It does not cover new passwords, their fingerprints, the enforcement of recorded expiries, or which
-      roles are connected.
+    - It covers which logins have C(managed_password), but not the passwords themselves, their fingerprints, the
+      enforcement of recorded expiries, or which roles are connected.
     - Logins that are affected only through a group and match a wildcard pattern in C(ignore_roles), other than V(*) alone,
       are identified by that pattern instead of by name.
     - B(Stable.)

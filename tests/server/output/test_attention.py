@@ -245,7 +245,7 @@ def test_cluster_plan_begins_with_the_owners_in_any_database(db: Database, admin
     public = {"t_*": {}, "t_a": {"grants": [grant("PUBLIC", "SELECT", "s", "t")]}}
 
     manifest = {
-        "roles": [{"name": "etl", "login": True, "password": "un-guess-able-1"}],
+        "roles": [{"name": "etl", "login": True, "managed_password": True, "password": "un-guess-able-1"}],
         "memberships": [
             {"role": "dba", "members": "ann"},
             {"role": "x", "members": [{"name": "contractor", "until": SOON}]},
@@ -254,7 +254,7 @@ def test_cluster_plan_begins_with_the_owners_in_any_database(db: Database, admin
     attention = list_attention(tenants.converge(manifest, public, **KEY))
     assert [text.partition(" can now act as the owner of ")[::2] for text in attention[:3]] == [
         ("ann", "database unmanaged: membership in dba"),
-        ("in t_c: etl", "objects in public: a new password"),
+        ("in t_c: etl", "objects in public: managed_password replaces its password"),
         ("in t_c: contractor", "objects in public: membership in x"),
     ]
     (text,) = list_attention(tenants.converge(join("x", "contractor"), public))

@@ -534,6 +534,20 @@ CASES = {
         tables=["directory_user"],
         earlier=editors("ann", "ben", manage_logins=True),
     ),
+    "adopt a password": Case(
+        state_changes.AdoptPassword,
+        {"roles": [{"name": "ann", "login": True, "managed_password": True}]},
+        [Item("record", "ann", says=["adopt"])],
+        tables=["managed_password"],
+        earlier=WITH_STORE,
+    ),
+    "release a password": Case(
+        state_changes.ReleasePassword,
+        {"roles": [{"name": "ann", "login": True}]},
+        [Item("record", "ann", says=["release"])],
+        tables=["managed_password"],
+        earlier={"roles": [{"name": "ann", "login": True, "managed_password": True}]},
+    ),
     "record a fingerprint": Case(
         state_changes.SetFingerprint,
         password("second secret"),

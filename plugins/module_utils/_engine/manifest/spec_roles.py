@@ -92,7 +92,7 @@ ROLE_OPTIONS: Options = {
         **flag(
             "Whether O(passwords) must have an entry for the login, in every task that sets that option. The"
             " C(password_logins) lookup lists these logins. Their names can contain only lowercase letters, digits and"
-            " underscores."
+            " underscores. Adding or removing this key is a planned change, which the state store records."
         ),
         "no_log": False,
     },

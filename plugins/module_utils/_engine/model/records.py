@@ -148,6 +148,20 @@ class DirectoryUser:
     removed: bool
 
 
+class ManagedPassword(NamedTuple):
+    """A row of ``managed_password``: a login whose password a manifest has adopted.
+
+    Attributes:
+        id: The row's primary key.
+        role: The recorded name, from which playbooks derive the name of the secret.
+        current: Whether the recorded role still exists under that name.
+    """
+
+    id: str
+    role: str
+    current: bool
+
+
 @dataclass(frozen=True)
 class StoreStatus:
     """Whether the admin login can use the store.
@@ -206,6 +220,7 @@ class Records:
         temporary_access_policies: The policy that an apply has recorded for each group, with sorted role names.
         revocations: The latest revocations of the roles that have a session.
         directory_users: The directory users whose login and group still exist.
+        managed_passwords: The passwords that were adopted through this database.
         fingerprints: By role name. None means that the collection set the password, but its value is uncertain
             or not readable.
         orphaned_fingerprints: The recorded name of each role that no longer exists, by its recorded OID.
@@ -218,6 +233,7 @@ class Records:
     temporary_access_policies: Mapping[str, TemporaryAccessPolicy] = field(default_factory=dict)
     revocations: tuple[Revocation, ...] = ()
     directory_users: tuple[DirectoryUser, ...] = ()
+    managed_passwords: tuple[ManagedPassword, ...] = ()
     fingerprints: Mapping[str, bytes | None] = field(default_factory=dict, repr=False)
     orphaned_fingerprints: Mapping[int, str] = field(default_factory=dict)
 
@@ -225,3 +241,8 @@ class Records:
     def open_temporary_access(self) -> list[TemporaryAccess]:
         """The rows of ``temporary_access`` that have not been closed."""
         return [record for record in self.temporary_access if record.revoked_at is None]
+
+    @property
+    def adopted_passwords(self) -> frozenset[str]:
+        """The logins whose passwords can be rotated without approval."""
+        return frozenset(record.role for record in self.managed_passwords if record.current)

@@ -404,6 +404,7 @@ class PasswordFacts:
 
     Attributes:
         fingerprints: See ``Records.fingerprints``.
+        adopted: See ``Records.adopted_passwords``.
         verifiers: The stored verifiers by role OID, or None if the admin login cannot read them.
         encryption: The server's ``password_encryption``.
         sealing: Whether PL/pgSQL is available to keep passwords out of the server log.
@@ -411,6 +412,7 @@ class PasswordFacts:
     """
 
     fingerprints: Mapping[str, bytes | None] = field(default_factory=dict, repr=False)
+    adopted: frozenset[str] = frozenset()
     verifiers: Mapping[int, str | None] | None = field(default=None, repr=False)
     encryption: str = "scram-sha-256"
     sealing: bool = True
@@ -540,9 +542,9 @@ class Snapshot:
             all_roles[role.oid] = role
         return replace(self, roles=all_roles, memberships=(*self.memberships, *memberships), _names={})
 
-    def with_fingerprints(self, fingerprints: Mapping[str, bytes | None]) -> Snapshot:
-        """Return a copy with these password fingerprints, by role name."""
-        return replace(self, passwords=replace(self.passwords, fingerprints=fingerprints))
+    def with_fingerprints(self, fingerprints: Mapping[str, bytes | None], adopted: Iterable[str] = ()) -> Snapshot:
+        """Return a copy with these password fingerprints, by role name, and with the logins of adopted passwords."""
+        return replace(self, passwords=replace(self.passwords, fingerprints=fingerprints, adopted=frozenset(adopted)))
 
     def with_schemas(self, schemas: Iterable[Schema]) -> Snapshot:
         """Return a copy in which these schemas are added or replaced."""

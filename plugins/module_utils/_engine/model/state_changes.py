@@ -208,6 +208,36 @@ class RemoveDirectoryUser(StateChange):
 
 
 @dataclass(frozen=True)
+class AdoptPassword(StateChange):
+    """Record that a login has ``managed_password``, after which its password can be rotated without approval.
+
+    Attributes:
+        created: Whether the same plan creates the login.
+        replaces: The IDs of the rows about an earlier role of that name.
+    """
+
+    role: str
+    created: bool = False
+    replaces: tuple[str, ...] = ()
+
+    @property
+    def approval_key(self) -> tuple[object, ...]:
+        return "adopt password", self.role
+
+
+@dataclass(frozen=True)
+class ReleasePassword(StateChange):
+    """Delete the rows with these ``ids``, which record ``managed_password``. The password itself stays."""
+
+    role: str
+    ids: tuple[str, ...]
+
+    @property
+    def approval_key(self) -> tuple[object, ...]:
+        return "release password", self.role
+
+
+@dataclass(frozen=True)
 class SetFingerprint(StateChange):
     """Record the fingerprint of the password that the plan sets. The value itself is never part of a plan."""
 

@@ -22,11 +22,13 @@ from ..model.policy import TemporaryAccessPolicy
 from ..model.records import MEMBERSHIP, ROLE, Subject
 from ..model.state_changes import (
     AddDirectoryUser,
+    AdoptPassword,
     CloseExpiry,
     CloseTemporaryAccess,
     CreateStore,
     DeleteFingerprint,
     OpenTemporaryAccess,
+    ReleasePassword,
     RemoveDirectoryUser,
     SetExpiry,
     SetFingerprint,
@@ -38,6 +40,7 @@ from ..model.state_changes import (
 
 #: The wording of each verb in the plan summary, before and after an apply.
 _TENSES = {
+    "adopt": Tenses("will adopt", "adopted"),
     "allow": Tenses("will allow", "allowed"),
     "close": Tenses("will close", "closed"),
     "convert": Tenses("will convert", "converted"),
@@ -49,6 +52,7 @@ _TENSES = {
     "grant": Tenses("will grant", "granted"),
     "make": Tenses("will make", "made"),
     "record": Tenses("will record", "recorded"),
+    "release": Tenses("will release", "released"),
     "renew": Tenses("will renew", "renewed"),
     "revoke": Tenses("will revoke", "revoked"),
     "shorten": Tenses("will shorten", "shortened"),
@@ -69,7 +73,7 @@ class _Description(NamedTuple):
         roles: The roles concerned.
         verb: A key of ``_TENSES``.
         rest: The rest of the sentence.
-        entry: The wording for the block of each role, if the change affects how long it has access.
+        entry: The wording for the block of each role, if the change affects its password or how long it has access.
     """
 
     table: str
@@ -120,6 +124,7 @@ def _describe_all(changes: Sequence[StateChange]) -> Iterator[_Description]:
         if isinstance(change, (ShortenTemporaryAccess, CloseTemporaryAccess)):
             yield _describe_temporary_update(change)
     yield from _describe_directory_users(changes)
+    yield from _describe_managed_passwords(changes)
     yield from _describe_fingerprints("record", select(changes, SetFingerprint))
     yield from _describe_fingerprints("delete", select(changes, DeleteFingerprint))
 
@@ -137,6 +142,20 @@ def _describe_reader(change: SetStateReader) -> _Description:
         text = f"SELECT on the state store, except on password fingerprints, to {role}"
         return _Description("schema_version", [change.role], "grant", text)
     return _Description("schema_version", [change.role], "revoke", f"SELECT on the state store from {role}")
+
+
+def _describe_managed_passwords(changes: Sequence[StateChange]) -> Iterator[_Description]:
+    adopted = select(changes, AdoptPassword)
+    new = [change.role for change in adopted if change.created]
+    existing = [change.role for change in adopted if not change.created]
+    released = [change.role for change in select(changes, ReleasePassword)]
+    for roles, verb, entry in (
+        (new, "adopt", "managed password"),
+        (existing, "adopt", "its password is replaced by a managed password"),
+        (released, "release", "its password is no longer managed"),
+    ):
+        if roles:
+            yield _Description("managed_password", roles, verb, f"the password of {join_roles(roles)}", entry)
 
 
 def _describe_fingerprints(verb: str, changes: Sequence[SetFingerprint | DeleteFingerprint]) -> Iterator[_Description]:

@@ -40,7 +40,7 @@ from ..planner.decision import Decision
 from ..planner.diff.expiries import resolve_expiries
 from ..planner.diff.roles.attributes import find_declared_roles
 from ..planner.diff.roles.directory_users import exclude_expired_users, plan_directory_users, resolve_directory_users
-from ..planner.diff.roles.passwords import get_declared_passwords
+from ..planner.diff.roles.passwords import get_declared_passwords, plan_managed_passwords
 from ..planner.diff.schema_patterns import expand_schema_patterns
 from ..planner.diff.scope import Scope
 from ..planner.diff.temporary_access import close_revoked, plan_policies, resolve_temporary_memberships
@@ -143,6 +143,8 @@ class ApplyManifest(Goal):
         policy = self.policy
         if policy.directory_groups or policy.allows_temporary_access or policy.manages_state_readers:
             return True
+        if any(role.managed_password for role in policy.roles.values()):
+            return True
         if planning.passwords.keyed and get_declared_passwords(policy):
             return True
         return any(until > self._cutoff for until in policy.expiries)
@@ -179,6 +181,7 @@ class ApplyManifest(Goal):
         if decision.desired.part.has_roles:
             state_changes += plan_policies(decision.desired, decision.prepared, records.temporary_access_policies, mode)
             state_changes += plan_directory_users(decision.desired, decision.after, records.directory_users)
+            state_changes += plan_managed_passwords(decision.desired, inspection.snapshot, records, mode)
         warnings = list(plan.findings)
         if skipped:
             warnings.append(

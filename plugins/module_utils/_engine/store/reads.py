@@ -27,6 +27,7 @@ from ..model.records import (
     MEMBERSHIP,
     DirectoryUser,
     Expiry,
+    ManagedPassword,
     Records,
     Revocation,
     StoreStatus,
@@ -166,6 +167,14 @@ FROM {_table("directory_user")}
 {_join_role("u", "member")}
 WHERE g.oid IS NOT NULL AND u.oid IS NOT NULL
 ORDER BY 2, 3
+"""
+
+_MANAGED_PASSWORDS = f"""
+SELECT r.id::text, r.role, u.rolname IS NOT DISTINCT FROM r.role::name
+FROM {_table("managed_password")}
+{_join_role("u", "role")}
+WHERE {_DATABASE} = %s::oid
+ORDER BY 2
 """
 
 # A restored row has a new xmin. Its fingerprint is discarded, because the password may have changed since the dump.
@@ -355,13 +364,14 @@ def read_records(
         (_POLICIES, (cluster,)),
         (_REVOCATIONS, (cluster, cluster)),
         (_DIRECTORY_USERS, (cluster,)),
+        (_MANAGED_PASSWORDS, (cluster, identity.database_oid)),
         (_ROLES, ()),
     ]
     if status.fingerprint_problem is None:
         queries.append((_FINGERPRINTS, (cluster,)))
     elif status.password_record_problem is None:
         queries.append((_PASSWORD_RECORDS, (cluster,)))
-    expiries, overdue, temporary, policies, revocations, users, roles, *optional = fetch(
+    expiries, overdue, temporary, policies, revocations, users, passwords, roles, *optional = fetch(
         connection, queries, roll_back=True
     )
 
@@ -376,6 +386,7 @@ def read_records(
         temporary_access_policies=dict(map(builder.build_policy, policies)),
         revocations=tuple(map(builder.build_revocation, revocations)),
         directory_users=tuple(map(builder.build_directory_user, users)),
+        managed_passwords=tuple(ManagedPassword(*row) for row in passwords),
         fingerprints=fingerprints,
         orphaned_fingerprints=orphaned_fingerprints,
     )

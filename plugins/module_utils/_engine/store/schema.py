@@ -61,6 +61,9 @@ _MEMBER = {"member": "text", "member_oid": "oid"}
 TABLES = {
     VERSION_TABLE: Table("version", {"version": "integer"}, {}),
     FINGERPRINT_TABLE: Table("role_oid", {**_ROLE, "transaction_id": "bigint"}, {"fingerprint": "bytea"}),
+    "managed_password": Table(
+        "id", {"id": "uuid", **_ROLE, "database": "text", "database_oid": "oid", "recorded_at": _TIME}, {}
+    ),
     "entry_expiry": Table(
         "id",
         {"id": "uuid", **_ROLE, "kind": "text", "until": _TIME, "recorded_at": _TIME, "transaction_id": "bigint"},

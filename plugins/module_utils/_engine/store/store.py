@@ -4,7 +4,7 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""The state store: one schema per cluster for expiries, temporary access, directory users and fingerprints."""
+"""The state store: one schema per cluster for expiries, temporary access, directory users and passwords."""
 
 from __future__ import annotations
 

@@ -30,10 +30,12 @@ from ..model.records import MEMBERSHIP, ROLE
 from ..model.snapshot import Identity
 from ..model.state_changes import (
     AddDirectoryUser,
+    AdoptPassword,
     CloseExpiry,
     CloseTemporaryAccess,
     DeleteFingerprint,
     OpenTemporaryAccess,
+    ReleasePassword,
     RemoveDirectoryUser,
     SetExpiry,
     SetFingerprint,
@@ -81,6 +83,8 @@ def compose_prepare(write: PendingWrite, identity: Identity) -> list[str]:
     statements = _insert_records(write, identity)
     statements += _invalidate_fingerprints(write, identity)
     statements += _replace_policies(write, identity, committed=False)
+    released = [record_id for change in select(write.changes, ReleasePassword) for record_id in change.ids]
+    statements += _delete("managed_password", released)
     for shortened in select(write.changes, ShortenTemporaryAccess):
         update = f"UPDATE {STORE_SCHEMA}.temporary_access SET until = least(until, {{}}) WHERE id = {{}}"
         statements.append(_with_values(update, format_timestamp(shortened.until), shortened.record.id))
@@ -92,6 +96,7 @@ def compose_confirm(write: PendingWrite, identity: Identity) -> list[str]:
     statements = _confirm_expiries(write.changes)
     statements += _confirm_directory_users(write.changes)
     statements += _replace_policies(write, identity, committed=True)
+    statements += _adopt_passwords(write, identity)
     # The store's connection cannot see a new role any earlier.
     for reader in select(write.changes, SetStateReader):
         statements += compose_reader_privileges(reader.role, granted=reader.granted)
@@ -228,6 +233,16 @@ def _replace_policies(write: PendingWrite, identity: Identity, *, committed: boo
     groups = [change.group for change in changes]
     oids = [write.role_oids[group] for group in groups]
     return [_with_values(delete, identity.system_identifier, oids, groups), *_insert("temporary_access_policy", rows)]
+
+
+def _adopt_passwords(write: PendingWrite, identity: Identity) -> list[str]:
+    replaced: list[str] = []
+    rows = []
+    for change in select(write.changes, AdoptPassword):
+        replaced += change.replaces
+        row = _build_row(change.role, write, identity)
+        rows.append({**row, "database": identity.database, "database_oid": identity.database_oid})
+    return _delete("managed_password", replaced) + _insert("managed_password", rows)
 
 
 def _invalidate_fingerprints(write: PendingWrite, identity: Identity) -> list[str]:

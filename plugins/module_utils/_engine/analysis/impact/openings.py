@@ -19,7 +19,7 @@ from ...access.authentication import AuthenticationChange
 from ...common.display_names import join_roles, pluralize, quote_name, quote_role
 from ...common.grouping import group_by, select
 from ...common.timestamps import AFTER_RANGE, INFINITY, is_past
-from ...model.changes import AddMember, AlterRole, Change, Plan, SetPassword, SetSecurityLabel
+from ...model.changes import AddMember, AlterRole, Change, Plan, SetSecurityLabel
 from ...model.memberships import find_inheriting, omit_creator_rows
 from ...model.parts import Part
 from ...model.policy import TemporaryAccessPolicy
@@ -27,6 +27,7 @@ from ...model.prediction.retirements import RetiringRoles
 from ...model.records import MEMBERSHIP, ROLE
 from ...model.snapshot import Snapshot
 from ...model.state_changes import (
+    AdoptPassword,
     CloseTemporaryAccess,
     OpenTemporaryAccess,
     SetExpiry,
@@ -69,7 +70,10 @@ _Exposed = dict[tuple[Opening, frozenset[Power]], set[frozenset[str]]]
 
 
 def list_state_openings(changes: Sequence[StateChange]) -> Iterator[Opening]:
-    """Yield the state changes that prolong access, or that allow temporary access."""
+    """Yield the state changes that prolong access, allow temporary access, or adopt an existing login's password."""
+    for adopted in select(changes, AdoptPassword):
+        if not adopted.created:
+            yield Opening(adopted.role, "managed_password replaces its password")
     yield from _list_prolonged(select(changes, SetExpiry))
     for opened in select(changes, OpenTemporaryAccess):
         if opened.renews:
@@ -135,13 +139,6 @@ def _list_role_openings(changes: Sequence[Change], before: Snapshot) -> Iterator
                 yield Opening(change.role.name, "VALID UNTIL is removed")
             elif isinstance(new, datetime) and new > old:
                 yield Opening(change.role.name, "a later VALID UNTIL")
-    yield from _list_new_credentials(changes)
-
-
-def _list_new_credentials(changes: Sequence[Change]) -> Iterator[Opening]:
-    for password in select(changes, SetPassword):
-        if not (password.clear or password.created):
-            yield Opening(password.role.name, "a new password")
     for label in select(changes, SetSecurityLabel):
         if not label.created:
             yield Opening(label.role.name, "a change to its security labels")

@@ -81,7 +81,7 @@ def _list_transfer_risks(changes: Iterable[Change]) -> list[tuple[str, ...]]:
 def list_to_approve(sql: Sequence[str], statements: Sequence[Statement]) -> list[str]:
     """Return the text of the statements that need approval.
 
-    Setting a password needs none, because the manifest declares the login and the secret store supplies the password.
+    Setting a password needs none, because either the playbook or an approved ``AdoptPassword`` has chosen the login.
 
     Args:
         sql: The text of all statements of the plan.

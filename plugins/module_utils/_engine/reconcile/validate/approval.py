@@ -70,7 +70,7 @@ def approves_guards(outcome: Outcome, options: Options) -> bool:
 
 
 def has_changes_to_approve(outcome: Outcome) -> bool:
-    """Return whether a plan does more than set passwords and enforce recorded expiries."""
+    """Return whether a plan does more than rotate passwords and enforce recorded expiries."""
     statements = list_to_approve(outcome.sql, outcome.statements)
     return bool(statements or list_state_to_approve(outcome.plan.state_changes) or outcome.impact.digest)
 

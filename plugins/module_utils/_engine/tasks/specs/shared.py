@@ -52,7 +52,7 @@ STORE_OPTIONS: Options = {
         "check": "name",
         "description": [
             "The database that contains the state store. This is the C(role_reconcile) schema, which records expiries,"
-            " temporary memberships, directory users and password fingerprints.",
+            " temporary memberships, directory users, managed passwords and their fingerprints.",
             "Use the same value in all tasks for a cluster. The store is created when it is first needed.",
         ],
     },

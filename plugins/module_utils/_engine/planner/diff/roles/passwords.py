@@ -11,13 +11,16 @@ from __future__ import annotations
 import hmac
 from collections.abc import Iterable, Iterator, Sequence
 
+from ....common.grouping import group_by
 from ....common.verifiers import MD5, SCRAM, detect_verifier_kind, fingerprint, matches
 from ....model.changes import Change, DropRole, RoleChange, SetPassword
+from ....model.desired_state import DesiredState
 from ....model.options import PasswordOptions
 from ....model.policy import DesiredRole, Password, Policy
 from ....model.records import Records
 from ....model.snapshot import Role, RoleRef, Snapshot
-from ....model.state_changes import DeleteFingerprint, SetFingerprint, StateChange
+from ....model.state_changes import AdoptPassword, DeleteFingerprint, ReleasePassword, SetFingerprint, StateChange
+from ..filters import is_ignored
 from .attributes import is_external
 
 
@@ -97,6 +100,8 @@ def _must_be_sent(
         is_current = _matches_verifier(password, stored.verifiers.get(role.oid), role, stored.encryption)
         if is_current is not None:
             return not is_current
+    if declared.managed_password and role.name not in stored.adopted:
+        return True  # Someone else may have set the password since any fingerprint was recorded.
     record = stored.fingerprints.get(role.name)
     if record is None or options.key is None:
         return True
@@ -132,6 +137,26 @@ def compute_fingerprint(password: Password, role: RoleRef, snapshot: Snapshot, k
         encryption="verifier" if password.verifier else password.encryption,
         password=password.text,
     )
+
+
+def plan_managed_passwords(desired: DesiredState, before: Snapshot, records: Records, mode: str) -> list[StateChange]:
+    """Return the state changes that make the records match the ``managed_password`` keys of the manifest.
+
+    They do not depend on any secret, so a reviewer's plan has them too. A record that outlasted its key would exempt
+    the next author who adds that key from approval, so every mode deletes it, even if the role's whole entry is gone.
+    """
+    declared = {name for name, role in desired.roles.items() if role.managed_password}
+    recorded = group_by(records.managed_passwords, lambda record: record.role)
+    changes: list[StateChange] = []
+    for name in sorted(declared - records.adopted_passwords):
+        created = before.role_oid(name) is None
+        if created or mode != "additive":
+            changes.append(AdoptPassword(name, created, tuple(record.id for record in recorded.get(name, ()))))
+    for name in sorted(recorded.keys() - declared):
+        # Another task for the same database may declare an ignored login.
+        if not (desired.part.has_local_objects and is_ignored(name, desired)):
+            changes.append(ReleasePassword(name, tuple(record.id for record in recorded[name])))
+    return changes
 
 
 def plan_fingerprints(changes: Sequence[Change], records: Records, options: PasswordOptions) -> list[StateChange]:

@@ -17,6 +17,7 @@ from ...module_utils._engine.common.formatting import describe_value, join_path
 from ...module_utils._engine.common.nested import as_list
 from ...module_utils._engine.common.patterns import is_pattern
 from ...module_utils._engine.common.secrets import Secrets
+from ...module_utils._engine.common.text_checks import InvalidValue, check_key
 from ...module_utils._engine.manifest.declarations import EntryCollector
 from ...module_utils._engine.manifest.expand import expand, expand_profiles
 from ...module_utils._engine.manifest.passwords import add_passwords
@@ -108,6 +109,11 @@ def _check_databases_option(databases: Any) -> None:
         if not isinstance(name, str) or not name:
             message = f"the database name must be a nonempty string, not {describe_value(name)}"
             raise ManifestInvalid([Finding(path=join_path("databases", name), message=message, hint="Quote it.")])
+        try:
+            check_key(name)
+        except InvalidValue as error:
+            problem = Finding(path=join_path("databases", name), message=error.message, hint=error.hint)
+            raise ManifestInvalid([problem]) from None
     if CLUSTER in databases:
         raise ManifestInvalid([Finding(path="databases", message=f'the name "{CLUSTER}" is reserved')])
 

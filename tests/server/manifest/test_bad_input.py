@@ -204,3 +204,29 @@ def test_bad_input_is_applied_completely_or_refused(
 
     property_()
     assert outcomes["success"]
+
+
+TEMPLATE_KEY = "{{ app }}"
+
+
+@harness.UNCONNECTED
+@pytest.mark.parametrize(
+    "options",
+    [
+        {"databases": {TEMPLATE_KEY: {"database_owner": "r"}}},
+        {"databases": {"shop_{% if true %}eu{% endif %}": {}}},
+        {"passwords": {TEMPLATE_KEY: "un-guess-able-1"}},
+        {"profiles": {TEMPLATE_KEY: {}}},
+        {"roles": [{"name": "r", "config": {TEMPLATE_KEY + ".tenant": "1"}}]},
+        {"roles": [{"name": "r", "database_config": {TEMPLATE_KEY: None}}]},
+        {"roles": [{"name": "r", "security_labels": {TEMPLATE_KEY: "MASKED"}}]},
+        {
+            "retirements": [
+                {"role": "x", "reassign_owned_to": "r", "databases": {TEMPLATE_KEY: {"reassign_owned_to": "r"}}}
+            ]
+        },
+    ],
+    ids=["databases", "statement", "passwords", "profiles", "config", "database_config", "labels", "retirements"],
+)
+def test_template_in_a_key_is_rejected(db: harness.Database, options: dict[str, Any]) -> None:
+    db.rejects({"roles": [{"name": "r"}]}, "Ansible does not template keys", **options)

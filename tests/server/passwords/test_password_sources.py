@@ -74,7 +74,7 @@ def test_password_must_be_a_string(db: Database, value: Any) -> None:
 
 @UNCONNECTED
 def test_template_as_a_key_of_passwords_gets_a_hint(db: Database) -> None:
-    result = db.rejects(PASSWORDS_R, "{{ {app_role: secret} }}", passwords={"{{ app_role }}": "un-guess-able"}, **K)
+    result = db.rejects(PASSWORDS_R, "{{ {my_name: my_value} }}", passwords={"{{ app_role }}": "un-guess-able"}, **K)
     assert "un-guess-able" not in str(result)
 
 

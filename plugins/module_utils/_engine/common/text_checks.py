@@ -75,6 +75,14 @@ def check_string(value: Any, *, secret: bool = False) -> str:
     raise InvalidValue(message, "Quote it, or use | string in a template.")
 
 
+def check_key(key: str) -> str:
+    """Return a name that is the key of a dict, or raise InvalidValue if it contains a template."""
+    if TEMPLATE.search(key):
+        hint = 'Template the whole dict instead, as in "{{ {my_name: my_value} }}".'
+        raise InvalidValue(f"{show_value(key)} contains a template, but Ansible does not template keys", hint)
+    return key
+
+
 def check_text(text: str) -> str:
     """Return a string unchanged, or raise InvalidValue if PostgreSQL cannot store it."""
     if "\0" in text:

@@ -13,7 +13,7 @@ from collections.abc import Mapping
 from typing import Any
 
 from ..common.formatting import RawNumber, describe_value, join_path, show_value
-from ..common.text_checks import InvalidValue
+from ..common.text_checks import InvalidValue, check_key
 from ..model.settings import parse_declared_value, parse_parameter_name
 from ..validation.fields import INVALID
 from ..validation.options import Option
@@ -39,9 +39,10 @@ class ManifestValidator(Validator):
             if not isinstance(key, str):
                 self._reject(item_path, f"the name must be a string, not {describe_value(key)}", "Quote it.")
                 continue
-            if item is None or item is INVALID:
-                continue
             try:
+                check_key(key)
+                if item is None or item is INVALID:
+                    continue
                 name = parse_parameter_name(key)
                 first_key = keys_by_name.setdefault(name, key)
                 if first_key == key:

@@ -18,7 +18,7 @@ from ..common.findings import Finding
 from ..common.formatting import describe_value, join_path, show_value
 from ..common.secrets import could_be_coincidence
 from ..common.suggestions import Suggester
-from ..common.text_checks import TEMPLATE, InvalidValue, check_string
+from ..common.text_checks import InvalidValue, check_key, check_string
 from ..common.verifiers import detect_verifier_kind, find_password_problem
 from ..model.policy import DesiredRole, Password
 from ..validation.report import Report
@@ -106,12 +106,11 @@ def read_passwords(report: Report, raw: Any) -> dict[str, Password]:
         path = join_path("passwords", role)
         if not isinstance(role, str):
             report.add(path, f"the role name must be a string, not {describe_value(role)}", "Quote it.")
-        elif TEMPLATE.search(role):
-            message = f"role name {show_value(role)} contains a template, but Ansible does not template keys"
-            report.add(path, message, 'Write passwords: "{{ {app_role: secret} }}".')
-        elif value is not None:
-            try:
+            continue
+        try:
+            check_key(role)
+            if value is not None:
                 passwords[role] = Password(check_string(value, secret=True), path)
-            except InvalidValue as error:
-                report.add(path, error.message, error.hint, role=role)
+        except InvalidValue as error:
+            report.add(path, error.message, error.hint, role=role)
     return passwords

@@ -21,7 +21,7 @@ from ..common.formatting import describe_value, join_path, show_value
 from ..common.nested import parse_collection
 from ..common.secrets import could_be_coincidence
 from ..common.suggestions import Suggester
-from ..common.text_checks import CHECKS, InvalidValue, check_name, check_string, check_text
+from ..common.text_checks import CHECKS, InvalidValue, check_key, check_name, check_string, check_text
 from .fields import INVALID, Fields, Item
 from .key_hints import find_key_hint
 from .options import Option, Options
@@ -250,7 +250,7 @@ class Validator:
     def _check_key(self, key: Any, path: str) -> bool:
         """Return whether a user-defined key is a valid name, and report it if not."""
         try:
-            check_name(check_string(key))
+            check_name(check_key(check_string(key)))
         except InvalidValue as error:
             self._reject(path, f"the name {error.message}", error.hint)
             return False

@@ -213,7 +213,7 @@ def test_non_string_password_is_rejected_without_being_shown(value: Any) -> None
 def test_templated_key_is_rejected_with_a_hint(key: str) -> None:
     found, texts = option({key: HUSH})
     assert not found
-    assert 'passwords: "{{ {app_role: secret} }}"' in texts[0]
+    assert '"{{ {my_name: my_value} }}"' in texts[0]
 
 
 def test_non_string_key_is_rejected() -> None:

@@ -44,6 +44,7 @@ def world(db: Database) -> Database:
         ("postgres", "superuser: false", {}, ["SUPERUSER"]),
         ("postgres", "superuser: false", ROOT, ["SUPERUSER", "bootstrap superuser"]),
         ("postgres", "login: false", ROOT, ["LOGIN", "bootstrap superuser"]),
+        ("postgres", "password_valid_until: '2001-01-01T00:00:00Z'", ROOT, ["expired", "bootstrap superuser"]),
         ("postgres", "createrole: false", ROOT, ["CREATEROLE", "bootstrap superuser"]),
         ("postgres", "createrole: false", CREATOR, ["CREATEROLE", "bootstrap superuser"]),
     ],

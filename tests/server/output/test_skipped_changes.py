@@ -114,15 +114,8 @@ CASES = {
         None, {"reconciliation_mode": "adopt", "approve": True, **KEY},
     ),
     "bootstrap superuser": Case(
-        "external", "",
-        "roles: [{name: postgres, connection_limit: 5, comment: ours, config: {work_mem: 1MB}, password: some-new-secret}]",
-        """
-        alter_role postgres role postgres []: ALTER ROLE "postgres" CONNECTION LIMIT 5
-        alter_role postgres role postgres []: ALTER ROLE "postgres" PASSWORD '********'
-        alter_role postgres role postgres []: ALTER ROLE "postgres" SET "work_mem" = '1MB'
-        alter_role postgres role postgres []: COMMENT ON ROLE "postgres" IS 'ours'
-        """,
-        options=KEY,
+        "predefined", "ALTER ROLE postgres SET jit = off", "roles: [{name: postgres, config: {}}]",
+        'alter_role postgres role postgres []: ALTER ROLE "postgres" RESET "jit"',
     ),
     "extension": Case(
         "extension", EXTENSION,

@@ -355,3 +355,28 @@ def test_changing_the_admin_logins_own_password_causes_a_warning(db: Database) -
         'changes the password of "adm"' in text
         for text in db.reconcile(manifest, check=True, **db.create_admin(), **K).warnings
     )
+
+
+def test_bootstrap_superuser_gets_what_is_stated_and_keeps_the_rest(db: Database) -> None:
+    db.sql("CREATE ROLE g; GRANT g TO postgres; ALTER ROLE postgres PASSWORD 'the-leaked-one'")
+    db.sql("ALTER ROLE postgres SET jit = off", f"ALTER ROLE postgres IN DATABASE {db.name} SET geqo = off")
+    stated = {"comment": "ours", "config": {"work_mem": "5MB"}, "database_config": {"lock_timeout": "9s"}}
+    manifest = {"roles": [{"name": "postgres", **stated}, {"name": "g"}]}
+    try:
+        result = db.converge(manifest, passwords={"postgres": "fresh-Secret-4471"}, **K)
+        assert db.logs_in("postgres", "fresh-Secret-4471")
+        assert not result.find_skipped(reason="external")
+        # An entry without a password omits that too, although its fingerprint is recorded.
+        db.changes_nothing({"roles": [{"name": "postgres"}]})
+        assert db.logs_in("postgres", "fresh-Secret-4471")
+    finally:
+        db.sql("ALTER ROLE postgres PASSWORD NULL")
+    settings = db.query("SELECT unnest(setconfig) FROM pg_db_role_setting WHERE setrole = 10 ORDER BY 1")
+    assert settings == [("geqo=off",), ("jit=off",), ("lock_timeout=9s",), ("work_mem=5MB",)]
+    assert db.attribute("postgres", "rolsuper AND rolreplication AND rolcreatedb AND rolcreaterole")
+    assert (db.comment("postgres"), db.members("g")) == ("ours", {"postgres"})
+
+
+def test_password_of_the_bootstrap_superuser_is_refused_to_a_createrole_admin(db: Database) -> None:
+    options = {"passwords": {"postgres": "fresh-Secret-4471"}, **db.create_admin(), **K}
+    db.fails("roles: [{name: postgres, login: true}]", "insufficient_privilege", "only a superuser", **options)

@@ -319,7 +319,7 @@ def test_automatic_membership_is_kept_alongside_an_undeclared_one(db: Database) 
     assert db.edges("k") <= before
 
 
-def test_bootstrap_superuser_counts_as_external(db: Database) -> None:
+def test_bootstrap_superuser_keeps_its_memberships(db: Database) -> None:
     db.sql("CREATE ROLE g; GRANT g TO postgres")
     before = db.edges()
     db.changes_nothing("roles: [{name: postgres}, {name: g}]")

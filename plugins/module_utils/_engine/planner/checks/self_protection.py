@@ -119,7 +119,7 @@ def _list_explicit_harm(change: AlterRole, before: Snapshot, after: Snapshot) ->
     for name in _PROTECTED_ATTRIBUTES:
         if change.attributes.get(name) is False and name not in change.omitted:
             harmed.append(name)
-    if oid == before.server.session_user and not change.external:
+    if oid in (before.server.session_user, BOOTSTRAP_OID) and not change.external:
         if is_past(change.attributes.get("valid_until"), before.server.clock):
             harmed.append("valid_until")
         # Connection limits do not apply to superusers.

@@ -222,6 +222,8 @@ def _filter_role_change(change: RoleChange, context: FilterContext) -> str | Non
         return "database_setting"
     if change.external:
         return "external"
+    if isinstance(change, SetConfig) and change.value is None and change.role.oid == BOOTSTRAP_OID:
+        return "predefined"
     if _is_generated_api_role(change.role, context):
         return "provider"
     if isinstance(change, SetConfig) and not change.known:

@@ -62,9 +62,14 @@ def check_role_names(policy: Policy, snapshot: Snapshot) -> list[Finding]:
     return problems
 
 
-def is_external(declared: DesiredRole, oid: int | None) -> bool:
-    """Return whether a role is managed elsewhere, because it is declared external or belongs to PostgreSQL."""
-    return declared.external or is_predefined(declared.name) or oid == BOOTSTRAP_OID
+def is_external(declared: DesiredRole) -> bool:
+    """Return whether a role is managed elsewhere, because it is declared external or is a predefined role."""
+    return declared.external or is_predefined(declared.name)
+
+
+def keeps_omitted(declared: DesiredRole, oid: int | None) -> bool:
+    """Return whether a role keeps whatever its entry omits, because it is external or the bootstrap superuser."""
+    return is_external(declared) or oid == BOOTSTRAP_OID
 
 
 def find_declared_roles(policy: Policy, snapshot: Snapshot) -> set[int]:
@@ -106,7 +111,7 @@ def _create_role(declared: DesiredRole, ref: RoleRef, snapshot: Snapshot) -> Ite
 
 
 def _compare_role(declared: DesiredRole, role: Role, snapshot: Snapshot) -> Iterator[RoleChange]:
-    external = is_external(declared, role.oid)
+    external = is_external(declared)
     yield from _compare_attributes(declared, role)
     for change in compare_settings(declared, role, snapshot):
         yield replace(change, external=external)
@@ -154,7 +159,7 @@ def _compare_attributes(declared: DesiredRole, role: Role) -> Iterator[AlterRole
         yield replace(change, only_adds=_is_later(valid_until, role.valid_until))
     if explicit:
         yield _alter_role(declared, role, explicit)
-    if omitted and not is_external(declared, role.oid):
+    if omitted and not keeps_omitted(declared, role.oid):
         yield replace(_alter_role(declared, role, omitted), omitted=frozenset(omitted))
 
 
@@ -165,7 +170,7 @@ def _alter_role(declared: DesiredRole, role: Role, attributes: Mapping[str, Valu
         before={name: getattr(role, name) for name in attributes},
         omitted=frozenset(),
         source=declared.source,
-        external=is_external(declared, role.oid),
+        external=is_external(declared),
         login_key=declared.login_key,
         removed_user=declared.login_only,
         terminate_sessions=declared.terminate_sessions,

@@ -28,7 +28,7 @@ from ....model.prediction.memberships import (
 )
 from ....model.prediction.predict import predict
 from ....model.snapshot import Membership, Role, Snapshot
-from .attributes import is_external
+from .attributes import keeps_omitted
 
 #: The OIDs of a group and a member.
 Edge = tuple[int, int]
@@ -232,7 +232,7 @@ def _manages_members(group: Role, policy: Policy) -> bool:
     if is_provider(group.name):
         return False  # A profile can name such a role to manage its privileges, which says nothing about its members.
     declared = policy.roles.get(group.name)
-    return declared is not None and not declared.login_only and not is_external(declared, group.oid)
+    return declared is not None and not declared.login_only and not keeps_omitted(declared, group.oid)
 
 
 def collect_options(rows: Iterable[Membership]) -> set[str]:

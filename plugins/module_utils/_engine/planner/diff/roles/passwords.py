@@ -21,7 +21,7 @@ from ....model.records import Records
 from ....model.snapshot import Role, RoleRef, Snapshot
 from ....model.state_changes import AdoptPassword, DeleteFingerprint, ReleasePassword, SetFingerprint, StateChange
 from ..filters import is_ignored
-from .attributes import is_external
+from .attributes import is_external, keeps_omitted
 
 
 def get_declared_passwords(policy: Policy) -> dict[str, Password]:
@@ -53,7 +53,7 @@ def find_password_changes(
         elif password is None:
             changes += _plan_removal(declared, snapshot.roles[oid], snapshot)
         elif _must_be_sent(declared, password, snapshot.roles[oid], snapshot, options):
-            changes.append(SetPassword(snapshot.ref(oid), password.source, external=is_external(declared, oid)))
+            changes.append(SetPassword(snapshot.ref(oid), password.source, external=is_external(declared)))
     return changes
 
 
@@ -63,7 +63,7 @@ def _plan_removal(declared: DesiredRole, role: Role, snapshot: Snapshot) -> Iter
     A password is removed if the manifest disables the login, or if a fingerprint shows that this collection set it.
     Any other password is only reported.
     """
-    if declared.attributes.get("login") is True or is_external(declared, role.oid):
+    if declared.attributes.get("login") is True or keeps_omitted(declared, role.oid):
         return
     if role.name in snapshot.passwords.fingerprints:
         yield SetPassword(role.ref, declared.source, clear=True)

@@ -356,13 +356,6 @@ def test_password_of_the_executor_is_set_but_never_removed() -> None:
     assert case.plan()[1]["SetPassword"] == "self_protection"
 
 
-def test_password_of_the_bootstrap_superuser_is_never_set() -> None:
-    case = Case({"name": "postgres", "password": HUSH})
-    done, skipped = case.plan()
-    assert done == []
-    assert skipped["SetPassword"] == "external"
-
-
 # The key
 
 

@@ -262,13 +262,6 @@ def test_the_executor_keeps_its_createrole_self_grant() -> None:
     assert [held.reason for held in plan.skipped] == ["self_protection"]
 
 
-def test_settings_of_the_bootstrap_superuser_are_not_managed() -> None:
-    raw = {"roles": [{"name": "postgres", "superuser": True, "config": {"jit": "off"}, "comment": "c"}]}
-    plan = world().plan(raw)
-    assert plan.changes == ()
-    assert [held.reason for held in plan.skipped] == ["external", "external"]
-
-
 # Validation
 
 

@@ -56,7 +56,7 @@ def allow_requests(*eligible: str, hours: int = 1) -> dict[str, Any]:
 
 @pytest.mark.parametrize("statement", POWERS)
 def test_role_is_privileged_by_what_it_can_reach(db: Database, statement: str) -> None:
-    manifest = {"roles": [{**ANN, "password": "un-guess-able-1"}]}
+    manifest = {"roles": [{**ANN, "managed_password": True}]}
     db.sql("GRANT x TO team; GRANT team TO ann")
     assert list_attention(db.reconcile(manifest, check=True, **KEY)) == []
     db.sql(statement)
@@ -77,7 +77,7 @@ def test_each_way_to_act_as_an_owner_needs_attention(db: Database, admin_login: 
         "limited": "LOGIN CONNECTION LIMIT 0",
         "expired": f"LOGIN VALID UNTIL '{PAST}'",
         "forever": f"LOGIN VALID UNTIL '{SOON}'",
-        "rotated": "LOGIN",
+        "adopted": "LOGIN",
         "shortened": f"LOGIN VALID UNTIL '{LATER}'",
     }
     db.sql("GRANT o TO x", *(f"CREATE ROLE {name} {text} IN ROLE x" for name, text in obstacles.items()))
@@ -87,7 +87,7 @@ def test_each_way_to_act_as_an_owner_needs_attention(db: Database, admin_login: 
             *map(login, ("disabled", "limited", "forever")),
             login("expired", password_valid_until=f"{SOON}T00:00:00Z"),
             login("shortened", password_valid_until=f"{SOON}T00:00:00Z"),
-            login("rotated", password="un-guess-able-1"),
+            login("adopted", managed_password=True, password="un-guess-able-1"),
             login("reader", password="un-guess-able-2", member_of="team"),
         ],
         "memberships": [
@@ -165,7 +165,7 @@ def test_eligibility_counts_like_a_membership(db: Database) -> None:
     assert list_exposed(db.reconcile(join("pg_read_all_data", "team"), check=True)) == [["ann", "oncall", "team"]]
 
     db.sql("GRANT pg_read_all_data TO team")
-    manifest = {"roles": [{**ANN, "password": "un-guess-able-1"}]}
+    manifest = {"roles": [{**ANN, "managed_password": True}]}
     assert list_exposed(db.reconcile(manifest, check=True, **KEY)) == [["ann"]]
 
 
@@ -254,8 +254,8 @@ def test_cluster_plan_begins_with_the_owners_in_any_database(db: Database, admin
     attention = list_attention(tenants.converge(manifest, public, **KEY))
     assert [text.partition(" can now act as the owner of ")[::2] for text in attention[:3]] == [
         ("ann", "database unmanaged: membership in dba"),
-        ("in t_c: etl", "objects in public: managed_password replaces its password"),
         ("in t_c: contractor", "objects in public: membership in x"),
+        ("in t_c: etl", "objects in public: managed_password replaces its password"),
     ]
     (text,) = list_attention(tenants.converge(join("x", "contractor"), public))
     assert text.startswith("in t_c: contractor")

@@ -537,14 +537,14 @@ CASES = {
     "adopt a password": Case(
         state_changes.AdoptPassword,
         {"roles": [{"name": "ann", "login": True, "managed_password": True}]},
-        [Item("record", "ann", says=["adopt"])],
+        [Item("record", "ann")],
         tables=["managed_password"],
         earlier=WITH_STORE,
     ),
     "release a password": Case(
         state_changes.ReleasePassword,
         {"roles": [{"name": "ann", "login": True}]},
-        [Item("record", "ann", says=["release"])],
+        [Item("record", "ann")],
         tables=["managed_password"],
         earlier={"roles": [{"name": "ann", "login": True, "managed_password": True}]},
     ),

@@ -24,6 +24,7 @@ from psycopg.conninfo import make_conninfo
 from tests.support import patches
 from tests.support.harness import Database
 from tests.support.output_files import OutputFiles
+from tests.support.passwords import make_scram_verifier
 from tests.support.playbooks import play
 from tests.support.state_store import EXPIRED_ONLY, SOON, AdminLogin, pass_expiries, wait_until
 from tests.support.summaries import grant, write_playbook
@@ -546,3 +547,29 @@ def test_every_login_and_database_is_accounted_for(tenants: Tenants, key: str) -
     manifest["ignore_roles"] = ["v-*", *roles["roles"]]
     assert tenants.run(manifest, databases, exclude_databases=others["objects"]).findings == []
     assert db.reconcile(READER, check=True, **tenants.admin).findings == []
+
+
+@pytest.mark.parametrize("attribute", ["SUPERUSER", "CREATEROLE"])
+def test_own_password_is_changed_only_if_no_database_has_changes(db: Database, attribute: str) -> None:
+    """The databases need new connections after the cluster part, and those would use the previous password."""
+    old, new = "earlier-Secret-101", "later-Secret-202"
+    db.sql(f"CREATE ROLE chief LOGIN {attribute} PASSWORD '{old}'")
+    db.sql(f"GRANT CREATE ON DATABASE {db.name}, postgres TO chief")
+    manifest = {"roles": [{"name": "chief", "login": True, attribute.lower(): True}]}
+    options: dict[str, Any] = {"login_unix_socket": None, "login_host": "127.0.0.1", "login_user": "chief"}
+    options.update(login_password=old, fingerprint_key="a key that is long enough for it", update_password="always")
+    options["databases"] = {f"{db.name}*": {"schemas": [{"name": "sales"}]}}
+
+    refused = db.fails(manifest, "self_protection", passwords={"chief": new}, **options)
+    assert [problem["role"] for problem in refused.problems] == ["chief"]
+    db.fails(manifest, "self_protection", passwords={"chief": make_scram_verifier(new)}, **options)
+    # The hint: first with the current password, and then with the new one.
+    assert db.reconcile(manifest, passwords={"chief": old}, **options).databases[db.name]["changed"]
+    rotated = db.reconcile(manifest, passwords={"chief": new}, **options)
+    assert not rotated.failed, rotated
+    assert db.logs_in("chief", new)
+
+    # The socket trusts every login.
+    options.update(login_unix_socket=db.server.socket_directory, login_host=None)
+    options["databases"] = {f"{db.name}*": {"schemas": [{"name": "pages"}]}}
+    assert db.reconcile(manifest, passwords={"chief": "third-Secret-303"}, **options).databases[db.name]["changed"]

@@ -20,9 +20,10 @@ from ..common.escaping import escape_invisible
 from ..common.failure import Failure, as_failure
 from ..common.findings import Finding, ManifestInvalid, join_names
 from ..common.grouping import select
+from ..common.verifiers import matches
 from ..db.database import Database
 from ..db.signals import Interrupted
-from ..model.changes import TEMPLATE, SetPassword
+from ..model.changes import TEMPLATE, SetPassword, select_sent_passwords
 from ..model.options import AssumedChanges, Mode, Options, PartOptions, PasswordOptions
 from ..model.parts import CLUSTER, ClusterPart, DatabasePart
 from ..model.policy import DesiredRole, Policy
@@ -32,6 +33,7 @@ from ..output.outcome import Outcome
 from ..output.rows import STOPPED, Rank, Row, join_paragraphs
 from ..output.server import describe_server
 from ..output.summary import add_footer, write_header
+from ..planner.diff.roles.passwords import get_declared_passwords
 from ..planner.diff.schema_patterns import expand_schema_patterns
 from ..planner.plan import note_unneeded_overrides
 from ..planner.sql.digest import needs_approval
@@ -110,6 +112,8 @@ class ClusterRun:
             self._enforce_expiries(db, store, names, listed)
             self._compile(db, store, listed)
             self._previews = self._plan(db, store)
+            if any(each.outcome.changed for each in self._previews[1:]):
+                _check_own_password(db, self._previews[0].outcome)
             whole = self._whole = self._check_whole_plan()
 
             if cluster.options.mode is Mode.TRIAL_APPLY and not whole.verdict.blocking:
@@ -412,6 +416,26 @@ class ClusterRun:
         label = "guard:" if self._task.request.check_mode else "approved despite guard:"
         rows = [Row("!", f"{label} {each.guard.message}", rank=Rank.GUARD) for each in self._unplanned]
         return [*rows, STOPPED] if rows and whole.verdict.stops else rows
+
+
+def _check_own_password(db: Database, cluster: Outcome) -> None:
+    """Raise Failure if the cluster part replaces the password with which the task has yet to connect to the databases.
+
+    The task cannot switch to the new one, which may be only a verifier, or unknown to a connection pooler.
+    """
+    login = cluster.snapshot.ref(cluster.server.session_user)
+    sent = [change for change in select_sent_passwords(cluster.plan.changes) if change.role == login]
+    if not (sent and db.connection.pgconn.used_password):
+        return
+    new = get_declared_passwords(cluster.desired)[login.name]
+    current = db.connection.info.password
+    if matches(current, new.text, login.name) if new.verifier else current == new.text:
+        return
+    message = f'role "{login.name}", which this run logs in as, could not change the databases with a new password'
+    hint = "Apply the other changes with its current password in the passwords option, and then change only that."
+    raise as_failure(
+        [Finding(path=sent[0].source, role=login.name, message=message, hint=hint, code="self_protection")]
+    )
 
 
 def _expand_policy(run: ManifestRun, db: Database, _store: Store) -> Policy:

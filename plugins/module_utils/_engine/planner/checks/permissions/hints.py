@@ -35,7 +35,9 @@ from .authority import Authority
 RUN_AS_SUPERUSER = Remedy(advice="Run as a superuser.", needs_other_login=True)
 
 _ADMIN = (("ADMIN", "TRUE"),)
-_ADMIN_ONLY = (*_ADMIN, ("INHERIT", "FALSE"), ("SET", "FALSE"))
+
+#: The options of the membership that the creator of a role gets.
+ADMIN_ONLY = (*_ADMIN, ("INHERIT", "FALSE"), ("SET", "FALSE"))
 
 
 def report_denied(
@@ -86,7 +88,7 @@ def suggest_admin_option(admin: RoleRef, group: RoleRef, version: int, authority
         if authority.has_ordinary_admin(group.oid):
             return Remedy(advice=f'Run as a role that has ADMIN OPTION on "{group.name}".', needs_other_login=True)
         return RUN_AS_SUPERUSER
-    options: tuple[tuple[str, str], ...] = _ADMIN_ONLY
+    options: tuple[tuple[str, str], ...] = ADMIN_ONLY
     if version < 16:
         options = (("ADMIN", "OPTION"),)
     elif group.oid in authority.find_direct_groups(admin.oid, "member"):
@@ -147,8 +149,8 @@ def harmonize_hints(problems: Iterable[Finding]) -> list[Finding]:
     replacements: dict[Prerequisite, Prerequisite] = {}
     for problem in unique:
         for membership in select(problem.remedy.prerequisites, MissingMembership):
-            if membership.options != _ADMIN_ONLY:
-                replacements[replace(membership, options=_ADMIN_ONLY)] = replace(membership, options=_ADMIN)
+            if membership.options != ADMIN_ONLY:
+                replacements[replace(membership, options=ADMIN_ONLY)] = replace(membership, options=_ADMIN)
 
     harmonized = []
     for problem in unique:

@@ -207,7 +207,7 @@ def _remove_undeclared(
     rows: Sequence[Membership], group: Role, member: Role, policy: Policy, snapshot: Snapshot
 ) -> Iterator[RemoveMember]:
     """Yield the removals for an undeclared membership, if the manifest mentions its group or its member."""
-    by_group = _manages_members(group, policy)
+    by_group = manages_members(group, policy)
     claimed = by_group or member.name in policy.member_of
     if not claimed and group.name not in policy.member_lists and member.name not in policy.roles:
         return
@@ -225,7 +225,7 @@ def _remove_undeclared(
             yield make_removal(row, snapshot, claimed=claimed, source=source)
 
 
-def _manages_members(group: Role, policy: Policy) -> bool:
+def manages_members(group: Role, policy: Policy) -> bool:
     """Return whether the manifest lists all members of a group."""
     if group.name in policy.exclusive_groups:
         return True

@@ -68,7 +68,7 @@ findings:
       elements: str
       sample: [inventory.items]
     remedy:
-      description: The statements that grant a missing privilege.
+      description: The statements that grant a missing privilege or make a repair, in the order in which to run them.
       type: list
       elements: dict
       contains:

@@ -409,7 +409,7 @@ findings:
       sample:
         - inventory.items
     remedy:
-      description: The statements that grant a missing privilege.
+      description: The statements that grant a missing privilege or make a repair, in the order in which to run them.
       type: list
       elements: dict
       contains:

@@ -168,6 +168,7 @@ class Finding:
         steps = []
         for statement, runner in zip_longest(remedy.statements, remedy.runners):
             steps.append({"sql": statement, "run_as": runner, "database": remedy.database})
+        steps += [step._asdict() for step in remedy.steps]
         return {
             "severity": self.severity,
             "code": self.code,

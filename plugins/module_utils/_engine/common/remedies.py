@@ -10,7 +10,8 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, replace
-from typing import Union
+from itertools import groupby
+from typing import NamedTuple, Union
 
 from .escaping import escape_name
 from .grouping import group_by, select
@@ -60,6 +61,19 @@ class MissingSelfGrant:
 Prerequisite = Union[MissingMembership, MissingPrivilege, MissingAttribute, MissingSelfGrant]
 
 
+class Step(NamedTuple):
+    """A statement of a repair.
+
+    Attributes:
+        run_as: Who can run it, as a phrase that follows "Run as".
+        database: The database in which to run it, or None if any will do.
+    """
+
+    sql: str
+    run_as: str
+    database: str | None = None
+
+
 @dataclass(frozen=True)
 class Remedy:
     """What to do about a missing privilege. As a string, it is the hint.
@@ -71,6 +85,7 @@ class Remedy:
         runners: Who can grant each prerequisite, as phrases that follow "Run as". Empty if that is unknown.
         declarations: Pairs of a section and an entry, without which the next run would revoke a prerequisite.
         database: The database in which to grant them, if it is not the connected one.
+        steps: Statements to run in this order, for a repair that is more than a grant. They are the whole hint.
     """
 
     prerequisites: tuple[Prerequisite, ...] = ()
@@ -79,13 +94,21 @@ class Remedy:
     runners: tuple[str, ...] = ()
     declarations: tuple[tuple[str, str], ...] = ()
     database: str | None = None
+    steps: tuple[Step, ...] = ()
 
     @classmethod
     def of(cls, *prerequisites: Prerequisite) -> Remedy:
         """Return the remedy that grants these prerequisites."""
         return cls(prerequisites)
 
+    @classmethod
+    def as_superuser(cls, statements: Iterable[str], database: str | None = None) -> Remedy:
+        """Return the remedy in which a superuser runs these statements in one transaction."""
+        return cls(steps=tuple(Step(sql, SUPERUSER, database) for sql in ("BEGIN", *statements, "COMMIT")))
+
     def __str__(self) -> str:
+        if self.steps:
+            return _format_steps(self.steps)
         parts = self.statements
         if self.advice:
             parts.append(self.advice)
@@ -105,6 +128,14 @@ class Remedy:
         if self.advice:
             return replace(self, advice=f"{self.advice.rstrip('.')}; or {advice}")
         return replace(self, advice=f"or {advice}")
+
+
+def _format_steps(steps: Iterable[Step]) -> str:
+    parts = []
+    for (run_as, database), same in groupby(steps, lambda step: (step.run_as, step.database)):
+        place = "" if database is None else f' in database "{database}"'
+        parts.append(f"as {run_as}{place}: {'; '.join(step.sql for step in same)};")
+    return f"Run {' then '.join(parts)}"
 
 
 def format_declarations(remedies: Iterable[Remedy]) -> str:

@@ -34,6 +34,11 @@ SELECT datname, oid::int8, pg_encoding_to_char(encoding), datallowconn AND NOT d
 FROM pg_database WHERE datconnlimit <> -2
 """
 
+_CONNECTABLE = """
+SELECT datname FROM pg_database
+WHERE datallowconn AND datconnlimit <> -2 AND has_database_privilege(session_user, oid, 'CONNECT')
+"""
+
 
 class ListedDatabase(NamedTuple):
     """A row of ``pg_database``. It is ``ordinary`` if it accepts connections and is not a template."""
@@ -48,6 +53,12 @@ def list_databases(connection: Connection) -> dict[str, ListedDatabase]:
     """Return the cluster's databases by name."""
     (rows,) = fetch(connection, [(_DATABASES, ())])
     return {row[0]: ListedDatabase(*row) for row in rows}
+
+
+def list_connectable(connection: Connection) -> list[str]:
+    """Return the sorted names of the databases that accept the login, with templates but without those of a service."""
+    (rows,) = fetch(connection, [(_CONNECTABLE, ())])
+    return sorted(name for (name,) in rows if name == "template1" or name not in _RESERVED)
 
 
 def select_databases(

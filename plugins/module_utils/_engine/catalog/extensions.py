@@ -4,10 +4,11 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Read the schemas that belong to extensions."""
+"""Read the schemas that belong to extensions, and the roles in their initial privileges."""
 
 from __future__ import annotations
 
+from collections.abc import Collection
 from dataclasses import replace
 
 from ..common.driver import Connection
@@ -26,8 +27,32 @@ WHERE CASE WHEN NOT e.extrelocatable AND n.nspname NOT IN ('pg_catalog', 'public
            THEN (e.extname, n.nspname) IN (SELECT name, schema FROM pg_available_extension_versions()) END
 """
 
+_INITIAL_PRIVILEGES = """
+SELECT DISTINCT r.role::int8, e.extname::text
+FROM pg_init_privs AS i
+JOIN pg_depend AS d ON d.classid = i.classoid AND d.objid = i.objoid AND d.objsubid = 0 AND d.deptype = 'e'
+JOIN pg_extension AS e ON d.refclassid = 'pg_extension'::regclass AND e.oid = d.refobjid
+CROSS JOIN LATERAL aclexplode(i.initprivs) AS a
+CROSS JOIN LATERAL (VALUES (a.grantee), (a.grantor)) AS r (role)
+WHERE r.role = ANY(%s::oid[]) AND e.extowner <> ALL(%s::oid[])
+"""
+
 
 def add_extension_schemas(connection: Connection, snapshot: Snapshot) -> Snapshot:
     """Return the snapshot with ``extension_schemas``, in one round trip."""
     (rows,) = fetch(connection, [(_SCHEMAS, ())])
     return replace(snapshot, extension_schemas=frozenset(oid for (oid,) in rows))
+
+
+def read_extensions_naming(
+    connection: Connection, roles: Collection[int], destroyed: Collection[int]
+) -> list[tuple[int, str]]:
+    """Return pairs of a role and an extension whose initial privileges have that role as a grantee or a grantor.
+
+    Args:
+        connection: A connection with an open transaction.
+        roles: The OIDs of the roles.
+        destroyed: The roles whose objects will be dropped. The extensions that they own are omitted.
+    """
+    (rows,) = fetch(connection, [(_INITIAL_PRIVILEGES, (sorted(roles), sorted(destroyed)))])
+    return [(role, extension) for role, extension in rows]

@@ -34,6 +34,7 @@ from ..planner.sql.locks import note_slow_form
 from ..planner.sql.object_naming import ComposedPlan, compose_plan
 from .cron_jobs import warn_about_cron_jobs
 from .goals import Goal
+from .initial_privileges import warn_about_initial_privileges
 from .inspect.objects import Inspection
 from .progress import Progress
 from .proposal import Proposal
@@ -72,6 +73,7 @@ def plan_changes(db: Database, goal: Goal, inspection: Inspection, options: Opti
     warnings = _warn_about_superuser_code(db, inspection, decision)
     warnings += _warn_about_server(snapshot)
     warnings += warn_about_cron_jobs(db, snapshot.server.database, plan.changes)
+    warnings += warn_about_initial_privileges(db, snapshot.server, decision.desired, plan.changes)
     notes = goal.list_notes(db, plan.changes, snapshot)
     plan = replace(decision.plan, findings=(*notes, *decision.plan.findings))
     return Proposal(inspection, replace(decision, plan=plan), tuple(warnings))

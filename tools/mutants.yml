@@ -977,9 +977,16 @@ plugin_utils/_rendering/templating.py:
     with: autoescape=False
     tests: tests/unit/plugins/plugin_utils/_rendering/test_html_report.py::test_names_are_never_interpreted_as_markup
 
+analysis/warnings/unmanageable.py:
+  - fault: The repair takes away the admin login's own memberships
+    in: _plan_regrants
+    replace: "[*revoked, *own]"
+    with: revoked
+    tests: tests/server/roles/test_unmanageable_roles.py::test_the_repair_keeps_all_access
+
 planner/checks/permissions/runners.py:
   - fault: A hint asks for a superuser although the admin login can run it
-    in: RunnerFinder.describe_runner
+    in: RunnerFinder._describe
     replace: if runner is None
     with: if runner in (None, self._admin)
     tests: tests/server/checks/test_hint_runners.py::test_admin_login_grants_itself_a_role_that_it_created

@@ -18,9 +18,10 @@ import pytest
 import yaml
 
 from tests.support import servers
-from tests.support.harness import COLLECTIONS, Database
+from tests.support.harness import COLLECTIONS, Cluster, Database, Runner, start_another_server
 from tests.support.paths import CHECKOUT, REMOTE_TEMP
 from tests.support.summaries import grant
+from tests.support.upgrades import upgraded
 
 STARTER = CHECKOUT / "examples" / "starter"
 
@@ -53,7 +54,7 @@ class Project:
         self.edit("inventory.yml", "exclude_databases: [", f"exclude_databases: [{db.name}, ")
         self.output = ""
         self.secrets = dict(SECRETS)
-        self._admin = {
+        self.admin = {
             "PGHOST": str(db.server.socket_directory),
             "PGPORT": str(db.server.port),
             "PGUSER": "access_admin",
@@ -71,6 +72,12 @@ class Project:
         text = (self.path / name).read_text(encoding="utf-8")
         assert old in text
         (self.path / name).write_text(text.replace(old, new), encoding="utf-8")
+
+    def move(self, old: servers.Server, new: servers.Server) -> None:
+        """Make another server the staging cluster."""
+        self.edit("inventory.yml", old.socket_directory, new.socket_directory)
+        self.edit("inventory.yml", f"login_port: {old.port}", f"login_port: {new.port}")
+        self.admin.update(PGHOST=new.socket_directory, PGPORT=str(new.port))
 
     def run(self, command: str, **variables: str) -> bool:
         if command.startswith("pip install"):
@@ -101,7 +108,7 @@ class Project:
             self.run_as_admin(command)
 
     def run_as_admin(self, command: str, **variables: str) -> None:
-        assert self.run(command, **self._admin, **SECRETS, **variables), self.output
+        assert self.run(command, **self.admin, **SECRETS, **variables), self.output
         assert not re.search(r"\[WARNING\]|ERROR", self.output), self.output
 
     def run_job(self, system: str, name: str, approve: str = "", user: str = "", **inputs: str) -> bool:
@@ -228,11 +235,12 @@ def test_month_of_everyday_jobs(db: Database, project: Project) -> None:
             f"GRANT USAGE ON SCHEMA app TO {name}_app; GRANT SELECT ON app.coupon TO {name}_app"
         )
     db.connect("access_admin").execute("SET createrole_self_grant = ''; CREATE ROLE erin LOGIN; CREATE ROLE staff")
-    db.sql("GRANT staff TO erin")  # Only a superuser can revoke this.
+    db.connect("access_admin").execute("GRANT staff TO erin")
     for name in ("shop", "warehouse"):
         db.connect(dbname=name).execute("ALTER TABLE app.notes OWNER TO erin")
     project.follow_readme(2)
     project.follow_readme(3)
+    db.sql("GRANT staff TO erin")  # Only a superuser can revoke this.
     assert project.run("git init -b main && git remote add origin .")
 
     # A new engineer, who is on call.
@@ -352,6 +360,39 @@ def test_staging_is_refreshed_from_a_dump(db: Database, project: Project) -> Non
     assert db.connect("shop_app", dbname="shop").execute("TABLE sales.orders").fetchall() == [(1,)]
     granted = "SELECT has_table_privilege('only_there', 'sales.orders', 'SELECT')"
     assert db.connect(dbname="shop").execute(granted).fetchone() == (False,)
+
+
+@pytest.mark.slow(ci=False)
+@pytest.mark.versions(max=15)
+def test_cluster_is_upgraded_as_the_guide_describes(server: Cluster, runner: Runner, tmp_path: Path) -> None:
+    with start_another_server(server.version) as old:
+        db = Database(old, runner)
+        db.sql("CREATE ROLE access_admin LOGIN CREATEROLE CREATEDB IN ROLE pg_signal_backend, pg_read_all_stats")
+        db.sql("CREATE DATABASE shop OWNER access_admin", "CREATE DATABASE warehouse OWNER access_admin")
+        project = Project(db, tmp_path)
+        project.follow_readme(1)
+        groups = ("shop_owner", "warehouse_owner", "shop_migrations", "etl")
+        memberships = json.dumps([{"role": name, "members": "access_admin"} for name in groups])
+        project.edit("access/cluster.yml", "assertions:", f"memberships: {memberships}\nassertions:")
+        project.follow_readme(3)
+        project.edit("access/cluster.yml", "alice, login: true, member_of: analysts", "alice, login: true")
+        check = "ansible-playbook site.yml --limit staging --check"
+        project.run_as_admin(check)
+        shutil.copytree(project.path, tmp_path / "saved")
+
+        with upgraded(db):
+            project.move(old.server, db.server)
+            assert project.run(check, **project.admin, **SECRETS), project.output
+            (repair,) = re.findall(r"BEGIN;.*?COMMIT;", project.output, re.S)
+            db.sql(repair)
+
+            shutil.copytree(tmp_path / "saved", project.path, dirs_exist_ok=True)
+            project.move(old.server, db.server)
+            assert not project.run(check.removesuffix(" --check"), **project.admin, **SECRETS)
+            assert "error_code: not_approved" in project.output
+            project.follow_readme(3)
+            assert not db.value("SELECT pg_has_role('alice', 'analysts', 'MEMBER')")
+            assert db.logs_in("shop_app", SECRETS["ROLE_PASSWORD_SHOP_APP"])
 
 
 @pytest.mark.slow(ci=False)

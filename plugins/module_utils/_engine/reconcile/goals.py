@@ -118,6 +118,10 @@ class Goal:
         """Return further notes about the changes, for the summary."""
         return []
 
+    def list_warnings(self, decision: Decision, inspection: Inspection, options: Options) -> list[Finding]:
+        """Return the warnings that only this kind of transaction has."""
+        return []
+
     def observe(self, db: Database, proposal: Proposal, access: PlannedAccess | None, progress: Progress) -> None:
         """Read whatever else the task needs from this transaction, before the plan runs. Each attempt calls this.
 

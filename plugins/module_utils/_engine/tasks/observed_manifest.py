@@ -14,14 +14,18 @@ from datetime import datetime
 from typing import TYPE_CHECKING
 
 from ..access.planned import PlannedAccess
+from ..analysis.warnings.unmanageable import warn_about_unmanageable_roles
 from ..catalog.built_in import add_built_in_objects, read_initial_privileges
 from ..common.findings import Finding
 from ..db.database import Database
 from ..model.changes import Change
+from ..model.options import Options
 from ..model.policy import Policy
 from ..model.snapshot import Snapshot
 from ..output.server import list_names
+from ..planner.decision import Decision
 from ..reconcile.goals import ApplyManifest
+from ..reconcile.inspect.objects import Inspection
 from ..reconcile.progress import Progress
 from ..reconcile.proposal import Proposal
 from ..reconcile.unseen_databases import note_unseen_databases
@@ -48,6 +52,12 @@ class ObservedManifest(ApplyManifest):
 
     def list_notes(self, db: Database, changes: Sequence[Change], before: Snapshot) -> list[Finding]:
         return note_unseen_databases(db.connection, changes, before, self._databases)
+
+    def list_warnings(self, decision: Decision, inspection: Inspection, options: Options) -> list[Finding]:
+        if options.planning.policy.mode == "expired_only":
+            return []
+        temporary = inspection.records.open_temporary_access
+        return warn_about_unmanageable_roles(decision, temporary, check_mode=options.mode.is_check_mode)
 
     def observe(self, db: Database, proposal: Proposal, access: PlannedAccess | None, progress: Progress) -> None:
         inspection = proposal.inspection

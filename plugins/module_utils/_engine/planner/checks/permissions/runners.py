@@ -72,6 +72,13 @@ class RunnerFinder:
                 # The snapshot lacks the privileges on this object, which only a superuser can own.
                 return f"a role with the grant option, or {SUPERUSER}"
             runner = self._find_with_privileges_of(_list_grantors(container, missing.privilege))
+        return self._describe(runner)
+
+    def describe_revoker(self, grantor: int) -> str:
+        """Return who can revoke the memberships that a role has granted, as a phrase that follows "Run as"."""
+        return self._describe(self._find_with_privileges_of([grantor]))
+
+    def _describe(self, runner: int | None) -> str:
         if runner is None:
             return SUPERUSER
         return f'"{self._state.ref(runner).name}"'

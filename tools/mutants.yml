@@ -400,6 +400,11 @@ analysis/guards/access_loss.py:
     replace: "& self._undeclared &"
     with: "& ~self._undeclared &"
     tests: tests/unit/plugins/module_utils/_engine/planner/checks/test_guards.py::test_an_undeclared_login_is_guarded_whether_connected_or_not
+  - fault: A task in another database removes an undeclared login from its group without approval
+    in: AccessLossGuard._select_undeclared
+    replace: in_use |= self._access.before.roles.logins
+    with: pass
+    tests: tests/server/checks/test_membership_guard.py::test_undeclared_login_keeps_its_groups
   - fault: A connected login loses inherited privileges without approval
     in: AccessLossGuard._select_in_use
     replace: "(self._connected_here & ~self._transferred_users) | "

@@ -119,7 +119,7 @@ def test_application_mistaken_for_a_directory_user_keeps_its_login(db: Database)
     db.sql("GRANT other TO webshop")
     excepted = build_manifest(*names[:3]).replace("manage_logins: true", "manage_logins: true, except: webshop")
     # Member lists from two directories.
-    db.converge(excepted + "  - {role: staff, members: [alice], manage_logins: true}")
+    db.converge(excepted + "  - {role: staff, members: [alice], manage_logins: true}", approve=True)
     assert db.query("SELECT roleid::regrole::text FROM pg_auth_members WHERE member = 'webshop'::regrole") == [
         ("other",)
     ]

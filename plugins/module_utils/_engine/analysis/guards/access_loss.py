@@ -40,7 +40,7 @@ from ...planner.diff.filters import is_ignored, is_undeclared
 from ..impact.effective import list_effective_facts, list_role_names
 from ..impact.grouping import Inventory, merge_facts
 from ..impact.impact import RoleMarks, mark_connected
-from ..impact.lines import PrivilegeLine
+from ..impact.lines import MEMBERSHIP, PrivilegeLine
 from ..impact.wording import describe
 
 _OR_APPROVE = "or approve the plan as check mode shows"
@@ -153,6 +153,9 @@ class AccessLossGuard:
     def _select_undeclared(self, change: AccessChange) -> RoleSet:
         """Select undeclared roles that may need the access."""
         in_use = self._possibly_in_use | self._find_key_owners(change)
+        if self._policy.part.has_roles and not _concerns_objects(change):
+            # Memberships and role attributes belong to the cluster, so a login may need them in any other database.
+            in_use |= self._access.before.roles.logins
         return change.roles & self._undeclared & in_use & ~self._exempt
 
     def _select_in_use(self, change: AccessChange) -> RoleSet:
@@ -251,6 +254,8 @@ class AccessLossGuard:
             return f"Correct the until date that has passed, declare the required privileges, {_OR_APPROVE}."
         if "CONNECT" in line.privileges:
             return f"Declare CONNECT on the database, {_OR_APPROVE}."
+        if line.form.kind == MEMBERSHIP:
+            return f"Declare the memberships that the plan revokes, {_OR_APPROVE}."
         if line.form.kind == "view":
             return f"Declare the required privileges, including those of the view's owner, {_OR_APPROVE}."
         if "LOGIN" not in line.privileges:

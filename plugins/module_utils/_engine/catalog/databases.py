@@ -28,10 +28,13 @@ _RESERVED = frozenset(
     }
 )  # fmt: skip
 
-# A limit of -2 marks a database whose DROP DATABASE was interrupted (DATCONNLIMIT_INVALID_DB in pg_database.h).
-_DATABASES = """
-SELECT datname, oid::int8, pg_encoding_to_char(encoding), datallowconn AND NOT datistemplate
-FROM pg_database WHERE datconnlimit <> -2
+#: The condition for a row of ``pg_database`` whose DROP DATABASE was interrupted (DATCONNLIMIT_INVALID_DB in
+#: pg_database.h). Nobody can ever connect to it again, but ``pg_shdepend`` still lists its contents.
+IS_INVALID = "datconnlimit = -2"
+
+_DATABASES = f"""
+SELECT datname, oid::int8, pg_encoding_to_char(encoding), datistemplate, datallowconn, {IS_INVALID}
+FROM pg_database
 """
 
 _CONNECTABLE = """
@@ -41,18 +44,28 @@ WHERE datallowconn AND datconnlimit <> -2 AND has_database_privilege(session_use
 
 
 class ListedDatabase(NamedTuple):
-    """A row of ``pg_database``. It is ``ordinary`` if it accepts connections and is not a template."""
+    """A row of ``pg_database``."""
 
     name: str
     oid: int
     encoding: str
-    ordinary: bool
+    is_template: bool
+    accepts_connections: bool
+
+    @property
+    def ordinary(self) -> bool:
+        """Whether patterns select it."""
+        return self.accepts_connections and not self.is_template
 
 
-def list_databases(connection: Connection) -> dict[str, ListedDatabase]:
-    """Return the cluster's databases by name."""
+def list_databases(connection: Connection, named: Collection[str] = ()) -> dict[str, ListedDatabase]:
+    """Return the cluster's databases by name. An invalid one is omitted unless it is among ``named``."""
     (rows,) = fetch(connection, [(_DATABASES, ())])
-    return {row[0]: ListedDatabase(*row) for row in rows}
+    databases = {}
+    for name, oid, encoding, is_template, allows_connections, is_invalid in rows:
+        if name in named or not is_invalid:
+            databases[name] = ListedDatabase(name, oid, encoding, is_template, allows_connections and not is_invalid)
+    return databases
 
 
 def list_connectable(connection: Connection) -> list[str]:

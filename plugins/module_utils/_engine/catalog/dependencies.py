@@ -32,6 +32,7 @@ from ..model.dependencies import (
     ServerSubscription,
     Wrapper,
 )
+from .databases import IS_INVALID
 
 #: For each catalog that pg_shdepend refers to: the ACL column, the owner column, and the catalog that has them.
 _ACLS = {
@@ -138,9 +139,9 @@ ORDER BY 1, 3
 _DESCRIPTION = "pg_describe_object(classid, objid, 0)"
 
 # A dependency on a database itself, such as CONNECT, has no dbid.
-_DATABASES_USING = """
+_DATABASES_USING = f"""
 SELECT datname FROM pg_database
-WHERE oid IN (
+WHERE NOT {IS_INVALID} AND oid IN (
     SELECT CASE WHEN classid = 'pg_database'::regclass THEN objid ELSE dbid END FROM pg_shdepend
     WHERE refclassid = 'pg_authid'::regclass AND refobjid = ANY(%s::oid[])
 )
@@ -193,8 +194,7 @@ WHERE usesysid = ANY(%s::oid[]) AND pid <> pg_backend_pid()
 GROUP BY usesysid
 """
 
-# A connection limit of -2 marks an interrupted DROP DATABASE (since the minor releases of August 2023).
-_CLOSED_DATABASES = "SELECT datname FROM pg_database WHERE NOT datallowconn OR datconnlimit = -2"
+_CLOSED_DATABASES = f"SELECT datname FROM pg_database WHERE NOT datallowconn OR {IS_INVALID}"
 
 # The objects that make DROP OWNED without CASCADE fail: those that depend on a dropped object, and extensions that
 # contain one. Automatic and internal dependencies (deptype other than n) are followed, and an internal object is
@@ -402,7 +402,7 @@ def _group_by_role(rows: Iterable[Sequence[Any]]) -> dict[int, tuple[Any, ...]]:
 
 
 def read_databases_using(connection: Connection, roles: Collection[int]) -> list[str]:
-    """Return the databases in or on which any of these roles has privileges or objects.
+    """Return the valid databases in or on which any of these roles has privileges or objects.
 
     ``pg_shdepend`` does not record those of predefined roles and of the bootstrap superuser.
     """

@@ -12,23 +12,26 @@ from collections.abc import Sequence
 
 from ..common.driver import Connection
 from ..common.privileges import DEFAULT_ACL_KINDS, STORE_SCHEMA
-from ..db.queries import fetch
-from ..model.temporary_access import HeldPrivilege
+from ..db.queries import Reader, fetch, read_together
+from ..model.temporary_access import GroupHoldings, HeldPrivilege, UsedDatabase
+from .databases import IS_INVALID
 
 # An owner can grant permanent access to its objects. pg_shdepend covers all databases. Default privileges are excluded,
 # because a temporary member can define them for the group, and would thereby block the next request.
-_OWNED = """
-SELECT refobjid::int8, count(*) FROM pg_shdepend
+_OWNED = f"""
+SELECT refobjid::int8, CASE WHEN datname = current_database() THEN '' ELSE datname::text END, count(*)
+FROM pg_shdepend
+LEFT JOIN pg_database AS d ON d.oid = CASE WHEN classid = 'pg_database'::regclass THEN objid ELSE dbid END
 WHERE refclassid = 'pg_authid'::regclass AND refobjid = ANY(%s::oid[]) AND deptype = 'o'
-    AND classid <> 'pg_default_acl'::regclass
-GROUP BY refobjid
+    AND classid <> 'pg_default_acl'::regclass AND ({IS_INVALID}) IS NOT TRUE
+GROUP BY 1, 2
 """
 
-_OTHER_DATABASES = """
-SELECT DISTINCT d.datname FROM pg_shdepend AS s JOIN pg_database AS d ON d.oid = s.dbid
-WHERE s.refclassid = 'pg_authid'::regclass AND s.refobjid = ANY(%s::oid[]) AND s.deptype = 'a'
-    AND d.datname <> current_database()
-ORDER BY 1
+_DATABASES = f"""
+SELECT DISTINCT refobjid::int8, CASE WHEN datname = current_database() THEN '' ELSE datname::text END, datallowconn
+FROM pg_shdepend JOIN pg_database AS d ON d.oid = dbid
+WHERE refclassid = 'pg_authid'::regclass AND refobjid = ANY(%s::oid[]) AND deptype = 'a' AND NOT {IS_INVALID}
+ORDER BY 2, 1
 """
 
 # Every login can grant privileges on its temporary objects, large objects and future objects. That must not block a
@@ -52,7 +55,7 @@ FROM (
     UNION ALL SELECT (aclexplode(srvacl)).*, 'foreign_server', srvname::text FROM pg_foreign_server
     UNION ALL SELECT (aclexplode(fdwacl)).*, 'foreign_data_wrapper', fdwname::text FROM pg_foreign_data_wrapper
     UNION ALL SELECT (aclexplode(nspacl)).*, 'schema', nspname::text FROM pg_namespace
-    UNION ALL SELECT (aclexplode(datacl)).*, 'database', datname::text FROM pg_database
+    UNION ALL SELECT (aclexplode(datacl)).*, 'database', datname::text FROM pg_database WHERE NOT {IS_INVALID}
     UNION ALL SELECT (aclexplode(spcacl)).*, 'tablespace', spcname::text FROM pg_tablespace
     UNION ALL SELECT (aclexplode(typacl)).*, 'type', format_type(oid, NULL) FROM pg_type
         WHERE typnamespace IN (TABLE permanent)
@@ -76,10 +79,10 @@ _GRANTORS = "SELECT pg_get_userbyid(grantor) FROM pg_auth_members WHERE roleid =
 
 # Rows of pg_shdepend that are newer than the membership belong to objects that were created since it was granted, or to
 # default privileges that were granted to the member.
-_CREATED_OBJECTS = """
+_CREATED_OBJECTS = f"""
 SELECT coalesce(d.datname, current_database()), s.classid::int8, s.objid::int8
 FROM pg_shdepend AS s LEFT JOIN pg_database AS d ON d.oid = s.dbid
-WHERE s.refclassid = 'pg_authid'::regclass AND s.refobjid = ANY(%s::oid[])
+WHERE s.refclassid = 'pg_authid'::regclass AND s.refobjid = ANY(%s::oid[]) AND ({IS_INVALID}) IS NOT TRUE
     AND (s.deptype = 'o' OR s.deptype = 'a' AND s.classid = 'pg_default_acl'::regclass AND s.refobjid = %s)
     AND age(s.xmin) BETWEEN 0 AND age(%s::xid)
 ORDER BY 1, 2, 3
@@ -93,29 +96,28 @@ WHERE o.identity IS NOT NULL ORDER BY 1
 """
 
 
-def read_databases(connection: Connection, roles: Sequence[int]) -> list[str]:
-    """Return the names of the other databases in which any of these roles has privileges."""
-    (rows,) = fetch(connection, [(_OTHER_DATABASES, (list(roles),))])
-    return [name for (name,) in rows]
+def read_holdings(connection: Connection, roles: Sequence[int]) -> GroupHoldings:
+    """Return what these roles own and where they have privileges, with the result of ``query_privileges``."""
+    (owned, databases), privileges = read_together(connection, _query_dependencies(roles), query_privileges(roles))
+    return GroupHoldings(owned, privileges, databases)
 
 
-def read_privileges(connection: Connection, roles: Sequence[int]) -> list[HeldPrivilege]:
+def _query_dependencies(roles: Sequence[int]) -> Reader[tuple[dict[tuple[int, str | None], int], list[UsedDatabase]]]:
+    owned, databases = yield [(_OWNED, (list(roles),)), (_DATABASES, (list(roles),))]
+    return {(role, database): count for role, database, count in owned}, [UsedDatabase(*row) for row in databases]
+
+
+def query_privileges(roles: Sequence[int]) -> Reader[list[HeldPrivilege]]:
     """Return the privileges that these roles hold in the connected database or on shared objects.
 
     This takes about 0.1 s for 10,000 tables.
     """
-    (rows,) = fetch(connection, [(_PRIVILEGES, (list(roles),))])
+    (rows,) = yield [(_PRIVILEGES, (list(roles),))]
     held = []
     for role, privilege, grantable, kind, name in rows:
         known_kind = DEFAULT_ACL_KINDS.get(kind, "object") if name is None else kind
         held.append(HeldPrivilege(role, privilege, grantable, known_kind, name))
     return held
-
-
-def count_owned(connection: Connection, roles: Sequence[int]) -> dict[int, int]:
-    """Return the number of objects that each role owns in all databases. Roles that own none are omitted."""
-    (rows,) = fetch(connection, [(_OWNED, (list(roles),))])
-    return dict(rows)
 
 
 def read_grantors(connection: Connection, group: int, member: int) -> list[str]:

@@ -8,6 +8,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from datetime import timedelta
 from typing import NamedTuple
@@ -55,3 +56,27 @@ class HeldPrivilege(NamedTuple):
     kind: str
     name: str | None
     database: str = ""
+
+
+class UsedDatabase(NamedTuple):
+    """A valid database in which a role has privileges. The connected one has an empty ``name``."""
+
+    role: int
+    name: str
+    accepts_connections: bool
+
+
+@dataclass(frozen=True)
+class GroupHoldings:
+    """The objects and privileges that temporary groups and their own groups have, outside invalid databases.
+
+    Attributes:
+        owned: The number of objects by owner's OID and database. The database is an empty string for the connected
+            one, and None for a tablespace. A database counts as an object in itself.
+        privileges: Their privileges in the databases that were read, beginning with those in the connected one.
+        databases: The databases in which they have privileges.
+    """
+
+    owned: Mapping[tuple[int, str | None], int]
+    privileges: Sequence[HeldPrivilege]
+    databases: Sequence[UsedDatabase]

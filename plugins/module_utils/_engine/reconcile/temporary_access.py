@@ -17,7 +17,9 @@ from ..analysis.impact.impact import RoleMarks
 from ..catalog import temporary_access as catalog
 from ..common.failure import as_failure
 from ..common.findings import INSUFFICIENT_PRIVILEGE, Finding, join_names
+from ..common.privileges import SHARED_KINDS
 from ..db.database import Database
+from ..db.queries import read
 from ..model.changes import Plan
 from ..model.desired_state import DesiredState, TemporaryMembership
 from ..model.memberships import Memberships
@@ -112,7 +114,11 @@ class GrantTemporaryAccess(Goal):
         group = snapshot.role_oid(request.group)
         if group is not None:
             granted = sorted(Memberships(snapshot).find_groups(group))
-        other_databases = catalog.read_databases(db.connection, granted)
+        holdings = catalog.read_holdings(db.connection, granted)
+        other_databases = sorted({each.name for each in holdings.databases if each.name and each.accepts_connections})
+        privileges = list(holdings.privileges)
+        for name in other_databases:
+            privileges += read_privileges_in(db, name, granted)
 
         history = _find_history(records, request.group, request.member)
         series_start = None
@@ -123,8 +129,7 @@ class GrantTemporaryAccess(Goal):
             recorded_policy=records.temporary_access_policies.get(request.group),
             is_temporary_member=any(map(_is_active, history)),
             series_start=series_start,
-            owned_objects=catalog.count_owned(db.connection, granted),
-            privileges=_read_privileges(db, granted, other_databases),
+            holdings=replace(holdings, privileges=privileges),
         )
 
         problems: list[Finding] = []
@@ -138,6 +143,8 @@ class GrantTemporaryAccess(Goal):
             raise as_failure(problems)
         # On a cluster, the task assesses the other databases itself.
         if self._part.has_local_objects:
+            closed = sorted({each.name for each in holdings.databases if not each.accepts_connections})
+            db.report(*warn_about_closed_databases(request.group, closed))
             db.report(*warn_about_unseen_databases(request.group, other_databases))
 
 
@@ -147,6 +154,17 @@ def warn_about_unseen_databases(group: str, names: Sequence[str]) -> list[Findin
         return []
     message = f'role "{group}" also has privileges in other databases: {join_names(names)}'
     return [Finding.warning("privileges_in_other_databases", message, roles=[group], objects=names)]
+
+
+def warn_about_closed_databases(group: str, names: Sequence[str]) -> list[Finding]:
+    """Return a warning if a group has privileges in these databases, which accept no connections."""
+    if not names:
+        return []
+    message = (
+        f'could not check the privileges of role "{group}" in databases that accept no connections: {join_names(names)}'
+    )
+    hint = "Drop each database, or allow connections to it at least until you have revoked those privileges."
+    return [Finding.warning("privileges_unchecked", message, roles=[group], objects=names, hint=hint)]
 
 
 def find_active_records(records: Records, group: str, member: str) -> list[TemporaryAccess]:
@@ -191,13 +209,15 @@ def _find_series_start(history: Sequence[TemporaryAccess], now: datetime) -> dat
     return None
 
 
-def _read_privileges(db: Database, roles: list[int], other_databases: Sequence[str]) -> list[HeldPrivilege]:
-    """Return the privileges of these roles in all databases."""
-    held = catalog.read_privileges(db.connection, roles)
-    for database in other_databases:
-        with db.connect_to(database) as other, other.read_only():
-            held += [each._replace(database=database) for each in catalog.read_privileges(other.connection, roles)]
-    return held
+def read_privileges_in(db: Database, database: str, roles: Sequence[int]) -> list[HeldPrivilege]:
+    """Return the privileges of these roles on the objects in another database.
+
+    Raises:
+        Failure: It could not be read.
+    """
+    with db.connect_to(database) as other, other.read_only():
+        held = read(other.connection, catalog.query_privileges(roles))
+    return [each._replace(database=database) for each in held if each.kind not in SHARED_KINDS]
 
 
 def _check_admin_login(snapshot: Snapshot) -> Iterator[Finding]:

@@ -17,6 +17,7 @@ from collections.abc import Mapping, Sequence
 from datetime import timedelta
 from typing import Any, NamedTuple
 
+from ..catalog.databases import IS_INVALID
 from ..common.driver import Connection
 from ..common.privileges import BOOTSTRAP_OID, STORE_SCHEMA
 from ..common.timestamps import from_microseconds
@@ -93,6 +94,7 @@ ORDER BY r.until, 2, 3, 4, 5, 6, 7
 _OVERDUE_DATABASES = f"""
 SELECT datname FROM pg_database
 WHERE oid IN (SELECT {_DATABASE} FROM {_table("entry_expiry")} WHERE r.until <= now()) AND oid <> %s::oid
+  AND NOT {IS_INVALID}
 ORDER BY 1
 """
 

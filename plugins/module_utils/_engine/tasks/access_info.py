@@ -89,7 +89,7 @@ class AccessInfoTask(Task):
         manifest = ClusterManifest(self.request.policies)
         excluded = self.params["exclude_databases"] or ()
         with db.read_only():
-            listed = list_databases(db.connection)
+            listed = list_databases(db.connection, manifest.keys)
         names, warnings = select_databases(listed, manifest.keys, excluded)
         db.report(*warnings)
         if not names:

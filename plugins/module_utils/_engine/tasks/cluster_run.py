@@ -100,7 +100,7 @@ class ClusterRun:
         cluster = self._cluster
         with cluster.connect() as (db, store):
             with db.read_only():
-                listed = list_databases(db.connection)
+                listed = list_databases(db.connection, self._manifest.keys)
             names, warnings = select_databases(listed, self._manifest.keys, self._excluded)
             db.report(*warnings)
             self._undeclared = list_undeclared(listed, names, self._excluded)
@@ -108,6 +108,8 @@ class ClusterRun:
             self._excluded += [name for each in warnings if each.code == "databases_skipped" for name in each.objects]
             if cluster.only_revokes:
                 names = [name for name in names if name in listed or not self._manifest.get_own_owner(name)]
+                # A database that accepts no connections fails such a run only if privileges have expired in it.
+                names = [name for name in names if name not in listed or listed[name].accepts_connections]
             cluster.warn_if_empty(db)
             self._enforce_expiries(db, store, names, listed)
             self._compile(db, store, listed)

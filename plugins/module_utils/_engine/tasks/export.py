@@ -87,7 +87,7 @@ class ExportTask(Task):
     ) -> tuple[Snapshot, dict[str, ExportedManifest]]:
         """Return the manifest of each database by name, and that of the cluster under an empty name."""
         with db.read_only():
-            listed = list_databases(db.connection)
+            listed = list_databases(db.connection, self.params["databases"])
         names, warnings = select_databases(listed, self.params["databases"], self.params["exclude_databases"] or ())
         db.report(*warnings)
         missing = [name for name in names if name not in listed]

@@ -10,13 +10,12 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from ..catalog.cluster import query_database_owners, read_identity
+from ..catalog.cluster import read_identity
 from ..catalog.databases import ListedDatabase, check_destination, list_databases
 from ..common.failure import Failure
 from ..common.text_checks import NAME_BYTES
 from ..db.create_database import create_database
 from ..db.database import Database
-from ..db.queries import read
 from ..model.changes import TEMPLATE, CreateDatabase
 from ..model.policy import DatabaseOwner
 from ..model.snapshot import Snapshot
@@ -39,10 +38,6 @@ def check_new_database(db: Database, name: str, listed: Mapping[str, ListedDatab
     with db.transaction(read_only=True) as transaction:
         # A pooler invents the process ID that it announces to a client.
         is_pooled = transaction.process != db.connection.info.backend_pid
-        existing = read(db.connection, query_database_owners())
-    if name in existing:
-        hint = "If a DROP DATABASE was interrupted, repeat it. Then run the task again."
-        raise Failure("not_supported", "a database with this name is invalid, or has just been created", hint=hint)
     if is_pooled:
         message = (
             f"cannot create a database through a connection pooler, which would stay connected to {TEMPLATE} and"

@@ -36,6 +36,7 @@ from ..reconcile.temporary_access import (
     GrantTemporaryAccess,
     find_active_records,
     list_recorded_memberships,
+    warn_about_closed_databases,
     warn_about_unseen_databases,
 )
 from ..store.store import Store
@@ -128,6 +129,9 @@ class TemporaryAccessTask(WritingTask):
         mode = Mode.CHECK if self.request.check_mode else Mode.PREVIEW
         preview = run.attempt(db, store, self._make_goal(run, part), replace(run.options, mode=mode))
         affected = find_affected_databases(db, preview.snapshot, self.params["group"], managed)
+        closed = [name for name in affected if name in listed and not listed[name].accepts_connections]
+        db.report(*warn_about_closed_databases(self.params["group"], closed))
+        affected = [name for name in affected if name not in closed]
         gains = {}
         for name in sorted(set(affected).intersection(managed)):
             with visit_read_only(db, store, run.get_identity(), listed[name]) as other:

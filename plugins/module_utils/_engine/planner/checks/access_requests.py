@@ -8,8 +8,8 @@
 
 from __future__ import annotations
 
-from collections import defaultdict
-from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from collections import Counter, defaultdict
+from collections.abc import Collection, Iterable, Iterator, Sequence
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 
@@ -35,7 +35,7 @@ from ...model.memberships import Memberships
 from ...model.policy import Policy, TemporaryAccessPolicy
 from ...model.records import StoreStatus
 from ...model.snapshot import Role, Snapshot
-from ...model.temporary_access import AccessRequest, HeldPrivilege
+from ...model.temporary_access import AccessRequest, GroupHoldings, HeldPrivilege
 from ..diff.roles.memberships import is_eligible
 
 #: The only reserved roles that temporary access can include. Their members cannot obstruct a revocation, because they
@@ -78,16 +78,14 @@ class RequestContext:
         recorded_policy: The policy that an apply has recorded for the group, if any.
         is_temporary_member: Whether the member already has a temporary membership in the group.
         series_start: The first grant of the series that a new expiry would continue, if any.
-        owned_objects: The number of objects that the group and each of its groups own, by role OID.
-        privileges: The privileges of the same roles, beginning with those in the connected database.
+        holdings: The objects and privileges of the group and of its groups.
     """
 
     store: StoreStatus
     recorded_policy: TemporaryAccessPolicy | None
     is_temporary_member: bool
     series_start: datetime | None
-    owned_objects: Mapping[int, int]
-    privileges: Sequence[HeldPrivilege]
+    holdings: GroupHoldings
 
 
 def check_request(
@@ -219,7 +217,10 @@ def _check_escalation(
     """Yield a problem for each granted role with which the member could make its access permanent."""
     administrators = {row.member for row in state.memberships if row.admin}
     names = {role.name for role in state.roles.values()}
-    privileges = group_by(context.privileges, lambda held: held.role)
+    privileges = group_by(context.holdings.privileges, lambda held: held.role)
+    owned: Counter[int] = Counter()
+    for (owner, _database), count in context.holdings.owned.items():
+        owned[owner] += count
     for oid in granted:
         role = state.roles[oid]
         is_reserved = is_predefined(role.name) or is_provider_here(role.name, names)
@@ -227,13 +228,13 @@ def _check_escalation(
             message = f'temporary access cannot include role "{role.name}", whose members might obstruct the revocation'
             yield Finding(path="group", role=request.group, message=message, hint="Use a group with object privileges.")
             continue
-        risks = _list_risks(role, context, state.server.version, has_admin_option=oid in administrators)
+        risks = _list_risks(role, owned[oid], state.server.version, has_admin_option=oid in administrators)
         if risks:
             message = f'role "{role.name}" {join_names(risks)}, so "{request.member}" could keep access indefinitely'
             hint = "Remove that from the role, or request another group."
             yield Finding(path="group", role=request.group, message=message, hint=hint)
         # An owner has every privilege on its objects, and revoking those would not help.
-        if oid in context.owned_objects:
+        if owned[oid]:
             continue
         if refused := _list_refused_privileges(privileges.get(oid, ()), state.server.version):
             message = f'role "{role.name}" has {join_names(refused)}, which temporary access cannot include'
@@ -325,9 +326,8 @@ def _describe_privilege(held: HeldPrivilege) -> str:
     return f"{held.privilege}{option} on {target}{location}"
 
 
-def _list_risks(role: Role, context: RequestContext, version: int, *, has_admin_option: bool) -> list[str]:
+def _list_risks(role: Role, owned: int, version: int, *, has_admin_option: bool) -> list[str]:
     risks = []
-    owned = context.owned_objects.get(role.oid, 0)
     if owned == 1:
         risks.append("owns 1 object")
     elif owned:

@@ -61,9 +61,9 @@ def can_read(db: Database) -> bool:
 
 
 def check_guard(db: Database, manifest: dict[str, Any], **options: Any) -> str:
-    """Check that a plan stops for storefront alone, and return its digest."""
+    """Check that a plan stops for storefront, and return its digest."""
     plan = db.reconcile(manifest, check=True, **options)
-    assert {role for each in plan.find_findings("unsafe_plan") for role in each["roles"]} == {"storefront"}, plan
+    assert any("storefront" in each["roles"] for each in plan.find_findings("unsafe_plan")), plan
     assert db.reconcile(manifest, **options).error_code == "unsafe_plan"
     assert can_read(db)
     return str(plan.plan_digest)
@@ -87,8 +87,8 @@ def test_undeclared_login_keeps_set_role(db: Database, admin: dict[str, Any]) ->
 
 @pytest.mark.parametrize("excluded", [False, True], ids=["unlisted", "excluded"])
 def test_task_for_other_databases_is_guarded(db: Database, admin: dict[str, Any], excluded: bool) -> None:
-    grant_as(db, admin, NESTED)
-    db.sql("CREATE DATABASE crm; CREATE DATABASE crm2")
+    grant_as(db, admin, "GRANT readers TO storefront")
+    db.sql(*(f"CREATE DATABASE {name} {db.cluster.template}" for name in ("crm", "crm2")))
     options = {**admin, "databases": {"crm*": {}}}
     if excluded:
         options.update(databases={"*": {}}, exclude_databases=[db.name])

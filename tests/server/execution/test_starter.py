@@ -143,6 +143,7 @@ class Project:
 @pytest.fixture
 def project(db: Database, tmp_path: Path) -> Project:
     db.sql("CREATE ROLE rds_superuser; CREATE ROLE access_admin LOGIN CREATEROLE CREATEDB IN ROLE rds_superuser")
+    db.sql("GRANT pg_signal_backend, pg_read_all_stats TO access_admin")
     for name in ("shop", "warehouse"):
         db.sql(f"CREATE DATABASE {name} OWNER access_admin {db.cluster.template}")
     copy = Project(db, tmp_path)
@@ -192,7 +193,6 @@ def test_change_goes_through_the_pipeline(db: Database, project: Project, system
     db.sql("DROP ROLE intern")
     assert project.run_job(system, "drift"), project.output
 
-    db.sql("GRANT pg_signal_backend, pg_read_all_stats TO access_admin")
     shop.execute("CREATE TABLE sales.orders (); GRANT SELECT ON sales.orders TO shop_editor")
     shop.execute("GRANT USAGE ON SCHEMA sales TO shop_editor")
     request = {"group": "shop_editor", "duration": "2h", "reason": "{{ 6 * 7 }} member=bob"}
@@ -225,9 +225,7 @@ def test_month_of_everyday_jobs(db: Database, project: Project) -> None:
         return db.connect(dbname=database).execute(query, [role, table]).fetchone() == (True,)
 
     # Adoption. The admin login has created the leaver without the setting that gives it her privileges.
-    db.sql(
-        f"ALTER DATABASE {db.name} OWNER TO access_admin; GRANT pg_signal_backend, pg_read_all_stats TO access_admin"
-    )
+    db.sql(f"ALTER DATABASE {db.name} OWNER TO access_admin")
     for name in ("shop", "warehouse"):
         db.connect("access_admin", dbname=name).execute(
             f"CREATE ROLE {name}_owner; CREATE ROLE {name}_app LOGIN; CREATE SCHEMA app AUTHORIZATION {name}_owner;"
@@ -306,7 +304,6 @@ def test_examples_of_everyday_jobs(db: Database, project: Project) -> None:
         assert project.run("git add . && git -c user.name=a -c user.email=a@example.com commit --allow-empty -m Change")
         assert project.run_job("gitlab", "plan") and project.run_job("gitlab", "apply"), project.output
 
-    db.sql("GRANT pg_signal_backend, pg_read_all_stats TO access_admin")
     project.follow_readme(3)
     db.connect(dbname="warehouse").execute("SET ROLE warehouse_owner; CREATE TABLE imports.rates ()")
     assert project.run("git init -b main && git remote add origin .")

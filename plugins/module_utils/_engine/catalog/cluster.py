@@ -202,9 +202,6 @@ def read_cluster(connection: Connection, databases: Iterable[str], verifiers_of:
     schemas = {}
     for oid, name, owner, explicit, acl in schema_rows:
         schemas[oid] = Schema(oid, name, owner, decode_acl(acl, explicit))
-    databases_by_oid = {}
-    for oid, name, owner, explicit, acl in database_rows:
-        databases_by_oid[oid] = DatabaseRow(oid, name, owner, decode_acl(acl, explicit))
 
     system_identifier, verifiers = _read_restricted(connection, server, roles, verifiers_of)
     return Snapshot(
@@ -212,7 +209,7 @@ def read_cluster(connection: Connection, databases: Iterable[str], verifiers_of:
         roles=roles,
         memberships=tuple(memberships),
         schemas=schemas,
-        databases=databases_by_oid,
+        databases=_decode_databases(database_rows),
         stray_sessions=tuple(OpenSession(*row) for row in server.orphaned_sessions),
         passwords=PasswordFacts(
             verifiers=verifiers,
@@ -221,6 +218,20 @@ def read_cluster(connection: Connection, databases: Iterable[str], verifiers_of:
             logs=tuple(server.nested_logs),
         ),
     )
+
+
+def read_databases(connection: Connection, names: Iterable[str]) -> dict[int, DatabaseRow]:
+    """Return the connected database and those with these names, by OID."""
+    (rows,) = fetch(connection, [(_DATABASES, (sorted(names),))])
+    return _decode_databases(rows)
+
+
+def _decode_databases(rows: Iterable[Sequence[Any]]) -> dict[int, DatabaseRow]:
+    decode_acl = AclDecoder()
+    databases = {}
+    for oid, name, owner, explicit, acl in rows:
+        databases[oid] = DatabaseRow(oid, name, owner, decode_acl(acl, explicit))
+    return databases
 
 
 def _read_restricted(

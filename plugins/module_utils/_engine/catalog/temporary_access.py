@@ -8,7 +8,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 
 from ..common.driver import Connection
 from ..common.privileges import DEFAULT_ACL_KINDS, STORE_SCHEMA
@@ -34,6 +34,8 @@ WHERE refclassid = 'pg_authid'::regclass AND refobjid = ANY(%s::oid[]) AND depty
 ORDER BY 2, 1
 """
 
+_IS_TRIGGER_FUNCTION = "prosecdef AND prorettype = 'trigger'::regtype"
+
 # Every login can grant privileges on its temporary objects, large objects and future objects. That must not block a
 # request, so the first are ignored, and the other two count only if their owner can create tables. The last branch
 # finds the ACLs in catalogs that a later PostgreSQL may add.
@@ -46,34 +48,44 @@ relations AS (
 )
 SELECT grantee::int8, privilege, grantable, kind, min(name)
 FROM (
-    SELECT (aclexplode(relacl)).*, kind, oid::regclass::text FROM relations
-    UNION ALL SELECT (aclexplode(attacl)).*, kind, attrelid::regclass::text
+    SELECT (aclexplode(relacl)).*, kind, oid::regclass::text, 'pg_class', oid FROM relations
+    UNION ALL SELECT (aclexplode(attacl)).*, kind, attrelid::regclass::text, 'pg_class', oid
         FROM pg_attribute JOIN relations ON oid = attrelid WHERE attacl IS NOT NULL
     UNION ALL SELECT (aclexplode(proacl)).*,
-        CASE WHEN prosecdef AND prorettype = 'trigger'::regtype THEN 'trigger_function' ELSE 'function' END,
-        oid::regprocedure::text FROM pg_proc WHERE pronamespace IN (TABLE permanent)
-    UNION ALL SELECT (aclexplode(srvacl)).*, 'foreign_server', srvname::text FROM pg_foreign_server
-    UNION ALL SELECT (aclexplode(fdwacl)).*, 'foreign_data_wrapper', fdwname::text FROM pg_foreign_data_wrapper
-    UNION ALL SELECT (aclexplode(nspacl)).*, 'schema', nspname::text FROM pg_namespace
-    UNION ALL SELECT (aclexplode(datacl)).*, 'database', datname::text FROM pg_database WHERE NOT {IS_INVALID}
-    UNION ALL SELECT (aclexplode(spcacl)).*, 'tablespace', spcname::text FROM pg_tablespace
-    UNION ALL SELECT (aclexplode(typacl)).*, 'type', format_type(oid, NULL) FROM pg_type
+        CASE WHEN {_IS_TRIGGER_FUNCTION} THEN 'trigger_function' ELSE 'function' END,
+        oid::regprocedure::text, 'pg_proc', oid FROM pg_proc WHERE pronamespace IN (TABLE permanent)
+    UNION ALL SELECT (aclexplode(srvacl)).*, 'foreign_server', srvname::text, 'pg_foreign_server', oid
+        FROM pg_foreign_server
+    UNION ALL SELECT (aclexplode(fdwacl)).*, 'foreign_data_wrapper', fdwname::text, 'pg_foreign_data_wrapper', oid
+        FROM pg_foreign_data_wrapper
+    UNION ALL SELECT (aclexplode(nspacl)).*, 'schema', nspname::text, 'pg_namespace', oid FROM pg_namespace
+    UNION ALL SELECT (aclexplode(datacl)).*, 'database', datname::text, 'pg_database', oid FROM pg_database
+        WHERE NOT {IS_INVALID}
+    UNION ALL SELECT (aclexplode(spcacl)).*, 'tablespace', spcname::text, 'pg_tablespace', oid FROM pg_tablespace
+    UNION ALL SELECT (aclexplode(typacl)).*, 'type', format_type(oid, NULL), 'pg_type', oid FROM pg_type
         WHERE typnamespace IN (TABLE permanent)
-    UNION ALL SELECT (aclexplode(lanacl)).*, 'language', lanname::text FROM pg_language
-    UNION ALL SELECT (aclexplode(paracl)).*, 'parameter', parname FROM pg_parameter_acl
-    UNION ALL SELECT (aclexplode(lomacl)).*, 'large_object', oid::text FROM pg_largeobject_metadata
+    UNION ALL SELECT (aclexplode(lanacl)).*, 'language', lanname::text, 'pg_language', oid FROM pg_language
+    UNION ALL SELECT (aclexplode(paracl)).*, 'parameter', parname, 'pg_parameter_acl', oid FROM pg_parameter_acl
+    UNION ALL SELECT (aclexplode(lomacl)).*, 'large_object', oid::text, 'pg_largeobject', oid
+        FROM pg_largeobject_metadata
         WHERE lomacl IS NOT NULL AND EXISTS (SELECT FROM permanent WHERE has_schema_privilege(lomowner, oid, 'CREATE'))
-    UNION ALL SELECT (aclexplode(defaclacl)).*, defaclobjtype::text, NULL FROM pg_default_acl
+    UNION ALL SELECT (aclexplode(defaclacl)).*, defaclobjtype::text, NULL, 'pg_default_acl', oid FROM pg_default_acl
         WHERE EXISTS (SELECT FROM permanent WHERE has_schema_privilege(defaclrole, oid, 'CREATE'))
-    UNION ALL SELECT 0::oid, refobjid, 'privileges', false, '', pg_describe_object(classid, objid, 0) FROM pg_shdepend
+    UNION ALL SELECT 0::oid, refobjid, 'privileges', false, '', pg_describe_object(classid, objid, 0), '', objid
+        FROM pg_shdepend
         WHERE deptype = 'a' AND dbid IN (0, (SELECT oid FROM pg_database WHERE datname = current_database()))
           AND classid <> ALL('{{pg_class, pg_proc, pg_foreign_server, pg_foreign_data_wrapper, pg_namespace,
                                pg_database, pg_tablespace, pg_type, pg_language, pg_parameter_acl, pg_largeobject,
                                pg_default_acl, pg_auth_members}}'::regclass[])
-) AS a (grantor, grantee, privilege, grantable, kind, name)
-WHERE grantee = ANY(%s::oid[])
-GROUP BY grantee, privilege, grantable, kind
+) AS a (grantor, grantee, privilege, grantable, kind, name, catalog, object)
+WHERE grantee = ANY(%s::oid[]) AND NOT EXISTS (
+    SELECT FROM unnest(%s::text[], %s::int8[]) AS o (catalog, object)
+    WHERE o.catalog = a.catalog AND o.object = a.object::int8
+)
+GROUP BY grantee, privilege, grantable, kind, CASE kind WHEN 'database' THEN name END
 """
+
+_TRIGGER_FUNCTIONS = f"SELECT oid::int8 FROM pg_proc WHERE oid = ANY(%s::oid[]) AND {_IS_TRIGGER_FUNCTION}"
 
 _GRANTORS = "SELECT pg_get_userbyid(grantor) FROM pg_auth_members WHERE roleid = %s AND member = %s ORDER BY 1"
 
@@ -96,9 +108,13 @@ WHERE o.identity IS NOT NULL ORDER BY 1
 """
 
 
-def read_holdings(connection: Connection, roles: Sequence[int]) -> GroupHoldings:
+def read_holdings(
+    connection: Connection, roles: Sequence[int], omitted: Collection[tuple[str, int]] = ()
+) -> GroupHoldings:
     """Return what these roles own and where they have privileges, with the result of ``query_privileges``."""
-    (owned, databases), privileges = read_together(connection, _query_dependencies(roles), query_privileges(roles))
+    (owned, databases), privileges = read_together(
+        connection, _query_dependencies(roles), query_privileges(roles, omitted)
+    )
     return GroupHoldings(owned, privileges, databases)
 
 
@@ -107,17 +123,27 @@ def _query_dependencies(roles: Sequence[int]) -> Reader[tuple[dict[tuple[int, st
     return {(role, database): count for role, database, count in owned}, [UsedDatabase(*row) for row in databases]
 
 
-def query_privileges(roles: Sequence[int]) -> Reader[list[HeldPrivilege]]:
+def query_privileges(roles: Sequence[int], omitted: Collection[tuple[str, int]] = ()) -> Reader[list[HeldPrivilege]]:
     """Return the privileges that these roles hold in the connected database or on shared objects.
 
-    This takes about 0.1 s for 10,000 tables.
+    ``omitted`` has the catalog and the OID of each object to ignore. This takes about 0.1 s for 10,000 tables.
     """
-    (rows,) = yield [(_PRIVILEGES, (list(roles),))]
+    catalogs = [catalog for catalog, _oid in omitted]
+    oids = [oid for _catalog, oid in omitted]
+    (rows,) = yield [(_PRIVILEGES, (list(roles), catalogs, oids))]
     held = []
     for role, privilege, grantable, kind, name in rows:
         known_kind = DEFAULT_ACL_KINDS.get(kind, "object") if name is None else kind
         held.append(HeldPrivilege(role, privilege, grantable, known_kind, name))
     return held
+
+
+def read_trigger_functions(connection: Connection, functions: Sequence[int]) -> set[int]:
+    """Return the OIDs of those functions that are trigger functions with SECURITY DEFINER."""
+    if not functions:
+        return set()
+    (rows,) = fetch(connection, [(_TRIGGER_FUNCTIONS, (list(functions),))])
+    return {oid for (oid,) in rows}
 
 
 def read_grantors(connection: Connection, group: int, member: int) -> list[str]:

@@ -13,6 +13,8 @@ from dataclasses import dataclass
 from datetime import timedelta
 from typing import NamedTuple
 
+from ..common.privileges import COVERS, STORE_SCHEMA
+
 
 @dataclass(frozen=True)
 class AccessRequest:
@@ -56,6 +58,13 @@ class HeldPrivilege(NamedTuple):
     kind: str
     name: str | None
     database: str = ""
+
+
+def classify_object(kind: str, schema: str | None) -> str:
+    """Return the ``HeldPrivilege.kind`` of an object in a plan, unless it is a trigger function."""
+    if schema in ("pg_catalog", STORE_SCHEMA) and kind in (*COVERS["table"], "sequence"):
+        return "system_table"
+    return "table" if kind in COVERS["table"] else kind
 
 
 class UsedDatabase(NamedTuple):

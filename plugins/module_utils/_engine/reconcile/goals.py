@@ -118,8 +118,10 @@ class Goal:
         """Return further notes about the changes, for the summary."""
         return []
 
-    def list_warnings(self, decision: Decision, inspection: Inspection, options: Options) -> list[Finding]:
-        """Return the warnings that only this kind of transaction has."""
+    def list_warnings(
+        self, db: Database, proposal: Proposal, access: PlannedAccess | None, options: Options
+    ) -> list[Finding]:
+        """Return further warnings about the state that the plan leaves. ``access`` is as for ``observe``."""
         return []
 
     def observe(self, db: Database, proposal: Proposal, access: PlannedAccess | None, progress: Progress) -> None:

@@ -56,6 +56,7 @@ def reconcile(db: Database, store: Store, goal: Goal, options: Options, progress
         inspection = inspect_database(db, store, goal, assumed, options, progress)
         proposal = plan_changes(db, goal, inspection, options, progress)
         assessment = assess_plan(db, goal, inspection, proposal.decision, options, progress)
+        assessment.warnings += goal.list_warnings(db, proposal, assessment.access, options)
 
         goal.observe(db, proposal, assessment.access, progress)
         outcome = compose_outcome(db, proposal, assessment, options, progress)

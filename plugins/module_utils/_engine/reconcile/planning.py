@@ -74,7 +74,6 @@ def plan_changes(db: Database, goal: Goal, inspection: Inspection, options: Opti
     warnings += _warn_about_server(snapshot)
     warnings += warn_about_cron_jobs(db, snapshot.server.database, plan.changes)
     warnings += warn_about_initial_privileges(db, snapshot.server, decision.desired, plan.changes)
-    warnings += goal.list_warnings(decision, inspection, options)
     notes = goal.list_notes(db, plan.changes, snapshot)
     plan = replace(decision.plan, findings=(*notes, *decision.plan.findings))
     return Proposal(inspection, replace(decision, plan=plan), tuple(warnings))

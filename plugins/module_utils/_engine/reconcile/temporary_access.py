@@ -8,36 +8,44 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Collection, Iterable, Iterator, Sequence
 from dataclasses import replace
 from datetime import datetime, timedelta
 
 from ..analysis.guards.access_loss import AccessLossGuard
 from ..analysis.impact.impact import RoleMarks
+from ..analysis.warnings.temporary_access import find_used_databases, warn_about_connect
 from ..catalog import temporary_access as catalog
+from ..catalog.cluster import read_databases
 from ..common.failure import as_failure
 from ..common.findings import INSUFFICIENT_PRIVILEGE, Finding, join_names
+from ..common.grouping import select
 from ..common.privileges import SHARED_KINDS
 from ..db.database import Database
 from ..db.queries import read
-from ..model.changes import Plan
+from ..model.changes import AddMember, Plan
 from ..model.desired_state import DesiredState, TemporaryMembership
 from ..model.memberships import Memberships
 from ..model.options import Planning
 from ..model.parts import Part
 from ..model.policy import DesiredMembership, Policy
+from ..model.prediction.predict import predict
 from ..model.records import Records, TemporaryAccess
-from ..model.snapshot import Snapshot
+from ..model.snapshot import DatabaseRow, Snapshot
 from ..model.state_changes import OpenTemporaryAccess
 from ..model.temporary_access import AccessRequest, HeldPrivilege
 from ..planner.checks.access_requests import RequestContext, check_request
 from ..planner.checks.permissions.hints import suggest_predefined_roles
 from ..planner.decision import Decision
+from ..planner.diff.roles.memberships import compare_memberships
 from .goals import Goal
 from .inspect.objects import Inspection
 
 #: A grant starts a new series, with a new ``max_duration``, only after this much time without the membership.
 _SERIES_GAP = timedelta(hours=1)
+
+#: The hint for a request that would change how its member authenticates.
+LOCKOUT_HINT = "Use a group that pg_hba.conf does not treat differently."
 
 
 class GrantTemporaryAccess(Goal):
@@ -47,10 +55,12 @@ class GrantTemporaryAccess(Goal):
         manifest: The compiled manifest, which defines who is eligible and for how long.
         request: The requested membership.
         part: The objects whose access the transaction reports.
+        databases: The databases that the task covers.
     """
 
-    def __init__(self, manifest: Policy, request: AccessRequest, part: Part) -> None:
+    def __init__(self, manifest: Policy, request: AccessRequest, part: Part, databases: Collection[str]) -> None:
         self._part = part
+        self._databases = databases
         self._manifest = manifest
         self._request = request
 
@@ -60,13 +70,8 @@ class GrantTemporaryAccess(Goal):
         if self._is_satisfied(records, snapshot.server.clock):
             return DesiredState(part=self._part)
 
-        # With SET ROLE, the member could create objects that the group owns. PostgreSQL 15 cannot withhold it.
-        set_option = None
-        if snapshot.server.version >= 16:
-            set_option = False
-        membership = DesiredMembership(request.group, request.member, "group", set=set_option)
         return DesiredState(
-            memberships={(request.group, request.member): membership},
+            memberships=declare_memberships(request.group, [request.member], snapshot),
             assertions=self._manifest.assertions,
             named_roles={request.group: "group", request.member: "member"},
             line_numbers=self._manifest.line_numbers,
@@ -96,8 +101,7 @@ class GrantTemporaryAccess(Goal):
 
     def check_losses(self, losses: AccessLossGuard, lockouts: list[Finding]) -> tuple[list[Finding], RoleMarks]:
         # No request is approved despite a guard.
-        hint = "Request a group that pg_hba.conf does not treat differently."
-        return super().check_losses(losses, [replace(lockout, hint=hint) for lockout in lockouts])
+        return super().check_losses(losses, [replace(lockout, hint=LOCKOUT_HINT) for lockout in lockouts])
 
     def _is_satisfied(self, records: Records, now: datetime) -> bool:
         """Return whether an existing membership satisfies the request. One that is due for revocation does not."""
@@ -135,17 +139,43 @@ class GrantTemporaryAccess(Goal):
         problems: list[Finding] = []
         if records.status.read_problem is None:
             problems += check_request(request, self._manifest, snapshot, context)
-        problems += _check_admin_login(snapshot)
+        problems += check_admin_login(snapshot)
         store_problem = records.status.read_problem or records.status.write_problem
         if store_problem is not None:
             problems.append(store_problem)
         if problems:
             raise as_failure(problems)
+        used = find_used_databases(snapshot, granted, holdings, self._databases)
+        joined = predict(snapshot, plan_memberships(request.group, [request.member], snapshot))
+        db.report(*warn_about_connect(request.group, [request.member], joined, find_databases(db, snapshot, used)))
         # On a cluster, the task assesses the other databases itself.
         if self._part.has_local_objects:
             closed = sorted({each.name for each in holdings.databases if not each.accepts_connections})
             db.report(*warn_about_closed_databases(request.group, closed))
             db.report(*warn_about_unseen_databases(request.group, other_databases))
+
+
+def declare_memberships(
+    group: str, members: Iterable[str], state: Snapshot
+) -> dict[tuple[str, str], DesiredMembership]:
+    """Return the memberships that requests grant, as in ``Policy.memberships``."""
+    # With SET ROLE, the member could create objects that the group owns. PostgreSQL 15 cannot withhold it.
+    set_option = False if state.server.version >= 16 else None
+    return {(group, member): DesiredMembership(group, member, "group", set=set_option) for member in members}
+
+
+def plan_memberships(group: str, members: Iterable[str], state: Snapshot) -> list[AddMember]:
+    """Return the changes with which requests would add these logins to a group."""
+    desired = DesiredState(memberships=declare_memberships(group, members, state))
+    return select(compare_memberships(desired, state), AddMember)
+
+
+def find_databases(db: Database, state: Snapshot, names: Collection[str]) -> list[DatabaseRow]:
+    """Return the databases with these names, ordered by name. Only those that the snapshot lacks are read."""
+    rows = dict(state.databases)
+    if not {row.name for row in rows.values()}.issuperset(names):
+        rows = {**read_databases(db.connection, names), **rows}
+    return sorted((row for row in rows.values() if row.name in names), key=lambda row: row.name)
 
 
 def warn_about_unseen_databases(group: str, names: Sequence[str]) -> list[Finding]:
@@ -220,7 +250,7 @@ def read_privileges_in(db: Database, database: str, roles: Sequence[int]) -> lis
     return [each._replace(database=database) for each in held if each.kind not in SHARED_KINDS]
 
 
-def _check_admin_login(snapshot: Snapshot) -> Iterator[Finding]:
+def check_admin_login(snapshot: Snapshot) -> Iterator[Finding]:
     """Yield a problem for each predefined role that the admin login will need to revoke the access."""
     admin = snapshot.roles[snapshot.server.current_user]
     inherited = Memberships(snapshot).find_inherited(admin.oid)

@@ -23,9 +23,7 @@ from ..model.options import Options
 from ..model.policy import Policy
 from ..model.snapshot import Snapshot
 from ..output.server import list_names
-from ..planner.decision import Decision
 from ..reconcile.goals import ApplyManifest
-from ..reconcile.inspect.objects import Inspection
 from ..reconcile.progress import Progress
 from ..reconcile.proposal import Proposal
 from ..reconcile.unseen_databases import note_unseen_databases
@@ -53,11 +51,18 @@ class ObservedManifest(ApplyManifest):
     def list_notes(self, db: Database, changes: Sequence[Change], before: Snapshot) -> list[Finding]:
         return note_unseen_databases(db.connection, changes, before, self._databases)
 
-    def list_warnings(self, decision: Decision, inspection: Inspection, options: Options) -> list[Finding]:
+    def list_warnings(
+        self, db: Database, proposal: Proposal, access: PlannedAccess | None, options: Options
+    ) -> list[Finding]:
         if options.planning.policy.mode == "expired_only":
             return []
-        temporary = inspection.records.open_temporary_access
-        return warn_about_unmanageable_roles(decision, temporary, check_mode=options.mode.is_check_mode)
+        temporary = proposal.inspection.records.open_temporary_access
+        warnings = warn_about_unmanageable_roles(proposal.decision, temporary, check_mode=options.mode.is_check_mode)
+        if self.policy.allows_temporary_access:
+            from ..reconcile.future_requests import warn_about_future_requests
+
+            warnings += warn_about_future_requests(db, proposal, access, options.creations, self._databases)
+        return warnings
 
     def observe(self, db: Database, proposal: Proposal, access: PlannedAccess | None, progress: Progress) -> None:
         inspection = proposal.inspection

@@ -8,7 +8,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 from dataclasses import replace
 from typing import Any
 
@@ -79,7 +79,7 @@ class TemporaryAccessTask(WritingTask):
             elif on_cluster:
                 self._grant_on_cluster(db, store, run)
             else:
-                self._render(db, run, self._grant(db, store, run, Part()))
+                self._render(db, run, self._grant(db, store, run, self._make_goal(run, Part(), [run.database])))
 
     def build_result(self) -> dict[str, Any]:
         if not self.runs or self.runs[0].result is None:
@@ -95,7 +95,7 @@ class TemporaryAccessTask(WritingTask):
         run.result = result.values
         return result
 
-    def _make_goal(self, run: DatabaseRun, part: Part) -> GrantTemporaryAccess:
+    def _make_goal(self, run: DatabaseRun, part: Part, databases: Collection[str]) -> GrantTemporaryAccess:
         params = self.params
         request = AccessRequest(
             group=params["group"],
@@ -106,10 +106,10 @@ class TemporaryAccessTask(WritingTask):
             requested_by=params["requested_by"],
             approved_by=params["approved_by"],
         )
-        return GrantTemporaryAccess(run.policy, request, part)
+        return GrantTemporaryAccess(run.policy, request, part, databases)
 
-    def _grant(self, db: Database, store: Store, run: DatabaseRun, part: Part) -> Outcome:
-        outcome = run.run_main(db, store, self._make_goal(run, part), run.options)
+    def _grant(self, db: Database, store: Store, run: DatabaseRun, goal: GrantTemporaryAccess) -> Outcome:
+        outcome = run.run_main(db, store, goal, run.options)
         if outcome.changed:
             return outcome
         return replace(outcome, temporary_access=self._find_membership(outcome.records))
@@ -125,9 +125,9 @@ class TemporaryAccessTask(WritingTask):
         managed = [name for name in selected if name in listed]
         run.policy = manifest.for_cluster(managed, excluded, ())
 
-        part = ClusterPart(frozenset())
+        goal = self._make_goal(run, ClusterPart(frozenset()), managed)
         mode = Mode.CHECK if self.request.check_mode else Mode.PREVIEW
-        preview = run.attempt(db, store, self._make_goal(run, part), replace(run.options, mode=mode))
+        preview = run.attempt(db, store, goal, replace(run.options, mode=mode))
         affected = find_affected_databases(db, preview.snapshot, self.params["group"], managed)
         closed = [name for name in affected if name in listed and not listed[name].accepts_connections]
         db.report(*warn_about_closed_databases(self.params["group"], closed))
@@ -139,7 +139,7 @@ class TemporaryAccessTask(WritingTask):
                 gains[name] = DatabaseResult(other, [outcome], (), diff=False)
         db.report(*warn_about_unseen_databases(self.params["group"], [name for name in affected if name not in gains]))
 
-        cluster = self._render(db, run, self._grant(db, store, run, part))
+        cluster = self._render(db, run, self._grant(db, store, run, goal))
         run.result = _add_databases(db, cluster, gains)
 
     def _revoke(self, db: Database, store: Store, run: DatabaseRun) -> Outcome:

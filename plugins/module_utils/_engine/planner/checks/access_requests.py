@@ -18,7 +18,7 @@ from ...common.durations import format_duration
 from ...common.findings import Finding, join_names
 from ...common.grouping import group_by
 from ...common.patterns import matches_any
-from ...common.privileges import ACCESS_ATTRIBUTES, COVERS, is_predefined, is_provider_here
+from ...common.privileges import ACCESS_ATTRIBUTES, is_predefined, is_provider_here
 from ...common.timestamps import format_timestamp
 from ...model.changes import Change, describe_changes
 from ...model.desired_state import TemporaryMembership
@@ -35,7 +35,7 @@ from ...model.memberships import Memberships
 from ...model.policy import Policy, TemporaryAccessPolicy
 from ...model.records import StoreStatus
 from ...model.snapshot import Role, Snapshot
-from ...model.temporary_access import AccessRequest, GroupHoldings, HeldPrivilege
+from ...model.temporary_access import AccessRequest, GroupHoldings, HeldPrivilege, classify_object
 from ..diff.roles.memberships import is_eligible
 
 #: The only reserved roles that temporary access can include. Their members cannot obstruct a revocation, because they
@@ -130,7 +130,7 @@ def check_request(
         yield Finding(path="member", role=request.member, message=message)
     yield from _check_approver(request)
     yield from _check_database(manifest, state)
-    yield from _check_escalation(request, state, memberships.find_groups(group), context)
+    yield from check_group(request.group, state, memberships.find_groups(group), context.holdings)
 
 
 def _report_unavailable_group(request: AccessRequest, manifest: Policy) -> Finding:
@@ -211,35 +211,37 @@ def _check_database(manifest: Policy, state: Snapshot) -> Iterator[Finding]:
     yield Finding(path="login_db", message=message, hint="Connect to the database that the manifest describes.")
 
 
-def _check_escalation(
-    request: AccessRequest, state: Snapshot, granted: Collection[int], context: RequestContext
-) -> Iterator[Finding]:
-    """Yield a problem for each granted role with which the member could make its access permanent."""
+def check_group(group: str, state: Snapshot, granted: Collection[int], holdings: GroupHoldings) -> Iterator[Finding]:
+    """Yield a problem for each role with which a temporary member of a group could make its access permanent.
+
+    ``granted`` has the OIDs of the group and of its own groups.
+    """
     administrators = {row.member for row in state.memberships if row.admin}
     names = {role.name for role in state.roles.values()}
-    privileges = group_by(context.holdings.privileges, lambda held: held.role)
+    privileges = group_by(holdings.privileges, lambda held: held.role)
     owned: Counter[int] = Counter()
-    for (owner, _database), count in context.holdings.owned.items():
+    for (owner, _database), count in holdings.owned.items():
         owned[owner] += count
     for oid in granted:
         role = state.roles[oid]
         is_reserved = is_predefined(role.name) or is_provider_here(role.name, names)
         if is_reserved and role.name not in _ALLOWED_RESERVED_ROLES:
             message = f'temporary access cannot include role "{role.name}", whose members might obstruct the revocation'
-            yield Finding(path="group", role=request.group, message=message, hint="Use a group with object privileges.")
+            hint = "Revoke that role from the group, and grant privileges on objects instead."
+            yield Finding(path="group", role=group, message=message, hint=hint)
             continue
         risks = _list_risks(role, owned[oid], state.server.version, has_admin_option=oid in administrators)
         if risks:
-            message = f'role "{role.name}" {join_names(risks)}, so "{request.member}" could keep access indefinitely'
-            hint = "Remove that from the role, or request another group."
-            yield Finding(path="group", role=request.group, message=message, hint=hint)
+            message = f'role "{role.name}" {join_names(risks)}, so a temporary member could keep access indefinitely'
+            hint = "Remove that from the role, or use another group."
+            yield Finding(path="group", role=group, message=message, hint=hint)
         # An owner has every privilege on its objects, and revoking those would not help.
         if owned[oid]:
             continue
         if refused := _list_refused_privileges(privileges.get(oid, ()), state.server.version):
             message = f'role "{role.name}" has {join_names(refused)}, which temporary access cannot include'
-            hint = "Revoke each such privilege from the role, on all objects, or request another group."
-            yield Finding(path="group", role=request.group, message=message, hint=hint)
+            hint = "Revoke each such privilege on all objects, and do not declare it or ALL for the role."
+            yield Finding(path="group", role=group, message=message, hint=hint)
 
 
 def find_lasting_access_guards(
@@ -282,9 +284,7 @@ def _describe_lasting_gain(effect: Effect, version: int) -> tuple[str, list[str]
     if isinstance(effect, PrivilegeEffect):
         if not effect.granted or effect.transient or effect.compensating:
             return effect.role, []
-        kind = "table" if effect.kind in COVERS["table"] else effect.kind
-        if kind == "table" and effect.schema == "pg_catalog":
-            kind = "system_table"
+        kind = classify_object(effect.kind, effect.schema)
         name = ".".join(filter(None, (effect.schema, effect.names[0]))) if effect.names else None
         held = [HeldPrivilege(0, privilege, effect.grant_option, kind, name) for privilege in effect.privileges]
         return effect.role, _list_refused_privileges(held, version)

@@ -230,7 +230,7 @@ def _assess_losses(
     authentication: Mapping[str, AuthenticationChange] = {}
     changes_members = any(isinstance(change, (AddMember, RemoveMember, DropRole)) for change in plan.changes)
     if changes_members and desired.part.has_roles:
-        authentication = _compare_authentication(connection, access.before.state, access.after.state)
+        authentication = compare_authentication(connection, access.before.state, access.after.state)
         problems += check_admin_authentication(authentication, access.after.state)
 
     if any(change.lost for change in access.changes):
@@ -242,7 +242,7 @@ def _assess_losses(
     return _Losses(guards, problems, guard.list_notes(), marks, authentication)
 
 
-def _compare_authentication(
+def compare_authentication(
     connection: Connection, before: Snapshot, after: Snapshot
 ) -> Mapping[str, AuthenticationChange]:
     """Return the logins that will authenticate differently because their memberships change."""

@@ -1,0 +1,228 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+# These utilities are private to the collection: their names and signatures may change in any release.
+
+"""Run the checks of a request for temporary access on the state that a plan leaves, so that no incident reveals them.
+
+Each part of a plan for several databases checks its own objects. The cluster part also reads the databases that have no
+part, because a request does too.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Collection, Iterator, Mapping, Sequence
+from dataclasses import replace
+
+from ..access.planned import PlannedAccess
+from ..analysis.guards.authentication import find_authentication_guards
+from ..analysis.warnings.temporary_access import find_used_databases, select_unable_to_connect, warn_about_connect
+from ..catalog.object_links import read_object_links
+from ..common.failure import Failure
+from ..common.findings import INSUFFICIENT_PRIVILEGE, PREREQUISITES, WARNING, Finding, join_names
+from ..common.privileges import SHARED_KINDS
+from ..common.remedies import MissingPrivilege, Remedy
+from ..db.database import Database
+from ..model.changes import AddMember, Change
+from ..model.memberships import Memberships, omit_creator_rows
+from ..model.policy import TemporaryAccessPolicy
+from ..model.prediction.predict import predict
+from ..model.temporary_access import HeldPrivilege
+from ..planner.checks.access_requests import check_group
+from ..planner.checks.permissions.authority import Authority
+from ..planner.checks.permissions.memberships import authorize_members
+from ..planner.checks.permissions.runners import add_runners
+from ..planner.diff.roles.memberships import is_eligible
+from .inspect.group_holdings import predict_holdings
+from .proposal import Proposal
+from .temporary_access import (
+    LOCKOUT_HINT,
+    check_admin_login,
+    find_databases,
+    plan_memberships,
+    read_privileges_in,
+    warn_about_closed_databases,
+)
+from .validate.assessment import compare_authentication
+
+
+def warn_about_future_requests(
+    db: Database,
+    proposal: Proposal,
+    access: PlannedAccess | None,
+    creations: Sequence[Change],
+    covered: Collection[str],
+) -> list[Finding]:
+    """Return a warning for each reason why requests under the manifest's policies would fail or be useless.
+
+    Args:
+        db: The database, in the transaction that made the plan.
+        proposal: The plan, or one part of it.
+        access: The access before and after the plan. It can be None if there are no assertions.
+        creations: The creation of the database, if the plan includes that.
+        covered: The databases that this transaction's task plans. For a database's part, only that one.
+    """
+    decision = proposal.decision
+    if any(problem.code not in PREREQUISITES for problem in decision.problems):
+        return []
+    memberships = Memberships(decision.after)
+    policies = {}
+    granted = {}
+    for name, role in decision.desired.roles.items():
+        oid = decision.after.role_oid(name)
+        if oid is not None and role.temporary_access is not None and role.temporary_access.eligible:
+            policies[name] = role.temporary_access
+            granted[name] = memberships.find_groups(oid)
+    if not policies:
+        return []
+
+    requests = _FutureRequests(db, proposal, access, creations, covered, granted)
+    warnings = []
+    # Several groups can fail for the same reason, such as a privilege that the admin login lacks.
+    groups_by_problem: dict[Finding, list[str]] = defaultdict(list)
+    for group in sorted(policies):
+        for finding in requests.check(group, policies[group]):
+            if finding.severity == WARNING:
+                warnings.append(finding)
+            else:
+                groups_by_problem[replace(finding, path=None, role=None)].append(group)
+    for problem, groups in groups_by_problem.items():
+        names = join_names([f'"{group}"' for group in groups])
+        message = f"requests for temporary access to {names} would fail: {problem.message}"
+        roles = [*groups, *problem.roles]
+        warnings.append(
+            Finding.warning(
+                "temporary_access_unusable", message, roles=roles, objects=problem.objects, hint=problem.hint
+            )
+        )
+    return warnings
+
+
+class _FutureRequests:
+    """Reads what the requests for all groups depend on, and checks those for one group at a time.
+
+    ``granted`` has the OIDs of each group and of its own groups. See ``warn_about_future_requests`` for the rest.
+    """
+
+    def __init__(
+        self,
+        db: Database,
+        proposal: Proposal,
+        access: PlannedAccess | None,
+        creations: Sequence[Change],
+        covered: Collection[str],
+        granted: Mapping[str, Collection[int]],
+    ) -> None:
+        self._db = db
+        self._proposal = proposal
+        self._access = access
+        self._covered = covered
+        self._granted = granted
+        self._part = proposal.decision.desired.part
+        self._state = proposal.decision.after
+        # The creator of an eligible group is a member of it, but is not on call.
+        self._memberships = Memberships(omit_creator_rows(self._state))
+
+        inspection = proposal.inspection
+        changes = (*inspection.assumed, *inspection.preceding.changes, *creations, *proposal.plan.changes)
+        roles = {oid for oids in granted.values() for oid in oids}
+        self._holdings = predict_holdings(db.connection, roles, changes, inspection.snapshot, self._state)
+
+        privileges = [held for held in self._holdings.privileges if self._is_checked_here(_locate(held))]
+        self._others = [each for each in self._holdings.databases if each.name and self._is_checked_here(each.name)]
+        self._failures: dict[str, Failure] = {}
+        for name in sorted({each.name for each in self._others if each.accepts_connections and each.role in roles}):
+            try:
+                privileges += read_privileges_in(db, name, sorted(oid for oid in roles if oid > 0))
+            except Failure as failure:
+                db.journal.signals.resume()  # Raises if the failure came from a signal.
+                self._failures[name] = failure
+        owned = {key: count for key, count in self._holdings.owned.items() if self._is_checked_here(key[1])}
+        self._own_holdings = replace(self._holdings, owned=owned, privileges=privileges)
+
+    def _is_checked_here(self, database: str | None) -> bool:
+        """Return whether this part checks a database. An empty name is the connected one, and None the cluster."""
+        connected = self._state.server.database
+        name = connected if database == "" else database
+        if not self._part.has_roles:
+            return name == connected
+        return self._part.has_local_objects or name not in self._covered
+
+    def check(self, group: str, policy: TemporaryAccessPolicy) -> Iterator[Finding]:
+        """Yield the problems and the warnings of the requests of all eligible logins."""
+        state = self._state
+        granted = self._granted[group]
+        yield from check_group(group, state, granted, self._own_holdings)
+        yield from self._check_other_databases(group)
+
+        used = set(filter(self._is_checked_here, find_used_databases(state, granted, self._holdings, self._covered)))
+        if not (used or self._part.has_roles or any(state.roles[oid].bypassrls for oid in granted)):
+            return
+        logins = [role for role in state.roles.values() if role.login]
+        members = sorted(role.name for role in logins if is_eligible(self._memberships, state, role.oid, policy))
+        additions = plan_memberships(group, members, state)
+        joined = predict(state, additions)
+        yield from warn_about_connect(group, members, joined, find_databases(self._db, state, used))
+        yield from self._check_assertions(additions)
+        if self._part.has_roles:
+            yield from self._check_admin_login(additions)
+            for lockout in find_authentication_guards(compare_authentication(self._db.connection, state, joined)):
+                yield replace(lockout, hint=LOCKOUT_HINT)
+
+    def _check_other_databases(self, group: str) -> Iterator[Finding]:
+        """Yield a finding for the databases outside the task that a request or this run cannot read."""
+        state = self._state
+        databases = [each for each in self._others if each.role in self._granted[group]]
+        yield from warn_about_closed_databases(
+            group, sorted({each.name for each in databases if not each.accepts_connections})
+        )
+        admin = state.ref(state.server.session_user).name
+        for database in find_databases(self._db, state, {each.name for each in databases if each.accepts_connections}):
+            name = database.name
+            failure = self._failures.get(name)
+            if state.can_manage_roles and select_unable_to_connect([admin], state, database):
+                message = (
+                    f'role "{admin}" cannot connect to database "{name}" to check the privileges of "{group}" there'
+                )
+                hint = Remedy.of(MissingPrivilege("CONNECT", "DATABASE", name, admin))
+                yield Finding(message=message, hint=hint, objects=(name,), code=INSUFFICIENT_PRIVILEGE)
+            elif failure is not None:
+                # The failure may be temporary, or concern only a reviewer.
+                message = f'could not check the privileges of role "{group}" in database "{name}": {failure.message}'
+                advice = failure.hint or "Allow this login to connect to that database."
+                yield Finding.warning("privileges_unchecked", message, roles=[group], objects=[name], hint=advice)
+
+    def _check_assertions(self, additions: Sequence[AddMember]) -> Iterator[Finding]:
+        desired = self._proposal.decision.desired
+        if self._access is None or not (desired.assertions and additions):
+            return
+        from ..analysis.assertions.evaluate import NAMES_PER_MESSAGE, find_violations
+
+        access = PlannedAccess(self._access.after.state, additions)
+        hint = "Remove that access from the group, or allow it in the assertion."
+        for violation in find_violations(desired, access.after, read_object_links(self._db.connection), access.before):
+            if violation.new:
+                first, *_others = violation.split(NAMES_PER_MESSAGE)
+                message = f"{first.message} ({violation.assertion.source})"
+                yield Finding(message=message, hint=hint, roles=violation.roles, objects=violation.objects)
+
+    def _check_admin_login(self, additions: Sequence[AddMember]) -> list[Finding]:
+        """Return the privileges that the admin login lacks. A read-only login without ``plan_for`` is not the one."""
+        state = self._state
+        if not state.can_manage_roles:
+            return []
+        problems = list(check_admin_login(state))
+        problems += authorize_members(additions[:1], state, Authority(state)).problems
+        store_problem = self._proposal.inspection.records.status.write_problem
+        if store_problem is not None and store_problem not in self._proposal.decision.problems:
+            problems.append(store_problem)
+        return add_runners(problems, state, ())
+
+
+def _locate(held: HeldPrivilege) -> str | None:
+    """Return the database that a privilege is in or on, or None if its object belongs to the cluster."""
+    if held.kind == "database":
+        return held.name
+    return None if held.kind in SHARED_KINDS else held.database

@@ -85,6 +85,15 @@ def test_undeclared_login_keeps_set_role(db: Database, admin: dict[str, Any]) ->
     check_guard(db, {"memberships": [{"role": "readers", "members": [{"name": "team", "set": False}]}]}, **admin)
 
 
+@pytest.mark.versions(min=16)
+def test_undeclared_login_keeps_a_membership_without_options(db: Database, admin: dict[str, Any]) -> None:
+    """It can still match a +group in pg_hba.conf, or satisfy pg_has_role() in a policy."""
+    grant_as(db, admin, "GRANT readers TO storefront WITH INHERIT FALSE, SET FALSE")
+    (guard,) = db.reconcile({"roles": [READERS]}, **admin).problems
+    assert (guard["code"], guard["roles"]) == ("unsafe_plan", ["storefront"])
+    assert db.reconcile({"roles": [READERS]}, approve=True, **admin).changed
+
+
 @pytest.mark.parametrize("excluded", [False, True], ids=["unlisted", "excluded"])
 def test_task_for_other_databases_is_guarded(db: Database, admin: dict[str, Any], excluded: bool) -> None:
     grant_as(db, admin, "GRANT readers TO storefront")

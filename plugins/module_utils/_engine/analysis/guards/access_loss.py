@@ -36,6 +36,7 @@ from ...model.changes import (
     Revoke,
 )
 from ...model.desired_state import DesiredState
+from ...model.memberships import Memberships, omit_creator_rows
 from ...planner.diff.filters import is_ignored, is_undeclared
 from ..impact.effective import list_effective_facts, list_role_names
 from ..impact.grouping import Inventory, merge_facts
@@ -44,6 +45,7 @@ from ..impact.lines import MEMBERSHIP, PrivilegeLine
 from ..impact.wording import describe
 
 _OR_APPROVE = "or approve the plan as check mode shows"
+_MEMBERSHIP_HINT = f"Declare the memberships that the plan revokes, {_OR_APPROVE}."
 
 #: Selects the roles for which a change of effective access trips a guard.
 _Selector = Callable[[AccessChange], RoleSet]
@@ -123,6 +125,32 @@ class AccessLossGuard:
         problems += self._report(
             self._select_locked_out, "roles with privileges will be locked out", ", while other privileges remain"
         )
+        return problems + self._report_bare_memberships()
+
+    def _report_bare_memberships(self) -> list[Finding]:
+        """Return a problem for the undeclared logins that lose a membership which conveys no privileges.
+
+        Effective access omits it, but ``pg_has_role()`` and a ``+group`` in an unreadable pg_hba.conf do not.
+        """
+        before = self._access.before
+        if not self._policy.part.has_roles or before.state.memberships == self._access.after.state.memberships:
+            return []
+        old = Memberships(omit_creator_rows(before.state))
+        new = self._access.after.roles.memberships
+        candidates = self._undeclared & before.roles.logins & ~self._exempt & ~before.roles.superusers[AFTER_SET_ROLE]
+        losers = defaultdict(list)
+        for role in before.state.roles.values():
+            if not before.roles.bits[role.oid] & candidates:
+                continue
+            _inherited, usable = old.find_reached(role.oid)
+            for group in old.find_groups(role.oid) - usable - new.find_groups(role.oid):
+                losers[before.state.ref(group).name].append(role.name)
+
+        problems = []
+        for name, logins in sorted(losers.items()):
+            logins.sort()
+            message = f"undeclared logins will lose membership in {quote_role(name)}: {join_roles(logins)}"
+            problems.append(Finding(roles=tuple(logins), message=message, hint=_MEMBERSHIP_HINT, code="unsafe_plan"))
         return problems
 
     def list_notes(self) -> list[Finding]:
@@ -255,7 +283,7 @@ class AccessLossGuard:
         if "CONNECT" in line.privileges:
             return f"Declare CONNECT on the database, {_OR_APPROVE}."
         if line.form.kind == MEMBERSHIP:
-            return f"Declare the memberships that the plan revokes, {_OR_APPROVE}."
+            return _MEMBERSHIP_HINT
         if line.form.kind == "view":
             return f"Declare the required privileges, including those of the view's owner, {_OR_APPROVE}."
         if "LOGIN" not in line.privileges:

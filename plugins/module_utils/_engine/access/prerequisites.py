@@ -18,6 +18,7 @@ from functools import partial
 from typing import NamedTuple
 
 from ..model.code_use import Clause, RelationCall, RowPolicy, RowSecurity
+from ..model.object_id import ObjectId
 from .grants import Grants
 from .object_lookup import LocatedObject, ObjectLookup
 from .obstacles import NO_POLICY, Obstacle
@@ -65,18 +66,18 @@ class Prerequisites:
             view_owner: The owner of the view through which the statement reaches the relation. Row security applies to
                 this role, whereas functions still run as the current user.
         """
-        oid = relation.item.oid
+        object_id = ObjectId.relation(relation.item.oid)
         if relation.key.kind == "view":
             check_view = partial(self._views.check_view, level, relation, privilege)
-            return self._check_once((oid, privilege, level), check_view)
+            return self._check_once((object_id, privilege, level), check_view)
         if level != IMMEDIATE:
             return ()
         check_table = partial(self._check_table, relation, privilege, view_owner)
-        return self._check_once((oid, privilege, view_owner), check_table)
+        return self._check_once((object_id, privilege, view_owner), check_table)
 
     def check_function(self, function: LocatedObject) -> Sequence[Obstacle]:
         """Return the obstacles to EXECUTE on an aggregate or a function with an SQL-standard body."""
-        return self._check_once(function.item.oid, partial(self._check_body, function))
+        return self._check_once(ObjectId.function(function.item.oid), partial(self._check_body, function))
 
     def check_calls(self, relation: LocatedObject, privilege: str) -> Iterator[Obstacle]:
         """Yield the obstacles in the functions that a relation's own definition calls."""

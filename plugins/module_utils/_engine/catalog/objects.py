@@ -20,6 +20,7 @@ from typing import Any, NamedTuple
 from ..common.driver import Connection
 from ..common.privileges import DEFAULT_ACL_KINDS
 from ..db.queries import EXPLODED, AclDecoder, Query, Reader, fetch
+from ..model.object_id import ObjectId
 from ..model.snapshot import DefaultAcl, Object, ObjectGroup, ObjectList, Trigger
 
 # aclitem has no sort order, so the grouping must use hashing, which rules out ordered aggregates.
@@ -489,12 +490,12 @@ def query_has_user_objects(*, needed: bool = True) -> Reader[bool | None]:
     return bool(rows[0][0])
 
 
-def read_role_usage(connection: Connection, new_owners: Mapping[tuple[str, int], int]) -> RoleUsage:
+def read_role_usage(connection: Connection, new_owners: Mapping[ObjectId, int]) -> RoleUsage:
     """Return the sessions, code and foreign keys that rely on the privileges of roles, in one round trip.
 
     Args:
         connection: A connection with an open transaction.
-        new_owners: The new owner of each object that the plan transfers, by system catalog and OID.
+        new_owners: The new owner of each object that the plan transfers.
     """
     functions = _list_transfers(new_owners, "pg_proc")
     relations = _list_transfers(new_owners, "pg_class")
@@ -505,7 +506,7 @@ def read_role_usage(connection: Connection, new_owners: Mapping[tuple[str, int],
     return RoleUsage(dict(sessions), dict(routines), key_owners, dict(rule_tables))
 
 
-def _list_transfers(new_owners: Mapping[tuple[str, int], int], catalog: str) -> tuple[list[int], list[int]]:
+def _list_transfers(new_owners: Mapping[ObjectId, int], catalog: str) -> tuple[list[int], list[int]]:
     """Return the parameters of ``_TRANSFERS``."""
-    oids = [oid for its_catalog, oid in new_owners if its_catalog == catalog]
-    return oids, [new_owners[catalog, oid] for oid in oids]
+    owners = {object_id.oid: owner for object_id, owner in new_owners.items() if object_id.catalog == catalog}
+    return list(owners), list(owners.values())

@@ -20,6 +20,7 @@ from ..common.grouping import group_by
 from ..common.owned_kinds import OWNED_KINDS
 from ..db.queries import Reader, fetch
 from ..model.inheritance import TIMESCALEDB_SCHEMA
+from ..model.object_id import ObjectId
 from ..model.snapshot import Object, StrayObjects, SubscribedTable
 
 
@@ -221,16 +222,16 @@ def read_subscribed_tables(connection: Connection) -> tuple[SubscribedTable, ...
     return tuple(SubscribedTable(*row) for row in rows)
 
 
-def read_owned_objects(connection: Connection, roles: Sequence[int]) -> set[tuple[str, int]]:
-    """Return the catalog and OID of the objects that these roles own, in the connected database or shared."""
+def read_owned_objects(connection: Connection, roles: Sequence[int]) -> set[ObjectId]:
+    """Return the objects that these roles own, in the connected database or shared."""
     (rows,) = fetch(connection, [(_OWNED_OBJECTS, (list(roles),))])
-    return set(rows)
+    return {ObjectId(*row) for row in rows}
 
 
-def read_shared_objects(connection: Connection, owners: Sequence[str]) -> set[tuple[str, int]]:
-    """Return the catalog and OID of the shared objects that the roles with these names own."""
+def read_shared_objects(connection: Connection, owners: Sequence[str]) -> set[ObjectId]:
+    """Return the shared objects that the roles with these names own."""
     (rows,) = fetch(connection, [(_SHARED_OBJECTS, (list(owners),))])
-    return set(rows)
+    return {ObjectId(*row) for row in rows}
 
 
 def _decode_objects(rows: Sequence[_Row]) -> StrayObjects:

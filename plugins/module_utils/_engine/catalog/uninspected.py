@@ -16,6 +16,7 @@ from collections.abc import Collection
 
 from ..common.driver import Connection
 from ..db.queries import EXPLODED, AclDecoder, fetch
+from ..model.object_id import ObjectId
 from ..model.snapshot import ObjectGroup, ObjectList, Snapshot, Uninspected
 from .objects import SCHEMALESS_CATALOGS, SchemalessCatalog
 
@@ -99,17 +100,16 @@ def read_uninspected(
         connection, [(query, (role_oids, schemas, state.server.database_oid)), (_OWNERS, (role_oids, schemas))]
     )
 
-    known = set()
+    known: set[ObjectId] = set()
     for group in state.named:
-        for item in group.members.objects():
-            known.add((group.kind, item.oid))
+        known.update(group.list_ids())
 
     decode_acl = AclDecoder()
     groups = []
     for schema, kind, owner, column, count, items, acl in rows:
         members = ObjectList(count, items)
         if schema is None:
-            members = ObjectList.of(item for item in members.objects() if (kind, item.oid) not in known)
+            members = ObjectList.of(item for item in members.objects() if ObjectId.of(kind, item.oid) not in known)
         if members.count:
             groups.append(ObjectGroup(kind, schema, owner, decode_acl(acl), members, column=column))
     return Uninspected(tuple(groups), frozenset(owners))

@@ -13,12 +13,12 @@ from dataclasses import replace
 from typing import Optional
 
 from ..common.driver import Connection
-from ..common.privileges import KINDS
 from ..db.queries import fetch
+from ..model.object_id import ObjectId
 from ..model.records import Expiry, Records
 
-#: The schema and name of objects, by catalog and OID.
-_ObjectNames = dict[tuple[str, Optional[int]], tuple[str, str]]
+#: The schema and name of objects.
+_ObjectNames = dict[ObjectId, tuple[str, str]]
 
 #: The names of columns, by table OID and ``attnum``.
 _ColumnNames = dict[tuple[Optional[int], int], str]
@@ -62,7 +62,7 @@ def _read_object_names(connection: Connection, oids: Collection[int]) -> _Object
     (rows,) = fetch(connection, [(_NAMES, (sorted(oids),))])
     names: _ObjectNames = {}
     for catalog, oid, schema, name in rows:
-        names[catalog, oid] = (schema, name)
+        names[ObjectId(catalog, oid)] = (schema, name)
     return names
 
 
@@ -89,10 +89,9 @@ def follow_renames(connection: Connection, records: Records) -> Records:
 def _rename(record: Expiry, objects: _ObjectNames, columns: _ColumnNames) -> Expiry:
     """Return the record with the current names of its object and column, marked as outdated if they have changed."""
     subject = record.subject
-    if not subject.is_privilege:
+    if record.object_id is None:
         return record
-    catalog = KINDS[subject.kind].catalog
-    schema, name = objects.get((catalog, record.object_oid), (subject.schema, subject.name))
+    schema, name = objects.get(record.object_id, (subject.schema, subject.name))
     column = columns.get((record.object_oid, record.column_number or 0), subject.column)
     current = subject._replace(schema=schema, name=name, column=column)
     if current == subject:

@@ -25,6 +25,7 @@ from ..common.nested import iter_leaves
 from ..common.text_checks import is_evaluated
 from ..db.queries import read, read_together
 from ..manifest.sections import build_policy
+from ..model.object_id import ObjectId
 from ..model.options import Options, PolicyOptions
 from ..model.policy import Policy
 from ..model.settings import fold_name
@@ -57,13 +58,13 @@ def read_catalog(connection: Connection) -> tuple[Snapshot, ExportCatalog]:
     return state, replace(extras, superuser_code=_read_superuser_code(connection, state))
 
 
-def _read_superuser_code(connection: Connection, state: Snapshot) -> dict[tuple[str, int], Set[int]]:
+def _read_superuser_code(connection: Connection, state: Snapshot) -> dict[ObjectId, Set[int]]:
     """Return the users of the views and functions that a run would warn about if no entry named them."""
     candidates = find_superuser_code(Policy(), state, {schema.name for schema in state.schemas.values()}, ())
     if not candidates:
         return {}
     risky = select_gaining_users(candidates, read_owner_code(connection, [each.oid for each in candidates]), state)
-    return {(code.kind, code.oid): users for code, users in risky.items()}
+    return {ObjectId.of(code.kind, code.oid): users for code, users in risky.items()}
 
 
 def verify_export(connection: Connection, manifest: Mapping[str, Any]) -> None:

@@ -16,6 +16,7 @@ from ..catalog.objects import UNTRUSTED_LANGUAGES, query_serial_sequences
 from ..common.driver import Connection
 from ..db.queries import EXPLODED, AclDecoder, Query, fetch, read
 from ..model.acl import Acl
+from ..model.object_id import ObjectId
 
 # This returns a few hundred rows for built-in objects, plus those of extensions.
 _INITIAL = """
@@ -131,7 +132,7 @@ class ExportCatalog:
         untrusted_languages: The names of the languages on which no privileges can be granted.
         supertypes: The OIDs of the tables whose inheritance children are tables in their own right, not partitions.
         serials: The sequences of serial columns, by table OID.
-        superuser_code: The roles that gain a superuser's privileges through a view or function, by its kind and OID.
+        superuser_code: The roles that gain a superuser's privileges through each view or function.
     """
 
     initial_acls: Mapping[InitialKey, Acl] = field(default_factory=dict)
@@ -143,7 +144,7 @@ class ExportCatalog:
     untrusted_languages: frozenset[str] = frozenset()
     supertypes: frozenset[int] = frozenset()
     serials: Mapping[int, tuple[int, ...]] = field(default_factory=dict)
-    superuser_code: Mapping[tuple[str, int], Set[int]] = field(default_factory=dict)
+    superuser_code: Mapping[ObjectId, Set[int]] = field(default_factory=dict)
 
 
 def read_extras(connection: Connection, schemas: Sequence[int]) -> ExportCatalog:

@@ -17,6 +17,7 @@ from typing import NamedTuple
 
 from ..common.grouping import group_by
 from ..common.privileges import COVERS, KINDS, PUBLIC_OID
+from ..model.object_id import ObjectId
 from ..model.snapshot import PUBLIC_REF, Object, ObjectGroup
 from ..output.grant_entries import MANIFEST_TYPES
 from ..planner.diff.privileges.objects import get_initial_public_privileges
@@ -124,7 +125,7 @@ class SchemaExporter:
             return
         for group in groups:
             for item in group.members.objects():
-                for grantee in sorted(users.get((group.kind, item.oid), ())):
+                for grantee in sorted(users.get(ObjectId.of(group.kind, item.oid), ())):
                     if self._roles.can_name(grantee) and self._context.can_name(group, item):
                         self._writer.add_present(group, grantee, get_privileges(group.acl, grantee), [item])
 

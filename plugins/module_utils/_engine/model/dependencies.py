@@ -21,6 +21,7 @@ from typing import NamedTuple
 from ..common.findings import MAX_LISTED_NAMES
 from ..common.grouping import group_by
 from .acl import Acl
+from .object_id import ObjectId
 
 #: An ACL entry's grantee, privilege and grantor.
 Row = tuple[int, str, int]
@@ -65,6 +66,10 @@ class Dependency:
         if self.deptype != OWNER:
             return True
         return self.database is not None and self.catalog != "pg_subscription"
+
+    def list_ids(self) -> list[ObjectId]:
+        """Return the identity of each object. That of a column is its table's."""
+        return [ObjectId(self.catalog, oid) for oid, _column in self.objects]
 
     def describe(self) -> Iterator[tuple[ObjectAddress, str]]:
         """Yield the address and the description of each object."""

@@ -18,6 +18,7 @@ from typing import NamedTuple
 
 from ..common.findings import Finding
 from .inheritance import TableName
+from .object_id import ObjectId
 from .policy import TemporaryAccessPolicy
 from .snapshot import RoleRef
 
@@ -78,6 +79,13 @@ class Expiry:
     orphaned: bool = False
     outdated: bool = False
     spared_children: frozenset[TableName] = frozenset()
+
+    @property
+    def object_id(self) -> ObjectId | None:
+        """The object of a privilege, or None if the subject is no privilege or ``object_oid`` is unknown."""
+        if self.object_oid is None or not self.subject.is_privilege:
+            return None
+        return ObjectId.of(self.subject.kind, self.object_oid)
 
 
 @dataclass(frozen=True)

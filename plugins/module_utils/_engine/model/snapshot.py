@@ -21,6 +21,7 @@ from .acl import Acl
 from .code_use import CodeUse
 from .dependencies import OpenSession, RoleDependencies
 from .inheritance import Inheritance
+from .object_id import ObjectId
 
 
 class RoleRef(NamedTuple):
@@ -121,6 +122,7 @@ class Object(NamedTuple):
     """A database object that has an ACL.
 
     Attributes:
+        oid: Its OID. To tell objects of different kinds apart, use ``ObjectId``.
         arguments: A routine's input types, as GRANT expects them. None for other objects.
         overloaded: Whether the schema has another routine of the same name.
     """
@@ -188,6 +190,10 @@ class ObjectGroup:
     members: ObjectList
     extension: bool = False
     column: str | None = None
+
+    def list_ids(self) -> list[ObjectId]:
+        """Return the identities of the objects."""
+        return [ObjectId.of(self.kind, item.oid) for item in self.members.objects()]
 
 
 class SubscribedTable(NamedTuple):

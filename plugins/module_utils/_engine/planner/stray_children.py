@@ -19,6 +19,7 @@ from ..common.display_names import quote_name, quote_role
 from ..common.findings import Finding, join_names, sort_findings
 from ..model.inheritance import Family
 from ..model.memberships import Memberships
+from ..model.object_id import ObjectId
 from ..model.policy import Policy
 from ..model.prediction.owners import index_new_owners
 from ..model.snapshot import ObjectGroup
@@ -65,7 +66,7 @@ def _list_enforced_families(policy: Policy, differences: Differences) -> Iterato
         declared = policy.schemas.get(parent.table.schema)
         if declared is None or not declared.enforce_owner or family.schema == declared.name:
             continue
-        owner = new_owners.get(("pg_class", parent.oid), parent.owner)
+        owner = new_owners.get(ObjectId.relation(parent.oid), parent.owner)
         if owner == state.role_oid(str(declared.object_owner)) and not state.roles[owner].superuser:
             yield owner, family
 

@@ -133,7 +133,7 @@ def verifying_shared_transfers(db: Database, proposal: Proposal, database: str |
     for change in reassignments:
         for dependency in dependencies[change.role.oid]:
             if dependency.database is None and dependency.is_reassigned:
-                expected.update((dependency.catalog, oid) for oid, _column in dependency.objects)
+                expected.update(dependency.list_ids())
     yield
     if not read_shared_objects(db.connection, new_owners) <= expected:
         raise concurrent_update("a retired role has received or created a shared object")

@@ -11,11 +11,11 @@ from __future__ import annotations
 from collections.abc import Iterator
 from dataclasses import dataclass, field
 
-from ...common.owned_kinds import OWNED_KINDS
 from ..effects import (
     Effect,
     TransferEffect,
 )
+from ..object_id import ObjectId
 from ..snapshot import Object, RoleRef
 from .base import Change, ChangeSubject
 from .privileges import Target
@@ -84,10 +84,10 @@ class AlterOwner(Change):
         for item in self.chunks:
             yield "table", item
 
-    def list_addresses(self) -> Iterator[tuple[str, int]]:
-        """Yield the system catalog and the OID of each object whose owner changes."""
+    def list_ids(self) -> Iterator[ObjectId]:
+        """Yield the identity of each object whose owner changes."""
         for kind, item in self.list_with_chunks():
-            yield OWNED_KINDS[kind].catalog, item.oid
+            yield ObjectId.of(kind, item.oid)
 
     def get_subject(self) -> ChangeSubject:
         return ChangeSubject(self.owner, "schema", None, self.schema)

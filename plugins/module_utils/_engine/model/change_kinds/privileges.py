@@ -20,6 +20,7 @@ from ..effects import (
     Effect,
     PrivilegeEffect,
 )
+from ..object_id import ObjectId
 from ..snapshot import Object, RoleRef
 from .base import Change, ChangeSubject, Reason
 
@@ -42,6 +43,10 @@ class Target(NamedTuple):
     owner: RoleRef
     columns: tuple[str, ...] = ()
     extension: bool = False
+
+    def list_ids(self) -> list[ObjectId]:
+        """Return the identities of the objects."""
+        return [ObjectId.of(self.kind, item.oid) for item in self.objects]
 
 
 def _name_grantee(role: RoleRef) -> str:

@@ -14,7 +14,7 @@ from functools import cached_property
 from typing import NamedTuple, Optional, Union
 
 from ...common.grouping import select
-from ...common.privileges import SHARED_KINDS
+from ...common.privileges import KINDS, SHARED_KINDS
 from .. import acl
 from ..acl import Acl, Entry, MutableEntries, grant, revoke
 from ..acl_lookup import list_shared_groups
@@ -31,6 +31,7 @@ from ..changes import (
     Revoke,
 )
 from ..memberships import Memberships
+from ..object_id import ObjectId
 from ..snapshot import Object, ObjectGroup, Snapshot
 from .memberships import apply_membership_changes, sort_into_phases
 from .retirements import RetiringRoles
@@ -40,9 +41,6 @@ ObjectEntries = dict[Optional[str], MutableEntries]
 
 #: A change that modifies the ACL of an object.
 AclChange = Union[AlterSchemaOwner, AlterOwner, Grant, Revoke]
-
-#: The type and OID of an object.
-_ObjectKey = tuple[str, int]
 
 
 class EquivalentObjects(NamedTuple):
@@ -105,8 +103,8 @@ def group_equivalent_objects(
     if groups is None:
         groups = [*list_shared_groups(state), *state.groups]
     if not unchanged:
-        changed_kinds = {kind for kind, _oid in positions}
-        groups = [group for group in groups if group.kind in changed_kinds]
+        changed_catalogs = {object_id.catalog for object_id in positions}
+        groups = [group for group in groups if KINDS[group.kind].catalog in changed_catalogs]
     acls = _intern_acls(groups)
     column_acls = _index_column_acls(groups, acls)
 
@@ -117,10 +115,11 @@ def group_equivalent_objects(
         schema = None if group.schema is None else state.schemas[group.schema].name
         group_key = (group.kind, schema, group.owner, group.extension, group.acl.explicit, id(group_acl))
         for item in group.members.objects():
-            item_positions = tuple(positions.get((group.kind, item.oid), ()))
+            object_id = ObjectId.of(group.kind, item.oid)
+            item_positions = tuple(positions.get(object_id, ()))
             if not item_positions and not unchanged:
                 continue
-            on_columns = column_acls.get((group.kind, item.oid), {})
+            on_columns = column_acls.get(object_id, {})
             columns_key = frozenset((column, id(column_acl)) for column, column_acl in on_columns.items())
             key = (group_key, item_positions, columns_key)
             if key not in equivalents:
@@ -130,18 +129,18 @@ def group_equivalent_objects(
     return equivalents.values()
 
 
-def _index_changes(changes: Sequence[AclChange]) -> dict[_ObjectKey, list[int]]:
+def _index_changes(changes: Sequence[AclChange]) -> dict[ObjectId, list[int]]:
     """Return the positions of the changes that apply to each object."""
-    positions: dict[_ObjectKey, list[int]] = defaultdict(list)
+    positions: dict[ObjectId, list[int]] = defaultdict(list)
     for position, change in enumerate(changes):
         if isinstance(change, AlterSchemaOwner):
-            positions["schema", change.oid].append(position)
+            positions[ObjectId.of("schema", change.oid)].append(position)
         elif isinstance(change, AlterOwner):
-            for kind, item in change.list_with_chunks():
-                positions[kind, item.oid].append(position)
+            for object_id in change.list_ids():
+                positions[object_id].append(position)
         else:
-            for item in change.target.objects:
-                positions[change.target.kind, item.oid].append(position)
+            for object_id in change.target.list_ids():
+                positions[object_id].append(position)
     return positions
 
 
@@ -155,12 +154,12 @@ def _intern_acls(groups: Iterable[ObjectGroup]) -> list[Acl]:
     return acls
 
 
-def _index_column_acls(groups: Iterable[ObjectGroup], acls: Iterable[Acl]) -> dict[_ObjectKey, dict[str | None, Acl]]:
-    column_acls: dict[_ObjectKey, dict[str | None, Acl]] = defaultdict(dict)
+def _index_column_acls(groups: Iterable[ObjectGroup], acls: Iterable[Acl]) -> dict[ObjectId, dict[str | None, Acl]]:
+    column_acls: dict[ObjectId, dict[str | None, Acl]] = defaultdict(dict)
     for group, group_acl in zip(groups, acls):
         if group.column is not None:
-            for item in group.members.objects():
-                column_acls[group.kind, item.oid][group.column] = group_acl
+            for object_id in group.list_ids():
+                column_acls[object_id][group.column] = group_acl
     return column_acls
 
 

@@ -12,22 +12,22 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 
 from ...common.grouping import group_by, select
-from ...common.privileges import KINDS
 from ..acl import Acl, change_owner, default_acl
 from ..changes import AlterOwner, AlterSchemaOwner, Change, CreateSchema
 from ..dependencies import OWNER, AclGroup, Dependency, RoleDependencies
 from ..inheritance import TIMESCALEDB_SCHEMA
+from ..object_id import ObjectId
 from ..snapshot import ObjectGroup, ObjectList, Schema, Snapshot, Trigger
 
-#: The OID of the new owner of each transferred object, by system catalog and OID.
-NewOwners = Mapping[tuple[str, int], int]
+#: The OID of the new owner of each transferred object.
+NewOwners = Mapping[ObjectId, int]
 
 
 def index_new_owners(changes: Iterable[Change]) -> NewOwners:
     """Return the new owner of each object that these changes transfer."""
     new_owners = {}
     for change in select(changes, AlterOwner):
-        new_owners.update(dict.fromkeys(change.list_addresses(), change.owner.oid))
+        new_owners.update(dict.fromkeys(change.list_ids(), change.owner.oid))
     return new_owners
 
 
@@ -64,15 +64,16 @@ def _transfer_acl(acl: Acl, old: int, new: int) -> Acl:
 
 
 def _transfer_group(group: ObjectGroup, new_owners: NewOwners) -> Iterator[ObjectGroup]:
-    catalog = KINDS[group.kind].catalog
-    by_owner = group_by(group.members.objects(), lambda item: new_owners.get((catalog, item.oid), group.owner))
+    by_owner = group_by(
+        group.members.objects(), lambda item: new_owners.get(ObjectId.of(group.kind, item.oid), group.owner)
+    )
     for owner, objects in by_owner.items():
         acl = _transfer_acl(group.acl, group.owner, owner)
         yield replace(group, owner=owner, acl=acl, members=ObjectList.of(objects))
 
 
 def _transfer_trigger(trigger: Trigger, new_owners: NewOwners) -> Trigger:
-    return trigger._replace(author=new_owners.get(("pg_proc", trigger.function_oid), trigger.author))
+    return trigger._replace(author=new_owners.get(ObjectId.function(trigger.function_oid), trigger.author))
 
 
 def _transfer_dependencies(dependencies: RoleDependencies, new_owners: NewOwners) -> RoleDependencies:
@@ -94,14 +95,14 @@ def _exclude_objects(dependency: Dependency, new_owners: NewOwners) -> Dependenc
     objects = []
     labels = []
     for (catalog, oid, column), label in dependency.describe():
-        if (catalog, oid) not in new_owners:
+        if ObjectId(catalog, oid) not in new_owners:
             objects.append((oid, column))
             labels.append(label)
     return replace(dependency, count=len(objects), objects=tuple(objects), labels=tuple(labels))
 
 
 def _transfer_acl_group(group: AclGroup, new_owners: NewOwners) -> Iterator[AclGroup]:
-    by_owner = group_by(group.objects, lambda item: new_owners.get((group.catalog, item[0]), group.owner))
+    by_owner = group_by(group.objects, lambda item: new_owners.get(ObjectId(group.catalog, item[0]), group.owner))
     for owner, objects in by_owner.items():
         yield AclGroup(group.catalog, owner, _transfer_acl(group.acl, group.owner, owner), tuple(objects))
 

@@ -25,6 +25,7 @@ from ...common.findings import Finding, join_names
 from ...common.grouping import group_by, select
 from ...model.changes import AlterOwner, Change, OwnerRelation, ReassignOwned
 from ...model.memberships import find_inheriting, index_inheriting
+from ...model.object_id import ObjectId
 from ...model.prediction.owners import index_new_owners
 from ...model.snapshot import RoleRef, Snapshot
 from .permissions.authority import Authority
@@ -195,7 +196,7 @@ def _guard_subscriptions(changes: Sequence[Change], snapshot: Snapshot, authorit
     reassigned = {change.role.oid: change.new_owner.oid for change in select(changes, ReassignOwned)}
     for table in snapshot.subscribed_tables:
         subscriber = reassigned.get(table.subscriber, table.subscriber)
-        owner = transferred.get(("pg_class", table.oid), reassigned.get(table.owner, table.owner))
+        owner = transferred.get(ObjectId.relation(table.oid), reassigned.get(table.owner, table.owner))
         changes_owners = (subscriber, owner) != (table.subscriber, table.owner)
         if changes_owners and not authority.can_set_role(subscriber, owner):
             message = (

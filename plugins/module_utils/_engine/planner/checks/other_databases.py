@@ -32,6 +32,7 @@ from ...model.changes import (
     TransientMembership,
 )
 from ...model.dependencies import RoleDependencies, find_destroyed_objects, group_by_role
+from ...model.object_id import ObjectId
 from ...model.policy import Policy
 from ...model.prediction.retirements import RetiringRoles
 from ...model.snapshot import RoleRef, Snapshot
@@ -135,8 +136,8 @@ def add_other_databases(changes: Sequence[Change], state: Snapshot) -> tuple[Cha
     return (*placed, *cleanup)
 
 
-def _find_affected_shared_objects(state: Snapshot, owners: Set[int], dropped: Set[int]) -> set[tuple[str, int]]:
-    """Return the type and OID of the shared objects that belong to ``owners`` or have ``dropped`` in their ACL."""
+def _find_affected_shared_objects(state: Snapshot, owners: Set[int], dropped: Set[int]) -> set[ObjectId]:
+    """Return the shared objects that belong to ``owners`` or have ``dropped`` in their ACL."""
 
     def is_affected(owner: int, acl: Acl) -> bool:
         if owner in owners:
@@ -146,16 +147,15 @@ def _find_affected_shared_objects(state: Snapshot, owners: Set[int], dropped: Se
     objects = set()
     for database in state.databases.values():
         if is_affected(database.owner, database.acl):
-            objects.add(("database", database.oid))
+            objects.add(ObjectId.of("database", database.oid))
     for group in state.named:
         if group.kind in SHARED_KINDS and is_affected(group.owner, group.acl):
-            for item in group.members.objects():
-                objects.add((group.kind, item.oid))
+            objects.update(group.list_ids())
     return objects
 
 
 def _must_run_first(
-    change: AddMember | RemoveMember | Grant | Revoke, groups: Set[int], objects: Set[tuple[str, int]]
+    change: AddMember | RemoveMember | Grant | Revoke, groups: Set[int], objects: Set[ObjectId]
 ) -> bool:
     """Return whether a change affects these groups or shared objects, and involves no role that the plan creates."""
     if isinstance(change, RemoveMember):
@@ -166,7 +166,7 @@ def _must_run_first(
         return False
     if change.run_as is not None and change.run_as.oid <= 0:
         return False
-    return any((change.target.kind, item.oid) in objects for item in change.target.objects)
+    return not objects.isdisjoint(change.target.list_ids())
 
 
 def check_other_databases(

@@ -30,14 +30,12 @@ from ...common.grouping import group_by
 from ...common.privileges import PUBLIC_OID
 from ...model.changes import AlterOwner, Change, DropOwned, Grant, ReassignOwned, Revoke, Target, TransientUsage
 from ...model.dependencies import OWNER, POLICY, RoleDependencies
+from ...model.object_id import ObjectId
 from ...model.snapshot import LockTable, Snapshot
 from ...model.statement import Statement
 from .privileges import LOCKS_NAMED_OBJECTS
 
 CODE = "too_many_locks"
-
-#: Object types that share a catalog, and therefore one set of OIDs.
-_SHARED_CATALOGS = dict.fromkeys(("table", "view", "materialized_view", "sequence"), "pg_class")
 
 #: Suggested values of max_locks_per_transaction are multiples of this.
 _SETTING_STEP = 16
@@ -93,7 +91,7 @@ def count_locks(
     version = state.server.version
     counts: dict[str | None, Locks] = {}
     for database, local_changes in group_by(changes, lambda change: change.database).items():
-        named: set[tuple[str, int]] = set()
+        named: set[ObjectId] = set()
         if version >= LOCKS_NAMED_OBJECTS:
             named = _find_named_objects(statements, database)
         if database is None:
@@ -106,8 +104,8 @@ def count_locks(
     return counts
 
 
-def _find_named_objects(statements: Iterable[Statement], database: str | None) -> set[tuple[str, int]]:
-    """Return the catalog and OID of each object that GRANT and REVOKE name. Parameters are not locked."""
+def _find_named_objects(statements: Iterable[Statement], database: str | None) -> set[ObjectId]:
+    """Return the objects that GRANT and REVOKE name. Parameters are not locked."""
     # Many changes share one tuple of objects, so visit each tuple only once.
     targets: dict[int, Target] = {}
     for statement in statements:
@@ -117,17 +115,15 @@ def _find_named_objects(statements: Iterable[Statement], database: str | None) -
             if isinstance(change, (Grant, Revoke)) and change.target.kind != "parameter":
                 targets[id(change.target.objects)] = change.target
 
-    named = set()
+    named: set[ObjectId] = set()
     for target in targets.values():
-        catalog = _SHARED_CATALOGS.get(target.kind, target.kind)
-        for item in target.objects:
-            named.add((catalog, item.oid))
+        named.update(target.list_ids())
     return named
 
 
 def _count_in_database(
     changes: Sequence[Change],
-    named: set[tuple[str, int]],
+    named: set[ObjectId],
     role_dependencies: RoleDependencies,
     database: str,
     version: int,
@@ -142,9 +138,7 @@ def _count_in_database(
                 others += 1  # Its GRANT names the schema.
         elif isinstance(change, AlterOwner):
             transferred += change.lock_count
-            named.difference_update(
-                (_SHARED_CATALOGS.get(kind, kind), item.oid) for kind, item in change.list_objects()
-            )
+            named.difference_update(ObjectId.of(kind, item.oid) for kind, item in change.list_objects())
         elif isinstance(change, ReassignOwned):
             reassigned += role_dependencies.reassign_locks.get(change.role.oid, 0)
             # A relation that is both named and reassigned occupies only one entry.
@@ -168,11 +162,10 @@ def _count_locked_roles(changes: Iterable[Change], version: int) -> int:
     return len(roles)
 
 
-def _list_owned_relations(role: int, role_dependencies: RoleDependencies) -> Iterator[tuple[str, int]]:
+def _list_owned_relations(role: int, role_dependencies: RoleDependencies) -> Iterator[ObjectId]:
     for dependency in role_dependencies.dependencies:
         if dependency.role == role and dependency.deptype == OWNER and dependency.catalog == "pg_class":
-            for oid, _column in dependency.objects:
-                yield dependency.catalog, oid
+            yield from dependency.list_ids()
 
 
 def _count_dependent_locks(role: int, role_dependencies: RoleDependencies, database: str) -> int:

@@ -19,6 +19,7 @@ from ...db.database import Database
 from ...db.send import concurrent_update, run_plan
 from ...model.changes import Change, ReassignOwned
 from ...model.dependencies import OWNER
+from ...model.object_id import ObjectId
 from ...model.snapshot import Snapshot
 from ...output.outcome import Outcome
 from ...planner.checks.acl_size import explain_acl_overflow
@@ -91,10 +92,10 @@ def _check_nothing_was_reassigned(db: Database, changes: Sequence[Change], befor
     if not roles:
         return
     # A role without objects can still own default privileges, user mappings, and what enforce_owner transfers.
-    known: set[tuple[str, int]] = set()
+    known: set[ObjectId] = set()
     for dependency in before.role_dependencies.dependencies:
         if dependency.role in roles and dependency.deptype == OWNER:
-            known.update((dependency.catalog, oid) for oid, _column in dependency.objects)
+            known.update(dependency.list_ids())
     with open_transaction_in(db, before.server.database, read_only=True) as observer:
         if not read_owned_objects(observer.connection, sorted(roles)) <= known:
             raise concurrent_update("a retired role has received or created an object")

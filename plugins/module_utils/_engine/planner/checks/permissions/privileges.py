@@ -27,6 +27,7 @@ from ....common.remedies import (
 from ....model.acl import GrantOption, find_grant_options
 from ....model.acl_lookup import AclLookup, select_groups
 from ....model.changes import Change, Grant, Revoke, Target
+from ....model.object_id import ObjectId
 from ....model.snapshot import Object, RoleRef, Snapshot
 from ....model.statement import Statement
 from . import hints
@@ -97,17 +98,17 @@ class _RoleSelector:
             if grant.with_grant_option and grant.grantee.oid in self._inherited:
                 self._option_grants.append(grant)
 
-        # The grant options that the inherited roles lose, by object type, OID and column.
-        self._lost_options: dict[tuple[str, int, str | None], set[GrantOption]] = defaultdict(set)
+        # The grant options that the inherited roles lose, by object and column.
+        self._lost_options: dict[tuple[ObjectId, str | None], set[GrantOption]] = defaultdict(set)
         for revoke in select(changes, Revoke):
             if revoke.grantee.oid in self._inherited:
                 self._record_lost_options(revoke)
 
     def _record_lost_options(self, revoke: Revoke) -> None:
         options = _list_grant_options(revoke)
-        for item in revoke.target.objects:
+        for object_id in revoke.target.list_ids():
             for column in revoke.target.columns or (None,):
-                self._lost_options[revoke.target.kind, item.oid, column] |= options
+                self._lost_options[object_id, column] |= options
 
     def select_role(self, change: Grant | Revoke) -> tuple[RoleRef, Finding | None]:
         """Return the role that runs the statement. If none can, return the admin login with a problem."""
@@ -187,7 +188,7 @@ class _RoleSelector:
             grantable_by_grantor = self._acls.of(kind, item.oid, column).of(role).get(privilege, {})
             if not any(grantable_by_grantor.values()):
                 return False
-            return ignore_revokes or not self._is_lost(option, kind, item.oid, column)
+            return ignore_revokes or not self._is_lost(option, ObjectId.of(kind, item.oid), column)
 
         if not columns:
             return holds_option(None)
@@ -196,9 +197,9 @@ class _RoleSelector:
             return True
         return all(holds_option(column) for column in columns)
 
-    def _is_lost(self, option: GrantOption, kind: str, oid: int, column: str | None) -> bool:
-        lost_on_column = self._lost_options.get((kind, oid, column), ())
-        lost_on_object = self._lost_options.get((kind, oid, None), ())  # A REVOKE on a table includes its columns.
+    def _is_lost(self, option: GrantOption, object_id: ObjectId, column: str | None) -> bool:
+        lost_on_column = self._lost_options.get((object_id, column), ())
+        lost_on_object = self._lost_options.get((object_id, None), ())  # A REVOKE on a table includes its columns.
         return option in lost_on_column or option in lost_on_object
 
     def _report_ambiguous_grantor(self, change: Revoke) -> Finding:

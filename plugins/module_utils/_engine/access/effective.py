@@ -11,6 +11,7 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Sequence
 
+from ..model.object_id import ObjectId
 from ..model.snapshot import Object, ObjectList, Snapshot
 from .grants import TABLE_KINDS, UNCONDITIONAL, AccessGroup, Conditions, Grants, GroupKey
 from .obstacles import NO_POLICY, Obstacle, measure_impact
@@ -98,20 +99,21 @@ class EffectiveAccess(Grants):
         self.objects.update(split)
         self._indexes.clear()
 
-    def _find_candidates(self) -> set[int]:
-        """Return the OIDs of the objects that can have conditions."""
+    def _find_candidates(self) -> set[ObjectId]:
+        """Return the objects that can have conditions."""
         code = self.state.code_use
-        candidates = {definition.view for definition in code.views}
-        candidates.update(code.trigger_functions, code.referenced, code.function_calls, code.row_security)
+        relations = {definition.view for definition in code.views}
+        relations.update(code.row_security)
         for relation, _privilege in (*code.relation_calls, *code.foreign_keys):
-            candidates.add(relation)
-        return candidates
+            relations.add(relation)
+        functions = (*code.trigger_functions, *code.function_calls)
+        return {*code.referenced, *map(ObjectId.relation, relations), *map(ObjectId.function, functions)}
 
-    def _split_group(self, kind: str, group: AccessGroup, candidates: set[int]) -> list[AccessGroup]:
+    def _split_group(self, kind: str, group: AccessGroup, candidates: set[ObjectId]) -> list[AccessGroup]:
         by_conditions: dict[Conditions, list[Object]] = defaultdict(list)
         for item in group.members.objects():
             conditions = UNCONDITIONAL
-            if item.oid in candidates:
+            if ObjectId.of(kind, item.oid) in candidates:
                 conditions = self._find_conditions(kind, item.oid)
             by_conditions[conditions].append(item)
 
@@ -143,7 +145,7 @@ class EffectiveAccess(Grants):
                 failing.append((privilege, failing_roles))
             if roles_without_policy:
                 no_policy.append((privilege, roles_without_policy))
-        referenced = oid in self.state.code_use.referenced
+        referenced = ObjectId.of(kind, oid) in self.state.code_use.referenced
         return Conditions(tuple(limits), tuple(failing), tuple(no_policy), referenced)
 
     def _find_limits(self, kind: str, oid: int, privilege: str) -> tuple[RoleSet, ...]:

@@ -20,6 +20,7 @@ from typing import Any, NamedTuple
 
 from ..db.queries import Reader
 from ..model.code_use import Clause, CodeUse, ForeignKeyCheck, RelationCall, RowPolicy, RowSecurity, ViewUse
+from ..model.object_id import ObjectId
 from .rules import MENTIONS, SECURITY_INVOKER, SOURCES
 
 _Rows = Iterable[tuple[Any, ...]]
@@ -27,13 +28,17 @@ _Rows = Iterable[tuple[Any, ...]]
 # In a large catalog, the estimated cost of these queries can trigger a JIT compilation that outlasts them.
 _NO_JIT = "SELECT set_config('jit', 'off', true)"
 
-# An operator needs EXECUTE on its function. A cast is stored as a call of its function.
+# An operator needs EXECUTE on its function. A cast is stored as a call of its function. The column node is the text
+# of a call in a stored expression. It includes the end of the field's name (funcid, opfuncid, aggfnoid or winfnoid),
+# because a relation or a collation in the same expression can have the same OID.
 _CALLS = """
 calls AS (
-    SELECT classid, objid, refobjid AS function, 'id ' || refobjid || ' ' AS node
-    FROM pg_depend WHERE refclassid = 'pg_proc'::regclass AND refobjid >= 16384 AND deptype = 'n'
+    SELECT classid, objid, refobjid AS function,
+           CASE WHEN prokind IN ('a', 'w') THEN 'fnoid ' ELSE 'funcid ' END || refobjid || ' ' AS node
+    FROM pg_depend JOIN pg_proc AS p ON p.oid = refobjid
+    WHERE refclassid = 'pg_proc'::regclass AND refobjid >= 16384 AND deptype = 'n'
     UNION
-    SELECT d.classid, d.objid, o.oprcode::oid, 'id ' || o.oprcode::oid || ' '
+    SELECT d.classid, d.objid, o.oprcode::oid, 'funcid ' || o.oprcode::oid || ' '
     FROM pg_depend AS d JOIN pg_operator AS o ON o.oid = d.refobjid
     WHERE d.refclassid = 'pg_operator'::regclass AND d.refobjid >= 16384 AND o.oprcode::oid >= 16384
 )"""
@@ -199,7 +204,7 @@ _DEFINERS = "SELECT oid::int8 FROM pg_proc WHERE prosecdef"
 # Functions and relations that stored expressions refer to. PostgreSQL checks no privilege when it calls the support
 # functions of the excluded catalogs. The relations behind a view are covered by _VIEWS.
 _REFERENCED = """
-SELECT d.refobjid::int8 FROM pg_depend AS d
+SELECT 'pg_proc', d.refobjid::int8 FROM pg_depend AS d
 WHERE d.refclassid = 'pg_proc'::regclass AND d.deptype = 'n' AND d.refobjid >= 16384
   AND d.classid <> ALL('{pg_amproc,pg_am,pg_conversion,pg_event_trigger,pg_foreign_data_wrapper,pg_language,
                          pg_transform,pg_ts_parser,pg_ts_template}'::regclass[])
@@ -208,7 +213,7 @@ WHERE d.refclassid = 'pg_proc'::regclass AND d.deptype = 'n' AND d.refobjid >= 1
   AND NOT EXISTS (SELECT FROM pg_type AS t
                   WHERE d.classid = 'pg_type'::regclass AND t.oid = d.objid AND t.typdefaultbin IS NULL)
 UNION
-SELECT d.refobjid::int8 FROM pg_depend AS d
+SELECT 'pg_class', d.refobjid::int8 FROM pg_depend AS d
 LEFT JOIN pg_policy AS p ON d.classid = 'pg_policy'::regclass AND p.oid = d.objid
 LEFT JOIN pg_rewrite AS r ON d.classid = 'pg_rewrite'::regclass AND r.oid = d.objid
 LEFT JOIN pg_class AS c ON c.oid = r.ev_class
@@ -265,7 +270,7 @@ def query_code_use() -> Reader[CodeUse]:
         views=tuple(_decode_view(row) for row in rows[_VIEWS]),
         trigger_functions=frozenset(oid for (oid,) in rows[_TRIGGER_FUNCTIONS]),
         definers=frozenset(oid for (oid,) in rows[_DEFINERS]),
-        referenced=frozenset(oid for (oid,) in rows[_REFERENCED]),
+        referenced=frozenset(ObjectId(*row) for row in rows[_REFERENCED]),
         relation_calls=_decode_relation_calls(rows[_RELATION_CALLS]),
         function_calls=_group_by_first_column(rows[_FUNCTION_CALLS]),
         foreign_keys=_decode_foreign_keys(rows[_FOREIGN_KEYS]),

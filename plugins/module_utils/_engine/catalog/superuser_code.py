@@ -8,9 +8,12 @@
 
 from __future__ import annotations
 
+from collections.abc import Collection
+
 from ..common.driver import Connection
 from ..db.queries import EXPLODED, AclDecoder, fetch
 from ..model.code_use import OwnerCode, ViewSource
+from ..model.object_id import ObjectId
 from .rules import CHECKS_INVOKER, SOURCES
 
 _DEFINERS = "SELECT oid::int8 FROM pg_proc WHERE oid = ANY(%s::oid[]) AND prosecdef"
@@ -30,11 +33,13 @@ WHERE t.oid <> v.oid
 """
 
 
-def read_owner_code(connection: Connection, oids: list[int]) -> OwnerCode:
+def read_owner_code(connection: Connection, objects: Collection[ObjectId]) -> OwnerCode:
     """Return which of these functions and views use the privileges of their owner, in one round trip."""
-    definers, rows = fetch(connection, [(_DEFINERS, (oids,)), (_VIEWS, (oids,))])
+    functions = [oid for catalog, oid in objects if catalog == "pg_proc"]
+    relations = [oid for catalog, oid in objects if catalog == "pg_class"]
+    definers, rows = fetch(connection, [(_DEFINERS, (functions,)), (_VIEWS, (relations,))])
     decode_acl = AclDecoder()
-    views: dict[int, list[ViewSource]] = {}
+    views: dict[ObjectId, list[ViewSource]] = {}
     for view, relation, row_security, acl in rows:
-        views.setdefault(view, []).append(ViewSource(relation, row_security, decode_acl(acl)))
-    return OwnerCode(frozenset(oid for (oid,) in definers), views)
+        views.setdefault(ObjectId.relation(view), []).append(ViewSource(relation, row_security, decode_acl(acl)))
+    return OwnerCode(frozenset(ObjectId.function(oid) for (oid,) in definers), views)

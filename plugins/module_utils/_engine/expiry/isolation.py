@@ -13,6 +13,7 @@ from collections.abc import Collection, Sequence
 from ..common.driver import Connection
 from ..common.failure import Failure
 from ..db.queries import fetch
+from ..model.object_id import ObjectId
 from ..model.records import Expiry
 from .due import DueRecord, get_holder, split_by_holder, split_by_object
 
@@ -27,13 +28,15 @@ WHERE locktype = 'relation' AND mode = 'AccessExclusiveLock'
 """
 
 
-def read_busy_relations(connection: Connection) -> set[int]:
-    """Return the OIDs of the relations on which a REVOKE may have to wait."""
+def read_busy_relations(connection: Connection) -> set[ObjectId]:
+    """Return the relations on which a REVOKE may have to wait."""
     (rows,) = fetch(connection, [(_BUSY_RELATIONS, ())])
-    return {oid for (oid,) in rows}
+    return {ObjectId.relation(oid) for (oid,) in rows}
 
 
-def split_failed_batch(batch: Sequence[DueRecord], failure: Failure, busy: Collection[int]) -> list[list[DueRecord]]:
+def split_failed_batch(
+    batch: Sequence[DueRecord], failure: Failure, busy: Collection[ObjectId]
+) -> list[list[DueRecord]]:
     """Return the smaller batches to try next, or an empty list if none of them could succeed.
 
     Args:
@@ -46,11 +49,11 @@ def split_failed_batch(batch: Sequence[DueRecord], failure: Failure, busy: Colle
     return _split_by_problem(batch, failure)
 
 
-def _split_by_lock(batch: Sequence[DueRecord], busy: Collection[int]) -> list[list[DueRecord]]:
+def _split_by_lock(batch: Sequence[DueRecord], busy: Collection[ObjectId]) -> list[list[DueRecord]]:
     free: list[DueRecord] = []
     locked: list[DueRecord] = []
     for record in batch:
-        if isinstance(record, Expiry) and record.object_oid in busy:
+        if isinstance(record, Expiry) and record.object_id in busy:
             locked.append(record)
         else:
             free.append(record)

@@ -63,8 +63,8 @@ def _read_superuser_code(connection: Connection, state: Snapshot) -> dict[Object
     candidates = find_superuser_code(Policy(), state, {schema.name for schema in state.schemas.values()}, ())
     if not candidates:
         return {}
-    risky = select_gaining_users(candidates, read_owner_code(connection, [each.oid for each in candidates]), state)
-    return {ObjectId.of(code.kind, code.oid): users for code, users in risky.items()}
+    code = read_owner_code(connection, [each.object_id for each in candidates])
+    return {each.object_id: users for each, users in select_gaining_users(candidates, code, state).items()}
 
 
 def verify_export(connection: Connection, manifest: Mapping[str, Any]) -> None:

@@ -12,6 +12,7 @@ from collections.abc import Mapping
 from typing import NamedTuple
 
 from .acl import Acl
+from .object_id import ObjectId
 
 
 class ViewUse(NamedTuple):
@@ -106,7 +107,7 @@ class CodeUse(NamedTuple):
 
     views: tuple[ViewUse, ...] = ()
     trigger_functions: frozenset[int] = frozenset()
-    referenced: frozenset[int] = frozenset()
+    referenced: frozenset[ObjectId] = frozenset()
     relation_calls: Mapping[tuple[int, str], list[RelationCall]] = {}
     function_calls: Mapping[int, list[tuple[int, bool]]] = {}
     foreign_keys: Mapping[tuple[int, str], list[ForeignKeyCheck]] = {}
@@ -124,7 +125,7 @@ class ViewSource(NamedTuple):
 
 
 class OwnerCode(NamedTuple):
-    """The OIDs of SECURITY DEFINER functions, and the relations that views read as their owners, by the view's OID."""
+    """SECURITY DEFINER functions, and the relations that each view reads as its owner."""
 
-    definers: frozenset[int]
-    views: Mapping[int, list[ViewSource]]
+    definers: frozenset[ObjectId]
+    views: Mapping[ObjectId, list[ViewSource]]

@@ -83,7 +83,7 @@ def _warn_about_superuser_code(db: Database, inspection: Inspection, decision: D
     users = find_superuser_code(inspection.desired, decision.after, inspection.scope.schemas, decision.plan.changes)
     if not users:
         return []
-    code = read_owner_code(db.connection, [each.oid for each in users])
+    code = read_owner_code(db.connection, [each.object_id for each in users])
     return warn_about_superuser_code(select_gaining_users(users, code, decision.after), decision.after)
 
 

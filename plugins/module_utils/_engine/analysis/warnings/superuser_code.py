@@ -26,6 +26,7 @@ from ...common.patterns import is_pattern
 from ...common.privileges import is_predefined
 from ...model.changes import Change, Grant
 from ...model.code_use import OwnerCode
+from ...model.object_id import ObjectId
 from ...model.policy import Policy
 from ...model.snapshot import Snapshot
 
@@ -37,14 +38,14 @@ class SuperuserCode(NamedTuple):
 
     Attributes:
         kind: ``view`` or ``function``.
-        oid: The OID of the object.
         label: Its schema-qualified name.
+        object_id: Its identity.
         owner: The OID of the superuser.
     """
 
     kind: str
-    oid: int
     label: str
+    object_id: ObjectId
     owner: int
 
 
@@ -57,11 +58,11 @@ def find_superuser_code(
     """
     superusers = {role.oid for role in after.roles.values() if role.superuser}
     named = _list_named_objects(policy)
-    granted: dict[int, set[int]] = defaultdict(set)
+    granted: dict[ObjectId, set[int]] = defaultdict(set)
     for grant in select(changes, Grant):
         if grant.target.kind in _CODE_KINDS and not grant.compensating:
-            for item in grant.target.objects:
-                granted[item.oid].add(grant.grantee.oid)
+            for object_id in grant.target.list_ids():
+                granted[object_id].add(grant.grantee.oid)
 
     users: dict[SuperuserCode, set[int]] = defaultdict(set)
     for group in after.groups:
@@ -72,9 +73,10 @@ def find_superuser_code(
         is_suspicious = has_ordinary_owner and schema.name in schemas and group.column is None
         grantees = group.acl.grantees().keys() - superusers
         for item in group.members.objects() if grantees and (is_suspicious or granted) else ():
-            roles = grantees if is_suspicious else grantees & granted[item.oid]
+            object_id = ObjectId.of(group.kind, item.oid)
+            roles = grantees if is_suspicious else grantees & granted[object_id]
             if roles and (group.kind, schema.name, item.name) not in named:
-                users[SuperuserCode(group.kind, item.oid, f"{schema.name}.{item.label}", group.owner)] |= roles
+                users[SuperuserCode(group.kind, f"{schema.name}.{item.label}", object_id, group.owner)] |= roles
     return users
 
 
@@ -94,16 +96,16 @@ def select_gaining_users(
     users: Mapping[SuperuserCode, Set[int]], code: OwnerCode, after: Snapshot
 ) -> Mapping[SuperuserCode, Set[int]]:
     """Return the users of SECURITY DEFINER functions, and of views over rows that they cannot read directly."""
-    gaining = {each: roles for each, roles in users.items() if each.kind == "function" and each.oid in code.definers}
+    gaining = {each: roles for each, roles in users.items() if each.object_id in code.definers}
     if not code.views:
         return gaining
     grants = Grants(after)
     lookup = ObjectLookup(grants)
     for view, roles in users.items():
-        if view.oid not in code.views:
+        if view.object_id not in code.views:
             continue
         readers = EVERY_ROLE
-        for source in code.views[view.oid]:
+        for source in code.views[view.object_id]:
             relation = lookup.find_relation(source.oid)
             if source.row_security:
                 readers = 0

@@ -23,6 +23,7 @@ from ...common.findings import Finding
 from ...model.acl import Acl
 from ...model.acl_lookup import AclLookup
 from ...model.changes import Change, Grant, Revoke, Target
+from ...model.object_id import ObjectId
 from ...model.prediction.acls import apply_change
 from ...model.snapshot import Snapshot
 from .permissions.privileges import describe_target
@@ -130,12 +131,12 @@ def explain_acl_overflow(changes: Sequence[Change], state: Snapshot) -> Iterator
 def _find_large_acls(changes: Sequence[Change], state: Snapshot) -> list[_LargeAcl]:
     """Return the ACLs that have many grantees before or after the changes, largest first."""
     changes_by_acl: dict[_AclKey, list[Grant | Revoke]] = defaultdict(list)
-    changed_oids: dict[str | None, set[int]] = defaultdict(set)
+    changed_ids: dict[str | None, set[ObjectId]] = defaultdict(set)
     for change in changes:
         if isinstance(change, (Grant, Revoke)) and change.target.kind in _LIMITED_KINDS:
             for key in _list_keys(change.target):
                 changes_by_acl[key].append(change)
-                changed_oids[key.column].update(item.oid for item in change.target.objects)
+                changed_ids[key.column].update(change.target.list_ids())
 
     acls = AclLookup(state)
     large_acls = []
@@ -143,7 +144,7 @@ def _find_large_acls(changes: Sequence[Change], state: Snapshot) -> list[_LargeA
         large = _measure_changed_acl(key, acls.of(*key), acl_changes)
         if large is not None:
             large_acls.append(large)
-    large_acls += _list_unchanged_large_acls(state, changed_oids)
+    large_acls += _list_unchanged_large_acls(state, changed_ids)
     return sorted(large_acls, key=lambda large: (-large.grantees, large.label))
 
 
@@ -160,7 +161,7 @@ def _measure_changed_acl(key: _AclKey, acl: Acl, changes: Sequence[Grant | Revok
     return _LargeAcl(describe_target(target), len(grantees_after), bool(new_grantees), has_grant_chains, key)
 
 
-def _list_unchanged_large_acls(state: Snapshot, changed_oids: Mapping[str | None, Set[int]]) -> Iterator[_LargeAcl]:
+def _list_unchanged_large_acls(state: Snapshot, changed_ids: Mapping[str | None, Set[ObjectId]]) -> Iterator[_LargeAcl]:
     for group in (*state.groups, *state.named):
         # Counting entries is cheaper than counting grantees.
         if group.kind not in _LIMITED_KINDS or len(group.acl.entries) < LARGE_ACL_GRANTEES:
@@ -168,8 +169,8 @@ def _list_unchanged_large_acls(state: Snapshot, changed_oids: Mapping[str | None
         grantees = len(group.acl.grantees())
         if grantees < LARGE_ACL_GRANTEES:
             continue
-        changed = changed_oids.get(group.column, frozenset())
-        unchanged = tuple(item for item in group.members.objects() if item.oid not in changed)
+        changed = changed_ids.get(group.column, frozenset())
+        unchanged = tuple(item for item in group.members.objects() if ObjectId.of(group.kind, item.oid) not in changed)
         if unchanged:
             schema = None if group.schema is None else state.schemas[group.schema].name
             columns = () if group.column is None else (group.column,)

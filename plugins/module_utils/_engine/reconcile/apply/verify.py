@@ -25,8 +25,9 @@ from ...db.queries import read_together
 from ...db.send import concurrent_update
 from ...model.acl import Acl
 from ...model.inheritance import TIMESCALEDB_SCHEMA
+from ...model.object_id import ObjectId
 from ...model.prediction.comparison import CatalogFact, Discrepancy, compare_snapshots
-from ...model.snapshot import ObjectGroup, Snapshot
+from ...model.snapshot import Snapshot
 from ...model.statement import Statement
 from ...output.outcome import Outcome
 from ...planner.sql.digest import list_schema_wide_changes
@@ -192,7 +193,9 @@ def _check_schema_wide_statements(before: Snapshot, after: Snapshot, statements:
     covered = {(KINDS[target.kind].all_in_schema, target.schema) for target in targets}
     if not covered:
         return
-    known = _list_oids(before.groups)
+    known: set[ObjectId] = set()
+    for group in before.groups:
+        known.update(group.list_ids())
     for group in after.groups:
         if group.schema is None:
             continue
@@ -200,15 +203,8 @@ def _check_schema_wide_statements(before: Snapshot, after: Snapshot, statements:
         if (KINDS[group.kind].all_in_schema, schema) not in covered:
             continue
         for item in group.members.objects():
-            if item.oid not in known:
+            if ObjectId.of(group.kind, item.oid) not in known:
                 raise concurrent_update(f"{schema}.{item.name} was created while the plan ran")
-
-
-def _list_oids(groups: Iterable[ObjectGroup]) -> set[int]:
-    oids: set[int] = set()
-    for group in groups:
-        oids.update(item.oid for item in group.members.objects())
-    return oids
 
 
 def _check_login_access(access: tuple[bool, bool], session_role: str | None, sql: Sequence[str]) -> None:

@@ -20,6 +20,7 @@ from typing import Any, TypeVar
 from ....common.grouping import select
 from ....model.acl import Entry, MutableEntries, find_missing
 from ....model.changes import Change, Grant, Revoke, Target
+from ....model.object_id import ObjectId
 from ....model.prediction.acls import apply_change, list_entries
 from ....model.snapshot import Object, ObjectGroup, Snapshot
 from .acl_changes import make_grants
@@ -31,21 +32,21 @@ class TableRevokes:
     """An index of a plan's revocations on whole relations, which also affect the relations' columns."""
 
     def __init__(self, changes: Iterable[Change]) -> None:
-        #: The OIDs of the affected tables, by ACL entry and by whether that entry has the grant option.
-        self._tables: dict[tuple[Entry, bool], set[int]] = defaultdict(set)
+        #: The affected objects, by ACL entry and by whether that entry has the grant option.
+        self._objects: dict[tuple[Entry, bool], set[ObjectId]] = defaultdict(set)
         for revoke in select(changes, Revoke):
             if revoke.target.columns:
                 continue
-            tables = {item.oid for item in revoke.target.objects}
+            objects = set(revoke.target.list_ids())
             for entry in list_entries(revoke):
-                self._tables[entry, True] |= tables
+                self._objects[entry, True] |= objects
                 if not revoke.option_only:
-                    self._tables[entry, False] |= tables
+                    self._objects[entry, False] |= objects
 
     def affects(self, entry: Entry, has_option: bool, tables: Iterable[int]) -> bool:
         """Return whether a column's ACL entry loses its privilege or its grant option on any of these tables."""
-        affected = self._tables.get((entry, has_option), set())
-        return not affected.isdisjoint(tables)
+        affected = self._objects.get((entry, has_option), set())
+        return not affected.isdisjoint(map(ObjectId.relation, tables))
 
 
 def preserve_column_privileges(changes: Sequence[Change], snapshot: Snapshot) -> list[Change]:

@@ -21,6 +21,7 @@ from ....common.signatures import split_signature
 from ....common.suggestions import Suggester
 from ....model.acl import Acl
 from ....model.inheritance import TableName
+from ....model.object_id import ObjectId
 from ....model.policy import GrantEntry, Policy
 from ....model.snapshot import Object, Snapshot
 from .bound_entries import Lookups, ObjectKey, get_object_key
@@ -64,14 +65,14 @@ class NameResolver:
         self._matched: dict[tuple[str, str], bool] = defaultdict(bool)
         #: The objects by kind and schema, and then by name. Only routines can share a name.
         self._objects: dict[tuple[str, str], dict[str, list[Object]]] = defaultdict(lambda: defaultdict(list))
-        #: The ACL of each member of an extension, by OID.
-        self._extension_members: dict[int, Acl] = {}
-        #: The schema and name of each sequence behind a serial column, by OID.
-        self._sequences: dict[int, tuple[str, str]] = {}
+        #: The ACL of each member of an extension.
+        self._extension_members: dict[ObjectId, Acl] = {}
+        #: The schema and name of each sequence behind a serial column.
+        self._sequences: dict[ObjectId, tuple[str, str]] = {}
 
-        serials: set[int] = set()
+        serials: set[ObjectId] = set()
         for oids in lookups.serials.values():
-            serials.update(oids)
+            serials.update(map(ObjectId.relation, oids))
         schemas = set()
         for entry in policy.grants:
             needs_names = entry.name != "*" or entry.columns or entry.excepted or serials
@@ -79,7 +80,7 @@ class NameResolver:
                 schemas.add(entry.schema)
         self._index_objects(schemas, serials)
 
-    def _index_objects(self, schemas: Set[str | None], serials: Set[int]) -> None:
+    def _index_objects(self, schemas: Set[str | None], serials: Set[ObjectId]) -> None:
         for group in (*self._snapshot.groups, *self._snapshot.named):
             if group.column is not None:
                 continue
@@ -90,10 +91,11 @@ class NameResolver:
                     continue
             for item in group.members.objects():
                 self._objects[group.kind, schema][item.name].append(item)
+                object_id = ObjectId.of(group.kind, item.oid)
                 if group.extension:
-                    self._extension_members[item.oid] = group.acl
-                if item.oid in serials:
-                    self._sequences[item.oid] = (schema, item.name)
+                    self._extension_members[object_id] = group.acl
+                if object_id in serials:
+                    self._sequences[object_id] = (schema, item.name)
 
     def resolve(self, entry: GrantEntry) -> Resolution:
         """Return the objects that an entry applies to, or the reason why its names cannot be resolved."""
@@ -124,7 +126,7 @@ class NameResolver:
         objects: list[Object] = []
         if keys is None:
             for items in by_name.values():
-                objects += self._exclude_extension_members(items)
+                objects += self._exclude_extension_members(kind, items)
         else:
             for name in keys:
                 objects += by_name.get(str(name), ())
@@ -145,10 +147,10 @@ class NameResolver:
 
     def find_sequences(self, oids: Iterable[int]) -> list[tuple[str, str]]:
         """Return the schema and name of each of these serial sequences that is in an indexed schema."""
-        return [self._sequences[oid] for oid in oids if oid in self._sequences]
+        return [self._sequences[each] for each in map(ObjectId.relation, oids) if each in self._sequences]
 
-    def _exclude_extension_members(self, objects: Iterable[Object]) -> list[Object]:
-        return [item for item in objects if item.oid not in self._extension_members]
+    def _exclude_extension_members(self, kind: str, objects: Iterable[Object]) -> list[Object]:
+        return [item for item in objects if ObjectId.of(kind, item.oid) not in self._extension_members]
 
     def _report_missing_schema(self, entry: GrantEntry, schema: str) -> Missing:
         names = [known.name for known in self._snapshot.schemas.values()]
@@ -225,7 +227,7 @@ class NameResolver:
             if not matches(name, str(entry.name)) or matches_any(name, entry.excepted):
                 continue
             if kind != "table" or not self._has_excepted_ancestor(entry, name):
-                yield from self._exclude_extension_members(items)
+                yield from self._exclude_extension_members(kind, items)
 
     def _has_excepted_ancestor(self, entry: GrantEntry, name: str) -> bool:
         """Return whether ``except`` matches the name of a table's parent or other ancestor, in whichever schema."""
@@ -298,7 +300,7 @@ class NameResolver:
         message = f'routine name "{entry.schema}.{entry.name}" is not unique'
         hint = f"Specify one of these signatures: {_join_signatures(overloads)}."
         in_effect = []
-        all_members = all(routine.oid in self._extension_members for routine in overloads)
+        all_members = all(ObjectId.function(routine.oid) in self._extension_members for routine in overloads)
         if all_members and entry.if_exists and not entry.exclusive:
             in_effect = [routine for routine in overloads if self._is_in_effect(entry, routine)]
         if not in_effect:
@@ -314,7 +316,7 @@ class NameResolver:
 
     def _is_in_effect(self, entry: GrantEntry, member: Object) -> bool:
         """Return whether all of an entry's roles have EXECUTE on a routine or, for a revoke, all of them lack it."""
-        acl = self._extension_members[member.oid]
+        acl = self._extension_members[ObjectId.function(member.oid)]
         has_granted = entry.present or entry.expired
         for role in entry.roles:
             grantee = PUBLIC_OID if role == PUBLIC else self._snapshot.role_oid(role)

@@ -12,7 +12,7 @@ from collections.abc import Collection, Sequence
 
 from ..common.driver import Connection
 from ..common.privileges import DEFAULT_ACL_KINDS, STORE_SCHEMA
-from ..db.queries import Reader, fetch, read_together
+from ..db.queries import UNSIGNED_AGE, Reader, fetch, read_together
 from ..model.temporary_access import GroupHoldings, HeldPrivilege, UsedDatabase
 from .databases import IS_INVALID
 
@@ -96,7 +96,7 @@ SELECT coalesce(d.datname, current_database()), s.classid::int8, s.objid::int8
 FROM pg_shdepend AS s LEFT JOIN pg_database AS d ON d.oid = s.dbid
 WHERE s.refclassid = 'pg_authid'::regclass AND s.refobjid = ANY(%s::oid[]) AND ({IS_INVALID}) IS NOT TRUE
     AND (s.deptype = 'o' OR s.deptype = 'a' AND s.classid = 'pg_default_acl'::regclass AND s.refobjid = %s)
-    AND age(s.xmin) BETWEEN 0 AND age(%s::xid)
+    AND {UNSIGNED_AGE.format(xid="s.xmin")} <= {UNSIGNED_AGE.format(xid="%s::xid")}
 ORDER BY 1, 2, 3
 LIMIT 1000
 """

@@ -36,6 +36,11 @@ EXPLODED = """(
     FROM (SELECT {acl} AS acl) AS a, aclexplode(CASE WHEN cardinality(a.acl) > 50 THEN a.acl[:] ELSE a.acl END) AS e
 )"""
 
+#: The number of transactions since a 32-bit transaction ID. age() is negative after 2^31 of them, which the xmin of a
+#: frozen row reaches on a busy server. This starts again at 0 after 2^32, so an old row can still appear recent, but
+#: only for as many transactions as the caller counts as recent.
+UNSIGNED_AGE = "(age({xid})::int8 & 4294967295)"
+
 #: The settings that record nested statements, each with the value that turns this off.
 _NESTED_LOGS = """
     ('pg_stat_statements.track', 'top'), ('auto_explain.log_min_duration', '-1'), ('log_statement_stats', 'off'),

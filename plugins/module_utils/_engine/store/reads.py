@@ -21,7 +21,7 @@ from ..catalog.databases import IS_INVALID
 from ..common.driver import Connection
 from ..common.privileges import BOOTSTRAP_OID, STORE_SCHEMA
 from ..common.timestamps import from_microseconds
-from ..db.queries import fetch
+from ..db.queries import UNSIGNED_AGE, fetch
 from ..model.inheritance import TableName
 from ..model.policy import TemporaryAccessPolicy
 from ..model.records import (
@@ -121,7 +121,7 @@ CROSS JOIN LATERAL (
                AND (r.grantor_oid = {BOOTSTRAP_OID} OR EXISTS (
                    SELECT FROM pg_auth_members AS a
                    WHERE a.roleid = g.oid AND a.member = r.grantor_oid AND a.admin_option
-                     AND age(a.xmin) > age(r.row_version::xid)
+                     AND {UNSIGNED_AGE.format(xid="a.xmin")} > {UNSIGNED_AGE.format(xid="r.row_version::xid")}
                )) AS grantor_remains
 ) AS original
 WHERE r.revoked_at IS NULL OR r.revoked_at > now() - interval '1 hour'

@@ -361,6 +361,8 @@ def test_digest_covers_every_destroyed_object(db: Database) -> None:
     want = {"retirements": [{"role": "old", "drop_owned": True}]}
     approved = db.reconcile(want, check=True).plan_digest
     db.sql("DROP TABLE s.t030; CREATE TABLE s.t030(); ALTER TABLE s.t030 OWNER TO old")
+    assert db.reconcile(want, check=True).plan_digest == approved
+    db.sql("ALTER TABLE s.t030 RENAME TO t030_other")
     db.fails(want, "not_approved", approve=approved)
     db.converge(want)
 

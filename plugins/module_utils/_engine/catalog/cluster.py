@@ -92,6 +92,7 @@ LEFT JOIN pg_db_role_setting AS s ON s.setrole = r.oid
      AND s.setdatabase = (SELECT oid FROM pg_database WHERE datname = current_database())
 LEFT JOIN (SELECT objoid, array_agg({provider}) AS providers, array_agg({label}) AS labels
            FROM pg_shseclabel WHERE classoid = 'pg_authid'::regclass GROUP BY objoid) AS l ON l.objoid = r.oid
+ORDER BY r.rolname
 """
 
 _SHORTENED_ITEM = "CASE WHEN octet_length(item) > 100000 THEN left(item, 100000) ELSE item END"
@@ -111,12 +112,14 @@ _SCHEMAS = r"""
 SELECT oid::int8, nspname, nspowner::int8, nspacl IS NOT NULL, {exploded}
 FROM pg_namespace
 WHERE nspname !~ '^pg_(toast|temp_|toast_temp_)'
+ORDER BY nspname
 """.format(exploded=EXPLODED.format(acl="coalesce(nspacl, acldefault('n', nspowner))"))
 
 _DATABASES = """
 SELECT oid::int8, datname, datdba::int8, datacl IS NOT NULL, {exploded}
 FROM pg_database
 WHERE datname = current_database() OR datname = ANY(%s)
+ORDER BY datname
 """.format(exploded=EXPLODED.format(acl="coalesce(datacl, acldefault('d', datdba))"))
 
 # About 400 rows. pg_settings omits superuser-only parameters and those that SHOW ALL hides.
@@ -195,8 +198,6 @@ def read_cluster(connection: Connection, databases: Iterable[str], verifiers_of:
     )
     server = _ServerRow(*server_rows[0])
     roles = {row[0]: _decode_role(row, codec) for row in role_rows}
-    memberships = [Membership(*row) for row in membership_rows]
-    memberships.sort(key=lambda row: (row.group, row.member, row.grantor))
 
     decode_acl = AclDecoder()
     schemas = {}
@@ -207,7 +208,7 @@ def read_cluster(connection: Connection, databases: Iterable[str], verifiers_of:
     return Snapshot(
         server=_decode_server(server, version, system_identifier),
         roles=roles,
-        memberships=tuple(memberships),
+        memberships=_decode_memberships(membership_rows, roles),
         schemas=schemas,
         databases=_decode_databases(database_rows),
         stray_sessions=tuple(OpenSession(*row) for row in server.orphaned_sessions),
@@ -232,6 +233,14 @@ def _decode_databases(rows: Iterable[Sequence[Any]]) -> dict[int, DatabaseRow]:
     for oid, name, owner, explicit, acl in rows:
         databases[oid] = DatabaseRow(oid, name, owner, decode_acl(acl, explicit))
     return databases
+
+
+def _decode_memberships(rows: Iterable[Sequence[Any]], roles: Iterable[int]) -> tuple[Membership, ...]:
+    """Return the memberships in the order of ``roles``. Before PostgreSQL 16, a grantor may have been dropped."""
+    ranks = {oid: rank for rank, oid in enumerate(roles)}
+    memberships = [Membership(*row) for row in rows]
+    memberships.sort(key=lambda row: (ranks.get(row.group, -1), ranks.get(row.member, -1), ranks.get(row.grantor, -1)))
+    return tuple(memberships)
 
 
 def _read_restricted(
@@ -329,7 +338,7 @@ def read_identity(db: Database) -> Identity:
 
 def query_database_owners() -> Reader[Mapping[str, int]]:
     """Return the OID of each database's owner, by name."""
-    (rows,) = yield [("SELECT datname, datdba::int8 FROM pg_database", ())]
+    (rows,) = yield [("SELECT datname, datdba::int8 FROM pg_database ORDER BY 1", ())]
     return dict(rows)
 
 

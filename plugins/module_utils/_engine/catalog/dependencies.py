@@ -81,14 +81,14 @@ WITH RECURSIVE all_dependencies AS (
     SELECT role, classid, objid FROM dependencies WHERE visible AND deptype = 'o'
 )"""
 
-_GROUPED = f"""{_DEPENDENCIES}, numbered AS (
-    SELECT *, row_number() OVER (PARTITION BY role, deptype, classid, dbid ORDER BY objid, objsubid) AS number
+_GROUPED = f"""{_DEPENDENCIES}, labeled AS MATERIALIZED (
+    SELECT *, CASE WHEN visible THEN pg_describe_object(classid, objid, objsubid) END COLLATE "C" AS label
     FROM dependencies
 )
 SELECT role::int8, deptype, classid::regclass::text, datname, count(*),
-       json_agg(json_build_array(objid::int8, objsubid) ORDER BY number) FILTER (WHERE visible),
-       array_agg(pg_describe_object(classid, objid, objsubid) ORDER BY number) FILTER (WHERE visible)
-FROM numbered
+       json_agg(json_build_array(objid::int8, objsubid) ORDER BY label, objid) FILTER (WHERE visible),
+       array_agg(label ORDER BY label, objid) FILTER (WHERE visible)
+FROM labeled
 LEFT JOIN pg_database AS d ON d.oid = dbid
 GROUP BY role, deptype, classid, datname
 ORDER BY 1, 4 NULLS FIRST, 2, 3
@@ -237,12 +237,13 @@ SELECT role::int8, count(*) FILTER (WHERE classid NOT IN ('pg_default_acl'::regc
        (SELECT count(*) FROM dependents AS d WHERE d.role = g.role),
        ARRAY(
            SELECT json_build_array(
-               pg_describe_object(classid, objid, coalesce(objsubid, 0)),
-               pg_describe_object(onclass, onobj, 0),
+               label, depends_on,
                (SELECT pg_get_userbyid(relowner) FROM pg_class WHERE oid = objid AND objsubid IS NULL)
            )
-           FROM (SELECT * FROM dependents AS d WHERE d.role = g.role
-                 ORDER BY objid, onobj LIMIT {MAX_LISTED_NAMES}) AS d
+           FROM dependents AS d, pg_describe_object(classid, objid, coalesce(objsubid, 0)) AS label,
+                pg_describe_object(onclass, onobj, 0) AS depends_on
+           WHERE d.role = g.role
+           ORDER BY label COLLATE "C", depends_on COLLATE "C" LIMIT {MAX_LISTED_NAMES}
        )
 FROM destroyed AS g
 GROUP BY role
@@ -360,8 +361,8 @@ def _compose_superuser_objects_query(version: int) -> str:
 def _decode_dependencies(rows: Iterable[Sequence[Any]]) -> tuple[Dependency, ...]:
     dependencies = []
     for role, deptype, catalog, database, count, objects, labels in rows:
-        dependency = Dependency(role, deptype, catalog, database, count, _sort_rows(objects), _decode_labels(labels))
-        dependencies.append(dependency)
+        addresses = tuple((oid, column) for oid, column in objects or ())
+        dependencies.append(Dependency(role, deptype, catalog, database, count, addresses, _decode_labels(labels)))
     return tuple(dependencies)
 
 

@@ -27,13 +27,14 @@ from ..model.snapshot import DefaultAcl, Object, ObjectGroup, ObjectList, Trigge
 _GROUPS = """
 WITH extension AS ({extension}), grouped AS (
     SELECT o.nsp, o.kind, o.owner, o.col, o.acl, x.objid IS NOT NULL AS extension,
-           count(*) AS objects, {items}::text AS items
+           count(*) AS objects, {items}::text AS items, min(o.label COLLATE "C") AS first
     FROM ({objects}) AS o
     LEFT JOIN extension AS x ON x.objid = o.oid
     GROUP BY o.nsp, o.kind, o.owner, o.col, o.acl, x.objid IS NOT NULL
 )
 SELECT nsp::int8, kind, owner::int8, col, extension, objects, items, acl IS NOT NULL, {exploded}
-FROM grouped
+FROM grouped JOIN pg_namespace AS n ON n.oid = nsp
+ORDER BY n.nspname, kind, col, first
 """
 
 _EXTENSION = """
@@ -50,7 +51,7 @@ _RELATIONS = _GROUPS.format(
     items="json_object_agg(o.oid::int8, o.item)",
     objects="""
     SELECT c.oid, c.relnamespace AS nsp, {kind} AS kind, c.relowner AS owner, NULL::name AS col, c.relacl AS acl,
-           c.relname AS item
+           c.relname AS item, c.relname AS label
     FROM pg_class AS c
     WHERE c.relnamespace = ANY(%s::oid[]) AND c.relkind IN ('r', 'p', 'f', 'v', 'm', 'S')
     """.format(kind=_RELATION_KIND.format("c")),
@@ -64,7 +65,7 @@ _COLUMNS = _GROUPS.format(
     items="json_agg(o.item)",
     objects="""
     SELECT c.oid, c.relnamespace AS nsp, {kind} AS kind, c.relowner AS owner, a.attname AS col, a.attacl AS acl,
-           json_build_array(c.oid::int8, c.relname) AS item
+           json_build_array(c.oid::int8, c.relname) AS item, c.relname AS label
     FROM pg_attribute AS a
     JOIN pg_class AS c ON c.oid = a.attrelid
     WHERE c.relnamespace = ANY(%s::oid[]) AND c.relkind IN ('r', 'p', 'f', 'v', 'm', 'S')
@@ -87,7 +88,8 @@ _ROUTINES = _GROUPS.format(
            json_build_array(
                p.oid::int8, p.proname, oidvectortypes(p.proargtypes),
                count(*) OVER (PARTITION BY p.pronamespace, p.proname) > 1
-           ) AS item
+           ) AS item,
+           p.proname || '(' || oidvectortypes(p.proargtypes) || ')' AS label
     FROM pg_proc AS p
     WHERE p.pronamespace = ANY(%s::oid[])
     """,
@@ -101,7 +103,7 @@ _TYPES = _GROUPS.format(
     items="json_agg(o.item)",
     objects="""
     SELECT t.oid, t.typnamespace AS nsp, 'type' AS kind, t.typowner AS owner, NULL::name AS col, t.typacl AS acl,
-           json_build_array(t.oid::int8, t.typname) AS item
+           json_build_array(t.oid::int8, t.typname) AS item, t.typname AS label
     FROM pg_type AS t
     WHERE t.typnamespace = ANY(%s::oid[]) AND t.typtype IN ('b', 'c', 'd', 'e', 'r')
       AND (t.typelem = 0 OR t.typsubscript <> 'array_subscript_handler'::regproc)
@@ -112,7 +114,8 @@ _TYPES = _GROUPS.format(
 
 _DEFAULT_ACLS = """
 SELECT defaclrole::int8, nullif(defaclnamespace, 0)::int8, defaclobjtype::text, {exploded}
-FROM pg_default_acl
+FROM pg_default_acl LEFT JOIN pg_namespace AS n ON n.oid = defaclnamespace
+ORDER BY pg_get_userbyid(defaclrole), n.nspname NULLS FIRST, defaclobjtype
 """.format(exploded=EXPLODED.format(acl="defaclacl"))
 
 _ROUTINE_TYPES = """
@@ -162,6 +165,7 @@ FROM {catalog} AS o
 LEFT JOIN pg_depend AS x ON x.objid = o.oid AND x.classid = '{class_}'::regclass AND x.deptype = 'e'
      AND x.refclassid = 'pg_extension'::regclass
 WHERE {condition}
+ORDER BY 3
 """
 
 # A parameter has a row only while some role has a privilege on it, and is owned by the bootstrap superuser (acldefault
@@ -179,7 +183,7 @@ WHERE p.oid IS NOT NULL OR n.name LIKE '%%.%%'
 """.format(exploded=EXPLODED.format(acl="coalesce(p.paracl, acldefault('p', 10))"))
 
 _ALL_PARAMETERS = """
-SELECT 'parameter', oid::int8, parname, 10::int8, true, {exploded}, false FROM pg_parameter_acl
+SELECT 'parameter', oid::int8, parname, 10::int8, true, {exploded}, false FROM pg_parameter_acl ORDER BY 3
 """.format(exploded=EXPLODED.format(acl="paracl"))
 
 # The relations that have columns with the given names. This takes one index scan per relation.
@@ -279,6 +283,7 @@ JOIN pg_class AS c ON c.oid = t.tgrelid
 JOIN pg_proc AS p ON p.oid = t.tgfoid
 WHERE NOT t.tgisinternal AND t.tgenabled <> 'D' AND t.tgparentid = 0 AND c.relnamespace = ANY(%s::oid[])
   AND p.proowner <> c.relowner AND p.proowner NOT IN (SELECT oid FROM pg_roles WHERE rolsuper)
+ORDER BY 4
 """
 
 

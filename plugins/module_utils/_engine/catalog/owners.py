@@ -21,7 +21,7 @@ from ..common.owned_kinds import OWNED_KINDS
 from ..db.queries import Reader, fetch
 from ..model.inheritance import TIMESCALEDB_SCHEMA
 from ..model.object_id import ObjectId
-from ..model.snapshot import Object, StrayObjects, SubscribedTable
+from ..model.snapshot import Object, StrayObjects, SubscribedTable, sort_objects
 
 
 class ExpectedOwner(NamedTuple):
@@ -235,11 +235,7 @@ def read_shared_objects(connection: Connection, owners: Sequence[str]) -> set[Ob
 
 
 def _decode_objects(rows: Sequence[_Row]) -> StrayObjects:
-    by_kind = {}
-    for row in rows:
-        # Sorting by name keeps the plan independent of the order in which a restore created the objects.
-        objects = [Object(*item) for item in row.items]
-        by_kind[row.kind] = tuple(sorted(objects, key=lambda item: item.label))
+    by_kind = {row.kind: tuple(sort_objects(Object(*item) for item in row.items)) for row in rows}
     return StrayObjects(
         schema=rows[0].schema,
         owner=rows[0].owner,

@@ -65,10 +65,13 @@ WITH arguments(roles, schemas) AS (SELECT %s::oid[], %s::oid[]), granted AS (
     WHERE typnamespace IN (TABLE schemas) AND oid IN (SELECT objid FROM granted WHERE classid = 'pg_type'::regclass)
     {outside_schemas}
 ), grouped AS (
-    SELECT nsp, kind, owner, col, acl, count(*) AS objects, json_agg(item)::text AS items
+    SELECT nsp, kind, owner, col, acl, count(*) AS objects, json_agg(item)::text AS items,
+           min(concat(item ->> 1, item ->> 2) COLLATE "C") AS first
     FROM objects GROUP BY nsp, kind, owner, col, acl
 )
-SELECT nsp::int8, kind, owner::int8, col, objects, items, {exploded} FROM grouped
+SELECT nsp::int8, kind, owner::int8, col, objects, items, {exploded}
+FROM grouped LEFT JOIN pg_namespace AS n ON n.oid = nsp
+ORDER BY n.nspname, kind, col, first
 """
 
 _OWNERS = """

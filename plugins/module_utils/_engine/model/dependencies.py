@@ -12,6 +12,7 @@
 from __future__ import annotations
 
 import hashlib
+import json
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
@@ -44,7 +45,7 @@ class Dependency:
         database: The name of their database, or None for shared objects.
         count: The number of objects.
         objects: The OID and column number of each. Empty for databases other than the connected one.
-        labels: The description of each.
+        labels: The description of each, by which they are sorted.
     """
 
     role: int
@@ -88,7 +89,7 @@ class DestroyedObjects(NamedTuple):
     Attributes:
         labels: Their descriptions.
         total: Their number.
-        hash: A hash of their addresses if a comment in the statement cannot name them all, otherwise an empty string.
+        hash: A hash of the labels if a comment in the statement cannot name them all, otherwise an empty string.
     """
 
     labels: tuple[str, ...]
@@ -103,19 +104,16 @@ def find_destroyed_objects(dependencies: Iterable[Dependency], reassigned: bool)
         dependencies: The role's dependencies in that database.
         reassigned: Whether REASSIGN OWNED runs first, which leaves only user mappings to drop.
     """
-    addresses = []
-    labels = []
+    labels: list[str] = []
     for dependency in dependencies:
         if dependency.deptype != OWNER or not dependency.is_dropped or dependency.catalog == "pg_default_acl":
             continue
         if reassigned and dependency.is_reassigned:
             continue
-        for address, label in dependency.describe():
-            addresses.append(address)
-            labels.append(label)
+        labels += (label for _address, label in dependency.describe())
     digest = ""
     if len(labels) > MAX_LISTED_NAMES:
-        digest = hashlib.sha256(repr(sorted(addresses)).encode()).hexdigest()[:12]
+        digest = hashlib.sha256(json.dumps(labels).encode()).hexdigest()[:12]
     return DestroyedObjects(tuple(labels), len(labels), digest)
 
 

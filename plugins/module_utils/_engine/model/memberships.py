@@ -13,7 +13,7 @@ functions here make no exception for superusers, so callers must check that attr
 from __future__ import annotations
 
 from collections import defaultdict, deque
-from collections.abc import Collection, Mapping, Sequence, Set
+from collections.abc import Collection, Iterable, Mapping, Sequence, Set
 from dataclasses import replace
 from typing import NamedTuple
 
@@ -50,6 +50,7 @@ class Memberships:
         self._rows: dict[int, list[Membership]] = defaultdict(list)
         self._admin_rows: dict[tuple[int, int], list[Membership]] = defaultdict(list)
         self._reached: dict[tuple[int, str], dict[int, int]] = {}
+        self._grantor_candidates: dict[int, list[int]] = {}
         for row in snapshot.memberships:
             self._rows[row.member].append(row)
             if row.admin:
@@ -65,6 +66,22 @@ class Memberships:
     def find_inherited(self, role: int) -> Set[int]:
         """Return the roles whose privileges a role has: itself, then its groups, nearest first (has_privs_of_role)."""
         return self._reach(role, "inherit").keys()
+
+    def list_grantor_candidates(self, role: int) -> Sequence[int]:
+        """Return the result of ``find_inherited`` in the order in which the server tries grantors (roles_is_member_of).
+
+        The server visits a role's groups by OID. This order is only for predictions: no statement may depend on it.
+        """
+        if role in self._grantor_candidates:
+            return self._grantor_candidates[role]
+        candidates = self._grantor_candidates[role] = [role]
+        seen = {role}
+        for member in candidates:
+            # The roles that a plan creates will get the highest OIDs.
+            groups = sorted(set(self.find_direct_groups(member, "inherit")) - seen, key=lambda oid: (oid < 0, abs(oid)))
+            candidates += groups
+            seen.update(groups)
+        return candidates
 
     def find_settable(self, role: int) -> Set[int]:
         """Return the roles that a session of this role can SET ROLE to, including itself (member_can_set_role)."""
@@ -170,10 +187,11 @@ class Memberships:
         """
         if role == BOOTSTRAP_OID:
             return role
-        for candidate in self.find_inherited(role):
-            if self.find_admin_rows(candidate, group):
-                return candidate
-        return None
+        return self.find_first_admin(self.list_grantor_candidates(role), group)
+
+    def find_first_admin(self, candidates: Iterable[int], group: int) -> int | None:
+        """Return the first candidate that itself has ADMIN OPTION on a group, or None."""
+        return next((candidate for candidate in candidates if self.find_admin_rows(candidate, group)), None)
 
     def has_grant(self, role: int, group: int, grantor: int) -> bool:
         """Return whether a grantor has made a role a direct member of a group, with any options."""

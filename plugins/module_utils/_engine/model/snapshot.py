@@ -140,6 +140,11 @@ class Object(NamedTuple):
         return f"{self.name}({self.arguments})"
 
 
+def sort_objects(objects: Iterable[Object]) -> list[Object]:
+    """Return objects of one kind and schema in the order of their names."""
+    return sorted(objects, key=lambda item: item.label)
+
+
 @dataclass(frozen=True)
 class ObjectList:
     """The objects of an ``ObjectGroup``. They are decoded on first use, because most plans never name them.
@@ -156,16 +161,16 @@ class ObjectList:
     @classmethod
     def of(cls, objects: Iterable[Object]) -> ObjectList:
         """Return a list of objects that are already decoded."""
-        decoded = sorted(objects)
+        decoded = sort_objects(objects)
         return cls(len(decoded), "", decoded)
 
     def objects(self) -> list[Object]:
-        """Return the objects, sorted by OID."""
+        """Return the objects, sorted by name."""
         if not self._decoded and self.count:
             items = json.loads(self.text)
             if isinstance(items, dict):
                 items = [(int(oid), name) for oid, name in items.items()]
-            self._decoded.extend(sorted(Object(*item) for item in items))
+            self._decoded.extend(sort_objects(Object(*item) for item in items))
         return self._decoded
 
 
@@ -441,6 +446,9 @@ class Uninspected:
 @dataclass(frozen=True)
 class Snapshot:
     """The roles, memberships and ACLs that a run has read, or that it predicts after some of its changes.
+
+    Roles, memberships, schemas, objects and default privileges are read in the order of their names. A plan therefore
+    does not depend on OIDs or on the order of catalog rows, which a restore or a migration changes.
 
     Attributes:
         server: Facts about the server and the session.

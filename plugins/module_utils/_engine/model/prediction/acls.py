@@ -219,7 +219,7 @@ class AclProjector:
     def _grant(self, by_column: ObjectEntries, owner: int, change: Grant) -> None:
         role = self._current_user if change.run_as is None else change.run_as.oid
         # A superuser's GRANT is recorded as the owner's.
-        candidates = (owner,) if role in self._superusers else self._memberships.find_inherited(role)
+        candidates = (owner,) if role in self._superusers else self._memberships.list_grantor_candidates(role)
         for column in change.target.columns or (None,):
             entries = by_column.setdefault(column, {})
             options = acl.find_grant_options(by_column[None]) | acl.find_grant_options(entries)

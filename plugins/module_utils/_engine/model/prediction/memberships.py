@@ -63,7 +63,8 @@ def sort_into_phases(additions: Iterable[AddMember], removals: Iterable[RemoveMe
 
 
 def _rank_removal(change: RemoveMember) -> tuple[Any, ...]:
-    return change.late, -change.depth, change.group.name, change.member.name
+    grantor = change.grantor.name if change.grantor else ""
+    return change.late, -change.depth, change.group.name, change.member.name, grantor
 
 
 def find_default_grantor(snapshot: Snapshot) -> int:

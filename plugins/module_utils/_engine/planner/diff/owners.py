@@ -14,7 +14,7 @@ from collections.abc import Mapping, Sequence
 from ...model.changes import AlterOwner, Target
 from ...model.inheritance import TIMESCALEDB_SCHEMA
 from ...model.policy import Policy
-from ...model.snapshot import Object, Snapshot
+from ...model.snapshot import Object, Snapshot, sort_objects
 
 
 def find_owner_changes(policy: Policy, snapshot: Snapshot) -> list[AlterOwner]:
@@ -38,7 +38,7 @@ def find_owner_changes(policy: Policy, snapshot: Snapshot) -> list[AlterOwner]:
             source=declared.source,
             enforced=declared.enforce_owner,
             sequences=stray.sequences,
-            chunks=tuple(sorted(chunks)),
+            chunks=tuple(sort_objects(chunks)),
             aggregates=frozenset(view.oid for view in stray.aggregates),
             row_security=stray.row_security,
             lock_count=stray.locks + len(chunks),

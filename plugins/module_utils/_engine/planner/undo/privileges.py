@@ -33,7 +33,7 @@ from ...model.prediction.acls import (
     order_as_statements,
 )
 from ...model.prediction.retirements import RetiringRoles
-from ...model.snapshot import RoleRef, Snapshot
+from ...model.snapshot import RoleRef, Snapshot, sort_objects
 from ..checks.permissions.authority import Authority
 from ..checks.permissions.privileges import authorize_privileges, describe_target
 from ..diff.privileges.acl_changes import make_grants, make_revokes
@@ -227,7 +227,7 @@ class _AclRestorer:
         return None
 
     def _make_target(self, column: str | None) -> Target:
-        objects = tuple(sorted(self._objects.objects))
+        objects = tuple(sort_objects(self._objects.objects))
         columns = () if column is None else (column,)
         return Target(self._objects.group.kind, self._objects.schema, objects, self._owner, columns)
 
@@ -284,9 +284,12 @@ class _AclRestorer:
         substitutes = acl.merge_grantors(self._owner.oid, missing)
         for entry, grantable in acl.find_missing(substitutes, current).items():
             self._record_grant(_Step(stage, level, column, entry.grantor), entry, grantable)
-        for entry in sorted(missing):
+        for entry in sorted(missing, key=self._rank_entry):
             self._record_changed_grantor(column, entry)
         return substitutes
+
+    def _rank_entry(self, entry: Entry) -> tuple[str, str, str]:
+        return self._state.ref(entry.grantee).name, entry.privilege, self._state.ref(entry.grantor).name
 
     def _record_grant(self, step: _Step, entry: Entry, grantable: bool) -> None:
         acl.grant(self._current[step.column], entry, grantable)

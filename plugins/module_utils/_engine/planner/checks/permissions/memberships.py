@@ -18,6 +18,7 @@ from typing import NamedTuple
 
 from ....common.findings import Finding
 from ....common.grouping import select
+from ....common.privileges import BOOTSTRAP_OID
 from ....common.remedies import (
     Remedy,
 )
@@ -89,9 +90,9 @@ def _authorize_grants(changes: list[AddMember], state: Snapshot, authority: Auth
 def _name_grantor(change: AddMember, state: Snapshot, authority: Authority) -> AddMember:
     """Add GRANTED BY if the ADMIN OPTION comes from a group that the admin login joins earlier in the plan."""
     admin = state.server.current_user
-    if change.grantor or state.server.version < 16:
+    if change.grantor or state.server.version < 16 or admin == BOOTSTRAP_OID:
         return change
-    grantor = authority.find_best_admin(admin, change.group.oid)
+    grantor = authority.find_first_admin(authority.find_inherited(admin), change.group.oid)
     if grantor is None or grantor == admin:
         return change
     options = change.options

@@ -41,7 +41,7 @@ def make_grants(target: Target, entries: Entries, snapshot: Snapshot, **flags: A
     grants = []
     for group in group_by_grantee(entries):
         grants.append(Grant(target, snapshot.ref(group.grantee), group.privileges, group.with_grant_option, **flags))
-    return grants
+    return sorted(grants, key=lambda grant: grant.grantee.name)
 
 
 def make_revokes(target: Target, entries: Iterable[Entry], snapshot: Snapshot, **flags: Any) -> list[Revoke]:
@@ -50,6 +50,6 @@ def make_revokes(target: Target, entries: Iterable[Entry], snapshot: Snapshot, *
     for entry in entries:
         privileges[entry.grantee, entry.grantor].add(entry.privilege)
     revokes = []
-    for (grantee, grantor), names in sorted(privileges.items()):
+    for (grantee, grantor), names in privileges.items():
         revokes.append(Revoke(target, snapshot.ref(grantee), frozenset(names), snapshot.ref(grantor), **flags))
-    return revokes
+    return sorted(revokes, key=lambda revoke: (revoke.grantee.name, revoke.grantor.name))

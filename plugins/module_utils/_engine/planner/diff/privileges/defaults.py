@@ -28,7 +28,7 @@ from ..scope import Scope
 from .binding import check_server_version, expand_privileges, find_grantee
 from .bound_entries import BoundEntry, Grantees, combine_entries
 from .declarations import Ancestry
-from .differences import compare_acl
+from .differences import compare_acl, sort_differences
 
 #: The kind of default privileges that applies to new objects of each kind.
 _COVERED_BY = {kind: default for default, kinds in DEFAULT_COVERS.items() for kind in kinds}
@@ -160,9 +160,14 @@ class _LayerComparer:
     def compare_all(self) -> list[DefaultChange]:
         """Return the differences, ordered by layer."""
         changes: list[DefaultChange] = []
-        for layer in sorted({*self._defaults.wanted, *self._layers}, key=_get_sort_key):
+        for layer in sorted({*self._defaults.wanted, *self._layers}, key=self._rank_layer):
             changes += self._compare(layer)
         return changes
+
+    def _rank_layer(self, layer: Layer) -> tuple[object, ...]:
+        """Sort by owner, schema and kind, with each owner's global layer first."""
+        owner, schema, kind = layer
+        return self._snapshot.ref(owner).name, schema or "", schema is not None, kind
 
     def _compare(self, layer: Layer) -> Iterator[DefaultChange]:
         owner, schema, kind = layer
@@ -183,7 +188,8 @@ class _LayerComparer:
             spared_for_public = KINDS[kind].public
         acl = find_layer_acl(layer, self._layers, snapshot.server.version)
         wanted = self._defaults.wanted.get(layer, {})
-        for difference in compare_acl(owner, acl, wanted, managed=True, spared={PUBLIC_OID: spared_for_public}):
+        differences = compare_acl(owner, acl, wanted, managed=True, spared={PUBLIC_OID: spared_for_public})
+        for difference in sort_differences(differences, snapshot):
             grantee = snapshot.ref(difference.grantee)
             if difference.grantor is None:
                 yield GrantDefault(
@@ -214,9 +220,3 @@ class _LayerComparer:
                     optional=not is_named,
                     sources=sources,
                 )
-
-
-def _get_sort_key(layer: Layer) -> tuple[object, ...]:
-    """Sort by owner, schema and kind, with each owner's global layer first."""
-    owner, schema, kind = layer
-    return owner, schema or "", schema is not None, kind

@@ -16,6 +16,7 @@ from typing import NamedTuple, Optional
 
 from ....common.privileges import PUBLIC_OID
 from ....model.acl import Acl
+from ....model.snapshot import Snapshot
 from .bound_entries import NO_PRIVILEGES, DesiredPrivileges, Grantees
 
 #: The undeclared privileges that each grantee keeps on a managed object. None stands for all of them.
@@ -54,6 +55,16 @@ class Difference(NamedTuple):
     extension: bool = False
     exclusive: bool = False
     expired: bool = False
+
+
+def sort_differences(differences: Iterable[Difference], snapshot: Snapshot) -> list[Difference]:
+    """Return differences in the order of their grantees' and grantors' names. A grantee's grants come first."""
+
+    def rank(difference: Difference) -> tuple[str, str]:
+        grantor = "" if difference.grantor is None else snapshot.ref(difference.grantor).name
+        return snapshot.ref(difference.grantee).name, grantor
+
+    return sorted(differences, key=rank)
 
 
 def compare_acl(

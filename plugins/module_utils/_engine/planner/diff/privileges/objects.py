@@ -28,7 +28,7 @@ from ..scope import Scope
 from .bound_entries import NO_PRIVILEGES, BoundEntries, DesiredPrivileges, Grantees, Lookups
 from .declarations import Ancestry, ComparedSubset, Declarations, Subset
 from .defaults import BoundDefaults, find_allowed
-from .differences import Difference, SparedPrivileges, compare_acl
+from .differences import Difference, SparedPrivileges, compare_acl, sort_differences
 
 
 @dataclass(frozen=True)
@@ -223,7 +223,7 @@ class _Comparer:
                 continue
 
             target = make_target(group, subset.objects, self._snapshot)
-            for difference in differences:
+            for difference in sort_differences(differences, self._snapshot):
                 self._add_changes(_attribute_to_exclusive(difference, declared.exclusive), target, claims)
             if has_other_grantors:
                 self._with_other_grantors.append(ObjectSet(group, target, declared.grantees, managed))
@@ -288,7 +288,7 @@ class _Comparer:
         with_usage = {entry.grantee for entry in group.acl.entries if entry.privilege == "USAGE"}
         sources = self._scope.schemas.get(schema, ())
         grants = []
-        for owner in sorted(self._object_owners[schema] - with_usage - {group.owner}):
+        for owner in self._object_owners[schema] - with_usage - {group.owner}:
             is_denied = "USAGE" in grantees.get(owner, NO_PRIVILEGES).absent
             if not is_denied and not self._snapshot.roles[owner].superuser:
                 grants.append(Difference(owner, frozenset({"USAGE"}), sources=sources))

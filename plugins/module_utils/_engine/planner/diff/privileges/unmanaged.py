@@ -22,7 +22,7 @@ from ..scope import Scope
 from .bound_entries import BoundEntries, Grantees
 from .declarations import Declarations
 from .defaults import BoundDefaults, find_allowed
-from .differences import compare_acl
+from .differences import compare_acl, sort_differences
 from .objects import find_claims, get_schema_name, make_target
 
 
@@ -91,7 +91,8 @@ def _compare_group(
         allowed: list[Grantees] = []
         if group.column is None:
             allowed = find_allowed(defaults, group.owner, schema, group.kind, declared.ancestry)
-        for difference in compare_acl(group.owner, group.acl, declared.grantees, managed=True, allowed=allowed):
+        differences = compare_acl(group.owner, group.acl, declared.grantees, managed=True, allowed=allowed)
+        for difference in sort_differences(differences, snapshot):
             if difference.grantor is None or difference.explicit or difference.grantee not in grantees:
                 continue
             privileges = difference.privileges

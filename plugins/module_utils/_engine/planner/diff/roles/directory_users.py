@@ -93,7 +93,7 @@ def resolve_directory_users(
     removed: set[str] = set()
     unrecorded: set[str] = set()
     warnings = list(desired.warnings)
-    for group_oid, member_oid in sorted(current | recorded):
+    for group_oid, member_oid in sorted(current | recorded, key=lambda edge: [snapshot.ref(oid).name for oid in edge]):
         group = snapshot.ref(group_oid).name
         role = snapshot.roles.get(member_oid)
         if group not in desired.directory_groups or role is None or role.name in users:

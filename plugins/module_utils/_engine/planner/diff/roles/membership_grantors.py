@@ -23,6 +23,7 @@ from ....model.memberships import Memberships, find_admins
 from ....model.prediction.memberships import find_default_grantor, get_row_key
 from ....model.prediction.predict import predict
 from ....model.snapshot import MEMBERSHIP_OPTIONS, Membership, Snapshot
+from ....model.statement import sort_roles
 from .memberships import Edge, collect_options, make_removal
 
 _RowsByEdge = Mapping[Edge, Sequence[Membership]]
@@ -174,7 +175,7 @@ def _assign_grantor(
         change,
         options=options,
         grantor=None if grantor == default else snapshot.ref(grantor),
-        lost_admins=tuple(snapshot.ref(role) for role in sorted(lost_admins)),
+        lost_admins=sort_roles(map(snapshot.ref, lost_admins)),
     )
 
 

@@ -20,11 +20,10 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.
 from ansible_collections.pg_access.reconcile.tests.support.unit.world import World
 
 
-def test_members_are_decoded_in_oid_order() -> None:
-    members = ObjectList(2, '[[9, "b"], [5, "f", "integer"]]')
-    assert members.objects() == [Object(5, "f", "integer"), Object(9, "b")]
-    assert members.objects()[0].label == "f(integer)"
-    assert members.objects()[1].label == "b"
+def test_members_are_decoded_in_name_order() -> None:
+    members = ObjectList(2, '[[5, "f", "integer"], [9, "b"]]')
+    assert members.objects() == [Object(9, "b"), Object(5, "f", "integer")]
+    assert [item.label for item in members.objects()] == ["b", "f(integer)"]
 
 
 def test_members_may_be_names_by_oid() -> None:

@@ -157,8 +157,8 @@ def test_default_privileges_are_allowed_but_not_required_on_existing_objects() -
     world.default("o", "public", "table", ("a", "SELECT", "o"))
     raw = manifest(default_privileges=[default("o", "public", "table", "a", "SELECT")])
     assert world.sql(raw) == [
-        'REVOKE GRANT OPTION FOR SELECT ON TABLE "public"."v" FROM "a"',
         'REVOKE SELECT ON TABLE "public"."u" FROM "a"',
+        'REVOKE GRANT OPTION FOR SELECT ON TABLE "public"."v" FROM "a"',
     ]
 
 

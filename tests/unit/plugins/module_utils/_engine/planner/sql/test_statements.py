@@ -168,11 +168,11 @@ def test_equivalent_objects_and_grantees_share_a_sorted_statement() -> None:
 
 
 def test_a_statement_names_no_more_than_500_objects() -> None:
-    names = [f"t{number}" for number in range(2 * BATCH + 1)]
+    names = [f"t{number:04}" for number in range(2 * BATCH + 1)]
     found = written(grant(table(*names)))
     assert BATCH == 500
     assert [statement.count('"s".') for statement in found] == [500, 500, 1]
-    assert '"s"."t500"' in found[1]
+    assert '"s"."t0500"' in found[1]
 
 
 def test_a_brief_plan_names_three_objects_and_counts_the_rest() -> None:

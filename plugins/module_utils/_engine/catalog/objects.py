@@ -15,9 +15,11 @@ from __future__ import annotations
 
 import json
 from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import replace
 from typing import Any, NamedTuple
 
 from ..common.driver import Connection
+from ..common.grouping import group_by
 from ..common.privileges import DEFAULT_ACL_KINDS
 from ..db.queries import EXPLODED, AclDecoder, Query, Reader, fetch
 from ..model.object_id import ObjectId
@@ -326,7 +328,19 @@ def query_objects(schemas: Iterable[int]) -> Reader[tuple[ObjectGroup, ...]]:
         groups.append(
             ObjectGroup(kind, schema, owner, decode_acl(acl, explicit), ObjectList(count, items), extension, column)
         )
-    return tuple(groups)
+    return tuple(map(_merge_groups, group_by(groups, _describe_group).values()))
+
+
+def _describe_group(group: ObjectGroup) -> object:
+    """Return what a group's objects have in common. Unlike the server, this ignores the order of ACL entries."""
+    entries = frozenset(group.acl.entries.items())
+    return group.kind, group.schema, group.owner, group.extension, group.column, group.acl.explicit, entries
+
+
+def _merge_groups(groups: Sequence[ObjectGroup]) -> ObjectGroup:
+    if len(groups) == 1:
+        return groups[0]
+    return replace(groups[0], members=ObjectList.of(item for group in groups for item in group.members.objects()))
 
 
 def query_default_acls() -> Reader[tuple[DefaultAcl, ...]]:

@@ -193,9 +193,9 @@ def _check_schema_wide_statements(before: Snapshot, after: Snapshot, statements:
     covered = {(KINDS[target.kind].all_in_schema, target.schema) for target in targets}
     if not covered:
         return
-    known: set[ObjectId] = set()
+    known_schemas: dict[ObjectId, int | None] = {}
     for group in before.groups:
-        known.update(group.list_ids())
+        known_schemas.update(dict.fromkeys(group.list_ids(), group.schema))
     for group in after.groups:
         if group.schema is None:
             continue
@@ -203,8 +203,8 @@ def _check_schema_wide_statements(before: Snapshot, after: Snapshot, statements:
         if (KINDS[group.kind].all_in_schema, schema) not in covered:
             continue
         for item in group.members.objects():
-            if ObjectId.of(group.kind, item.oid) not in known:
-                raise concurrent_update(f"{schema}.{item.name} was created while the plan ran")
+            if known_schemas.get(ObjectId.of(group.kind, item.oid)) != group.schema:
+                raise concurrent_update(f"{schema}.{item.name} was created or moved while the plan ran")
 
 
 def _check_login_access(access: tuple[bool, bool], session_role: str | None, sql: Sequence[str]) -> None:

@@ -126,7 +126,7 @@ class DebianDatabase(Database):
 @contextmanager
 def start_cluster(programs: Path, runner: Runner) -> Iterator[DebianDatabase]:
     """Start an empty cluster with one database. Both are deleted when the block ends."""
-    server = servers.launch_programs(programs, VERSION, _SETTINGS)
+    server = servers.launch_template(programs.with_name("template"), VERSION, _SETTINGS)
     try:
         cluster = _SingleDatabaseCluster(server)
         database = DebianDatabase(cluster, runner, programs)

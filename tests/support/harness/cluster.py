@@ -136,9 +136,9 @@ class Cluster:
 
 
 @contextmanager
-def start_another_server(version: int, settings: str = "", hba: str = "") -> Iterator[Cluster]:
+def start_another_server(version: int, settings: str = "", hba: str = "", *, aged: bool = True) -> Iterator[Cluster]:
     """Start a server for one test, with extra lines for postgresql.conf and pg_hba.conf. It stops when the block ends."""
-    cluster = Cluster(start_server(version, settings, hba), settings, hba)
+    cluster = Cluster(start_server(version, settings, hba, aged=aged), settings, hba)
     try:
         yield cluster
     finally:

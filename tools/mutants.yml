@@ -548,6 +548,11 @@ planner/sql/order.py:
     tests: tests/unit/plugins/module_utils/_engine/reconcile/test_other_databases.py::test_the_changes_of_other_databases_come_first
 
 planner/sql/privileges.py:
+  - fault: Rebuilding a table makes an approved plan stale
+    in: _compose_named
+    replace: "named: named.position"
+    with: "named: named.item.oid"
+    tests: tests/server/resilience/test_creation_order.py::test_approved_plan_survives_the_rebuild_of_a_table
   - fault: A grantor loses USAGE on a schema before it can revoke its grants there
     in: compose_revokes
     replace: "for on_containers in (False, True)"
@@ -1219,6 +1224,11 @@ planner/undo/chunks.py:
     tests: tests/server/privileges/test_hypertables.py::test_undo_restores_a_chunk_that_differed
 
 planner/diff/privileges/name_resolution.py:
+  - fault: After pg_upgrade, a function is taken for the table or sequence with the same OID, and declared privileges are revoked
+    in: NameResolver._index_objects
+    replace: ObjectId.of(group.kind, item.oid)
+    with: ObjectId.relation(item.oid)
+    tests: tests/server/resilience/test_shared_oids.py::test_results_are_the_same_if_functions_have_the_oids_of_relations
   - fault: An ambiguous name grants EXECUTE on a function that an extension update added
     in: NameResolver._resolve_overloaded
     replace: ' if self._is_in_effect(entry, routine)'

@@ -436,7 +436,7 @@ planner/checks/new_owners.py:
 planner/diff/owners.py:
   - fault: The new owner of a hypertable loses its own privileges on the chunks
     in: find_owner_changes
-    replace: chunks=tuple(sorted(chunks))
+    replace: chunks=tuple(sort_objects(chunks))
     with: chunks=()
     tests: tests/server/privileges/test_hypertables.py::test_chunks_change_owners_with_their_hypertable
   - fault: Objects are transferred without enforce_owner
@@ -1068,7 +1068,7 @@ reconcile/planning.py:
 reconcile/apply/verify.py:
   - fault: A view created during the apply is exposed to roles with SELECT on all tables
     in: _check_schema_wide_statements
-    replace: if item.oid not in known
+    replace: if known_schemas.get(ObjectId.of(group.kind, item.oid)) != group.schema
     with: if False
     tests: tests/server/checks/test_lock_table.py::test_view_created_during_a_run_gets_no_grants
   - fault: A run starts over because another session changed an unrelated table

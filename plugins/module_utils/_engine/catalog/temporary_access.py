@@ -13,6 +13,7 @@ from collections.abc import Collection, Sequence
 from ..common.driver import Connection
 from ..common.privileges import DEFAULT_ACL_KINDS, STORE_SCHEMA
 from ..db.queries import UNSIGNED_AGE, Reader, fetch, read_together
+from ..model.object_id import ObjectId
 from ..model.temporary_access import GroupHoldings, HeldPrivilege, UsedDatabase
 from .databases import IS_INVALID
 
@@ -108,9 +109,7 @@ WHERE o.identity IS NOT NULL ORDER BY 1
 """
 
 
-def read_holdings(
-    connection: Connection, roles: Sequence[int], omitted: Collection[tuple[str, int]] = ()
-) -> GroupHoldings:
+def read_holdings(connection: Connection, roles: Sequence[int], omitted: Collection[ObjectId] = ()) -> GroupHoldings:
     """Return what these roles own and where they have privileges, with the result of ``query_privileges``."""
     (owned, databases), privileges = read_together(
         connection, _query_dependencies(roles), query_privileges(roles, omitted)
@@ -123,10 +122,10 @@ def _query_dependencies(roles: Sequence[int]) -> Reader[tuple[dict[tuple[int, st
     return {(role, database): count for role, database, count in owned}, [UsedDatabase(*row) for row in databases]
 
 
-def query_privileges(roles: Sequence[int], omitted: Collection[tuple[str, int]] = ()) -> Reader[list[HeldPrivilege]]:
+def query_privileges(roles: Sequence[int], omitted: Collection[ObjectId] = ()) -> Reader[list[HeldPrivilege]]:
     """Return the privileges that these roles hold in the connected database or on shared objects.
 
-    ``omitted`` has the catalog and the OID of each object to ignore. This takes about 0.1 s for 10,000 tables.
+    ``omitted`` has the objects to ignore. This takes about 0.1 s for 10,000 tables.
     """
     catalogs = [catalog for catalog, _oid in omitted]
     oids = [oid for _catalog, oid in omitted]

@@ -34,6 +34,7 @@ from ...model.changes import (
     ReassignOwned,
     Revoke,
 )
+from ...model.object_id import ObjectId
 from ...model.snapshot import ObjectGroup, Snapshot
 from ...model.temporary_access import GroupHoldings, HeldPrivilege, classify_object
 
@@ -62,22 +63,21 @@ def predict_holdings(
     return replace(holdings, owned=_predict_owners(holdings.owned, changes, before), privileges=privileges)
 
 
-def _find_changed_objects(changes: Sequence[Change], roles: Collection[int]) -> set[tuple[str, int]]:
-    """Return the catalog and the OID of each object on which the privileges of these roles change."""
-    changed: set[tuple[str, int]] = set()
+def _find_changed_objects(changes: Sequence[Change], roles: Collection[int]) -> set[ObjectId]:
+    """Return the objects on which the privileges of these roles change."""
+    changed: set[ObjectId] = set()
     for change in changes:
         if isinstance(change, (Grant, Revoke)) and change.grantee.oid in roles and change.database is None:
-            catalog = KINDS[change.target.kind].catalog
-            changed.update((catalog, item.oid) for item in change.target.objects)
+            changed.update(change.target.list_ids())
         elif isinstance(change, AlterOwner) and change.before.oid in roles:
-            changed.update(change.list_addresses())
+            changed.update(change.list_ids())
         elif isinstance(change, AlterSchemaOwner):
-            changed.add((KINDS["schema"].catalog, change.oid))
+            changed.add(ObjectId.of("schema", change.oid))
     return changed
 
 
 def _list_predicted_privileges(
-    connection: Connection, roles: Collection[int], changed: Collection[tuple[str, int]], state: Snapshot
+    connection: Connection, roles: Collection[int], changed: Collection[ObjectId], state: Snapshot
 ) -> Iterator[HeldPrivilege]:
     """Yield the privileges of these roles on the ``changed`` objects and on all future objects."""
 
@@ -104,14 +104,13 @@ def _list_predicted_privileges(
 
 
 def _name_examples(
-    group: ObjectGroup, changed: Collection[tuple[str, int]], trigger_functions: Collection[int], state: Snapshot
+    group: ObjectGroup, changed: Collection[ObjectId], trigger_functions: Collection[int], state: Snapshot
 ) -> dict[str, str]:
     """Return the name of the first ``changed`` object in a group, by ``HeldPrivilege.kind``."""
     schema = None if group.schema is None else state.schemas[group.schema].name
-    catalog = KINDS[group.kind].catalog
     labels: dict[str, str] = {}
     for item in group.members.objects():
-        if (catalog, item.oid) in changed:
+        if ObjectId.of(group.kind, item.oid) in changed:
             is_trigger_function = group.kind == "function" and item.oid in trigger_functions
             kind = "trigger_function" if is_trigger_function else classify_object(group.kind, schema)
             labels[kind] = min(item.label, labels.get(kind, item.label))
@@ -141,7 +140,7 @@ def _predict_owners(
             owned[before.schemas[change.oid].owner, ""] -= 1
             owned[change.owner.oid, ""] += 1
         elif isinstance(change, AlterOwner):
-            count = len(list(change.list_addresses()))
+            count = len(list(change.list_ids()))
             owned[change.before.oid, ""] -= count
             owned[change.owner.oid, ""] += count
 

@@ -149,3 +149,10 @@ def test_additive_mode_only_adds_members_in_every_notation(db: Database) -> None
 )  # fmt: skip
 def test_membership_errors_are_reported_with_their_path(db: Database, manifest: str, words: list[str]) -> None:
     db.rejects(manifest, *words)
+
+
+def test_ignoring_all_other_roles_does_not_disable_it(db: Database) -> None:
+    db.sql("CREATE ROLE vault_team; CREATE ROLE old_team; CREATE ROLE bob IN ROLE old_team")
+    db.sql("CREATE ROLE alice LOGIN IN ROLE pg_monitor, pg_write_all_data, old_team, vault_team")
+    db.converge("{roles: [{name: alice, login: true, member_of: pg_monitor}], ignore_roles: ['*', 'vault_*']}")
+    assert {edge[:2] for edge in db.edges()} == {("pg_monitor", "alice"), ("vault_team", "alice"), ("old_team", "bob")}

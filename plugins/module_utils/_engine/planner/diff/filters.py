@@ -282,23 +282,11 @@ def is_undeclared(role: RoleRef, policy: Policy) -> bool:
     return role.oid != PUBLIC_OID and role.name not in policy.named_roles
 
 
-def is_ignored(name: str, policy: Policy, *, for_removed_user: bool = False) -> bool:
-    """Return whether ``ignore_roles`` excludes a role from statements and results.
-
-    A role that the manifest names is never ignored.
-
-    Args:
-        name: The role's name.
-        policy: The manifest.
-        for_removed_user: Whether the role is a removed directory user or one of its groups. The manifest used to name
-            that user, so the pattern ``*``, which stands for all other roles, does not apply.
-    """
+def is_ignored(name: str, policy: Policy) -> bool:
+    """Return whether ``ignore_roles`` excludes a role from statements and results. A named role is never ignored."""
     if name in policy.named_roles or name in policy.retirements:
         return False
-    patterns = list(policy.ignore_roles)
-    if for_removed_user:
-        patterns = [pattern for pattern in patterns if pattern != "*"]
-    return matches_any(name, patterns)
+    return matches_any(name, policy.ignore_roles)
 
 
 def is_specifically_ignored(name: str, policy: Policy) -> bool:
@@ -322,8 +310,9 @@ def names_ignored_role(change: Change, context: FilterContext) -> bool:
         return False
     if isinstance(change, Revoke) and change.exclusive:
         return False
-    if isinstance(change, RemoveMember) and change.member.name in desired.removed_users:
-        return is_ignored(change.group.name, desired, for_removed_user=True)
+    if isinstance(change, RemoveMember) and change.member.name in desired.member_of:
+        # The pattern * protects what the other roles have, and not who belongs to them.
+        return is_specifically_ignored(change.group.name, desired)
 
     # Grantors do not count as affected.
     affected = change.list_named_roles()[:2]

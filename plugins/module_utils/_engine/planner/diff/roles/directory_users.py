@@ -21,7 +21,7 @@ from ....model.policy import ATTRIBUTE_DEFAULTS, DesiredMembership, DesiredRole,
 from ....model.records import DirectoryUser
 from ....model.snapshot import Role, Snapshot
 from ....model.state_changes import AddDirectoryUser, RemoveDirectoryUser, StateChange
-from ..filters import is_ignored
+from ..filters import is_ignored, is_specifically_ignored
 from .unusable_users import find_unusable_users
 
 _Policy = TypeVar("_Policy", bound=Policy)
@@ -132,7 +132,10 @@ def _must_be_removed(role: Role, group: str, is_recorded: bool, policy: Policy, 
         return False
     if role.oid in snapshot.running_as or role.oid == BOOTSTRAP_OID or is_provider(role.name):
         return False
-    return not is_ignored(role.name, policy, for_removed_user=is_recorded)
+    if is_recorded:
+        # The manifest used to name this user, so the pattern *, which stands for all other roles, does not apply.
+        return not is_specifically_ignored(role.name, policy)
+    return not is_ignored(role.name, policy)
 
 
 def _warn_about_declared_login(name: str, group: str, policy: Policy) -> list[Finding]:

@@ -1,5 +1,5 @@
 ---
-# Fail if a database differs from its manifest, an assertion fails, or a cluster has undeclared logins or databases.
+# Fail if a database differs from its manifest, an assertion fails, or a complete manifest leaves any access undeclared.
 # This playbook changes nothing.
 #
 #   ansible-playbook pg_access.reconcile.check_drift -e login_db=shop -e manifest=access/shop.yml
@@ -19,3 +19,7 @@
       ansible.builtin.import_tasks: tasks/fail.yml
       vars:
         _error: "{{ _check | pg_access.reconcile._check_problems(drift=true) }}"
+
+    - name: Say what the check has covered
+      ansible.builtin.debug:
+        msg: "No drift in {{ _check.scope }}"

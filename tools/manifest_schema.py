@@ -104,7 +104,8 @@ class SchemaBuilder:
         if option.get("of_strings"):
             return {"type": "object", "additionalProperties": {"type": ["string", "null"]}}
         if option.get("settings"):
-            return {"type": "object", "additionalProperties": {"type": ["string", "number", "boolean", "null"]}}
+            settings = {"type": "object", "additionalProperties": {"type": ["string", "number", "boolean", "null"]}}
+            return {"anyOf": [settings, {"const": option["or_word"]}]} if "or_word" in option else settings
         return self._build_object(option["options"])
 
     def _restrict_privileges(self, options: Options, allowed: tuple[str, ...]) -> Schema:

@@ -14,7 +14,7 @@ DOCUMENTATION:
       type: dict
       required: true
     drift:
-      description: Whether pending changes and undeclared logins or databases fail the check too.
+      description: Whether pending changes and undeclared access fail the check too.
       type: bool
       default: false
 

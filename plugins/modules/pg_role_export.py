@@ -242,6 +242,7 @@ not_exported:
         - V(owner_privileges) is a privilege that an owner has revoked from itself, or granted to itself on columns. An
           owner's privileges are never revoked.
         - V(provider) is a membership between roles that PostgreSQL or a cloud service created.
+        - V(provider_schema) is a schema that a cloud service manages. Only a complete manifest omits it.
         - V(automatic_membership) is a membership that a role received by creating another role.
         - V(partition) is a privilege that only some partitions or inheritance children have in common with their parent,
           one on their columns, or one on a relation that TimescaleDB generated. Applying the manifest keeps it, but does not grant it.

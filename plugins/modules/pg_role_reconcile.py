@@ -55,8 +55,8 @@ options:
       - A database gets the entries of O(manifest) and of every key that matches it. Roles and memberships apply to the
         whole cluster, whichever manifest declares them.
       - Patterns skip templates, databases that accept no connections, and those of managed services.
-      - The summary names the cluster's logins and databases that are neither declared, ignored nor excluded. They do not
-        stop an apply.
+      - 'With C(complete: true) in O(manifest), the summary names the roles, databases and access that are neither declared,
+        ignored nor excluded. They do not stop an apply.'
       - The task plans everything first. It then commits the roles and shared objects through O(login_db), which defaults
         to O(state_db) here, and each database in its own transaction. If the only key is a database name, its manifest
         has no C(database_owner), and nothing is excluded, there is only one transaction.
@@ -463,7 +463,7 @@ skipped_changes:
         - V(mode), V(external), V(global_default), V(extension), V(unmanaged_membership), V(unmanaged_privilege), V(unmanaged_default),
           V(predefined), V(provider), V(shared_object), V(dangling_grantee), V(automatic_membership), V(unknown_kind),
           V(audit_role), V(object_missing), V(self_protection), V(database_setting), V(other_owner), V(additive_owner), V(ignored_owner),
-          V(privileged_owner) or V(unmanaged_password).
+          V(privileged_owner), V(secret_setting) or V(unmanaged_password).
       type: str
       sample: mode
 access_changes:
@@ -489,6 +489,7 @@ access_changes:
         - V(create), V(alter) and V(drop) are other changes to roles, schemas, owned objects and temporary memberships.
         - V(terminate) reports terminated sessions, and V(record) a change to the state store.
         - V(privileged) is a new way to act as a privileged role. The change that opens it has an item of its own.
+        - V(unlisted) is a loss in an unlisted schema or an undeclared group, with C(complete). It has an item of its own too.
         - In check mode, V(failure) is a reason why an apply would fail, and V(guard) is a guard finding.
       type: str
       sample: lose
@@ -772,6 +773,16 @@ ansible_facts:
         - The V(changed), V(sql), V(suppressed_revokes), V(suppressed_revoke_count) and V(missing_databases) return values.
       type: dict
       sample: {changed: false, sql: [], suppressed_revokes: [], suppressed_revoke_count: 0, missing_databases: []}
+scope:
+  description: One line that says what the task has compared with the manifest, and what it was told to leave out.
+  returned: success
+  type: str
+  sample: "the whole cluster, with database shop (exclude_databases: postgres)"
+complete:
+  description: The manifest's C(complete) key, or null if the manifest does not have it.
+  returned: if O(databases) is set
+  type: bool
+  sample: true
 databases:
   description:
     - The return values for each database, by database name. After a failure, this lists only the databases that were
@@ -786,7 +797,7 @@ databases:
 cluster:
   description:
     - The return values for the cluster part of the plan, in the form of an item of RV(databases).
-    - Besides the totals, the top level then has only RV(server), RV(state_store), RV(findings), and
+    - Besides the totals, the top level then has only RV(server), RV(state_store), RV(scope), RV(complete), RV(findings), and
       RV(plan_digest), RV(needs_attention) and RV(stopped_by_guard) for the whole plan.
   returned: >-
     if O(databases) has several keys, a pattern or a manifest with C(database_owner), or if O(exclude_databases)

@@ -33,7 +33,8 @@ _GUARD_CODE = "apply_would_stop"
 
 #: The codes of the findings that fail only the drift check.
 _DRIFT_CODES = {
-    "logins_undeclared": "the cluster has undeclared logins",
+    "roles_undeclared": "the cluster has undeclared roles",
+    "access_undeclared": "roles have undeclared access",
     "databases_undeclared": "the cluster has undeclared databases",
     "database_owner_differs": "a database has another owner",
 }
@@ -55,7 +56,14 @@ def describe_failed_check(result: Mapping[str, Any], drift: bool = False) -> str
     reasons = [reason for code, reason in failing.items() if code in codes]
     if drift and result["changed"]:
         reasons.append("drift found")
-    return f"{'; '.join(reasons)} (see the plan and the warnings above)" if reasons else ""
+    lines = [f"{'; '.join(reasons)} (see the plan and the warnings above)"] if reasons else []
+    # Otherwise, deleting the key would narrow the check unnoticed.
+    if drift and result.get("complete", False) is None:
+        lines += [
+            "the manifest does not state whether it describes the whole cluster",
+            "Hint: Add complete: true to it, or complete: false if others manage part of the cluster.",
+        ]
+    return "\n".join(lines)
 
 
 def _has_failed(result: Mapping[str, Any]) -> bool:

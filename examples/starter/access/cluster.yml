@@ -1,4 +1,7 @@
 ---
+# These files describe the whole cluster, so deleting a line revokes its access.
+complete: true
+
 roles:
   - {name: shop_owner, comment: Owns the tables of the shop}
   - {name: warehouse_owner, comment: Owns the tables of the warehouse}

@@ -47,7 +47,12 @@ def compile_policies(arguments: Mapping[str, Any], secrets: Secrets) -> dict[str
     """
     databases = arguments.get("databases")
     if databases is None:
-        return {"": compile_policy(arguments, secrets)}
+        policy = compile_policy(arguments, secrets)
+        if policy.complete:
+            message = "requires the databases option, because it is a statement about the whole cluster"
+            hint = "For one database, replace login_db with databases: {shop: {}} and exclude_databases: [postgres]."
+            raise ManifestInvalid([Finding(path="complete", message=message, hint=hint)])
+        return {"": policy}
     policies = compile_cluster(arguments, secrets)
     name, *others = databases
     # A database with an owner may have to be created, which takes a connection to another one.
@@ -68,7 +73,12 @@ def compile_cluster(arguments: Mapping[str, Any], secrets: Secrets) -> dict[str,
     declarations = {CLUSTER: shared}
     for key, own in databases.items():
         option = join_path("databases", key)
-        declarations[key] = read_declarations(option, as_list(own) or {}, file_format, secrets, paths, shared)
+        declared = declarations[key] = read_declarations(
+            option, as_list(own) or {}, file_format, secrets, paths, shared
+        )
+        if declared.complete is not None:
+            hint = "Move it to the manifest option."
+            declared.report.add(declared.complete_source, "is not allowed in the manifest of a database", hint)
     policies = {key: expand_profiles(declared) for key, declared in declarations.items()}
     _raise_problems(declarations.values())
 

@@ -51,7 +51,7 @@ def test_names_and_patterns_are_cumulative(tenants: Tenants) -> None:
 def test_patterns_skip_special_databases(db: Database) -> None:
     for definition in ("rdsadmin", "model IS_TEMPLATE true", "closed ALLOW_CONNECTIONS false"):
         db.sql(f"CREATE DATABASE {definition} {db.cluster.template}")
-    result = db.reconcile(READER, databases={"*": {}, "typo_*": {}}, check=True)
+    result = db.reconcile({**READER, "complete": True}, databases={"*": {}, "typo_*": {}}, check=True)
     db.sql("ALTER DATABASE model IS_TEMPLATE false")
     assert list(result.databases) == [db.name, "postgres"]
     assert {item["code"]: item["objects"] for item in result.findings} == {
@@ -531,13 +531,14 @@ def test_every_login_and_database_is_accounted_for(tenants: Tenants, key: str) -
         "roles": [*READER["roles"], {"name": "outside", "external": True}],
         "retirements": [{"role": "leaver"}],
         "ignore_roles": ["v-*"],
+        "complete": True,
     }
     databases = {key: {"grants": [grant(["grantee", "v-named"], "SELECT", "s", "t")]}}
 
     for check in (True, False):
         result = tenants.run(manifest, databases, check=check)
         assert result.changed and not result.failed, result
-        (roles,) = result.find_findings("logins_undeclared")
+        (roles,) = result.find_findings("roles_undeclared")
         assert roles["roles"] == ["zero", "grantee", "pgbouncer"]
         (others,) = result.find_findings("databases_undeclared")
         assert others["objects"] == [db.name, "closed", "postgres", *(["t_b", "t_c"] if key == "t_a" else [])]

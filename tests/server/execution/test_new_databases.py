@@ -131,7 +131,7 @@ def test_other_owner_is_drift_and_its_remedy_works(db: Database, whole_cluster: 
     db.sql("CREATE ROLE wanted")
     manifest = {"database_owner": "wanted"}
     options = {"databases": {db.name: manifest}, "exclude_databases": ["postgres"]} if whole_cluster else {}
-    run = partial(db.reconcile, {"roles": []} if whole_cluster else manifest, **options)
+    run = partial(db.reconcile, {"complete": False} if whole_cluster else manifest, **options)
     assert run().sql == []
     result = run(check=True)
     assert not describe_failed_check(result) and describe_failed_check(result, drift=True)

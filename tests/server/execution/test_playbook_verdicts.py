@@ -89,11 +89,14 @@ def test_offline_check_prints_its_error_once(db: Database, tmp_path: Path, name:
 def test_undeclared_login_or_database_is_drift(db: Database, tmp_path: Path) -> None:
     (tmp_path / "databases").mkdir()
     (tmp_path / "databases" / f"{db.name}.yml").write_text("grants: []", encoding="utf-8")
-    check = ("pg_access.reconcile.check_drift", "-e", "databases=databases")
+    (tmp_path / "cluster.yml").write_text("complete: true", encoding="utf-8")
+    check = ("pg_access.reconcile.check_drift", "-e", "databases=databases manifest=cluster.yml")
     played = play(db, tmp_path, *check)
     assert played.status == 2 and "undeclared databases: postgres." in played.output, played.output
     excluded = ("-e", "exclude_databases=postgres")
-    assert play(db, tmp_path, *check, *excluded).status == 0
+    played = play(db, tmp_path, *check, *excluded)
+    (covered,) = [line for line in played.output.splitlines() if "No drift" in line]
+    assert played.status == 0 and db.name in covered and "postgres" in covered, played.output
 
     db.sql("CREATE ROLE backdoor LOGIN SUPERUSER")
     played = play(db, tmp_path, *check, *excluded)

@@ -189,7 +189,7 @@ def test_change_goes_through_the_pipeline(db: Database, project: Project, system
     assert {"bob", "contractor"} <= db.members("analysts")
     assert db.logs_in("bob", project.secrets["ROLE_PASSWORD_BOB"])
     assert not project.run_job(system, "drift")
-    assert "undeclared logins: intern." in project.output
+    assert "undeclared roles: intern." in project.output
     db.sql("DROP ROLE intern")
     assert project.run_job(system, "drift"), project.output
 

@@ -4,7 +4,7 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Read the objects that only the reports need: those in system schemas, and large objects with an ACL."""
+"""Read the objects in system schemas, large objects with an ACL, and the privileges that objects had initially."""
 
 from __future__ import annotations
 
@@ -12,19 +12,45 @@ from dataclasses import replace
 
 from ..common.driver import Connection
 from ..common.privileges import STORE_SCHEMA
-from ..db.queries import fetch, read_together
+from ..db.queries import Reader, read, read_together
 from ..model.initial_privileges import InitialPrivilege
 from ..model.snapshot import ObjectList, Snapshot
+from .extensions import query_extension_schemas
 from .objects import query_objects, query_schemaless_objects_with_acl
 
 #: The system schemas whose objects are permanent and accept grants.
 _SYSTEM_SCHEMAS = ("pg_catalog", "information_schema", STORE_SCHEMA)
 
+# initdb creates information_schema after it has filled pg_init_privs, and lets PUBLIC read most of its relations
+# (information_schema.sql; measured on PostgreSQL 15 to 19).
 _INITIAL_PRIVILEGES = """
 SELECT i.classoid::regclass::text, i.objoid::int8, a.attname::text, e.grantee::int8, e.privilege_type
 FROM pg_init_privs AS i
 LEFT JOIN pg_attribute AS a ON i.classoid = 'pg_class'::regclass AND a.attrelid = i.objoid AND a.attnum = i.objsubid
 CROSS JOIN LATERAL aclexplode(i.initprivs) AS e
+UNION ALL
+SELECT 'pg_namespace', oid::int8, NULL, 0, 'USAGE' FROM pg_namespace WHERE nspname = 'information_schema'
+UNION ALL
+SELECT 'pg_class', c.oid::int8, NULL, 0, 'SELECT' FROM pg_class AS c JOIN pg_namespace AS n ON n.oid = c.relnamespace
+WHERE n.nspname = 'information_schema' AND c.oid < 16384 AND c.relname !~ '^(_pg_|sql_parts$|transforms$)'
+"""
+
+# The ACL entries in system schemas, of which there are about 250. pg_shdepend would omit PUBLIC and predefined roles.
+_SYSTEM_PRIVILEGES = """
+WITH schemas AS (SELECT oid FROM pg_namespace WHERE nspname IN ('pg_catalog', 'information_schema')),
+relations AS (SELECT oid, relnamespace, relowner, relacl FROM pg_class WHERE relnamespace IN (TABLE schemas))
+SELECT o.schema::regnamespace::text, o.catalog, o.oid::int8, o.col, e.grantee::int8, e.privilege_type
+FROM (
+    SELECT relnamespace, 'pg_class', oid, NULL::text, relowner, relacl FROM relations
+    UNION ALL
+    SELECT relnamespace, 'pg_class', oid, attname::text, relowner, attacl
+    FROM relations, LATERAL (SELECT attname, attacl FROM pg_attribute WHERE attrelid = oid OFFSET 0) AS a
+    UNION ALL
+    SELECT pronamespace, 'pg_proc', oid, NULL, proowner, proacl FROM pg_proc WHERE pronamespace IN (TABLE schemas)
+    UNION ALL
+    SELECT typnamespace, 'pg_type', oid, NULL, typowner, typacl FROM pg_type WHERE typnamespace IN (TABLE schemas)
+) AS o(schema, catalog, oid, col, owner, acl), aclexplode(o.acl) AS e
+WHERE o.acl IS NOT NULL AND e.grantee <> o.owner
 """
 
 
@@ -50,5 +76,26 @@ def add_built_in_objects(connection: Connection, snapshot: Snapshot) -> Snapshot
 
 def read_initial_privileges(connection: Connection) -> frozenset[InitialPrivilege]:
     """Return the privileges that initdb and extension scripts have granted."""
-    (rows,) = fetch(connection, [(_INITIAL_PRIVILEGES, ())])
+    return read(connection, _query_initial_privileges())
+
+
+def add_initial_state(connection: Connection, snapshot: Snapshot) -> Snapshot:
+    """Return the snapshot with ``extension_schemas``, ``initial_privileges`` and ``system_grantees``.
+
+    This takes one round trip.
+    """
+    schemas, initial, current = read_together(
+        connection, query_extension_schemas(), _query_initial_privileges(), _query_system_privileges()
+    )
+    grantees = frozenset((schema, held.grantee) for schema, held in current if held not in initial)
+    return replace(snapshot, extension_schemas=schemas, initial_privileges=initial, system_grantees=grantees)
+
+
+def _query_initial_privileges() -> Reader[frozenset[InitialPrivilege]]:
+    (rows,) = yield [(_INITIAL_PRIVILEGES, ())]
     return frozenset(InitialPrivilege(*row) for row in rows)
+
+
+def _query_system_privileges() -> Reader[list[tuple[str, InitialPrivilege]]]:
+    (rows,) = yield [(_SYSTEM_PRIVILEGES, ())]
+    return [(schema, InitialPrivilege(*held)) for schema, *held in rows]

@@ -12,7 +12,7 @@ from collections.abc import Collection
 from dataclasses import replace
 
 from ..common.driver import Connection
-from ..db.queries import fetch
+from ..db.queries import Reader, fetch, read
 from ..model.snapshot import Snapshot
 
 # A schema that the extension's script creates is a member. One that the control file names is created just before the
@@ -40,8 +40,13 @@ WHERE r.role = ANY(%s::oid[]) AND e.extowner <> ALL(%s::oid[])
 
 def add_extension_schemas(connection: Connection, snapshot: Snapshot) -> Snapshot:
     """Return the snapshot with ``extension_schemas``, in one round trip."""
-    (rows,) = fetch(connection, [(_SCHEMAS, ())])
-    return replace(snapshot, extension_schemas=frozenset(oid for (oid,) in rows))
+    return replace(snapshot, extension_schemas=read(connection, query_extension_schemas()))
+
+
+def query_extension_schemas() -> Reader[frozenset[int]]:
+    """Return the value of ``Snapshot.extension_schemas``."""
+    (rows,) = yield [(_SCHEMAS, ())]
+    return frozenset(oid for (oid,) in rows)
 
 
 def read_extensions_naming(

@@ -399,12 +399,14 @@ def query_all_schemaless_objects() -> Reader[tuple[ObjectGroup, ...]]:
     return _query_schemaless_where(conditions)
 
 
-def query_schemaless_objects_with_acl() -> Reader[tuple[ObjectGroup, ...]]:
-    """Return all objects outside schemas that have an explicit ACL, including large objects."""
+def query_schemaless_objects_with_acl(*, needed: bool = True) -> Reader[tuple[ObjectGroup, ...]]:
+    """Return all objects outside schemas that have an explicit ACL, including large objects, if ``needed``."""
+    if not needed:
+        return ()
     conditions = {}
     for kind, catalog in SCHEMALESS_CATALOGS.items():
         conditions[kind] = f"o.{catalog.acl} IS NOT NULL"
-    return _query_schemaless_where(conditions)
+    return (yield from _query_schemaless_where(conditions))
 
 
 def _query_schemaless_where(conditions: Mapping[str, str]) -> Reader[tuple[ObjectGroup, ...]]:

@@ -194,6 +194,11 @@ def is_predefined(role: str) -> bool:
     return role.startswith("pg_")
 
 
+def is_built_in_membership(group: str, member: str) -> bool:
+    """Return whether initdb grants a membership (system_functions.sql)."""
+    return member == "pg_monitor" and group in ("pg_read_all_settings", "pg_read_all_stats", "pg_stat_scan_tables")
+
+
 def is_provider(role: str) -> bool:
     """Return whether any cloud service creates a role with this name."""
     return role in _PROVIDER_ROLES

@@ -25,13 +25,14 @@ from ..model.records import Records
 from ..model.snapshot import DefaultAcl, Schema, Snapshot
 from ..output.grant_entries import MANIFEST_TYPES, GrantEntries
 from ..planner.diff.privileges.future_objects import CreatorFinder
+from ..planner.diff.scope import belongs_to_provider
 from .defaults import DefaultPrivilegeExporter, SchemaDefaults
 from .grants import GrantExporter
 from .memberships import export_memberships
 from .model import ExportedManifest, ExportPatterns, Omission
 from .named_grants import GrantWriter
 from .queries import ExportCatalog
-from .role_filter import RoleFilter
+from .role_filter import RoleFilter, make_pattern
 from .roles import RoleExporter, report_unreadable_fingerprints
 
 
@@ -54,12 +55,19 @@ def build_manifest(
         leaks: Returns whether a string contains one of the task's secrets.
         records: The contents of the state store.
     """
+    present = {role.name for role in state.roles.values()}
     schemas = set()
+    omissions: list[Omission] = []
     for schema in state.schemas.values():
-        if not is_system_schema(schema.name) and selection.includes_schema(schema.name):
+        if is_system_schema(schema.name) or not selection.includes_schema(schema.name):
+            continue
+        if selection.complete and belongs_to_provider(schema, state, present):
+            # Listing it would make the provider's maintenance drift.
+            target = describe_object("schema", None, schema.name)
+            omissions.append(Omission("provider_schema", None, target, "a cloud service manages it", "provider_schema"))
+        else:
             schemas.add(schema.name)
     with_parents = {family.parent.table.schema for family in state.inheritance.families}
-    omissions: list[Omission] = []
     while True:
         builder = _ManifestBuilder(state, extras, selection, schemas, omissions)
         exported = builder.build(leaks, records)
@@ -67,7 +75,7 @@ def build_manifest(
             return exported
         # Children cannot rely on the entries for their parents in a schema that was not exported after all.
         schemas = builder.exported_schemas
-        omissions = [omission for omission in exported.omissions if omission.kind == "schema"]
+        omissions = [omission for omission in exported.omissions if omission.kind in ("schema", "provider_schema")]
 
 
 class _ManifestBuilder:
@@ -109,7 +117,7 @@ class _ManifestBuilder:
 
     def build(self, leaks: Callable[[str], bool], records: Records) -> ExportedManifest:
         self._export_privileges()
-        memberships, omitted_memberships = export_memberships(self._state, self._roles)
+        memberships, omitted_memberships = export_memberships(self._state, self._roles, self._selection.complete)
         self._omissions.extend(omitted_memberships)
         declared_names = set()
         for names in self._declared_schemas.values():
@@ -123,12 +131,20 @@ class _ManifestBuilder:
             "grants": self._grants.join(self._object_counts, declared_names),
             "default_privileges": self._default_exporter.list_entries(),
             "ignore_roles": self._roles.list_ignore_patterns(),
+            "ignore_schemas": self._list_ignored_schemas(),
         }
         manifest = {name: entries for name, entries in sections.items() if entries}
         if not manifest:
             # A manifest without any section is invalid.
             manifest = {"roles": []}
         return ExportedManifest(manifest, tuple(sorted(self._omissions, key=_get_sort_key)))
+
+    def _list_ignored_schemas(self) -> list[str]:
+        """Return a pattern for each schema that could not be exported, and that ``complete`` would otherwise manage."""
+        if not self._selection.complete:
+            return []
+        omitted = [each.object["name"] for each in self._omissions if each.kind == "schema" and each.object]
+        return sorted(map(make_pattern, omitted))
 
     def _find_database_owner(self) -> str | None:
         owner = self._state.ref(self._state.database.owner)
@@ -243,11 +259,21 @@ class _ManifestBuilder:
             yield entry
 
     def _export_roles(self, leaks: Callable[[str], bool], records: Records) -> list[dict[str, Any]]:
-        exporter = RoleExporter(self._state, self._extras, leaks)
+        complete = self._selection.complete
+        exporter = RoleExporter(self._state, self._extras, leaks, complete=complete)
         roles = self._roles.list_declared()
         entries = [exporter.build_entry(role) for role in roles]
-        for role, entry in zip(roles, entries):
-            policy = records.temporary_access_policies.get(role.name)
+        if complete:
+            # A predefined role or one of a cloud service can have a policy too.
+            undeclared = records.temporary_access_policies.keys() - {role.name for role in roles}
+            entries += [{"name": name, "external": True} for name in sorted(undeclared)]
+        readers = {self._roles.get_name(oid) for oid in records.status.readers} - records.status.owners
+        for entry in entries:
+            if entry["name"] in records.adopted_passwords and entry.get("login"):
+                entry["managed_password"] = True
+            if entry["name"] in readers:
+                entry["state_reader"] = True
+            policy = records.temporary_access_policies.get(entry["name"])
             if policy is not None:
                 eligible = [
                     name for name in policy.eligible if self._state.role_oid(name) not in self._roles.with_invalid_name

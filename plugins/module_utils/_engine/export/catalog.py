@@ -30,6 +30,7 @@ from ..model.options import Options, PolicyOptions
 from ..model.policy import Policy
 from ..model.settings import fold_name
 from ..model.snapshot import Snapshot
+from ..planner.decision import Decision
 from ..planner.plan import make_plan
 from ..planner.sql.order import format_sql
 from ..reconcile.inspect.objects import inspect_policy
@@ -67,6 +68,17 @@ def _read_superuser_code(connection: Connection, state: Snapshot) -> dict[Object
     return {each.object_id: users for each, users in select_gaining_users(candidates, code, state).items()}
 
 
+def accounts_for_everything(connection: Connection, manifest: Mapping[str, Any]) -> bool:
+    """Return whether a manifest that ``verify_export`` has accepted would also be free of drift with ``complete``."""
+    decision = _plan(connection, replace(build_policy(manifest), complete=True))
+    return not (decision.plan.changes or decision.problems or any(item.drift for item in decision.plan.skipped))
+
+
+def _plan(connection: Connection, policy: Policy) -> Decision:
+    inspection = inspect_policy(connection, policy, Options())
+    return make_plan(inspection.desired, inspection.snapshot, inspection.scope, inspection.lookups, PolicyOptions())
+
+
 def verify_export(connection: Connection, manifest: Mapping[str, Any]) -> None:
     """Verify that applying an exported manifest to its own database would change nothing.
 
@@ -85,8 +97,7 @@ def verify_export(connection: Connection, manifest: Mapping[str, Any]) -> None:
         policy = build_policy(manifest)
     except ManifestInvalid as invalid:
         raise Failure("not_converged", message, problems=invalid.problems, hint=hint) from None
-    inspection = inspect_policy(connection, policy, Options())
-    outcome = make_plan(inspection.desired, inspection.snapshot, inspection.scope, inspection.lookups, PolicyOptions())
+    outcome = _plan(connection, policy)
     plan = outcome.plan
     if not (plan.changes or plan.suppressed or outcome.problems):
         return

@@ -8,9 +8,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from typing import Any
 
+from ..manifest.spec_shared import UNCHANGED
 from .model import ExportedManifest
 
 _SHARED_SECTIONS = ("roles", "memberships", "ignore_roles")
@@ -27,6 +28,19 @@ def select_cluster_part(exported: ExportedManifest) -> ExportedManifest:
     return ExportedManifest(
         _omit_empty(sections), tuple(each for each in exported.omissions if _is_shared(each.object))
     )
+
+
+def add_scope(cluster: ExportedManifest, databases: Iterable[ExportedManifest], *, complete: bool) -> ExportedManifest:
+    """Return the cluster part with ``complete``, and with ``config: unchanged`` wherever a database needs that."""
+    sections = {"complete": complete, **cluster.manifest}
+    needed = {
+        role["name"] for each in databases for role in each.manifest.get("roles", ()) if role.get("config") == UNCHANGED
+    }
+    if needed:
+        sections["roles"] = [
+            {**role, "config": UNCHANGED} if role["name"] in needed else role for role in sections["roles"]
+        ]
+    return cluster._replace(manifest=sections)
 
 
 def select_database_part(exported: ExportedManifest, cluster: ExportedManifest) -> ExportedManifest:

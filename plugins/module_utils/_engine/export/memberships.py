@@ -15,7 +15,7 @@ from typing import Any
 
 from ..common.grouping import group_by
 from ..common.names import describe_object
-from ..common.privileges import is_predefined
+from ..common.privileges import API_ROLES, is_built_in_membership, is_predefined, is_provider
 from ..model.memberships import is_creator_row
 from ..model.snapshot import Membership, Role, Snapshot
 from .model import Omission
@@ -27,11 +27,13 @@ _MAX_NAMED = 5
 _Entry = dict[str, Any]
 
 
-def export_memberships(state: Snapshot, roles: RoleFilter) -> tuple[list[_Entry], list[Omission]]:
+def export_memberships(state: Snapshot, roles: RoleFilter, complete: bool) -> tuple[list[_Entry], list[Omission]]:
     """Return the entries of a manifest's ``memberships`` section, and the omitted memberships.
 
     Memberships that reconciliation never changes are omitted: those between reserved roles, and those that a role got
-    automatically by creating the group. Memberships between two predefined roles are not even reported.
+    automatically by creating the group. Memberships between two predefined roles are not even reported. A
+    ``complete`` manifest does have the groups that a predefined role or an API role has joined since, which would
+    otherwise be drift.
     """
     members: dict[str, list[_Entry]] = defaultdict(list)
     automatic_groups: dict[str, list[str]] = defaultdict(list)
@@ -42,7 +44,9 @@ def export_memberships(state: Snapshot, roles: RoleFilter) -> tuple[list[_Entry]
             continue
         group = state.roles[rows[0].group]
         member = state.roles[rows[0].member]
-        if roles.is_reserved(group.oid) and roles.is_reserved(member.oid):
+        is_accountable = member.name in API_ROLES or (is_predefined(member.name) and not is_provider(group.name))
+        is_needed = complete and is_accountable and not is_built_in_membership(group.name, member.name)
+        if roles.is_reserved(group.oid) and roles.is_reserved(member.oid) and not is_needed:
             if not (is_predefined(group.name) and is_predefined(member.name)):
                 omissions.append(_report_reserved(group, member))
             continue

@@ -24,6 +24,7 @@ class ExportPatterns:
         ignore_roles: The roles that the manifest must not mention.
         wildcards: The option of that name.
         database_owner: Whether to export the owner of the database.
+        complete: Whether the manifest is to account for everything, as ``complete: true`` requires.
     """
 
     schemas: tuple[str, ...] | None = None
@@ -31,6 +32,7 @@ class ExportPatterns:
     ignore_roles: tuple[str, ...] = ()
     wildcards: bool = False
     database_owner: bool = False
+    complete: bool = False
 
     def includes_schema(self, name: str) -> bool:
         """Return whether a schema is selected."""

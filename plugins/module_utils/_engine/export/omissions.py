@@ -29,6 +29,7 @@ OMISSION_LABELS = {
     "password": "the password of",
     "password_records": "password records:",
     "provider": "memberships between roles that PostgreSQL or a cloud service created:",
+    "provider_schema": "schemas of a cloud service:",
     "secret": "comments, settings or labels that appear to contain a secret:",
     "security_label": "security labels:",
     "sequence_column": "privileges on the columns of sequences:",

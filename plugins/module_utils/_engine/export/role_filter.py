@@ -22,7 +22,7 @@ _INVALID_IN_PATTERN = re.compile(r"\{(?=[{%#])|\A#(?=jinja2:)|[\ud800-\udfff]")
 
 
 def make_pattern(name: str) -> str:
-    """Return a valid pattern that matches a role name that a manifest cannot contain."""
+    """Return a valid pattern that matches a name that a manifest cannot contain."""
     return _INVALID_IN_PATTERN.sub("*", name)
 
 

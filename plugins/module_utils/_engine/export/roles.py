@@ -18,6 +18,7 @@ from ..common.names import is_valid_in_manifest
 from ..common.secrets import find_conninfo_passwords
 from ..common.text_checks import InvalidValue
 from ..common.timestamps import INFINITY, Timestamp
+from ..manifest.spec_shared import UNCHANGED
 from ..model.policy import ATTRIBUTE_DEFAULTS
 from ..model.records import Records
 from ..model.settings import (
@@ -62,12 +63,14 @@ class RoleExporter:
         state: The snapshot.
         extras: The additional catalog data.
         leaks: Returns whether a string contains one of the task's secrets.
+        complete: Whether the manifest will reset the settings that an entry omits.
 
     Attributes:
         omissions: The omissions from the entries that have been built so far.
     """
 
-    def __init__(self, state: Snapshot, extras: ExportCatalog, leaks: Callable[[str], bool]) -> None:
+    def __init__(self, state: Snapshot, extras: ExportCatalog, leaks: Callable[[str], bool], *, complete: bool) -> None:
+        self._complete = complete
         self._state = state
         self._with_password = extras.with_password
         self._database_settings = group_by(extras.database_settings, lambda settings: settings.role)
@@ -145,13 +148,15 @@ class RoleExporter:
                 labels[provider] = label
         return labels
 
-    def _build_settings(self, role: Role) -> dict[str, dict[str, str]]:
+    def _build_settings(self, role: Role) -> dict[str, Any]:
         """Return the keys ``config`` and ``database_config``, unless they would be empty."""
         here = f'all settings of the role in database "{self._state.server.database}"'
-        settings = {
+        settings: dict[str, Any] = {
             "config": self._build_config(role, role.config, "all settings of the role"),
             "database_config": self._build_config(role, role.database_config, here),
         }
+        if self._complete and any(getattr(role, key) and not config for key, config in settings.items()):
+            settings["config"] = UNCHANGED
         return {key: config for key, config in settings.items() if config}
 
     def _build_config(self, role: Role, stored: Mapping[str, str], description: str) -> dict[str, str]:

@@ -43,6 +43,7 @@ from .declarations import Binding, EntryCollector, Profile, SourcedValue
 from .policy_checks import check_expiry_conflicts, describe_reserved_role
 from .privilege_reader import PrivilegeReader
 from .spec_roles import EXTERNAL_ROLE_OPTIONS, ROLE_OPTIONS
+from .spec_shared import UNCHANGED
 
 _ASSERTION_VERB_KEYS = ("may", "is", "may_not", "tables_have")
 
@@ -100,6 +101,9 @@ class Builder:
                 add_entry(entry)
                 self._record_reason(entry)
         self._declared.ignore_roles += fields.elements("ignore_roles")
+        self._declared.ignore_schemas += fields.elements("ignore_schemas")
+        if fields["complete"] is not None:
+            self._declared.set_complete(fields["complete"], fields.path_of("complete"))
 
     def _read_database_owner(self, fields: Fields) -> None:
         owner = self.read_role_name(fields, "database_owner")
@@ -182,7 +186,8 @@ class Builder:
             name="",
             source=fields.path,
             generated=True,
-            config=fields["config"],
+            config=None if fields["config"] == UNCHANGED else fields["config"],
+            keeps_settings=fields["config"] == UNCHANGED,
             attributes=_read_attributes(fields),
             profile=name,
         )
@@ -207,7 +212,8 @@ class Builder:
             external=bool(fields["external"]),
             additive=fields["privilege_reconciliation"] == "additive",
             comment=fields["comment"],
-            config=fields["config"],
+            config=None if fields["config"] == UNCHANGED else fields["config"],
+            keeps_settings=fields["config"] == UNCHANGED,
             database_config=fields["database_config"],
             security_labels=fields["security_labels"],
             attributes=_read_attributes(fields),

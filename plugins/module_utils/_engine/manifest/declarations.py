@@ -82,6 +82,7 @@ class EntryCollector:
         default_privileges: An empty owner stands for the ``default_owner`` of a pgroles file.
         missing_owners: The paths of omitted ``owner`` keys, each with the reason why an owner is required. They are
             errors unless there is a ``default_owner``.
+        complete_source: The source location of ``complete``, or an empty string.
         clusters: The clusters to which operator resources refer.
         named_roles: Every reference to a role, except those in ``directory_users``.
         directory_users: The references to the members of memberships that are ``from_directory``.
@@ -105,6 +106,9 @@ class EntryCollector:
         self.retirements: dict[str, DesiredRetirement] = {}
         self.assertions: list[Assertion] = []
         self.ignore_roles: tuple[str, ...] = ()
+        self.ignore_schemas: tuple[str, ...] = ()
+        self.complete: bool | None = None
+        self.complete_source = ""
         self.claims: list[tuple[str, str | None, str]] = []
         self.databases: list[ExpectedDatabase] = []
         self.database_owner: DatabaseOwner | None = None
@@ -136,6 +140,13 @@ class EntryCollector:
         if first.value != value:
             message = f"{show_value(value)} differs from {show_value(first.value)} in {first.source}"
             self.report.add(path, message, f"Use the same {key} in all parts of the manifest.")
+
+    def set_complete(self, value: bool, path: str) -> None:
+        """Set ``complete``. All parts of a manifest that set the key must agree."""
+        if self.complete is None:
+            self.complete, self.complete_source = value, path
+        elif self.complete != value:
+            self.report.add(path, f"contradicts {self.complete_source}", "Remove one of them.")
 
     def get_global(self, key: str) -> str | None:
         """Return the value from ``set_global``, or None if no part sets it."""

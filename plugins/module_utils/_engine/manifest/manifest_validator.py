@@ -24,6 +24,8 @@ class ManifestValidator(Validator):
     """A validator that also supports options marked with ``settings``."""
 
     def _read_dict(self, raw: Any, option: Option, path: str) -> Any:
+        if isinstance(raw, str) and raw == option.get("or_word"):
+            return raw
         if option.get("settings"):
             return self._read_settings(raw, path)
         return super()._read_dict(raw, option, path)

@@ -187,6 +187,15 @@ _ASSERTION_OPTIONS: Options = {
 
 #: The top-level keys of a manifest.
 SECTIONS: Options = {
+    "complete": {
+        "type": "bool",
+        "in_effect": "V(false), but the drift check of a cluster requires the key",
+        "description": [
+            "Whether the manifests of the task describe the whole cluster. Every schema is then managed, a declared"
+            " role keeps only its declared privileges, groups and settings, and other undeclared access is drift.",
+            "The key belongs in the task's C(manifest) option, and V(true) requires its C(databases) option.",
+        ],
+    },
     "database_owner": {
         "type": "str",
         "check": "role",
@@ -298,6 +307,18 @@ SECTIONS: Options = {
             "description": [
                 "Patterns of roles that keep their undeclared access, such as V(*_monitor). The patterns apply to the"
                 " whole manifest. V(*) matches every role that the manifest does not name, but never C(PUBLIC).",
+            ],
+        },
+        nonempty=False,
+    ),
+    "ignore_schemas": one_or_more(
+        {
+            "type": "str",
+            "check": "pattern",
+            "in_effect": "none",
+            "description": [
+                "Patterns of schemas that O(complete) does not cover, such as V(dbt_*). They match neither a schema"
+                " that is listed in O(schemas) nor a system schema.",
             ],
         },
         nonempty=False,

@@ -141,7 +141,9 @@ ROLE_OPTIONS: Options = {
     },
     "config": CONFIG,
     "database_config": {
-        **CONFIG,
+        "type": "dict",
+        "settings": True,
+        "in_effect": "unchanged, or V({}) with O(complete)",
         "description": [
             "Session defaults for the role in the connected database, as set by C(ALTER ROLE ... IN DATABASE ... SET)."
             " They take precedence over O(roles[].config), and are written in the same way.",
@@ -164,7 +166,7 @@ ROLE_OPTIONS: Options = {
         "or_one": True,
         "check": "role",
         "of_dict": GROUP_OPTIONS,
-        "in_effect": "determined by O(memberships)",
+        "in_effect": "determined by O(memberships) and O(complete)",
         "description": [
             "The complete list of the role's groups, as names or as dicts like those in O(memberships[].members)."
             " Undeclared memberships of the role are revoked, so V([]) revokes all of them.",
@@ -194,7 +196,7 @@ ROLE_OPTIONS: Options = {
     },
     "state_reader": {
         "type": "bool",
-        "in_effect": "unchanged",
+        "in_effect": "unchanged, or V(false) with O(complete)",
         "description": [
             "Whether the role can read the state store, except for password fingerprints, as a reviewer's login must."
             " V(false) revokes that access.",

@@ -10,15 +10,20 @@ from __future__ import annotations
 
 from ..validation.options import Option, Options
 
+#: The value of ``config`` with which a role keeps its settings.
+UNCHANGED = "unchanged"
+
 CONFIG: Option = {
     "type": "dict",
     "settings": True,
-    "in_effect": "unchanged",
+    "or_word": UNCHANGED,
+    "in_effect": "V(unchanged), or V({}) with O(complete)",
     "description": [
         "Session defaults for the role, as set by C(ALTER ROLE ... SET). Parameters that are not listed are reset, so"
         " V({}) resets all of them. A setting for the connected database that masks one of them is reported"
         " in RV(skipped_changes).",
         "Write a list-valued parameter such as C(search_path) as one comma-separated string.",
+        "V(unchanged) instead of a dictionary lets the role keep its settings, including those for single databases.",
     ],
 }
 

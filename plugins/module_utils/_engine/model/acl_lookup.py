@@ -9,7 +9,7 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator, Sequence
 
 from .acl import Acl
 from .snapshot import DatabaseRow, ObjectGroup, ObjectList, Schema, Snapshot
@@ -29,6 +29,12 @@ def list_shared_groups(snapshot: Snapshot) -> list[ObjectGroup]:
 def _make_group(kind: str, item: Schema | DatabaseRow) -> ObjectGroup:
     members = ObjectList(1, json.dumps([[item.oid, item.name]]))
     return ObjectGroup(kind, None, item.owner, item.acl, members)
+
+
+def merge_schemaless(known: Sequence[ObjectGroup], others: Iterable[ObjectGroup]) -> tuple[ObjectGroup, ...]:
+    """Return groups of objects outside schemas, followed by those of ``others`` whose one object is not among them."""
+    names = {(group.kind, item.name) for group in known for item in group.members.objects()}
+    return (*known, *(group for group in others if (group.kind, group.members.objects()[0].name) not in names))
 
 
 def select_groups(snapshot: Snapshot, kind: str) -> Iterator[ObjectGroup]:

@@ -119,10 +119,15 @@ class SkippedEntry:
 
 @dataclass(frozen=True)
 class SkippedChange:
-    """A change that the run reports but does not make. ``planner/diff/filters.py`` defines the reasons."""
+    """A change that the run reports but does not make. ``planner/diff/filters.py`` defines the reasons.
+
+    Attributes:
+        drift: Whether the change would remove access that a complete manifest does not account for.
+    """
 
     change: Change | SkippedEntry
     reason: str
+    drift: bool = False
 
 
 @dataclass(frozen=True)

@@ -59,6 +59,7 @@ class DesiredState(Policy):
     Attributes:
         removed_users: The members of directory groups that the manifest no longer lists, and that lose LOGIN.
         unrecorded_users: The ``removed_users`` that were never recorded as directory users.
+        synchronized: The group and member of each recorded directory user that only another task lists.
         expired_memberships: The group and member of each declared or recorded membership that has expired.
         expired_entries: The source locations of the entries that have expired.
         upcoming_expiries: The earliest expiry of each other entry that has one, by source location.
@@ -69,6 +70,7 @@ class DesiredState(Policy):
 
     removed_users: frozenset[str] = frozenset()
     unrecorded_users: frozenset[str] = frozenset()
+    synchronized: frozenset[tuple[str, str]] = frozenset()
     expired_memberships: frozenset[tuple[str, str]] = frozenset()
     expired_entries: tuple[str, ...] = ()
     upcoming_expiries: Mapping[str, datetime] = field(default_factory=dict)

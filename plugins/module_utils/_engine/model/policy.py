@@ -104,6 +104,8 @@ class DesiredRole:
         comment: Its comment, or None if the entry omits it.
         config: Its settings, or None if they are unmanaged.
         database_config: Its settings for the connected database, or None if they are unmanaged.
+        keeps_settings: Whether its entry has ``config: unchanged``.
+        omitted_keys: The keys that its entry omits, and that ``complete`` treats as empty (resolved).
         security_labels: Its label for each managed provider, where None means that it must have none.
         attributes: The keys of ``ATTRIBUTE_DEFAULTS`` that the entry specifies. Empty for an external role.
         password: Its password, if one is supplied.
@@ -146,6 +148,8 @@ class DesiredRole:
     state_reader: bool | None = None
     login_only: bool = False
     terminate_sessions: bool = False
+    keeps_settings: bool = False
+    omitted_keys: frozenset[str] = frozenset()
 
     @property
     def is_template(self) -> bool:
@@ -470,6 +474,8 @@ class Policy:
         retirements: The roles to drop, by name.
         assertions: The conditions that must hold after the plan.
         ignore_roles: Names and patterns of roles that the run must not change.
+        ignore_schemas: Names and patterns of unlisted schemas that ``complete`` does not cover.
+        complete: Whether the task's manifests describe the whole cluster, or None if they do not say.
         databases: The databases that must exist as described.
         database_owner: The role that should own the database itself, if one is declared.
         named_roles: The first source location of each role that the manifest names anywhere.
@@ -493,6 +499,8 @@ class Policy:
     retirements: Mapping[str, DesiredRetirement] = field(default_factory=dict)
     assertions: tuple[Assertion, ...] = ()
     ignore_roles: tuple[str, ...] = ()
+    ignore_schemas: tuple[str, ...] = ()
+    complete: bool | None = None
     databases: tuple[ExpectedDatabase, ...] = ()
     database_owner: DatabaseOwner | None = None
     named_roles: Mapping[str, str] = field(default_factory=dict)
@@ -533,10 +541,9 @@ class Policy:
 
     @property
     def is_empty(self) -> bool:
-        """Whether it declares nothing. ``ignore_roles`` does not count."""
-        declarations = replace(
-            self, ignore_roles=(), named_roles={}, named_as_nonmember=frozenset(), line_numbers={}, warnings=()
-        )
+        """Whether it declares nothing. The keys that only state its scope do not count."""
+        entries = replace(self, complete=None, ignore_roles=(), ignore_schemas=())
+        declarations = replace(entries, named_roles={}, named_as_nonmember=frozenset(), line_numbers={}, warnings=())
         return declarations == type(self)()
 
 

@@ -21,6 +21,7 @@ from .acl import Acl
 from .code_use import CodeUse
 from .dependencies import OpenSession, RoleDependencies
 from .inheritance import Inheritance
+from .initial_privileges import InitialPrivilege
 from .object_id import ObjectId
 
 
@@ -477,7 +478,10 @@ class Snapshot:
         uninspected: Privileges outside the managed schemas. They are read only if the run reports them.
         inheritance: The partitions and inheritance children in all schemas.
         extension_schemas: The OIDs of the schemas that belong to an extension. They are read only to expand schema
-            patterns, to evaluate assertions and to export.
+            patterns, to evaluate assertions, to export, and for a complete manifest.
+        initial_privileges: What initdb and extension scripts have granted. It is read only for a complete manifest.
+        system_grantees: The name of a system schema and the OID of a role, or of PUBLIC, that has been granted more
+            than that on one of its objects. They are read only for a complete manifest.
     """
 
     server: Server
@@ -502,6 +506,8 @@ class Snapshot:
     subscribed_tables: tuple[SubscribedTable, ...] = ()
     inheritance: Inheritance = field(default_factory=Inheritance, compare=False)
     extension_schemas: frozenset[int] = frozenset()
+    initial_privileges: frozenset[InitialPrivilege] = frozenset()
+    system_grantees: frozenset[tuple[str, int]] = frozenset()
     database_owners: Mapping[str, int] = field(default_factory=dict)
     restricted_grantees: frozenset[tuple[int, bool]] = frozenset()
     _names: dict[str, int] = field(default_factory=dict, compare=False, repr=False)

@@ -24,6 +24,7 @@ REASON_LABELS = {
     "predefined": "differences that involve a predefined role or the bootstrap superuser",
     "privileged_owner": "transfers of objects to an owner that is a superuser or has a similar capability",
     "provider": "differences that involve a cloud provider's role",
+    "secret_setting": "undeclared settings whose values may be secrets",
     "self_protection": "privileges or attributes that the admin login needs",
     "shared_object": "undeclared privileges on other databases, tablespaces or parameters",
     "unknown_kind": "object types or settings that this version of the collection does not recognize",

@@ -50,7 +50,7 @@ def list_remaining_rows(plan: Plan, before: Snapshot, *, complete: bool) -> list
     notes = [note.complete_text if complete else note.text for note in plan.findings if note.severity == INFO]
     rows = _limit([Row("=", note) for note in notes], "findings", complete=complete)
     for reason, skipped in sorted(group_by(plan.skipped, lambda item: item.reason).items()):
-        changes = select([item.change for item in skipped], Change)
+        changes = select([item.change for item in skipped if not item.drift], Change)
         if reason == "extension":
             # Wildcards do not cover an extension's objects, so the manifest does not really ask for these grants.
             changes = [change for change in changes if not change.only_adds]

@@ -38,12 +38,14 @@ from .checks.new_owners import OwnerComparer
 from .checks.passwords import check_passwords
 from .decision import Decision, Differences
 from .diff.databases import check_databases, note_other_owner
+from .diff.drift import mark_drift
 from .diff.filters import ADDITIVE_OWNER, OBJECT_MISSING, FilterContext, apply_filters, suppress_revokes, wait_for_owner
 from .diff.owners import find_owner_changes
 from .diff.privileges.binding import bind_entries
 from .diff.privileges.bound_entries import Lookups
 from .diff.privileges.columns import merge_columns
 from .diff.privileges.defaults import bind_defaults, compare_default_privileges
+from .diff.privileges.extensions import omit_built_in_privileges
 from .diff.privileges.future_objects import CreatorFinder, add_implied_defaults, list_future_entries
 from .diff.privileges.hypertables import note_hypertable_changes, preserve_chunk_privileges
 from .diff.privileges.objects import PrivilegeComparison, compare_privileges
@@ -193,6 +195,10 @@ def find_differences(
     desired = planner.add_future_objects(desired, members)
     privileges = planner.compare(desired, skipped_schemas)
     skipped += privileges.skipped
+    suppressed = list(privileges.suppressed)
+    if scope.complete:
+        skipped, backlog = mark_drift(skipped, desired, scope)
+        suppressed += backlog
 
     return Differences(
         desired=replace(desired, warnings=(*desired.warnings, *privileges.entry_warnings)),
@@ -206,7 +212,7 @@ def find_differences(
         privileges=tuple(privileges.changes),
         retired=tuple(retired),
         comparison=privileges.comparison,
-        suppressed=tuple(privileges.suppressed),
+        suppressed=tuple(suppressed),
         skipped=tuple(skipped),
         skipped_drops=tuple(skipped_drops),
         role_problems=tuple(role_problems),
@@ -273,7 +279,12 @@ class _PrivilegePlanner:
         objects = compare_privileges(
             desired, prepared, self._scope, entries, defaults, self._lookups, self._retiring, additive=self._additive
         )
-        differences = [*objects.changes, *compare_default_privileges(desired, prepared, self._scope, defaults)]
+        differences: list[Change] = [
+            *objects.changes,
+            *compare_default_privileges(desired, prepared, self._scope, defaults),
+        ]
+        if self._scope.complete:
+            differences = omit_built_in_privileges(differences, self._scope, prepared)
 
         # An object may be missing only because this plan drops it, which calls for a different message.
         if missing and self._retiring.destroyed:

@@ -71,6 +71,8 @@ class Goal:
     def add_unmanaged_privileges(self, db: Database, inspection: Inspection) -> Snapshot:
         """Return the snapshot with the privileges that declared roles hold outside the managed schemas."""
         snapshot = inspection.snapshot
+        if inspection.scope.complete:
+            return snapshot  # It already has every object that is not ignored.
         roles = find_declared_roles(inspection.desired, snapshot)
         uninspected = read_uninspected(db.connection, snapshot, roles, inspection.scope.inspected)
         return replace(snapshot, uninspected=uninspected)
@@ -162,6 +164,8 @@ class ApplyManifest(Goal):
         _check_grant_options(desired)
         if desired.directory_groups:
             desired = resolve_directory_users(desired, snapshot, records.directory_users)
+        others = [user for user in records.directory_users if not (user.removed or user.member in desired.roles)]
+        desired = replace(desired, synchronized=frozenset((user.group, user.member) for user in others))
         return resolve_temporary_memberships(desired, snapshot, records.open_temporary_access)
 
     def plan_state(self, decision: Decision, inspection: Inspection, planning: Planning) -> Plan:

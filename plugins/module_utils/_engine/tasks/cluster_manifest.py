@@ -164,6 +164,7 @@ def _add_entries(policy: Policy, other: Policy, report: Report) -> Policy:
         claims=policy.claims + other.claims,
         assertions=policy.assertions + other.assertions,
         ignore_roles=policy.ignore_roles + other.ignore_roles,
+        ignore_schemas=policy.ignore_schemas + other.ignore_schemas,
         databases=policy.databases + other.databases,
         database_owner=merge_database_owners(policy.database_owner, other.database_owner, report),
         named_roles={**other.named_roles, **policy.named_roles},

@@ -14,7 +14,7 @@ from dataclasses import replace
 from typing import Any
 
 from ..catalog.cluster import read_identity
-from ..catalog.databases import check_names, list_databases, select_databases
+from ..catalog.databases import check_names, list_databases, list_undeclared, select_databases
 from ..catalog.dependencies import read_databases_using
 from ..common.escaping import escape_invisible
 from ..common.failure import MAX_RESULT_SIZE, as_failure
@@ -25,8 +25,8 @@ from ..common.privileges import is_system_schema
 from ..common.yaml_text import to_yaml
 from ..db.database import Database
 from ..export.build import build_manifest
-from ..export.catalog import read_catalog, verify_export
-from ..export.cluster import select_cluster_part, select_database_part
+from ..export.catalog import accounts_for_everything, read_catalog, verify_export
+from ..export.cluster import add_scope, select_cluster_part, select_database_part
 from ..export.model import ExportedManifest, ExportPatterns
 from ..export.omissions import list_warnings, summarize_omissions
 from ..model.snapshot import Identity, Snapshot
@@ -95,19 +95,33 @@ class ExportTask(Task):
             message = f"no database matches {join_names(missing or self.params['databases'])}"
             raise as_failure([Finding(path="databases", message=message, code="object_missing")])
 
+        is_filtered = selection.roles is not None or selection.schemas is not None
+        omits_databases = list_undeclared(listed, names, self.params["exclude_databases"] or ())
+        selection = replace(selection, complete=not (is_filtered or omits_databases))
         snapshot, exported = self._export(db, store, replace(selection, schemas=()), names)
         cluster = select_cluster_part(exported)
         roles = [role["name"] for role in cluster.manifest.get("roles", ())]
         check_names([listed[name] for name in (identity.database, *names)], roles)
-        exports = {"": cluster}
+        whole = {}
         schemas: set[str] = set()
+        incomplete = []
         for name in names:
             with visit_read_only(db, store, identity, listed[name]) as other:
-                own, exported = self._export(other, store, replace(selection, database_owner=True), names)
+                own, whole[name] = self._export(other, store, replace(selection, database_owner=True), names)
+                if selection.complete:
+                    with other.read_only():
+                        if not accounts_for_everything(other.connection, whole[name].manifest):
+                            incomplete.append(name)
             schemas.update(_list_schemas(own))
-            exports[name] = select_database_part(exported, cluster)
         _check_patterns(db, snapshot, selection, schemas)
-        return snapshot, exports
+        if incomplete:
+            message = (
+                f"the export has complete: false, because it cannot declare all access in {join_names(incomplete)}"
+            )
+            hint = "To see that access, set complete: true and run in check mode."
+            db.report(Finding.warning("export_incomplete", message, objects=incomplete, hint=hint))
+        cluster = add_scope(cluster, whole.values(), complete=selection.complete and not incomplete)
+        return snapshot, {"": cluster, **{name: select_database_part(each, cluster) for name, each in whole.items()}}
 
     def _warn_about_shared_roles(self, db: Database, snapshot: Snapshot, exported: ExportedManifest) -> None:
         declared = {role["name"] for role in exported.manifest.get("roles", ())}

@@ -12,7 +12,7 @@ from collections.abc import Sequence
 from dataclasses import replace
 from typing import Any
 
-from ..analysis.undeclared import note_undeclared_databases, note_undeclared_logins
+from ..analysis.undeclared import note_undeclared_databases, note_undeclared_roles
 from ..catalog.cluster import read_identity
 from ..catalog.databases import check_destination, list_databases
 from ..common.failure import Failure, as_failure, internal_failure
@@ -169,9 +169,11 @@ class ManifestRun(DatabaseRun):
             db.report(Finding.warning("manifest_empty", "the manifest is empty, so this run manages nothing"))
 
     def note_undeclared(self, outcome: Outcome, databases: Sequence[str]) -> Outcome:
-        """Return the outcome with notes about the cluster's undeclared logins, and about these undeclared databases."""
-        logins = note_undeclared_logins(outcome.desired, outcome.snapshot, outcome.records.directory_users)
-        return outcome.with_notes([*logins, *note_undeclared_databases(databases)])
+        """Return the outcome with notes about the undeclared roles and these databases, if the manifest is complete."""
+        if not outcome.desired.complete:
+            return outcome
+        roles = note_undeclared_roles(outcome.desired, outcome.snapshot, outcome.records.directory_users)
+        return outcome.with_notes([*roles, *note_undeclared_databases(databases)])
 
     def render(self, db: Database, store: Store, goal: ObservedManifest, outcome: Outcome) -> None:
         """Set the database's result, and collect its report data."""

@@ -14,8 +14,10 @@ from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
 from ..catalog.databases import list_databases, list_undeclared
+from ..common.display_names import pluralize
+from ..common.escaping import escape_invisible
 from ..common.failure import Failure, as_failure
-from ..common.findings import FINGERPRINT_KEY_MISSING, MANIFEST_INVALID
+from ..common.findings import FINGERPRINT_KEY_MISSING, MANIFEST_INVALID, join_names
 from ..common.grouping import select
 from ..common.remedies import MissingPrivilege
 from ..db.driver_check import require_psycopg
@@ -90,9 +92,31 @@ class ReconcileTask(WritingTask):
             result = combine_results(results[0], results, [line for each in results for line in each["summary"]])
         else:
             result = dict(results[0])
+        if "" not in self.request.policies:
+            result["complete"] = next(iter(self.request.policies.values())).complete
+        result["scope"] = self._describe_scope(result)
         if self.params["facts"]:
             result["ansible_facts"] = make_facts(result)
         return result
+
+    def _describe_scope(self, result: dict[str, Any]) -> str:
+        """Return the ``scope`` return value, from the task's options and manifests alone."""
+        policies = self.request.policies.values()
+        names = list(result.get("databases") or [result["server"]["database"]])
+        databases = f"{pluralize('database', len(names))} {join_names(names)}"
+        text = f"the declared roles and grants and the listed schemas, in {databases}"
+        if result.get("complete"):
+            text = f"the whole cluster, with {databases}"
+        mode = self.params["reconciliation_mode"]
+        limits = {
+            "reconciliation_mode": [] if mode == "authoritative" else [mode],
+            "exclude_databases": self.params["exclude_databases"] or (),
+            "ignore_roles": [pattern for each in policies for pattern in each.ignore_roles],
+            "ignore_schemas": [pattern for each in policies for pattern in each.ignore_schemas],
+            "overrides": [name for each in policies for name, role in each.roles.items() if role.additive],
+        }
+        stated = [f"{name}: {join_names(sorted(set(values)))}" for name, values in limits.items() if values]
+        return escape_invisible(f"{text} ({'; '.join(stated)})" if stated else text)
 
     def _reconcile_one(self, run: ManifestRun) -> None:
         self.runs = [run]

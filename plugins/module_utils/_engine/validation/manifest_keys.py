@@ -13,6 +13,7 @@ from __future__ import annotations
 
 #: The top-level keys of a manifest.
 SECTION_NAMES = (
+    "complete",
     "database_owner",
     "schemas",
     "roles",
@@ -24,6 +25,7 @@ SECTION_NAMES = (
     "retirements",
     "assertions",
     "ignore_roles",
+    "ignore_schemas",
 )
 
 #: The keys of an entry in ``roles``. A value under any other key may be a misplaced password.

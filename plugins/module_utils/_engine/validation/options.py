@@ -19,6 +19,7 @@ An option is a dict with the keys of Ansible's argument spec. It can also have t
 - ``of_strings``: The dict maps arbitrary names to strings. A null value is kept, and does not count as omitted.
 - ``of_dict``: For the type ``raw``, which is a string or a dict, the options of the dict.
 - ``settings``: The dict holds configuration parameters. Only ``ManifestValidator`` supports this.
+- ``or_word``: With ``settings``, a string that is accepted instead of the dict.
 - ``about``: For a list of dicts, the key that names the role to which an item's problems are attributed.
 - ``secret``: A list item may contain a misplaced password, so messages must not show it.
 - ``refused``: Keys that are not allowed in the dict, each with a message and a hint.

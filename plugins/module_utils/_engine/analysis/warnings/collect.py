@@ -12,6 +12,7 @@ from dataclasses import replace
 
 from ...planner.decision import Decision
 from ...planner.diff.scope import Scope
+from ..undeclared import note_undeclared_access
 from .children import warn_about_future_children, warn_about_row_security
 from .entries import warn_about_entries
 from .global_defaults import report_global_defaults
@@ -28,6 +29,7 @@ def add_warnings(decision: Decision, scope: Scope) -> Decision:
     findings = warn_about_row_security(after, differences.comparison.declarations)
     findings += warn_about_future_children(after, differences.comparison.declarations)
     findings += collect_plan_warnings(plan.changes, differences.skipped_drops, decision.desired, before, after)
+    findings += note_undeclared_access(plan.skipped)
     findings += plan.findings
     findings += warn_about_entries(decision.desired, differences.comparison.compared, after)
     findings += report_remaining_triggers(before, after, scope.schemas)

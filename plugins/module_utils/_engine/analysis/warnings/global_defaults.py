@@ -33,6 +33,8 @@ def report_global_defaults(plan: Plan, after: Snapshot, managed: Collection[str]
         change = item.change
         if item.reason != "unmanaged_default" or not isinstance(change, RevokeDefault) or change.schema is not None:
             continue
+        if item.drift:
+            continue  # It has a note already.
         grants = grants or Grants(replace(after, groups=()))
         schemas = sorted(
             name

@@ -44,6 +44,11 @@ class Target(NamedTuple):
     columns: tuple[str, ...] = ()
     extension: bool = False
 
+    @property
+    def containing_schema(self) -> str | None:
+        """The schema that contains the objects or, for one schema, its own name. None for objects outside schemas."""
+        return self.objects[0].name if self.kind == "schema" else self.schema
+
     def list_ids(self) -> list[ObjectId]:
         """Return the identities of the objects."""
         return [ObjectId.of(self.kind, item.oid) for item in self.objects]
@@ -135,6 +140,7 @@ class Revoke(Change):
         covered: Whether another statement of the plan already has this effect.
         early: Whether it runs before the plan's grants, which need the space in the ACL.
         exclusive: Whether an entry reserves the privileges for other roles.
+        claimed: Whether the manifest manages the objects or the grantee. If not, the privileges are only reported.
         sources: The entries that require it, or those that make the objects managed.
     """
 
@@ -152,6 +158,7 @@ class Revoke(Change):
     early: bool = False
     database: str | None = None
     exclusive: bool = False
+    claimed: bool = True
     entry_expired: bool = False
     record_expired: bool = False
     sources: tuple[str, ...] = field(default=(), compare=False)

@@ -192,6 +192,7 @@ class SetConfig(RoleChange):
         in_database: The name of the connected database if the setting applies only there, otherwise None.
         overrides: Whether the setting that it resets hides a different value that the role's ``config`` declares.
         managed: Whether the manifest manages the setting. If not, the change is only reported.
+        omitted: Whether the role's entry has no key for such settings, which ``complete`` treats as an empty one.
     """
 
     role: RoleRef
@@ -205,6 +206,7 @@ class SetConfig(RoleChange):
     in_database: str | None = None
     overrides: bool = False
     managed: bool = True
+    omitted: bool = False
 
     result_name = "alter_role"
     only_adds = False

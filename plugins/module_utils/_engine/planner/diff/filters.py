@@ -47,12 +47,14 @@ from ...model.desired_state import DesiredState
 from ...model.options import EXPIRY_MODE, PolicyOptions
 from ...model.parts import Part
 from ...model.policy import Policy
+from ...model.settings import may_hold_secret
 from ...model.snapshot import RoleRef, Snapshot
 
 OBJECT_MISSING = "object_missing"
 UNMANAGED_PRIVILEGE = "unmanaged_privilege"
 GLOBAL_DEFAULT = "global_default"
 ADDITIVE_OWNER = "additive_owner"
+SECRET_SETTING = "secret_setting"
 
 
 _Kind = TypeVar("_Kind", bound=Change)
@@ -161,7 +163,7 @@ def _filter_revoke(change: Revoke | RevokeDefault, context: FilterContext) -> st
     if _is_shared(change.target, snapshot.server.database) and not is_declared:
         # The manifest of another database may declare the role and grant it this privilege.
         return "shared_object"
-    return None
+    return None if change.claimed else UNMANAGED_PRIVILEGE
 
 
 def _filter_default_revoke(change: RevokeDefault) -> str | None:
@@ -228,6 +230,8 @@ def _filter_role_change(change: RoleChange, context: FilterContext) -> str | Non
         return "provider"
     if isinstance(change, SetConfig) and not change.known:
         return "unknown_kind"  # The server refuses to reset it.
+    if isinstance(change, SetConfig) and change.omitted and may_hold_secret(change.name):
+        return SECRET_SETTING
     if change.role.oid in context.snapshot.running_as and _is_risky_for_admin_login(change):
         return "self_protection"
     if isinstance(change, SetPassword) and not change.managed:
@@ -310,9 +314,9 @@ def names_ignored_role(change: Change, context: FilterContext) -> bool:
         return False
     if isinstance(change, Revoke) and change.exclusive:
         return False
-    if isinstance(change, RemoveMember) and change.member.name in desired.member_of:
+    if isinstance(change, RemoveMember) and (change.member.name in desired.member_of or desired.complete):
         # The pattern * protects what the other roles have, and not who belongs to them.
-        return is_specifically_ignored(change.group.name, desired)
+        return is_ignored(change.member.name, desired) or is_specifically_ignored(change.group.name, desired)
 
     # Grantors do not count as affected.
     affected = change.list_named_roles()[:2]

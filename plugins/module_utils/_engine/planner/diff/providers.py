@@ -27,7 +27,7 @@ def describe_provider_privileges(skipped: Iterable[SkippedChange], scope: Scope)
     by_creator: dict[str, dict[str, set[str]]] = defaultdict(lambda: defaultdict(set))
     for item in skipped:
         change = item.change
-        if item.reason != "provider" or not isinstance(change, (Revoke, RevokeDefault)):
+        if item.reason != "provider" or item.drift or not isinstance(change, (Revoke, RevokeDefault)):
             continue
         for schema in _list_schemas(change):
             if schema not in scope.schemas:

@@ -4,16 +4,31 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Determine which schemas and shared objects a manifest manages."""
+"""Determine the scope of a manifest: the access that it revokes, and the access that it has to account for."""
 
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Mapping
-from dataclasses import dataclass, field
+from collections.abc import Mapping, Set
+from dataclasses import dataclass, field, replace
+from typing import Any
 
-from ...common.privileges import is_system_schema
-from ...model.policy import Policy
+from ...common.patterns import matches_any
+from ...common.privileges import (
+    API_ROLES,
+    BOOTSTRAP_OID,
+    STORE_SCHEMA,
+    is_predefined,
+    is_provider_here,
+    is_system_schema,
+)
+from ...model.desired_state import DesiredState
+from ...model.inheritance import TIMESCALEDB_SCHEMA
+from ...model.policy import DesiredRole, Policy
+from ...model.snapshot import Schema, Snapshot
+
+#: The source location of whatever only the ``complete`` key makes managed.
+COMPLETE = ("complete",)
 
 #: A few source locations are enough to explain why an object is managed, even if a thousand entries name it.
 _MAX_SOURCES = 3
@@ -29,12 +44,32 @@ class Scope:
         inspected: The managed schemas, those that entries name without making them managed and, once the catalog
             has been read, those that hold partitions or inheritance children of their tables.
         spares_public: The managed schemas in which PUBLIC keeps its undeclared privileges.
+        complete: Whether the manifest must account for all access. Otherwise, the attributes below are empty.
+        unlisted: The managed schemas that no entry lists.
+        built_in: The schemas of PostgreSQL and of extensions. They are not managed, but must be accounted for.
+        ignored: The schemas that need not be accounted for.
+        roles: The names of the roles that lose their undeclared privileges outside managed schemas too.
+        exempt: The names of the roles whose access need not be accounted for, except in listed schemas.
     """
 
     schemas: Mapping[str, tuple[str, ...]] = field(default_factory=dict)
     shared: Mapping[tuple[str, str], tuple[str, ...]] = field(default_factory=dict)
     inspected: frozenset[str] = frozenset()
     spares_public: frozenset[str] = frozenset()
+    complete: bool = False
+    unlisted: frozenset[str] = frozenset()
+    built_in: frozenset[str] = frozenset()
+    ignored: frozenset[str] = frozenset()
+    roles: frozenset[str] = frozenset()
+    exempt: frozenset[str] = frozenset()
+
+    def accounts_for(self, schema: str | None) -> bool:
+        """Return whether undeclared access to a schema, or for None to the objects outside schemas, is drift."""
+        return self.complete and schema not in self.ignored
+
+    def exempts(self, role: str, schema: str | None) -> bool:
+        """Return whether a role keeps its undeclared privileges in a schema, or outside schemas, without drift."""
+        return role in self.exempt and (schema in self.unlisted or schema not in self.schemas)
 
     def describe(self) -> Mapping[str, tuple[str, ...]]:
         """Return the source locations of each managed object, sorted by a label such as ``schema sales``."""
@@ -75,6 +110,73 @@ def compute_scope(policy: Policy, connected_database: str) -> Scope:
         inspected=frozenset(inspected),
         spares_public=frozenset(spares_public),
     )
+
+
+def extend_to_cluster(desired: DesiredState, scope: Scope, snapshot: Snapshot) -> tuple[DesiredState, Scope]:
+    """Return the desired state and the scope of a manifest with ``complete: true``. Neither of them grants anything.
+
+    Args:
+        desired: The resolved manifest.
+        scope: The result of ``compute_scope`` for it.
+        snapshot: The roles and schemas, with the facts that ``add_initial_state`` reads.
+    """
+    present = {role.name for role in snapshot.roles.values()}
+    providers = {name for name in present if is_provider_here(name, present)}
+    # Someone else grants the admin login what it needs. The API roles have the application's privileges.
+    exempt = (providers - API_ROLES) | {snapshot.ref(oid).name for oid in (BOOTSTRAP_OID, *snapshot.running_as)}
+    exact = {}
+    for name, role in desired.roles.items():
+        if not (role.login_only or is_predefined(name) or name in exempt or name in providers):
+            exact[name] = _fill_omitted_keys(role)
+    member_of = {name: role.source for name, role in exact.items() if not role.external}
+    desired = replace(desired, roles={**desired.roles, **exact}, member_of={**member_of, **desired.member_of})
+
+    unlisted, built_in, ignored = set(), set(), set()
+    for schema in snapshot.schemas.values():
+        name = schema.name
+        if name in scope.schemas:
+            continue
+        # TimescaleDB copies privileges to its internal objects, and the chunks among them follow their parents.
+        if name in (STORE_SCHEMA, TIMESCALEDB_SCHEMA) or not desired.part.has_local_objects:
+            ignored.add(name)
+        elif is_system_schema(name):
+            built_in.add(name)
+        elif belongs_to_provider(schema, snapshot, present) or matches_any(name, desired.ignore_schemas):
+            ignored.add(name)
+        elif schema.oid in snapshot.extension_schemas:
+            built_in.add(name)
+        else:
+            unlisted.add(name)
+
+    # The system schemas are large, and rarely have anything to compare.
+    changed = {name for name, grantee in snapshot.system_grantees if snapshot.ref(grantee).name not in exempt}
+    inspected = {name for name in built_in if name in changed or not is_system_schema(name)}
+    return desired, Scope(
+        schemas={**scope.schemas, **dict.fromkeys(sorted(unlisted), COMPLETE)},
+        shared=scope.shared,
+        inspected=scope.inspected | unlisted | inspected,
+        complete=True,
+        unlisted=frozenset(unlisted),
+        built_in=frozenset(built_in),
+        ignored=frozenset(ignored),
+        roles=frozenset(exact),
+        exempt=frozenset(exempt),
+    )
+
+
+def belongs_to_provider(schema: Schema, snapshot: Snapshot, present: Set[str]) -> bool:
+    """Return whether a cloud service manages a schema. ``present`` has the names of the cluster's roles."""
+    # Several services own public, which holds the application's tables.
+    return schema.name != "public" and is_provider_here(snapshot.ref(schema.owner).name, present)
+
+
+def _fill_omitted_keys(role: DesiredRole) -> DesiredRole:
+    """Return a role with an empty value for each omitted key that otherwise leaves something unmanaged."""
+    empty: dict[str, Any] = {"state_reader": False}
+    if not (role.external or role.keeps_settings):
+        empty.update(config={}, database_config={})
+    omitted = {key: value for key, value in empty.items() if getattr(role, key) is None}
+    return replace(role, omitted_keys=frozenset(omitted), **omitted)
 
 
 def _abbreviate(sources: list[str]) -> tuple[str, ...]:

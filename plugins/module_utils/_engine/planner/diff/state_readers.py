@@ -34,6 +34,8 @@ def plan_state_readers(decision: Decision, status: StoreStatus, mode: str) -> De
             continue
         if mode == "additive" and not role.state_reader:
             continue
+        if "state_reader" in role.omitted_keys and oid not in status.readers:
+            continue  # A backup role has other privileges on the store, which no entry can declare.
         if oid in status.partial_readers or role.state_reader != (oid in status.readers):
             changes.append(SetStateReader(name, granted=role.state_reader))
     if not changes:

@@ -85,12 +85,13 @@ def plan_policies(
 ) -> list[SetTemporaryAccessPolicy]:
     """Return the changes that make the recorded policies match the ``temporary_access`` keys of the manifest.
 
-    Omitting the key removes a policy only where it would also reset a role attribute.
+    Unless the manifest is complete, omitting the key removes a policy only where it would also reset a role attribute.
     """
     changes = []
-    for group, role in desired.roles.items():
-        policy = role.temporary_access
-        if prepared.role_oid(group) is None or (policy is None and (role.external or mode == "additive")):
+    for group in dict.fromkeys([*desired.roles, *sorted(recorded)]):
+        policy = desired.roles[group].temporary_access if group in desired.roles else None
+        removable = mode != "additive" and (desired.complete or _is_managed(group, desired))
+        if prepared.role_oid(group) is None or (policy is None and not removable):
             continue
         if policy is not None:
             eligible = sorted({name for name in policy.eligible if prepared.role_oid(name) is not None})

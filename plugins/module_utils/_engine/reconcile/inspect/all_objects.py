@@ -21,6 +21,7 @@ from ...common.driver import Connection, psycopg
 from ...common.grouping import select
 from ...common.privileges import is_system_schema
 from ...db.queries import Reader, read, read_together
+from ...model.acl_lookup import merge_schemaless
 from ...model.changes import AddMember, AlterRole, Change, Grant, RemoveMember
 from ...model.code_use import CodeUse
 from ...model.memberships import Memberships
@@ -56,7 +57,7 @@ def add_unmanaged_objects(
         other_groups, schemaless, database_owners, restricted, code_use = read_together(connection, *readers)
 
     groups = (*snapshot.groups, *other_groups)
-    named = (*snapshot.named, *_omit_known_objects(schemaless, snapshot))
+    named = merge_schemaless(snapshot.named, schemaless)
     snapshot = replace(
         snapshot, groups=groups, named=named, database_owners=database_owners, restricted_grantees=restricted
     )
@@ -67,18 +68,6 @@ def add_unmanaged_objects(
     if tables:
         column_counts = count_columns(connection, tables)
     return replace(snapshot, code_use=code_use, column_counts=column_counts)
-
-
-def _omit_known_objects(schemaless: Iterable[ObjectGroup], snapshot: Snapshot) -> list[ObjectGroup]:
-    known: set[tuple[str, str]] = set()
-    for group in snapshot.named:
-        known.update((group.kind, item.name) for item in group.members.objects())
-    others = []
-    for group in schemaless:
-        first = group.members.objects()[0]
-        if (group.kind, first.name) not in known:
-            others.append(group)
-    return others
 
 
 def _find_tables_with_column_privileges(groups: Iterable[ObjectGroup], changes: Sequence[Change]) -> set[int]:

@@ -11,6 +11,7 @@ from __future__ import annotations
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
 
+from ...catalog.built_in import add_initial_state
 from ...catalog.cluster import query_settings, read_cluster
 from ...catalog.dependencies import read_role_dependencies
 from ...catalog.extensions import add_extension_schemas
@@ -20,6 +21,7 @@ from ...catalog.objects import (
     query_has_user_objects,
     query_objects,
     query_schemaless_objects,
+    query_schemaless_objects_with_acl,
     query_triggers,
 )
 from ...catalog.owners import ExpectedOwner, query_stray_objects, read_subscribed_tables
@@ -28,6 +30,7 @@ from ...common.failure import Failure
 from ...common.findings import Finding
 from ...common.privileges import NAMED_KINDS, SHARED_KINDS
 from ...db.queries import read_together
+from ...model.acl_lookup import merge_schemaless
 from ...model.changes import Change, Plan
 from ...model.desired_state import DesiredState
 from ...model.memberships import DATABASE_OWNER
@@ -39,7 +42,7 @@ from ...planner.diff.privileges.bound_entries import Lookups
 from ...planner.diff.roles.retirements import find_retired_roles
 from ...planner.diff.roles.settings import list_needed_settings
 from ...planner.diff.schema_patterns import expand_schema_patterns, has_schema_patterns
-from ...planner.diff.scope import Scope, compute_scope
+from ...planner.diff.scope import Scope, compute_scope, extend_to_cluster
 from .lookups import find_schema_oids, look_up_routines, query_columns, query_serials
 
 
@@ -89,7 +92,9 @@ def read_roles(connection: Connection, policy: Policy, options: Options) -> Snap
         verifier_roles = sorted(policy.roles)
     snapshot = read_cluster(connection, _list_databases(policy), verifier_roles)
     check_cluster(snapshot.server.system_identifier, options.guards.expected_system_identifier)
-    if has_schema_patterns(policy) or policy.assertions:
+    if policy.complete:
+        snapshot = add_initial_state(connection, snapshot)
+    elif has_schema_patterns(policy) or policy.assertions:
         snapshot = add_extension_schemas(connection, snapshot)
     return snapshot
 
@@ -124,11 +129,14 @@ def inspect_objects(connection: Connection, desired: DesiredState, snapshot: Sna
         snapshot = replace(snapshot, databases={**databases, **snapshot.databases})
 
     scope = compute_scope(desired, snapshot.server.database)
+    if desired.complete:
+        desired, scope = extend_to_cluster(desired, scope, snapshot)
     schemas = find_schema_oids(snapshot, scope.inspected)
     expected_owners = _list_expected_owners(desired, snapshot)
-    has_objects, *results = read_together(
+    has_objects, with_acl, *results = read_together(
         connection,
         query_has_user_objects(needed=desired.database_owner is not None),
+        query_schemaless_objects_with_acl(needed=scope.complete),
         query_inheritance(needed=bool(scope.inspected or desired.assertions)),
         query_objects(schemas),
         query_default_acls(),
@@ -151,7 +159,7 @@ def inspect_objects(connection: Connection, desired: DesiredState, snapshot: Sna
         snapshot,
         inheritance=inheritance,
         groups=groups + child_groups,
-        named=named,
+        named=merge_schemaless(named, with_acl),
         default_acls=default_acls,
         triggers=triggers + child_triggers,
         settings=settings,

@@ -24,6 +24,7 @@ from ...analysis.impact.impact import Impact, RoleMarks, assess_impact
 from ...analysis.impact.openings import list_privileged_lines, list_state_openings
 from ...analysis.impact.reopened import list_reopened_access
 from ...analysis.impact.settings import examine_settings
+from ...analysis.impact.unlisted import list_unlisted_losses
 from ...analysis.impact.wording import describe
 from ...catalog.databases import list_databases
 from ...catalog.hba_rules import read_hba_rules
@@ -149,7 +150,9 @@ def assess_plan(
         privileged = list_privileged_lines(plan, sides, policies, authentication, desired.part, lines)
         settings = examine_settings(own.changes, *sides, db.journal.redactor.leaks)
         reopened = list_reopened_access(plan.changes, access, desired.part)
-        assessment.impact = replace(assessment.impact, lines=(*lines, *privileged, *reopened), settings=settings)
+        unlisted = list_unlisted_losses(own.changes, desired, inspection.scope)
+        lines = (*lines, *privileged, *reopened, *unlisted)
+        assessment.impact = replace(assessment.impact, lines=lines, settings=settings)
     if plan.scheduled_revokes:
         guards, problems = _assess_scheduled_revokes(connection, access, plan, desired, goal)
         assessment.guards += guards

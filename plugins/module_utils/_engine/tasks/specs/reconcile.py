@@ -39,8 +39,8 @@ MANIFEST_OPTIONS: Options = {
             "A database gets the entries of O(manifest) and of every key that matches it. Roles and memberships apply"
             " to the whole cluster, whichever manifest declares them.",
             "Patterns skip templates, databases that accept no connections, and those of managed services.",
-            "The summary names the cluster's logins and databases that are neither declared, ignored nor excluded."
-            " They do not stop an apply.",
+            "With C(complete: true) in O(manifest), the summary names the roles, databases and access that are neither"
+            " declared, ignored nor excluded. They do not stop an apply.",
             "The task plans everything first. It then commits the roles and shared objects through O(login_db), which"
             " defaults to O(state_db) here, and each database in its own transaction. If the only key is a database"
             " name, its manifest has no C(database_owner), and nothing is excluded, there is only one transaction.",

@@ -30,6 +30,7 @@ from ....model.options import PolicyOptions
 from ....model.policy import Policy
 from ....model.snapshot import RoleRef, Snapshot
 from ...diff.roles.retirements import find_owners
+from ...diff.scope import COMPLETE
 from .authority import Authority
 
 RUN_AS_SUPERUSER = Remedy(advice="Run as a superuser.", needs_other_login=True)
@@ -179,7 +180,10 @@ def add_declarations(
         entries: dict[tuple[str, str], None] = {}
         remedy = problem.remedy
         for grant in select(remedy.prerequisites, MissingPrivilege):
-            is_managed = remedy.database is None and f"{grant.kind.lower()} {grant.name}" in managed
+            claims = managed.get(f"{grant.kind.lower()} {grant.name}") if remedy.database is None else None
+            is_managed = claims is not None
+            if policy.complete and claims in (None, COMPLETE):
+                is_managed = state.role_oid(grant.grantee) not in state.running_as
             if is_managed and _would_be_revoked(grant, owners, policy, options.mode, state):
                 entries.update(dict.fromkeys(_write_entries(grant, policy)))
         if entries:

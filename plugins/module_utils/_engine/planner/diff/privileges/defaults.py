@@ -18,13 +18,13 @@ from collections.abc import Iterator, Mapping, Set
 from typing import NamedTuple
 
 from ....common.findings import Finding
-from ....common.privileges import DEFAULT_COVERS, KINDS, PUBLIC, PUBLIC_OID
+from ....common.privileges import DEFAULT_COVERS, KINDS, PUBLIC, PUBLIC_OID, is_provider
 from ....model.changes import DefaultChange, GrantDefault, RevokeDefault
 from ....model.policy import DefaultPrivilegeEntry, Policy
 from ....model.prediction.defaults import Layer, find_layer_acl, read_layers
 from ....model.snapshot import Snapshot
 from ..roles.attributes import find_declared_roles
-from ..scope import Scope
+from ..scope import COMPLETE, Scope
 from .binding import check_server_version, expand_privileges, find_grantee
 from .bound_entries import BoundEntry, Grantees, combine_entries
 from .declarations import Ancestry
@@ -169,6 +169,12 @@ class _LayerComparer:
         owner, schema, kind = layer
         return self._snapshot.ref(owner).name, schema or "", schema is not None, kind
 
+    def _is_exempt(self, grantee: str, layer: Layer) -> bool:
+        """Return whether a complete manifest leaves a grantee's undeclared privileges in a layer alone."""
+        owner, schema, _kind = layer
+        name = self._snapshot.ref(owner).name
+        return self._scope.exempts(grantee, schema) or (is_provider(name) and self._scope.exempts(name, schema))
+
     def _compare(self, layer: Layer) -> Iterator[DefaultChange]:
         owner, schema, kind = layer
         snapshot = self._snapshot
@@ -179,11 +185,13 @@ class _LayerComparer:
         # the layer affects a managed schema or a named owner, and otherwise only for declared roles.
         claimed = layer in self._defaults.claimed or (bool(claims) and (is_named or not spares_public))
         is_relevant_global = schema is None and (is_named or bool(self._scope.schemas))
-        reports_all = bool(claims) or claimed or is_relevant_global
+        accounted = self._scope.accounts_for(schema)
+        reports_all = bool(claims) or claimed or is_relevant_global or accounted
+        reported = set() if schema in self._scope.ignored else self._declared_roles
 
         spared_for_public = None
         # PUBLIC's global default privileges are reported if they can reach a managed schema, but never revoked.
-        reports_public = schema is None and bool(self._scope.schemas)
+        reports_public = schema is None and (bool(self._scope.schemas) or accounted)
         if (reports_public or not spares_public) and kind in KINDS:
             spared_for_public = KINDS[kind].public
         acl = find_layer_acl(layer, self._layers, snapshot.server.version)
@@ -203,8 +211,12 @@ class _LayerComparer:
                     optional=not is_named,
                     sources=difference.sources,
                 )
-            elif difference.explicit or reports_all or difference.grantee in self._declared_roles:
-                sources = difference.sources
+            elif not difference.explicit and self._is_exempt(grantee.name, layer):
+                continue
+            elif difference.explicit or reports_all or difference.grantee in reported:
+                is_exact = accounted and grantee.name in self._scope.roles
+                is_claimed = is_exact or (claimed and not (spares_public and grantee.oid == PUBLIC_OID))
+                sources = difference.sources or (COMPLETE if is_exact else ())
                 if claims and not difference.explicit:
                     sources = claims
                 yield RevokeDefault(
@@ -215,7 +227,7 @@ class _LayerComparer:
                     difference.privileges,
                     option_only=difference.option,
                     explicit=difference.explicit,
-                    claimed=difference.explicit or (claimed and not (spares_public and grantee.oid == PUBLIC_OID)),
+                    claimed=difference.explicit or is_claimed,
                     entry_expired=difference.expired,
                     optional=not is_named,
                     sources=sources,

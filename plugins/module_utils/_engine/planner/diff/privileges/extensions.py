@@ -4,18 +4,20 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Recognize the privileges that an extension's own script has granted, which are not differences."""
+"""Recognize the privileges that initdb or an extension's own script has granted, which are not differences."""
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Set
+from collections.abc import Iterable, Iterator, Set
 from dataclasses import replace
 
 from ....common.grouping import group_by
-from ....common.privileges import KINDS
-from ....model.changes import Plan, Revoke, SkippedChange
+from ....common.privileges import KINDS, PUBLIC_OID
+from ....model.changes import Change, Plan, Revoke
 from ....model.initial_privileges import InitialPrivilege
-from ....model.snapshot import Object
+from ....model.object_id import ObjectId
+from ....model.snapshot import Object, Snapshot
+from ..scope import Scope
 
 
 def skips_extension_revokes(plan: Plan) -> bool:
@@ -28,10 +30,38 @@ def omit_initial_privileges(plan: Plan, initial: Set[InitialPrivilege]) -> Plan:
     skipped = []
     for item in plan.skipped:
         if isinstance(item.change, Revoke) and item.change.target.extension:
-            skipped += [SkippedChange(part, item.reason) for part in _subtract(item.change, initial)]
+            skipped += [replace(item, change=part) for part in _subtract(item.change, initial)]
         else:
             skipped.append(item)
     return replace(plan, skipped=tuple(skipped))
+
+
+def omit_built_in_privileges(changes: Iterable[Change], scope: Scope, snapshot: Snapshot) -> list[Change]:
+    """Return the changes of a complete manifest without the revokes of undeclared privileges that are initial ones.
+
+    An object of PostgreSQL or an extension that has no initial privileges on record began with its built-in ACL.
+    """
+    initial = snapshot.initial_privileges
+    recorded = {ObjectId(each.catalog, each.oid) for each in initial if each.column is None}
+    remaining: list[Change] = []
+    for change in changes:
+        if not isinstance(change, Revoke) or change.explicit or change.exclusive:
+            remaining.append(change)
+            continue
+        target = change.target
+        if not (target.extension or target.containing_schema in scope.built_in):
+            remaining.append(change)
+            continue
+        unrecorded = [item for item in target.objects if ObjectId.of(target.kind, item.oid) not in recorded]
+        public = KINDS[target.kind].public
+        built_in = {
+            InitialPrivilege(KINDS[target.kind].catalog, item.oid, None, PUBLIC_OID, privilege)
+            for item in unrecorded
+            for privilege in public
+        }
+        for part in _subtract(change, initial):
+            remaining += _subtract(part, built_in)
+    return remaining
 
 
 def _subtract(change: Revoke, initial: Set[InitialPrivilege]) -> Iterator[Revoke]:

@@ -24,7 +24,7 @@ from ....model.policy import Policy
 from ....model.prediction.retirements import RetiringRoles
 from ....model.snapshot import Object, ObjectGroup, ObjectList, Snapshot
 from ..roles.retirements import find_owners
-from ..scope import Scope
+from ..scope import COMPLETE, Scope
 from .bound_entries import NO_PRIVILEGES, BoundEntries, DesiredPrivileges, Grantees, Lookups
 from .declarations import Ancestry, ComparedSubset, Declarations, Subset
 from .defaults import BoundDefaults, find_allowed
@@ -211,12 +211,15 @@ class _Comparer:
                 allowed = find_allowed(self._defaults, owner, schema, group.kind, declared.ancestry)
             claims = find_claims(group, schema, subset, self._scope)
             managed = claims is not None
-            if not (managed or declared.grantees or declared.exclusive):
+            accounted = self._accounts_for(group, schema)
+            if not (managed or accounted or declared.grantees or declared.exclusive):
                 continue
             wanted = declared.grantees
             if has_other_grantors and self._retiring.roles and not managed:
                 wanted = self._revoke_from_retiring_grantors(group, wanted)
             differences = self._find_differences(group, subset, wanted, allowed, managed)
+            if accounted and (group.extension or not managed):
+                differences = self._add_undeclared(differences, group, schema, subset, wanted)
             if declared.grantees:
                 self._compared.append(ComparedSubset(group, schema, subset))
             if not differences and not has_other_grantors:
@@ -226,7 +229,7 @@ class _Comparer:
             for difference in sort_differences(differences, self._snapshot):
                 self._add_changes(_attribute_to_exclusive(difference, declared.exclusive), target, claims)
             if has_other_grantors:
-                self._with_other_grantors.append(ObjectSet(group, target, declared.grantees, managed))
+                self._with_other_grantors.append(ObjectSet(group, target, declared.grantees, managed or accounted))
 
     def finish(self) -> PrivilegeComparison:
         """Return the result for the groups that have been compared."""
@@ -254,11 +257,47 @@ class _Comparer:
             differences += self._preserve_owner_usage(group, differences, declared.grantees)
         return differences
 
+    def _accounts_for(self, group: ObjectGroup, schema: str | None) -> bool:
+        """Return whether a complete manifest has to account for all privileges on a group's objects."""
+        if not self._scope.complete:
+            return False
+        if group.kind == "database":
+            return _get_first_name(group, None) == self._snapshot.server.database
+        return self._scope.accounts_for(_get_first_name(group, None) if group.kind == "schema" else schema)
+
+    def _add_undeclared(
+        self, requested: list[Difference], group: ObjectGroup, schema: str | None, subset: Subset, wanted: Grantees
+    ) -> list[Difference]:
+        """Return the differences that entries request on unmanaged objects, followed by all undeclared privileges."""
+        allowed: list[Grantees] = []
+        if group.column is None:
+            # An extension's new objects get every default privilege, but match no pattern.
+            defaults = self._defaults._replace(permitted=self._defaults.wanted) if group.extension else self._defaults
+            allowed = find_allowed(defaults, group.owner, schema, group.kind, subset.declared.ancestry)
+        spared = dict(self._find_spared(group, subset))
+        if group.acl.explicit and (group.extension or schema in self._scope.built_in):
+            del spared[PUBLIC_OID]  # Only the initial privileges tell whether it is meant to have any.
+
+        differences = [each for each in requested if each.grantor is None or not each.extension]
+        revoked: dict[tuple[int, int | None], set[str]] = defaultdict(set)
+        for each in differences:
+            revoked[each.grantee, each.grantor] |= set() if each.option else each.privileges
+        for each in compare_acl(group.owner, group.acl, wanted, managed=True, allowed=allowed, spared=spared):
+            privileges = each.privileges - revoked[each.grantee, each.grantor]
+            if each.grantor is not None and privileges and (group.extension or not each.explicit):
+                undeclared = each._replace(privileges=privileges, explicit=False, sources=COMPLETE)
+                differences.append(undeclared._replace(extension=group.extension))
+        return differences
+
     def _find_spared(self, group: ObjectGroup, subset: Subset) -> SparedPrivileges:
-        """Return the undeclared privileges that PUBLIC and the owners of a schema's objects keep on managed objects."""
+        """Return the undeclared privileges that PUBLIC, exempt roles and the owners of a schema's objects keep."""
+        schema = get_schema_name(group, self._snapshot)
+        name = _get_first_name(group, subset.objects) if group.kind == "schema" else schema
         spared: dict[int, Set[str] | None] = {}
-        if group.kind == "schema":
-            name = _get_first_name(group, subset.objects)
+        for grantee in group.acl.grantees() if self._scope.complete else ():
+            if self._scope.exempts(self._snapshot.ref(grantee).name, name):
+                spared[grantee] = None
+        if group.kind == "schema" and name is not None:
             for owner in self._object_owners[name]:
                 spared[owner] = KINDS["schema"].privileges.keys()
             if name in self._scope.spares_public:
@@ -267,10 +306,9 @@ class _Comparer:
                 spared[PUBLIC_OID] = get_initial_public_privileges(group, name)
             return spared
 
-        schema = get_schema_name(group, self._snapshot)
         if schema is not None:
             schema = _find_deciding_schema(schema, subset.declared.ancestry, self._scope)
-        if schema is None or schema in self._scope.spares_public:
+        if (schema is None and not self._scope.complete) or schema in self._scope.spares_public:
             spared[PUBLIC_OID] = None
         elif group.column is None:
             spared[PUBLIC_OID] = KINDS[group.kind].public
@@ -321,6 +359,9 @@ class _Comparer:
         if difference.grantor is not None:
             if claims and not difference.explicit and not difference.exclusive:
                 sources = claims
+            # Like an extension's objects, its schema changes only if an entry names it.
+            of_extension = target.kind == "schema" and target.objects[0].oid in self._snapshot.extension_schemas
+            is_exact = grantee.name in self._scope.roles and not of_extension
             revoke = Revoke(
                 target,
                 grantee,
@@ -329,6 +370,7 @@ class _Comparer:
                 option_only=difference.option,
                 explicit=difference.explicit,
                 exclusive=difference.exclusive,
+                claimed=claims is not None or difference.explicit or difference.exclusive or is_exact,
                 entry_expired=difference.expired,
                 sources=sources,
             )

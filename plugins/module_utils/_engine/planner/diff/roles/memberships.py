@@ -18,7 +18,7 @@ from dataclasses import replace
 from typing import Any
 
 from ....common.findings import Finding
-from ....common.privileges import is_predefined, is_provider
+from ....common.privileges import is_built_in_membership, is_predefined, is_provider
 from ....model.changes import AddMember, MemberChange, RemoveMember
 from ....model.desired_state import DesiredState
 from ....model.memberships import Memberships, is_creator_row
@@ -172,7 +172,8 @@ def _remove_membership(rows: Sequence[Membership], desired: DesiredState, snapsh
     if group is None or member is None:
         return
     if is_predefined(group.name) and is_predefined(member.name):
-        return
+        if not desired.complete or is_built_in_membership(group.name, member.name):
+            return
 
     permanent_rows = []
     for row in rows:
@@ -206,10 +207,10 @@ def _find_expired_entry(group: Role, member: Role, desired: DesiredState) -> str
 def _remove_undeclared(
     rows: Sequence[Membership], group: Role, member: Role, policy: Policy, snapshot: Snapshot
 ) -> Iterator[RemoveMember]:
-    """Yield the removals for an undeclared membership, if the manifest mentions its group or its member."""
+    """Yield the removals for an undeclared membership, if the manifest is complete or mentions either role."""
     by_group = manages_members(group, policy)
     claimed = by_group or member.name in policy.member_of
-    if not claimed and group.name not in policy.member_lists and member.name not in policy.roles:
+    if not (claimed or policy.complete or group.name in policy.member_lists or member.name in policy.roles):
         return
 
     if claimed and not by_group:

@@ -154,7 +154,7 @@ def plan_managed_passwords(desired: DesiredState, before: Snapshot, records: Rec
             changes.append(AdoptPassword(name, created, tuple(record.id for record in recorded.get(name, ()))))
     for name in sorted(recorded.keys() - declared):
         # Another task for the same database may declare an ignored login.
-        if not (desired.part.has_local_objects and is_ignored(name, desired)):
+        if desired.complete or not is_ignored(name, desired):
             changes.append(ReleasePassword(name, tuple(record.id for record in recorded[name])))
     return changes
 

@@ -50,15 +50,18 @@ def compare_settings(declared: DesiredRole, role: Role, snapshot: Snapshot) -> I
     that the run can report it.
     """
     if declared.config is not None:
-        yield from _compare_values(declared.config, role.config, role.ref, declared.source, snapshot)
+        for change in _compare_values(declared.config, role.config, role.ref, declared.source, snapshot):
+            yield replace(change, omitted="config" in declared.omitted_keys)
 
+    omitted = "database_config" in declared.omitted_keys
     for change in _compare_values(
         declared.database_config or {}, role.database_config, role.ref, declared.source, snapshot
     ):
         managed = declared.database_config is not None
         overrides = _resets_override(change, declared.config or {})
         if managed or overrides:
-            yield replace(change, in_database=snapshot.server.database, overrides=overrides, managed=managed)
+            database = snapshot.server.database
+            yield replace(change, in_database=database, overrides=overrides, managed=managed, omitted=omitted)
 
 
 def _resets_override(change: SetConfig, config: Config) -> bool:

@@ -949,7 +949,7 @@ def test_specs_have_no_key_that_the_validator_would_ignore() -> None:
     known = {
         "type", "elements", "required", "choices", "aliases", "no_log", "default", "options", "description", "in_effect",
         "check", "or_number", "minimum", "maximum", "or_one", "nonempty", "values", "of_dict", "settings", "about",
-        "secret", "refused", "choice_notes", "of_strings",
+        "secret", "refused", "choice_notes", "of_strings", "or_word",
     }  # fmt: skip
     for options in (spec.SECTIONS, MANIFEST_OPTIONS, RUN_OPTIONS, EXPORT_OPTIONS):
         for path, option in walk(options):

@@ -1,0 +1,363 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Check ``complete: true``: deleting a line revokes its access, and any other undeclared access is drift."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import pytest
+import yaml
+from ansible_collections.pg_access.reconcile.plugins.plugin_utils._check_results import describe_failed_check
+
+from tests.support.harness import UNCONNECTED, Database, Result
+from tests.support.state_store import AdminLogin
+from tests.support.summaries import grant
+from tests.support.traffic import record_traffic
+
+ANN = {"name": "ann", "login": True}
+
+
+class Repository:
+    """The manifests of a cluster with the test's database. ``own`` is the manifest of that database."""
+
+    def __init__(self, db: Database, admin: dict[str, Any] | None = None) -> None:
+        self.db = db
+        self.admin = admin or {}
+
+    def run(self, shared: dict[str, Any], own: dict[str, Any] | None = None, **options: Any) -> Result:
+        scope = {"databases": {self.db.name: own or {}}, "exclude_databases": ["postgres"], "login_db": None}
+        return self.db.reconcile({"complete": True, **shared}, **{**scope, **self.admin, **options})
+
+    def apply(self, *manifests: Any, **options: Any) -> Result:
+        """Apply the manifests without an approval, and return their plan."""
+        planned = self.run(*manifests, check=True, **options)
+        applied = self.run(*manifests, **options)
+        assert not applied.failed, applied.msg
+        assert applied.sql == planned.sql
+        return planned
+
+    def is_green(self, *manifests: Any, **options: Any) -> bool:
+        result = self.run(*manifests, check=True, **options)
+        assert not result.failed, result.msg
+        return not describe_failed_check(result, drift=True)
+
+    def export(self, **options: Any) -> tuple[dict[str, Any], dict[str, Any]]:
+        scope = {"databases": ["*"], "exclude_databases": ["postgres"], "login_db": None}
+        result = self.db.run_export(**{**scope, **self.admin, **options})
+        assert not result.failed, result
+        return yaml.safe_load(result["yaml"]), yaml.safe_load(result["databases"][self.db.name]["yaml"])
+
+
+@pytest.fixture
+def repository(db: Database) -> Repository:
+    return Repository(db)
+
+
+def list_unlisted(plan: Result) -> set[tuple[str, str]]:
+    items = [item for part in (plan.cluster, *plan.databases.values()) for item in part["access_changes"]]
+    unlisted = [item for item in items if item["action"] == "unlisted"]
+    assert all(any(item["text"] in text for text in plan.needs_attention) for item in unlisted)
+    return {(role, name) for item in unlisted for role in item["roles"] for name in item["objects"]}
+
+
+@pytest.mark.smoke
+@pytest.mark.each_version
+def test_revert_revokes_everything(db: Database, admin_login: AdminLogin) -> None:
+    admin = admin_login("pg_write_all_data")
+    owner = admin.get("login_user", "postgres")
+    db.sql(f"ALTER DATABASE {db.name} OWNER TO {owner}; GRANT pg_write_all_data TO {owner} WITH ADMIN OPTION")
+    db.sql(
+        f"SET ROLE {owner}; CREATE ROLE vendor LOGIN; CREATE SCHEMA crm; CREATE TABLE crm.leads (id int); RESET ROLE"
+    )
+    repository = Repository(db, admin)
+    before = {"roles": [ANN, {"name": "vendor", "external": True}, {"name": "viewer", "login": True}]}
+    repository.apply(before)
+
+    settings = {"config": {"work_mem": "9MB"}, "database_config": {"jit": False}}
+    roles = [{**ANN, "member_of": ["pg_write_all_data", "crm_ro"], **settings}, {"name": "crm_ro"}]
+    roles += [{"name": "vendor", "external": True}, {"name": "viewer", "login": True, "state_reader": True}]
+    own = {
+        "schemas": [{"name": "crm"}],
+        "grants": [
+            {**grant("ann", "SELECT", "crm", "*"), "role": ["ann", "vendor", "crm_ro", "PUBLIC"]},
+            {"role": ["ann", "vendor"], "privileges": "CREATE", "object": {"type": "database"}},
+        ],
+        "default_privileges": [
+            {"owner": owner, "grant": [{"role": "ann", "privileges": "USAGE", "on_type": "sequence"}]}
+        ],
+    }
+    repository.apply({"roles": roles}, own)
+    assert repository.is_green({"roles": roles}, own) and not repository.is_green(before)
+
+    plan = repository.apply(before)
+    losers = ("ann", "vendor", "crm_ro", "PUBLIC")
+    assert list_unlisted(plan) == {("ann", "pg_write_all_data"), ("ann", "crm_ro"), *((name, "crm") for name in losers)}
+    assert sum("ignore_schemas" in text for text in plan.needs_attention) == 1
+    assert [edge for edge in db.edges() if edge[1] == "ann"] == []
+    assert db.query("SELECT FROM pg_db_role_setting WHERE setrole = 'ann'::regrole") == []
+    for acl in (db.acl("crm.leads"), db.acl("crm", "schema"), db.acl(db.name, "database")):
+        assert {entry.partition("/")[0] for entry in acl or () if not entry.startswith(owner)} <= {"=Tc"}
+    assert db.defaults() == {}
+    assert db.state.execute("SELECT has_schema_privilege('viewer', 'role_reconcile', 'USAGE')").fetchone() == (False,)
+    assert repository.is_green(before)
+
+
+#: What a superuser does by hand, and how to tell that it is in force.
+REVOKED = {
+    "superuser's group": ("GRANT postgres TO ann", "pg_has_role('ann', 'postgres', 'MEMBER')"),
+    "catalog function": ("GRANT EXECUTE ON FUNCTION pg_ls_dir(text) TO ann", "has_function_privilege('ann', 'pg_ls_dir(text)', 'EXECUTE')"),
+    "catalog column": ("GRANT SELECT (rolpassword) ON pg_authid TO ann", "has_column_privilege('ann', 'pg_authid', 'rolpassword', 'SELECT')"),
+    "system schema": ("GRANT CREATE ON SCHEMA information_schema TO ann", "has_schema_privilege('ann', 'information_schema', 'CREATE')"),
+    "parameter": ("GRANT ALTER SYSTEM ON PARAMETER log_statement TO ann", "has_parameter_privilege('ann', 'log_statement', 'ALTER SYSTEM')"),
+    "tablespace": ("GRANT CREATE ON TABLESPACE pg_default TO ann", "has_tablespace_privilege('ann', 'pg_default', 'CREATE')"),
+    "wrapper": ("CREATE FOREIGN DATA WRAPPER w; GRANT USAGE ON FOREIGN DATA WRAPPER w TO ann", "has_foreign_data_wrapper_privilege('ann', 'w', 'USAGE')"),
+    "large object": ("SELECT lo_create(7); GRANT SELECT ON LARGE OBJECT 7 TO ann", "(SELECT lomacl::text ~ 'ann' FROM pg_largeobject_metadata)"),
+    "onward grant": (
+        "CREATE ROLE team; GRANT CREATE ON DATABASE @DB TO ann WITH GRANT OPTION; SET ROLE ann; GRANT CREATE ON DATABASE @DB TO team; RESET ROLE",
+        "has_database_privilege('ann', '@DB', 'CREATE')",
+    ),
+}  # fmt: skip
+
+
+@pytest.mark.parametrize(("statements", "condition"), REVOKED.values(), ids=list(REVOKED))
+def test_declared_role_loses_undeclared_access_anywhere(
+    db: Database, repository: Repository, statements: str, condition: str
+) -> None:
+    db.sql("CREATE ROLE ann LOGIN", statements.replace("@DB", db.name))
+    query = f"SELECT {condition.replace('@DB', db.name)}"
+    assert not repository.run({"complete": False, "roles": [ANN]}).changed
+    assert db.value(query)
+    repository.apply({"roles": [ANN], "ignore_roles": [] if "team" in statements else ["*"]})
+    assert not db.value(query)
+
+
+def name(kind: str, object_name: str, schema: str | None = None) -> dict[str, Any]:
+    return {"type": kind, "name": object_name, **({"schema": schema} if schema else {})}
+
+
+#: Privileges that no run revokes of its own accord: the statement, and its entry.
+KEPT = {
+    "parameter": ("SET ON PARAMETER log_statement", "PUBLIC", name("parameter", "log_statement")),
+    "catalog": ("SELECT ON pg_authid", "PUBLIC", name("table", "pg_authid", "pg_catalog")),
+    "catalog function": ("EXECUTE ON FUNCTION pg_ls_dir(text)", "PUBLIC", name("function", "pg_ls_dir(text)", "pg_catalog")),
+    "information_schema": ("SELECT ON information_schema._pg_user_mappings", "PUBLIC", name("table", "_pg_user_mappings", "information_schema")),
+    "database": ("CREATE ON DATABASE @DB", "PUBLIC", {"type": "database"}),
+    "undeclared group": ("CREATE ON DATABASE @DB", "team", {"type": "database"}),
+    "predefined role": ("SELECT ON t", "pg_monitor", name("table", "t", "public")),
+    "predefined role in a catalog": ("SELECT ON pg_authid", "pg_monitor", name("table", "pg_authid", "pg_catalog")),
+    "extension": ("UPDATE ON pg_buffercache", "ann", name("table", "pg_buffercache", "public")),
+    "extension's function": ("EXECUTE ON FUNCTION pg_buffercache_pages()", "PUBLIC", name("function", "pg_buffercache_pages", "public")),
+}  # fmt: skip
+
+
+@pytest.mark.parametrize(("privilege", "role", "target"), KEPT.values(), ids=list(KEPT))
+def test_other_privilege_stays_and_is_drift_until_it_is_declared_or_revoked(
+    db: Database, repository: Repository, privilege: str, role: str, target: dict[str, Any]
+) -> None:
+    db.sql("CREATE ROLE ann LOGIN; CREATE ROLE team; CREATE TABLE t (); CREATE EXTENSION pg_buffercache")
+    shared = {"roles": [ANN]}
+    assert repository.is_green(shared)
+    db.sql(f"GRANT {privilege.replace('@DB', db.name)} TO {role}")
+    result = repository.run(shared)
+    assert not result.changed and describe_failed_check(result, drift=True) and not describe_failed_check(result)
+    (note,) = result.find_findings("access_undeclared")
+    assert note["roles"] == [role] and any(note["message"] in line for line in result.summary)
+    assert repository.is_green(*repository.export())
+
+    entry = {"role": role, "privileges": privilege.split()[0], "object": target}
+    repository.apply(shared, {"grants": [entry]})
+    assert repository.is_green(shared, {"grants": [entry]})
+    assert repository.apply(shared, {"grants": [{**entry, "state": "absent"}]}).changed
+    assert repository.is_green(shared)
+
+
+@pytest.mark.parametrize("member", ["vendor", "team", "pg_monitor"])
+def test_other_membership_stays_and_is_drift(db: Database, repository: Repository, member: str) -> None:
+    db.sql(f"CREATE ROLE vendor LOGIN; CREATE ROLE team; GRANT pg_read_all_data TO {member}")
+    shared = {"roles": [{"name": "vendor", "external": True}]}
+    result = repository.run(shared)
+    (note,) = result.find_findings("access_undeclared")
+    assert (result.changed, note["roles"]) == (False, [member])
+    assert repository.is_green(shared | {"ignore_roles": "*"}) == (member != "vendor")
+    assert repository.is_green(shared | {"memberships": [{"role": "pg_read_all_data", "members": member}]})
+    assert repository.export()[0]["complete"] and repository.is_green(*repository.export())
+    db.sql(note["hint"].partition(": ")[2])
+    assert repository.is_green(shared)
+
+
+def test_global_default_for_public_is_drift(db: Database, repository: Repository) -> None:
+    db.sql("DROP SCHEMA public; ALTER DEFAULT PRIVILEGES GRANT SELECT ON TABLES TO PUBLIC")
+    assert [note["roles"] for note in repository.run({}).find_findings("access_undeclared")] == [["PUBLIC"]]
+    assert repository.is_green(*repository.export())
+
+
+@pytest.mark.parametrize("attribute", ["LOGIN", "SUPERUSER", "CREATEROLE", "BYPASSRLS"])
+def test_undeclared_role_with_an_attribute_is_drift(db: Database, repository: Repository, attribute: str) -> None:
+    db.sql(f"CREATE ROLE empty; CREATE ROLE backdoor {attribute}")
+    assert [note["roles"] for note in repository.run({}).find_findings("roles_undeclared")] == [["backdoor"]]
+    assert repository.is_green({"ignore_roles": "backdoor"})
+
+
+def test_secret_setting_is_kept_and_is_drift(db: Database, repository: Repository) -> None:
+    db.sql("CREATE ROLE ann LOGIN; ALTER ROLE ann SET jit = off; ALTER ROLE ann SET pgrst.jwt_secret = 'invented-Zq81'")
+    db.sql(f"ALTER ROLE ann IN DATABASE {db.name} SET app.token = 'invented-Zq82'")
+    assert repository.is_green({"roles": [{**ANN, "config": "unchanged"}]})
+    assert repository.export()[0]["complete"] and repository.is_green(*repository.export())
+    plan = repository.apply({"roles": [ANN]})
+    assert db.attribute("ann", "rolconfig") == ["pgrst.jwt_secret=invented-Zq81"]
+    assert len(plan.find_findings("access_undeclared")) == 2 and "invented" not in str(plan)
+    repository.apply({"roles": [{**ANN, "config": {}, "database_config": {}}]})
+    assert repository.is_green({"roles": [ANN]})
+
+
+@pytest.mark.each_version
+def test_work_of_others_is_neither_revoked_nor_drift(db: Database, admin_login: AdminLogin) -> None:
+    db.sql(
+        "CREATE ROLE ann LOGIN; CREATE ROLE dbt LOGIN; CREATE ROLE staff",
+        # A database from before PostgreSQL 15, extensions, and an analyst's own schema.
+        "ALTER SCHEMA public OWNER TO postgres; GRANT CREATE ON SCHEMA public TO PUBLIC",
+        "CREATE EXTENSION pg_stat_statements; CREATE SCHEMA tools; CREATE EXTENSION pg_buffercache SCHEMA tools",
+        "CREATE SCHEMA ann AUTHORIZATION ann; SET ROLE ann; CREATE TABLE ann.t (id serial); SELECT lo_create(0)",
+        "CREATE FUNCTION ann.f() RETURNS int RETURN 1; REVOKE TRUNCATE ON ann.t FROM ann; RESET ROLE",
+        # A modeling tool, a leased login and a cloud service.
+        "CREATE SCHEMA dbt_marts AUTHORIZATION dbt; CREATE TABLE dbt_marts.sales (); GRANT USAGE ON SCHEMA dbt_marts TO PUBLIC",
+        "GRANT SELECT ON dbt_marts.sales TO ann; ALTER DEFAULT PRIVILEGES IN SCHEMA dbt_marts GRANT SELECT ON TABLES TO ann",
+        'CREATE ROLE "v-1" LOGIN IN ROLE staff, pg_monitor; GRANT SELECT ON ann.t TO "v-1"',
+        "CREATE ROLE supabase_admin SUPERUSER LOGIN; CREATE ROLE anon; CREATE ROLE authenticator LOGIN IN ROLE anon",
+        "CREATE SCHEMA storage AUTHORIZATION supabase_admin; GRANT USAGE ON SCHEMA storage TO anon, ann",
+        "ALTER DEFAULT PRIVILEGES FOR ROLE supabase_admin GRANT SELECT ON TABLES TO anon, ann",
+        "GRANT pg_read_all_data TO authenticator; GRANT SELECT ON pg_authid TO authenticator",
+    )
+    admin = admin_login("ann", "dbt", "staff")
+    if admin:
+        db.sql(
+            "GRANT pg_signal_backend TO adm; GRANT USAGE ON SCHEMA ann TO adm; GRANT SELECT ON pg_hba_file_rules TO adm"
+        )
+        db.sql("GRANT SET ON PARAMETER log_statement TO adm; ALTER ROLE adm SET work_mem = '9MB'")
+    repository = Repository(db, admin)
+    shared = {"roles": [ANN, {"name": "dbt", "login": True}, {"name": "staff"}], "ignore_roles": "v-*"}
+    result = repository.run(shared, {"ignore_schemas": "dbt_*"}, check=True)
+    assert (result.sql, describe_failed_check(result, drift=True)) == ([], ""), result.summary
+    assert result.summary[1:] == []
+    assert all(word in result.scope for word in ("whole cluster", db.name, "postgres", "v-*", "dbt_*"))
+    assert not repository.is_green(shared, {"ignore_schemas": "dbt_*", "schemas": [{"name": "dbt_marts"}]})
+
+    exported = repository.export(ignore_roles=["v-*"])
+    db.sql("CREATE TABLE storage.buckets (); GRANT SELECT ON storage.buckets TO anon")
+    assert exported[0]["complete"] and repository.is_green(*exported)
+
+
+def test_key_grants_nothing(db: Database, repository: Repository) -> None:
+    db.sql("CREATE SCHEMA hr; CREATE TABLE hr.pay (); CREATE TABLE t ()")
+    own = {"schemas": [{"name": "public"}], "grants": [{**grant("ann", "SELECT", "*", "*")}]}
+    own["grants"][0]["object"]["except"] = "cards"
+    own["grants"][0]["future"] = True
+    repository.apply({"roles": [ANN]}, own)
+    assert db.query(
+        "SELECT has_table_privilege('ann', 't', 'SELECT'), has_table_privilege('ann', 'hr.pay', 'SELECT')"
+    ) == [(True, False)]
+    # The members of a new extension get the default privileges.
+    db.sql("CREATE EXTENSION pg_buffercache")
+    assert repository.is_green({"roles": [ANN]}, own)
+
+
+def test_override_and_mode_only_loosen(db: Database, repository: Repository) -> None:
+    db.sql("CREATE ROLE loader LOGIN; CREATE SCHEMA old; CREATE EXTENSION pg_buffercache")
+    privileges = (
+        "USAGE ON SCHEMA old",
+        f"CREATE ON DATABASE {db.name}",
+        "SET ON PARAMETER jit",
+        "SELECT ON pg_buffercache",
+    )
+    db.sql(*(f"GRANT {privilege} TO loader" for privilege in privileges))
+    loader = {"name": "loader", "login": True}
+    assert not repository.run({"roles": [loader]}, reconciliation_mode="additive").changed
+    shared = {"roles": [{**loader, "privilege_reconciliation": "additive"}]}
+    for count, privilege in enumerate(privileges):
+        result = repository.run(shared)
+        assert (result.suppressed_revoke_count, describe_failed_check(result, drift=True)) == (4 - count, "")
+        assert result.find_findings("override_unneeded") == []
+        db.sql(f"REVOKE {privilege} FROM loader")
+    assert repository.run(shared).find_findings("override_unneeded")
+    assert repository.is_green({"roles": [loader]})
+
+
+def test_backup_role_keeps_its_privileges_on_the_state_store(db: Database, repository: Repository) -> None:
+    shared = {"roles": [{**ANN, "until": "2099-01-01"}, {"name": "backup", "login": True}]}
+    repository.apply(shared)
+    db.state.execute(
+        "GRANT USAGE ON SCHEMA role_reconcile TO backup; GRANT SELECT ON ALL TABLES IN SCHEMA role_reconcile TO backup"
+    )
+    assert repository.is_green(shared, databases={"*": {}}, exclude_databases=None)
+
+
+def test_deleted_policy_and_password_are_no_longer_recorded(db: Database, repository: Repository) -> None:
+    policy = {
+        "name": "pg_read_all_data",
+        "external": True,
+        "temporary_access": {"eligible": "ann", "max_duration": "1h"},
+    }
+    repository.apply({"roles": [{**ANN, "managed_password": True, "state_reader": True}, policy]})
+    assert repository.is_green(*repository.export())
+    tables = {change["table"] for change in repository.apply({"ignore_roles": "ann"}).state_changes}
+    assert tables == {"temporary_access_policy", "managed_password"}
+
+
+def test_directory_users_of_another_task_are_not_drift_in_its_groups(db: Database, repository: Repository) -> None:
+    db.sql("CREATE ROLE oncall")
+    shared = {"roles": [{"name": "oncall", "external": True}]}
+    users = [{"role": "staff", "members": "dana", "manage_logins": True}, {"role": "oncall", "members": "dana"}]
+    repository.apply({"roles": [*shared["roles"], {"name": "staff"}], "memberships": users})
+    assert repository.is_green(shared)
+    db.sql("GRANT pg_read_all_data TO dana")
+    assert not repository.is_green(shared)
+
+
+def test_only_a_complete_manifest_calls_others_undeclared(db: Database, repository: Repository) -> None:
+    db.sql("CREATE ROLE other_team LOGIN")
+    partial = {"exclude_databases": None}
+    codes = {item["code"] for item in repository.run({"roles": [ANN]}, **partial).findings}
+    assert codes == {"roles_undeclared", "databases_undeclared"}
+    assert repository.run({"complete": False, "roles": [ANN]}, **partial).findings == []
+    assert repository.is_green({"complete": False, "roles": [ANN]}, **partial)
+    for options in ({}, partial):
+        unstated = repository.run({"complete": None, "roles": [ANN]}, check=True, **options)
+        assert "complete: true" in describe_failed_check(unstated, drift=True)
+        assert not describe_failed_check(unstated)
+
+
+def test_export_is_complete_only_without_a_filter(db: Database, repository: Repository) -> None:
+    db.sql('CREATE ROLE ann LOGIN; CREATE SCHEMA odd; CREATE TABLE odd.plain (); CREATE TABLE odd."a*b" ()')
+    db.sql('GRANT SELECT ON odd."a*b" TO ann, PUBLIC')
+    shared, own = repository.export()
+    assert (shared["complete"], own["ignore_schemas"]) == (True, ["odd"]) and repository.is_green(shared, own)
+    for options in ({"roles": ["ann"]}, {"schemas": ["public"]}, {"databases": [db.name], "exclude_databases": None}):
+        assert repository.export(**options)[0]["complete"] is False
+    assert "complete" not in db.run_export()["manifest"]
+
+    db.sql(
+        'SET allow_system_table_mods = on; CREATE TABLE pg_catalog."a*b" (); GRANT SELECT ON pg_catalog."a*b" TO ann'
+    )
+    assert repository.export()[0]["complete"] is False and repository.is_green(*repository.export())
+
+
+@UNCONNECTED
+def test_key_belongs_in_the_manifest_option_of_a_task_with_databases(db: Database) -> None:
+    db.rejects({"complete": True}, "databases: {shop: {}}")
+    db.rejects({"roles": []}, "Move it", databases={"shop": {"complete": True}})
+    db.rejects({"manifest": [{"complete": True}, {"complete": False}]}, "contradicts", databases={"shop": {}})
+    db.rejects({"roles": [{**ANN, "database_config": "unchanged"}]}, "must be a dict")
+
+
+def test_no_op_costs_at_most_two_more_round_trips(db: Database, repository: Repository) -> None:
+    db.sql("CREATE ROLE ann LOGIN; CREATE SCHEMA s; CREATE TABLE s.t (); CREATE EXTENSION pg_stat_statements")
+    counts = {}
+    for complete in (False, True):
+        with record_traffic(db.server.socket_directory, db.server.port) as (directory, connections):
+            shared = {"complete": complete, "roles": [ANN]}
+            assert not repository.run(shared, exclude_databases=None, login_unix_socket=directory).changed
+        counts[complete] = connections[0].round_trips
+    assert counts[True] <= counts[False] + 2

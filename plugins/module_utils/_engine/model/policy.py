@@ -327,6 +327,11 @@ class DefaultPrivilegeEntry:
     allows_existing: bool = False
     expired: bool = False
 
+    @property
+    def permits_existing(self) -> bool:
+        """Whether existing objects may have the privileges too."""
+        return self.allows_existing or not self.implied
+
 
 @dataclass(frozen=True)
 class DesiredRetirement:

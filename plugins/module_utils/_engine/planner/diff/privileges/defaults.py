@@ -31,7 +31,7 @@ from .declarations import Ancestry
 from .differences import compare_acl, sort_differences
 
 #: The kind of default privileges that applies to new objects of each kind.
-_COVERED_BY = {kind: default for default, kinds in DEFAULT_COVERS.items() for kind in kinds}
+COVERED_BY = {kind: default for default, kinds in DEFAULT_COVERS.items() for kind in kinds}
 
 
 class BoundDefaults(NamedTuple):
@@ -81,7 +81,7 @@ def bind_defaults(policy: Policy, snapshot: Snapshot) -> tuple[BoundDefaults, li
             (grantee,), privileges, entry.source, entry.present, entry.with_grant_option, expired=entry.expired
         )
         wanted[layer].append(bound)
-        if entry.allows_existing or not entry.implied:
+        if entry.permits_existing:
             permitted[layer].append(bound)
         if not entry.implied:
             required.add(owner)
@@ -119,7 +119,7 @@ def find_allowed(
     Returns:
         The privileges by grantee, with one item for each layer that applies.
     """
-    default_kind = _COVERED_BY.get(kind, "")
+    default_kind = COVERED_BY.get(kind, "")
     layers: list[Layer] = [(owner, schema, default_kind), (owner, None, default_kind)]
     for parent_schema, parent_owner in sorted(ancestry):
         if parent_schema != schema:

@@ -840,7 +840,8 @@ def _find_declaration(
         elif not (absent or revoked or _is_excepted(candidates, key, column, parent)):
             tolerating = [r for r in on_parent if r.column == column]
     permits: list[DefaultRule] = []
-    for place in {schema, None} if column is None else set():
+    withheld = not present and _is_withheld(candidates, key, parent)
+    for place in {schema, None} if column is None and not withheld else set():
         layer = [
             d
             for d in flat.defaults
@@ -857,6 +858,15 @@ def _find_declaration(
         bool(permits or tolerating),
         any(d.option for d in permits) or any(r.option for r in tolerating),
     )
+
+
+def _is_withheld(rules: list[Rule], key: Key, parent: Key | None) -> bool:
+    """Return whether only ``except`` keeps a grant from an object or its parent, which overrides default privileges."""
+    if parent is not None and _is_withheld(rules, parent, None):
+        if not any(r.present and r.column is None and r.is_about(parent) for r in rules):
+            return True
+    grants = [r for r in rules if r.present and replace(r, excepted=()).is_about(key)]
+    return any(not r.is_about(key) or r.excepts(parent) for r in grants)
 
 
 def _is_excepted(rules: list[Rule], key: Key, column: str | None, parent: Key | None) -> bool:

@@ -94,7 +94,8 @@ _OBJECT_EXCEPT: Option = {
     "in_effect": "none",
     "description": [
         "Names and patterns to exclude when C(name) is a pattern. Excluding a table also excludes its partitions and"
-        ' inheritance children. With C(name: "*"), the entry must also set C(future).',
+        " inheritance children. C(default_privileges) does not permit the privileges on an excluded object."
+        ' With C(name: "*"), the entry must also set C(future).',
     ],
 }
 

@@ -240,12 +240,19 @@ class _Binder:
                     by_object[location][key].append(index)
 
     def _index_exceptions(self, index: int, entry: GrantEntry) -> None:
-        """Register a granting entry for the parent and child tables that it excepts, even if it has expired."""
-        if not (entry.present or entry.expired):
+        """Register a granting entry for the objects that it excepts, even if it has expired."""
+        if not entry.excepted or not (entry.present or entry.expired):
             return
         for name in self._resolver.list_excepted_relatives(entry):
             for column in entry.columns or (None,):
                 self._excepted["table", str(entry.schema), column][name].append(index)
+
+        # This concerns the whole table even if the entry has columns, because a privilege on the table covers them.
+        bound = self._entries[index]
+        ruling_out = self._append(BoundEntry(bound.grantees, bound.privileges, bound.source, ruled_out=True))
+        for kind in entry.kinds:
+            for key in self._resolver.list_excepted(entry, kind):
+                self._matched[kind, str(entry.schema), None][key].append(ruling_out)
 
     def _spare_children(self, bound: BoundEntry, entry: GrantEntry) -> None:
         """Exempt the child tables that have an entry of their own from a recorded expiry."""

@@ -60,7 +60,7 @@ class DesiredPrivileges:
         tolerated: The privileges that it may keep but does not receive, because an entry grants them on a parent table.
         tolerated_option: The ``tolerated`` privileges whose grant option it may keep too.
         excepted: The privileges that ``except`` withholds on this table or on a parent, and that no entry grants.
-        ruled_out: The privileges that the entries for a parent table rule out, even if default privileges allow them.
+        ruled_out: The privileges that no default privilege permits, because of ``except`` or a parent table's entries.
         sources: The source locations of the entries for each privilege.
     """
 
@@ -106,6 +106,7 @@ class BoundEntry(NamedTuple):
         expired: Whether the entry revokes the privileges because they have expired.
         recorded: Whether the entry enforces an expiry from the state store, where columns have their own records.
         tolerated: Whether the entry only exempts a child table from the recorded expiry of its parent.
+        ruled_out: Whether the entry only keeps default privileges from permitting the privileges on excepted objects.
     """
 
     grantees: tuple[int, ...]
@@ -118,6 +119,7 @@ class BoundEntry(NamedTuple):
     expired: bool = False
     recorded: bool = False
     tolerated: bool = False
+    ruled_out: bool = False
 
 
 def combine_entries(entries: Sequence[BoundEntry], table_entries: Sequence[BoundEntry] = ()) -> Grantees:
@@ -172,10 +174,14 @@ def _combine_for_grantee(entries: tuple[BoundEntry, ...], table_entries: tuple[B
     wanted.granted -= wanted.absent
     wanted.option -= wanted.absent
     wanted.implied -= wanted.absent
+    wanted.ruled_out -= wanted.granted
     return wanted
 
 
 def _add_entry(wanted: DesiredPrivileges, entry: BoundEntry) -> None:
+    if entry.ruled_out:
+        wanted.ruled_out.update(entry.privileges)
+        return
     if entry.expired:
         wanted.expired.update(entry.privileges)
     elif entry.tolerated:

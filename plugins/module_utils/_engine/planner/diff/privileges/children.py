@@ -72,12 +72,13 @@ def _combine(own: DesiredPrivileges, parents: Sequence[DesiredPrivileges], ruled
         without_option=set(own.without_option),
         tolerated=set(own.tolerated),
         excepted=set(own.excepted),
-        ruled_out=set(ruled_out),
+        ruled_out=own.ruled_out | ruled_out,
     )
     for parent in parents:
         wanted.absent |= (parent.absent - parent.expired) & ruled_out
         wanted.expired |= parent.expired - wanted.granted - own.tolerated
         wanted.excepted |= parent.excepted & ruled_out
+        wanted.ruled_out |= parent.ruled_out - wanted.granted
         wanted.tolerated |= parent.granted | parent.tolerated
         wanted.tolerated_option |= parent.option | parent.tolerated_option
         wanted.without_option |= parent.without_option - wanted.option

@@ -84,7 +84,7 @@ def compare_acl(
         acl: The current ACL.
         grantees: The declared privileges.
         managed: Whether undeclared privileges are revoked.
-        allowed: Privileges that are neither granted nor revoked.
+        allowed: Privileges that are neither granted nor revoked, unless they are ruled out or exclusive.
         spared: Undeclared privileges that are kept although the object is managed.
         exclusive: Privileges that are revoked from every grantee without an entry, including PUBLIC.
         additive: Whether the run is in additive mode, in which PUBLIC keeps its undeclared privileges.
@@ -109,11 +109,10 @@ def compare_acl(
                 implied = implied - public_after
             yield from _find_missing(grantee, held, wanted, implied, is_owner=grantee == owner)
         if held and grantee != owner:
-            finder = _ExcessFinder(grantee, wanted, allowed)
             own_spared = spared.get(grantee, _EMPTY)
-            excess = finder.find(held, managed, own_spared)
+            excess = _ExcessFinder(grantee, wanted, allowed).find(held, managed, own_spared)
             if exclusive:
-                excess += finder.find_exclusive(held, exclusive, excess, own_spared)
+                excess += _ExcessFinder(grantee, wanted, allowed=()).find_exclusive(held, exclusive, excess, own_spared)
             yield from excess
 
 

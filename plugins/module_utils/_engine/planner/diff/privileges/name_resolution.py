@@ -132,9 +132,17 @@ class NameResolver:
                 objects += by_name.get(str(name), ())
         return objects
 
+    def list_excepted(self, entry: GrantEntry, kind: str) -> list[ObjectKey]:
+        """Return the objects of one kind that an entry's pattern would match without ``except``."""
+        keys: list[ObjectKey] = []
+        for name, items in self._objects[kind, str(entry.schema)].items():
+            if matches(name, str(entry.name)) and self._is_excepted(entry, kind, name):
+                keys += [get_object_key(kind, item) for item in self._exclude_extension_members(kind, items)]
+        return keys
+
     def list_excepted_relatives(self, entry: GrantEntry) -> list[str]:
         """Return the names of the parent and child tables that an entry excepts, unless it excepts an ancestor too."""
-        if not entry.excepted or "table" not in entry.kinds:
+        if "table" not in entry.kinds:
             return []
         inheritance = self._snapshot.inheritance
         names = []
@@ -224,10 +232,11 @@ class NameResolver:
 
     def _match(self, entry: GrantEntry, kind: str, schema: str) -> Iterator[Object]:
         for name, items in self._objects[kind, schema].items():
-            if not matches(name, str(entry.name)) or matches_any(name, entry.excepted):
-                continue
-            if kind != "table" or not self._has_excepted_ancestor(entry, name):
+            if matches(name, str(entry.name)) and not self._is_excepted(entry, kind, name):
                 yield from self._exclude_extension_members(kind, items)
+
+    def _is_excepted(self, entry: GrantEntry, kind: str, name: str) -> bool:
+        return matches_any(name, entry.excepted) or (kind == "table" and self._has_excepted_ancestor(entry, name))
 
     def _has_excepted_ancestor(self, entry: GrantEntry, name: str) -> bool:
         """Return whether ``except`` matches the name of a table's parent or other ancestor, in whichever schema."""

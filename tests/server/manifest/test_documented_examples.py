@@ -111,6 +111,7 @@ def test_documented_manifests_run(db: Database, example: Example) -> None:
     shows = result.changed or result.suppressed_revokes or "assertions" in manifest
     assert shows, "the example changes nothing"
     assert result.warnings == []
+    assert result.find_findings("permitted_by_default") == []
 
 
 def _list_other_manifests() -> list[Any]:
@@ -138,6 +139,7 @@ def test_other_manifests_cause_no_warnings(db: Database, manifest: dict[str, Any
     result = db.reconcile(text, check=True)
     assert not result.failed, result
     assert result.warnings == []
+    assert result.find_findings("permitted_by_default") == []
 
 
 @pytest.mark.slow

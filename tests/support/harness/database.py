@@ -23,8 +23,9 @@ UNCONNECTED = pytest.mark.versions(min=DEFAULT, max=DEFAULT)
 
 
 def list_export_warnings(result: Result) -> list[str]:
-    """Return the warnings of a run with an export, except the one that an export with no entries must cause."""
-    return [text for text in result.warnings if not text.endswith("so this run manages nothing")]
+    """Return the findings that a run with a fresh export must not have. An export with no entries must cause a warning."""
+    warnings = [text for text in result.warnings if not text.endswith("so this run manages nothing")]
+    return warnings + [note["message"] for note in result.find_findings("permitted_by_default")]
 
 
 class Database(TaskDatabase):

@@ -14,6 +14,7 @@ from typing import Any, NamedTuple
 
 from ..common.names import describe_object
 from ..common.privileges import KINDS, PUBLIC_OID
+from ..common.yaml_text import CommentedEntry
 from ..model.acl import Acl, default_acl
 from ..model.snapshot import PUBLIC_REF, DefaultAcl, Snapshot
 from ..output.grant_entries import order_privileges
@@ -216,12 +217,16 @@ class DefaultPrivilegeExporter:
 
     def list_entries(self) -> list[dict[str, Any]]:
         """Return the entries, ordered by owner and schema."""
-        entries = []
+        entries: list[dict[str, Any]] = []
+        is_explained = False
         for (owner, schema), grants in sorted(self._grants.items()):
-            entry: dict[str, Any] = {"owner": owner}
+            entry = CommentedEntry(owner=owner)
             if schema:
                 entry["schema"] = schema
             entry["grant"] = [grant.to_dict() for grant in sorted(grants, key=_Grant.get_sort_key)]
+            if not is_explained and any(not grant.absent for grant in grants):
+                entry.comment = "an owner's existing objects keep these privileges too, even if grants omits them"
+                is_explained = True
             entries.append(entry)
         return entries
 

@@ -16,6 +16,7 @@ from ..undeclared import note_undeclared_access
 from .children import warn_about_future_children, warn_about_row_security
 from .entries import warn_about_entries
 from .global_defaults import report_global_defaults
+from .permitted import note_permitted_privileges
 from .roles import collect_plan_warnings, note_expired_passwords
 from .triggers import report_remaining_triggers
 
@@ -32,6 +33,7 @@ def add_warnings(decision: Decision, scope: Scope) -> Decision:
     findings += note_undeclared_access(plan.skipped)
     findings += plan.findings
     findings += warn_about_entries(decision.desired, differences.comparison.compared, after)
+    findings += note_permitted_privileges(decision.desired, after, scope, differences.comparison.declarations)
     findings += report_remaining_triggers(before, after, scope.schemas)
     findings += note_expired_passwords(decision.desired, before)
     return replace(decision, plan=replace(plan, findings=tuple(findings)))

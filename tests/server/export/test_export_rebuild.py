@@ -86,6 +86,57 @@ def test_wildcards_survive_a_rename_and_cover_new_tables(db: Database, admin: di
     assert list_readable(db) == {"history", "events_2026", "rest", "new"}
 
 
+def test_wildcards_have_exceptions_where_that_is_shorter(db: Database, admin: dict[str, Any], tmp_path: Path) -> None:
+    migrate(db, admin, "; ".join(f"CREATE TABLE logs.{name} (id serial)" for name in ("a", "b", "c", "secret")))
+    migrate(db, admin, "GRANT SELECT ON logs.a, logs.b, logs.c TO bi; GRANT UPDATE ON logs.a, logs.b TO bi")
+    exported = db.export(tmp_path, wildcards=True, **admin)
+    grants = [each for each in exported.manifest["grants"] if each["role"] == "bi"]
+    assert [(each["privileges"], each["object"], each.get("future")) for each in grants] == [
+        ("SELECT", {"type": "table", "schema": "logs", "name": "*", "except": "secret"}, False),
+        ("UPDATE", {"type": "table", "schema": "logs", "name": ["a", "b"]}, None),
+    ]
+    assert exported["yaml"].count("tables at the next apply") == 1
+    assert "except" not in db.run_export(**admin)["yaml"]
+
+    migrate(db, admin, "CREATE TABLE logs.new (); REVOKE ALL ON ALL TABLES IN SCHEMA logs FROM bi")
+    db.converge(exported.manifest, **admin)
+    assert list_readable(db) == {"events", "events_2026", "rest", "a", "b", "c", "new"}
+
+
+@pytest.mark.parametrize(
+    ("statement", "excepted"),
+    [
+        ("REVOKE ALL ON logs.events, logs.events_2026, logs.rest FROM bi", ["events"]),
+        ("REVOKE ALL ON logs.events, logs.rest FROM bi", []),
+        ("REVOKE ALL ON logs.rest FROM bi", []),
+        (
+            "REVOKE ALL ON logs.events, logs.events_2026, logs.rest FROM bi;"
+            " ALTER DEFAULT PRIVILEGES GRANT SELECT ON TABLES TO bi",
+            [],
+        ),
+    ],
+    ids=["none", "one partition", "parent", "future partitions"],
+)
+def test_wildcards_except_a_parent_only_with_all_its_partitions(
+    db: Database, admin: dict[str, Any], tmp_path: Path, statement: str, excepted: list[str]
+) -> None:
+    migrate(db, admin, "; ".join(f"CREATE TABLE logs.{name} (); GRANT SELECT ON logs.{name} TO bi" for name in "abcde"))
+    migrate(db, admin, statement)
+    grants = db.export(tmp_path, wildcards=True, **admin).manifest["grants"]
+    assert [each["object"]["except"] for each in grants if "except" in each["object"]] == excepted
+
+
+@pytest.mark.parametrize(("secret", "excepted"), [("secret()", "secret"), ("a(int)", None)])
+def test_wildcards_do_not_except_an_overloaded_function(
+    db: Database, admin: dict[str, Any], tmp_path: Path, secret: str, excepted: str | None
+) -> None:
+    create = "CREATE FUNCTION logs.{} RETURNS int RETURN 1"
+    migrate(db, admin, "; ".join(map(create.format, ("a()", "b()", "c()"))))
+    migrate(db, admin, f"GRANT EXECUTE ON ALL FUNCTIONS IN SCHEMA logs TO bi; {create.format(secret)}")
+    grants = db.export(tmp_path, wildcards=True, **admin).manifest["grants"]
+    assert [each["object"].get("except") for each in grants if each["privileges"] == "EXECUTE"] == [excepted]
+
+
 def test_security_labels_on_objects_are_listed_as_omitted(db: Database, admin: dict[str, Any]) -> None:
     # SECURITY LABEL needs a loaded provider.
     db.sql("INSERT INTO pg_seclabel VALUES ('logs.events'::regclass, 'pg_class'::regclass, 1, 'anon', 'MASKED')")

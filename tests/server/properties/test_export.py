@@ -50,6 +50,9 @@ def databases(draw: st.DrawFn, version: int) -> Case:
     world.make_defaults(2)
     for _number in range(draw(st.integers(0, 4))):
         _grant_on_all(draw, world)
+    for schema in world.schemas:
+        if draw(st.booleans()):
+            world.setup.append(f"CREATE TABLE {quote(schema)}.later (a serial)")
     world.make_grants("", 3)
     return Case(world.setup, {}, {})
 

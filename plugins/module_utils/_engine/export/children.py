@@ -18,6 +18,7 @@ from collections.abc import Collection, Iterator, Sequence
 from dataclasses import replace
 from typing import NamedTuple
 
+from ..common.grouping import group_by
 from ..common.names import describe_object
 from ..common.privileges import COVERS
 from ..model.acl import Acl
@@ -62,7 +63,14 @@ class ChildGrants:
         self._exported = exported
         parents = {family.parent.oid for family in self._inheritance.families}
         schemas = {family.parent.table.schema for family in self._inheritance.families}
-        self._parent_names = {family.parent.table.name for family in self._inheritance.families}
+        self._parents_by_name = group_by(
+            {family.parent.table for family in self._inheritance.families}, lambda table: table.name
+        )
+        #: The grantees and privileges of the default privileges on tables.
+        self._by_default: set[tuple[int, str]] = set()
+        for row in state.default_acls:
+            if row.kind == "table":
+                self._by_default.update((entry.grantee, entry.privilege) for entry in row.acl.entries)
         #: The group of each parent and of its columns, by OID and column name.
         self._parent_groups: dict[tuple[int, str | None], ObjectGroup] = {}
         for group in state.groups:
@@ -101,11 +109,22 @@ class ChildGrants:
         is_exact = self._matches[schema, prefix] == self._matching_descendants[schema, prefix, parent]
         return f"{prefix}*" if is_exact else None
 
-    def can_be_excepted(self, group: ObjectGroup, item: Object) -> bool:
-        """Return whether ``except`` can list an object. It would also cover the children of any table of that name."""
-        if item.name in self._parent_names:
-            return False
-        return not self.is_child(group, item)
+    def can_be_excepted(self, name: str, grantee: int, privilege: str) -> bool:
+        """Return whether ``except`` can list a name, given that it also covers the children of any table of that name.
+
+        None of them may have the privilege, and no default privilege may grant it on the next one.
+        """
+        for parent in self._parents_by_name.get(name, ()):
+            if (grantee, privilege) in self._by_default:
+                return False
+            if any(privilege in acl.of(grantee) for acl in self._descendant_acls[parent].values()):
+                return False
+        return True
+
+    def has_ancestor_named(self, group: ObjectGroup, item: Object, names: Collection[str]) -> bool:
+        """Return whether a table has an ancestor with one of these names, in whichever schema."""
+        ancestors = self._inheritance.find_ancestors(TableName(self._get_schema(group), item.name))
+        return any(ancestor.table.name in names for ancestor in ancestors)
 
     def is_child(self, group: ObjectGroup, item: Object) -> bool:
         """Return whether an object is a partition or an inheritance child."""

@@ -15,7 +15,6 @@ from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 from typing import NamedTuple
 
-from ..common.grouping import group_by
 from ..common.privileges import COVERS, KINDS, PUBLIC_OID
 from ..model.object_id import ObjectId
 from ..model.snapshot import PUBLIC_REF, Object, ObjectGroup
@@ -202,18 +201,50 @@ class SchemaExporter:
     def _export_common_privileges(
         self, object_type: str, grantee: int, holdings: Sequence[_Holding], written: Privileges
     ) -> Privileges:
-        """Write and return the other privileges that a grantee has on all objects. They imply no default privileges."""
-        if not holdings:
-            return {}
-        supported = KINDS[COVERS[object_type][0]].privileges.keys() - written.keys()
-        shared = set.intersection(*(set(held.items()) for _group, held in holdings))
-        common = {privilege: option for privilege, option in shared if privilege in supported}
-        for option, privileges in group_by(common, common.__getitem__).items():
-            role = self._roles.get_name(grantee)
-            self._writer.entries.add_all(role, object_type, self._name, privileges, option=option, future=False)
-        if "INSERT" in common:
-            self._context.record_insert(grantee, _list_objects(group for group, _held in holdings))
+        """Write and return a grantee's other privileges on all or most objects. They imply no default privileges."""
+        wildcards: dict[_Wildcard, list[str]] = defaultdict(list)
+        common = {}
+        for privilege in sorted(KINDS[COVERS[object_type][0]].privileges.keys() - written.keys()):
+            wildcard = self._choose_wildcard(grantee, holdings, privilege)
+            if wildcard is None:
+                continue
+            wildcards[wildcard].append(privilege)
+            common[privilege] = wildcard.grant_option
+            if privilege == "INSERT":
+                having, _lacking = _split_by_privilege(grantee, holdings, privilege)
+                self._context.record_insert(grantee, _list_objects(having))
+
+        role = self._roles.get_name(grantee)
+        for (option, excepted), privileges in wildcards.items():
+            self._writer.entries.add_all(
+                role, object_type, self._name, privileges, option=option, excepted=excepted, future=False
+            )
         return common
+
+    def _choose_wildcard(self, grantee: int, holdings: Sequence[_Holding], privilege: str) -> _Wildcard | None:
+        """Return a wildcard for a privilege if all objects have it alike, or if that is shorter than their names."""
+        options = [held[privilege] for _group, held in holdings if privilege in held]
+        if not options:
+            return None
+        grant_option = all(options)
+        covered = [group for group, held in holdings if held.get(privilege) is grant_option]
+        if len(covered) == len(holdings):
+            return _Wildcard(grant_option)
+
+        _having, lacking = _split_by_privilege(grantee, holdings, privilege)
+        # A list needs no names for partitions or for implied USAGE.
+        implied = self._context.implied_usage[grantee] if privilege == "USAGE" else ()
+        listed = 0
+        for group in covered:
+            for item in group.members.objects():
+                is_implied = group.kind == "sequence" and item.oid in implied
+                if not is_implied and not self._context.children.is_child(group, item):
+                    listed += 1
+        most = listed - 2  # With the asterisk, the entry must have fewer names than the list.
+        if most < 0:
+            return None
+        excepted = self._list_exceptions(grantee, privilege, lacking, most)
+        return None if excepted is None else _Wildcard(grant_option, excepted)
 
     def _list_wildcard_candidates(self, object_type: str, grantee: int) -> list[str]:
         supported = KINDS[COVERS[object_type][0]].privileges.keys()
@@ -227,19 +258,14 @@ class SchemaExporter:
         Returns:
             The names that the entry must except, or None if the privilege needs named entries instead.
         """
-        having = []
-        lacking = []
-        for group, held in holdings:
-            if grant_option and held.get(privilege) is False:
-                # An entry cannot restrict the grant option to future objects.
-                return None
-            held_as_owner = group.owner == grantee and privilege in group.acl.of(grantee)
-            if privilege in held or held_as_owner:
-                having.append(group)
-            else:
-                lacking.append(group)
-
-        excepted = self._list_exceptions(object_type, having, lacking)
+        if grant_option and any(held.get(privilege) is False for _group, held in holdings):
+            # An entry cannot restrict the grant option to future objects.
+            return None
+        having, lacking = _split_by_privilege(grantee, holdings, privilege)
+        count = _count_objects(lacking)
+        if count > _count_objects(having) or (count and object_type == "function"):
+            return None
+        excepted = self._list_exceptions(grantee, privilege, lacking, most=count)
         if excepted is None:
             return None
         if object_type == "table" and privilege == "INSERT":
@@ -248,19 +274,26 @@ class SchemaExporter:
         return excepted
 
     def _list_exceptions(
-        self, object_type: str, having: Sequence[ObjectGroup], lacking: Sequence[ObjectGroup]
+        self, grantee: int, privilege: str, lacking: Sequence[ObjectGroup], most: int
     ) -> tuple[str, ...] | None:
-        """Return the names of the objects in ``lacking``, or None if it is better to name those in ``having``."""
-        count = _count_objects(lacking)
-        if count > _count_objects(having) or (count and object_type == "function"):
-            return None
-        names = []
+        """Return up to ``most`` names for ``except`` that exclude exactly these objects, or None if there are none."""
+        context = self._context
+        names: set[str] = set()
+        children = []
         for group in lacking:
             for item in group.members.objects():
-                if not self._context.can_name(group, item) or not self._context.children.can_be_excepted(group, item):
+                if context.children.is_child(group, item):
+                    children.append((group, item))  # Retention would soon drop a child that the list named.
+                    continue
+                is_overloaded = context.get_object_name(group, item) != item.name
+                if len(names) == most or is_overloaded or not context.can_name(group, item):
                     return None
-                names.append(item.name)
-        return tuple(sorted(names))
+                if not context.children.can_be_excepted(item.name, grantee, privilege):
+                    return None
+                names.add(item.name)
+        if all(context.children.has_ancestor_named(group, item, names) for group, item in children):
+            return tuple(sorted(names))
+        return None
 
     # ---- USAGE on sequences, which INSERT implies
 
@@ -348,6 +381,21 @@ def _get_holding(group: ObjectGroup, grantee: int) -> _Holding:
     if grantee == group.owner:
         return _Holding(group, {})
     return _Holding(group, get_privileges(group.acl, grantee))
+
+
+def _split_by_privilege(
+    grantee: int, holdings: Iterable[_Holding], privilege: str
+) -> tuple[list[ObjectGroup], list[ObjectGroup]]:
+    """Return the groups on which a grantee has a privilege, if only as their owner, and the other groups."""
+    having = []
+    lacking = []
+    for group, held in holdings:
+        held_as_owner = group.owner == grantee and privilege in group.acl.of(grantee)
+        if privilege in held or held_as_owner:
+            having.append(group)
+        else:
+            lacking.append(group)
+    return having, lacking
 
 
 def _without(privileges: Privileges, names: Iterable[str]) -> Privileges:

@@ -282,7 +282,10 @@ def _make_target(grant: _Grant) -> dict[str, Any]:
 
 
 def _choose_comment(grant: _Grant, counts: Mapping[tuple[str, str], int]) -> str | None:
-    """Return a comment for an entry that bypasses a parent, revokes implied USAGE, or names every object."""
+    """Return a comment for an entry that does more or less than it appears to."""
+    if grant.present and not grant.future:
+        objects = "new and renamed" if grant.exceptions else "new"
+        return f'"*" reaches {objects} {grant.type}s at the next apply, despite future: false'
     if grant.bypasses_parent:
         return "granted on a partition or child table, but not on its parent"
     if not grant.present and grant.privileges == ("USAGE",) and _PUBLIC not in grant.roles:

@@ -64,7 +64,8 @@ EXPORT_OPTIONS: Options = {
         "default": False,
         "description": [
             "Whether to write C(*) wherever a role has a privilege on all tables, sequences, functions or types of a"
-            " schema. The manifest then remains valid if one of them is renamed or dropped.",
+            " schema, or on so many that C(except) is shorter than a list. The manifest then remains valid if"
+            " one of them is renamed or dropped.",
             "B(Such an entry also covers future objects), on which the next run grants the privilege. By default, an"
             " export writes C(*) only where default privileges already cover them, and for dated partitions.",
         ],

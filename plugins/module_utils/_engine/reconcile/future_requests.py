@@ -32,6 +32,7 @@ from ..model.prediction.predict import predict
 from ..model.temporary_access import HeldPrivilege
 from ..planner.checks.access_requests import check_group
 from ..planner.checks.permissions.authority import Authority
+from ..planner.checks.permissions.hints import list_problems
 from ..planner.checks.permissions.memberships import authorize_members
 from ..planner.checks.permissions.runners import add_runners
 from ..planner.diff.roles.memberships import is_eligible
@@ -214,7 +215,7 @@ class _FutureRequests:
         if not state.can_manage_roles:
             return []
         problems = list(check_admin_login(state))
-        problems += authorize_members(additions[:1], state, Authority(state)).problems
+        problems += list_problems(authorize_members(additions[:1], state, Authority(state)).denied)
         store_problem = self._proposal.inspection.records.status.write_problem
         if store_problem is not None and store_problem not in self._proposal.decision.problems:
             problems.append(store_problem)

@@ -42,12 +42,12 @@ from .other_databases import add_other_databases, check_other_databases
 from .permissions.authority import Authority
 from .permissions.defaults import authorize_defaults
 from .permissions.grantors import resolve_grant_chains
-from .permissions.hints import harmonize_hints, suggest_membership
+from .permissions.hints import DeniedChange, harmonize_hints, list_problems, suggest_membership
 from .permissions.memberships import authorize_members
 from .permissions.owners import authorize_transfers
 from .permissions.privileges import authorize_privileges, describe_target
 from .permissions.retirements import check_retirement_permissions, plan_transient_memberships
-from .permissions.roles import check_roles
+from .permissions.roles import check_roles, list_role_problems
 from .permissions.runners import add_runners
 from .permissions.schemas import authorize_schemas
 from .permissions.settings import check_setting_permissions
@@ -63,6 +63,7 @@ class CheckedChanges(NamedTuple):
         authority: The authority in effect for the plan's grants and revokes, or None if there was nothing to check.
         warnings: Warnings for the result.
         skipped: The changes that were omitted because only the provider can make them.
+        denied: The changes to roles, memberships and privileges that cause some of the problems.
     """
 
     changes: tuple[Change, ...]
@@ -70,6 +71,7 @@ class CheckedChanges(NamedTuple):
     authority: Authority | None = None
     warnings: tuple[Finding, ...] = ()
     skipped: tuple[SkippedChange, ...] = ()
+    denied: tuple[DeniedChange, ...] = ()
 
 
 def check_feasibility(differences: Differences, policy: DesiredState, options: PolicyOptions) -> CheckedChanges:
@@ -77,12 +79,13 @@ def check_feasibility(differences: Differences, policy: DesiredState, options: P
     with_roles = differences.with_roles
     prepared = differences.prepared
     authority = Authority(with_roles, first=differences.before)
-    problems = _check_role_changes(differences, options.mode, authority)
+    problems, denied_roles = _check_role_changes(differences, options.mode, authority)
 
     problems += differences.membership_problems
-    problems += _check_ignored_roles(differences.members, FilterContext(policy, with_roles, options))
+    denied_members = _check_ignored_roles(differences.members, FilterContext(policy, with_roles, options))
     memberships = authorize_members(differences.members, with_roles, authority)
-    problems += memberships.problems
+    denied_members += memberships.denied
+    problems += list_problems(denied_members)
 
     schemas, denied = authorize_schemas(differences.schemas, with_roles, memberships.authority)
     problems += denied
@@ -92,22 +95,23 @@ def check_feasibility(differences: Differences, policy: DesiredState, options: P
     problems += differences.object_problems
 
     authority = memberships.authority.with_changes(differences.privileges, prepared)
-    privileges, unresolved = resolve_grant_chains(
+    privileges, denied_privileges = resolve_grant_chains(
         differences.privileges, differences.comparison.with_other_grantors, prepared, authority
     )
-    if unresolved:
-        problems += unresolved
-    else:
-        problems += _check_ignored_roles(privileges, FilterContext(policy, prepared, options))
-    privileges, denied = authorize_privileges(preserve_column_privileges(privileges, prepared), prepared, authority)
-    problems += denied
+    if not denied_privileges:
+        denied_privileges = _check_ignored_roles(privileges, FilterContext(policy, prepared, options))
+    privileges = preserve_column_privileges(privileges, prepared)
+    privileges, unauthorized = authorize_privileges(privileges, prepared, authority)
+    denied_privileges += unauthorized
+    problems += list_problems(denied_privileges)
     # A reviewer never applies the plan, so its preview includes these default privileges too.
     is_denied = any(problem.code == INSUFFICIENT_PRIVILEGE for problem in problems)
     is_review = is_denied and not authority.has_attribute(prepared.server.current_user, "createrole")
     defaults = authorize_defaults(privileges, prepared, authority, keep_optional=is_review)
-    problems += defaults.problems
+    problems += list_problems(defaults.denied)
 
-    problems += check_setting_permissions(differences.roles, differences.before)
+    denied_settings = check_setting_permissions(differences.roles, differences.before)
+    problems += list_problems(denied_settings)
     problems += check_admin_settings(differences.roles, prepared)
     problems += check_admin_labels(differences.roles, prepared)
 
@@ -121,21 +125,27 @@ def check_feasibility(differences: Differences, policy: DesiredState, options: P
     warnings = _warn_about_skipped_defaults(defaults.skipped_owners, prepared, authority)
     warnings = add_runners(warnings, differences.before, policy.retirements)
     return CheckedChanges(
-        changes, tuple(harmonize_hints(problems)), authority, tuple(warnings), tuple(defaults.skipped)
+        changes,
+        tuple(harmonize_hints(problems)),
+        authority,
+        tuple(warnings),
+        tuple(defaults.skipped),
+        (*denied_roles, *denied_members, *denied_privileges, *defaults.denied, *denied_settings),
     )
 
 
-def _check_role_changes(differences: Differences, mode: str, authority: Authority) -> list[Finding]:
+def _check_role_changes(
+    differences: Differences, mode: str, authority: Authority
+) -> tuple[list[Finding], list[DeniedChange]]:
     skipped = () if mode == "additive" else differences.skipped
     drops = select(differences.retired, DropRole)
     # Self-protection comes first, because it determines the error code and other problems can result from it.
     problems = check_protected_roles(differences.roles, skipped, differences.before, differences.with_roles, drops)
     protected_roles = {problem.role for problem in problems}
     problems += differences.role_problems
-    for problem in check_roles(differences.roles, differences.before, authority):
-        if problem.role not in protected_roles:
-            problems.append(problem)
-    return problems
+    denied = check_roles(differences.roles, differences.before, authority)
+    denied = [item for item in denied if item.problem.role not in protected_roles]
+    return problems + list_role_problems(denied), denied
 
 
 def _check_retirements(
@@ -201,8 +211,9 @@ def _collect_names(changes: Iterable[Change]) -> set[str]:
     return names
 
 
-def _check_ignored_roles(changes: Iterable[Change], context: FilterContext) -> list[Finding]:
-    """Return a problem for each prerequisite change whose statement would have to name an ignored role."""
+def _check_ignored_roles(changes: Iterable[Change], context: FilterContext) -> list[DeniedChange]:
+    """Return the prerequisite changes whose statements would have to name an ignored role."""
+    denied = []
     problems: dict[tuple[str, str], Finding] = {}
     for change in changes:
         if not names_ignored_role(change, context):
@@ -224,5 +235,5 @@ def _check_ignored_roles(changes: Iterable[Change], context: FilterContext) -> l
         message = f"{fact}, but one of these roles is in ignore_roles"
         hint = f"{remedy}, or remove the role from ignore_roles."
         problem = Finding(role=role, object=label, message=message, hint=hint, code="dependent_privileges")
-        problems.setdefault((role, label), problem)
-    return list(problems.values())
+        denied.append(DeniedChange(change, problems.setdefault((role, label), problem)))
+    return denied

@@ -40,6 +40,7 @@ from ...model.state_changes import SetStateReader
 from ...model.statement import Section, Statement
 from ..checks.permissions.authority import Authority
 from ..checks.permissions.defaults import authorize_defaults
+from ..checks.permissions.hints import list_problems
 from ..checks.permissions.owners import authorize_transfers
 from ..checks.permissions.schemas import authorize_schemas
 from ..sql.order import compose_statements, format_sql, switch_roles
@@ -104,7 +105,8 @@ def compose_undo(
     object_owners = _restore_owners(_invert_object_owners(plan), authorize_transfers, prepared, authority)
     privileges = restore_privileges(plan, before, prepared, authority, [*schema_owners.kept, *object_owners.kept])
     defaults = authorize_defaults(restore_defaults(plan, before), prepared, authority)
-    denied_owners = {problem.role for problem in defaults.problems}
+    default_problems = list_problems(defaults.denied)
+    denied_owners = {problem.role for problem in default_problems}
     permitted_defaults = []
     for change in defaults.changes:
         if not (isinstance(change, (GrantDefault, RevokeDefault)) and change.owner.name in denied_owners):
@@ -133,7 +135,7 @@ def compose_undo(
 
     limitations += memberships.limitations
     limitations += privileges.limitations
-    denied = (*schema_owners.problems, *object_owners.problems, *privileges.problems, *defaults.problems)
+    denied = (*schema_owners.problems, *object_owners.problems, *privileges.problems, *default_problems)
     for problem in denied:
         limitations.append(f"the admin login cannot restore this: {problem.text}")
     nonempty_blocks = tuple((heading, tuple(statements)) for heading, statements in blocks if statements)

@@ -121,7 +121,8 @@ def restore_privileges(
     undo = PrivilegeUndo([], [], [], [])
     for position in sorted(by_position):
         merged = merge_columns(by_position[position])
-        changes, problems = authorize_privileges(merged, prepared, authority, earlier_changes=plan.changes)
+        changes, denied = authorize_privileges(merged, prepared, authority, earlier_changes=plan.changes)
+        problems = [item.problem for item in denied]
         stages = undo.schema_grants if position[0] == _SCHEMA_GRANTS else undo.stages
         stages.append(_omit_denied(changes, problems))
         undo.problems.extend(problems)

@@ -29,13 +29,13 @@ class AuthorizedDefaults(NamedTuple):
 
     Attributes:
         changes: The changes, with ``run_as`` set where necessary.
-        problems: One problem for each owner whose required changes the admin login cannot make.
+        denied: The required changes that the admin login cannot make. Those of one owner share a problem.
         skipped_owners: The owners whose optional changes were omitted for the same reason.
         skipped: The optional revocations that were omitted because only the provider can make them.
     """
 
     changes: list[Change]
-    problems: list[Finding]
+    denied: list[hints.DeniedChange]
     skipped_owners: list[RoleRef]
     skipped: list[SkippedChange]
 
@@ -49,6 +49,7 @@ def authorize_defaults(
     """
     authorized: list[Change] = []
     problems: dict[RoleRef, Finding] = {}
+    denied: list[hints.DeniedChange] = []
     skipped_owners: dict[RoleRef, None] = {}
     skipped: list[SkippedChange] = []
     for change in changes:
@@ -66,7 +67,8 @@ def authorize_defaults(
             authorized.append(change)
             if change.owner not in problems:
                 problems[change.owner] = _report_denied(change.owner, state, authority)
-    return AuthorizedDefaults(authorized, list(problems.values()), list(skipped_owners), skipped)
+            denied.append(hints.DeniedChange(change, problems[change.owner]))
+    return AuthorizedDefaults(authorized, denied, list(skipped_owners), skipped)
 
 
 def _can_alter_for(owner: RoleRef, state: Snapshot, authority: Authority) -> bool:

@@ -18,7 +18,7 @@ from ....model.snapshot import Snapshot
 from ....model.state_changes import SetExpiry
 from ...decision import Decision
 from .authority import Authority
-from .hints import suggest_predefined_roles
+from .hints import list_problems, suggest_predefined_roles
 from .memberships import authorize_members
 from .privileges import authorize_privileges
 
@@ -35,12 +35,12 @@ def check_expiry_permissions(decision: Decision) -> Decision:
     authority = Authority(state)
 
     removals = list(dict.fromkeys(select(plan.scheduled_revokes, RemoveMember)))
-    membership_problems = authorize_members(removals, state, authority).problems
+    denied_removals = authorize_members(removals, state, authority).denied
     revokes = [replace(change, run_as=None) for change in select(plan.scheduled_revokes, Revoke)]
-    _changes, privilege_problems = authorize_privileges(revokes, state, authority)
+    _changes, denied_revokes = authorize_privileges(revokes, state, authority)
 
     problems = list(decision.problems)
-    for problem in membership_problems + privilege_problems:
+    for problem in list_problems(denied_removals + denied_revokes):
         problems.append(replace(problem, message=f"the expiry could not be enforced: {problem.message}"))
     warnings = (*plan.findings, *_warn_about_sessions(plan, state, authority))
     return replace(decision, plan=replace(plan, findings=warnings), problems=tuple(problems))

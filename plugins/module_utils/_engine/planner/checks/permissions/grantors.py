@@ -37,13 +37,13 @@ from ...diff.privileges.acl_changes import make_grants, make_revokes
 from ...diff.privileges.columns import TableRevokes
 from ...diff.privileges.objects import ObjectSet
 from .authority import Authority
-from .hints import suggest_membership
+from .hints import DeniedChange, suggest_membership
 from .privileges import describe_target
 
 
 def resolve_grant_chains(
     changes: Sequence[Change], object_sets: Sequence[ObjectSet], state: Snapshot, authority: Authority
-) -> tuple[list[Change], list[Finding]]:
+) -> tuple[list[Change], list[DeniedChange]]:
     """Extend privilege changes so that they work on objects with grantors other than the owner.
 
     Args:
@@ -53,7 +53,7 @@ def resolve_grant_chains(
         authority: The authority in effect when the changes run.
 
     Returns:
-        The changes, and a problem for each privilege that cannot be revoked or that its grantee must not lose.
+        The changes, and the revocations that are impossible or whose grantee must not lose the privilege.
     """
     if not object_sets:
         return list(changes), []
@@ -65,7 +65,7 @@ def resolve_grant_chains(
         else:
             resolved.append(change)
 
-    problems: list[Finding] = []
+    denied: list[DeniedChange] = []
     acls = AclLookup(state)
     # Tables come first, because a REVOKE on a table also affects its columns.
     for on_columns in (False, True):
@@ -76,11 +76,11 @@ def resolve_grant_chains(
             object_set_changes = by_object_set.pop(_get_object_set_key(object_set.target), [])
             resolver = _ChainResolver(object_set, object_set_changes, table_revokes, acls, state, authority)
             resolved += resolver.resolve()
-            problems += resolver.problems
+            denied += resolver.denied
 
     for unaffected in by_object_set.values():
         resolved += unaffected
-    return resolved, problems
+    return resolved, denied
 
 
 def _get_object_set_key(target: Target) -> object:
@@ -92,7 +92,7 @@ class _ChainResolver:
     """Resolves the grant chains of one object set, as described in the module's docstring.
 
     Attributes:
-        problems: The problems that ``resolve`` has found.
+        denied: The revocations that ``resolve`` has found to be impossible.
     """
 
     def __init__(
@@ -104,7 +104,7 @@ class _ChainResolver:
         state: Snapshot,
         authority: Authority,
     ) -> None:
-        self.problems: list[Finding] = []
+        self.denied: list[DeniedChange] = []
         self._object_set = object_set
         self._changes = changes
         self._acls = acls
@@ -187,7 +187,8 @@ class _ChainResolver:
                     for entries in (remaining, self._planned, regranted):
                         acl.grant(entries, replacement, grantable)
                 else:
-                    self.problems.append(self._report_unmanaged(entry))
+                    (revoke,) = make_revokes(self._target, [entry], self._state, compensating=True)
+                    self.denied.append(DeniedChange(revoke, self._report_unmanaged(entry)))
         return revoked, regranted
 
     def _find_dependents(self) -> Entries:
@@ -237,14 +238,14 @@ class _ChainResolver:
             else:
                 reason = f'role "{blocker}" can still grant it, as a superuser or through another role'
                 hint = f'Remove SUPERUSER or that membership from "{blocker}" for this run.'
-                self.problems.append(_report_irrevocable(change, reason, hint))
+                self.denied.append(DeniedChange(change, _report_irrevocable(change, reason, hint)))
 
         owner_changes, after_cascade = self._cascade(cascading)
         changes: list[Change] = []
         for change in feasible:
             cascaded = [entry for entry in list_entries(change) if entry.needs in cascading]
             if any(entry in after_cascade for entry in cascaded):
-                self.problems.append(self._report_circular(change))
+                self.denied.append(DeniedChange(change, self._report_circular(change)))
                 continue
             covered = frozenset(entry.privilege for entry in cascaded)
             uncovered = change.privileges - covered

@@ -11,7 +11,7 @@ from __future__ import annotations
 import json
 from collections.abc import Iterable, Iterator, Mapping, Set
 from dataclasses import replace
-from typing import Any
+from typing import Any, NamedTuple
 
 from ....common.findings import INSUFFICIENT_PRIVILEGE, Finding
 from ....common.grouping import select
@@ -25,6 +25,7 @@ from ....common.remedies import (
     Remedy,
 )
 from ....model import quoting
+from ....model.changes import Change
 from ....model.memberships import DATABASE_OWNER
 from ....model.options import PolicyOptions
 from ....model.policy import Policy
@@ -39,6 +40,18 @@ _ADMIN = (("ADMIN", "TRUE"),)
 
 #: The options of the membership that the creator of a role gets.
 ADMIN_ONLY = (*_ADMIN, ("INHERIT", "FALSE"), ("SET", "FALSE"))
+
+
+class DeniedChange(NamedTuple):
+    """A change that the admin login cannot make, and one reason for that."""
+
+    change: Change
+    problem: Finding
+
+
+def list_problems(denied: Iterable[DeniedChange]) -> list[Finding]:
+    """Return the distinct problems of denied changes."""
+    return list(dict.fromkeys(item.problem for item in denied))
 
 
 def report_denied(

@@ -28,6 +28,7 @@ from ....model.snapshot import RoleRef, Snapshot
 from ...sql.memberships import compose_membership_revokes
 from . import hints
 from .authority import Authority
+from .hints import DeniedChange
 
 
 class AuthorizedMemberships(NamedTuple):
@@ -35,12 +36,12 @@ class AuthorizedMemberships(NamedTuple):
 
     Attributes:
         changes: The changes, in an order in which the admin login can make them.
-        problems: One problem for each change that it cannot make.
+        denied: The changes that it cannot make.
         authority: The authority after all grants, but before the late revokes.
     """
 
     changes: list[Change]
-    problems: list[Finding]
+    denied: list[DeniedChange]
     authority: Authority
 
 
@@ -57,11 +58,11 @@ def authorize_members(changes: Sequence[Change], state: Snapshot, authority: Aut
     late_revokes = _authorize_revokes(phases.late_revokes, state, grants.authority)
 
     ordered: list[Change] = []
-    problems: list[Finding] = []
+    denied: list[DeniedChange] = []
     for phase in (regrants, early_revokes, grants, late_revokes):
         ordered += phase.changes
-        problems += phase.problems
-    return AuthorizedMemberships(ordered, problems, grants.authority)
+        denied += phase.denied
+    return AuthorizedMemberships(ordered, denied, grants.authority)
 
 
 def _authorize_grants(changes: list[AddMember], state: Snapshot, authority: Authority) -> AuthorizedMemberships:
@@ -70,20 +71,20 @@ def _authorize_grants(changes: list[AddMember], state: Snapshot, authority: Auth
     pending = changes
     while pending:
         allowed = []
+        waiting = []
         denied = []
-        problems = []
         for change in pending:
             problem = _check_change(change, state, authority)
             if problem is None:
                 allowed.append(_name_grantor(change, state, authority))
             else:
-                denied.append(change)
-                problems.append(problem)
+                waiting.append(change)
+                denied.append(DeniedChange(change, problem))
         if not allowed:
-            return AuthorizedMemberships([*ordered, *denied], problems, authority)
+            return AuthorizedMemberships([*ordered, *waiting], denied, authority)
         ordered += allowed
         authority = authority.with_changes(allowed)
-        pending = denied
+        pending = waiting
     return AuthorizedMemberships(ordered, [], authority)
 
 
@@ -104,17 +105,17 @@ def _name_grantor(change: AddMember, state: Snapshot, authority: Authority) -> A
 def _authorize_revokes(changes: Sequence[RemoveMember], state: Snapshot, authority: Authority) -> AuthorizedMemberships:
     """Check revokes in sequence, because one revoke can cost the admin login the permission for another."""
     allowed = []
-    problems = []
+    denied = []
     for change in changes:
         problem = _check_change(change, state, authority)
         if problem is not None:
-            problems.append(problem)
+            denied.append(DeniedChange(change, problem))
             continue
         allowed.append(change)
         # Rebuilding the authority is expensive, so do it only if the revoke can affect the admin login.
         if change.member.oid in authority.find_groups(state.server.current_user):
             authority = authority.with_changes([change])
-    return AuthorizedMemberships(list(changes), problems, authority.with_changes(allowed))
+    return AuthorizedMemberships(list(changes), denied, authority.with_changes(allowed))
 
 
 def _check_change(change: AddMember | RemoveMember, state: Snapshot, authority: Authority) -> Finding | None:

@@ -32,6 +32,7 @@ from ....model.snapshot import Object, RoleRef, Snapshot
 from ....model.statement import Statement
 from . import hints
 from .authority import Authority
+from .hints import DeniedChange
 
 #: An identifier in a list of type names. The second group matches if the identifier is a schema name.
 _IDENTIFIER = re.compile(r'("(?:[^"]|"")*"|[^\s",.]+)(\.)?')
@@ -39,7 +40,7 @@ _IDENTIFIER = re.compile(r'("(?:[^"]|"")*"|[^\s",.]+)(\.)?')
 
 def authorize_privileges(
     changes: Sequence[Change], state: Snapshot, authority: Authority, *, earlier_changes: Sequence[Change] = ()
-) -> tuple[list[Change], list[Finding]]:
+) -> tuple[list[Change], list[DeniedChange]]:
     """Choose the role that runs each grant and revoke. Other changes pass through unmodified.
 
     If that role lacks USAGE on the object's schema, it is granted USAGE for the duration of its statements.
@@ -51,12 +52,12 @@ def authorize_privileges(
         earlier_changes: The changes that have run since the ACLs in ``state`` were read.
 
     Returns:
-        The changes with ``run_as`` set, and a problem for each change that cannot be made.
+        The changes with ``run_as`` set, and those that cannot be made.
     """
     admin = state.ref(state.server.current_user)
     selector = _RoleSelector(state, authority, changes, earlier_changes)
     authorized: list[Change] = []
-    problems: list[Finding] = []
+    denied: list[DeniedChange] = []
     for change in changes:
         if not isinstance(change, (Grant, Revoke)):
             authorized.append(change)
@@ -66,17 +67,18 @@ def authorize_privileges(
         run_as = None if role == admin else role
         schema = change.target.schema
         if problem is not None:
-            problems.append(problem)
+            denied.append(DeniedChange(change, problem))
         elif schema is not None and not authority.can_use_schema(role.oid, schema):
             usage = None
             if run_as is not None:
                 usage = authority.plan_transient_usage(run_as, schema)
             if usage is None:
-                problems.append(_report_missing_usage(role, schema, change.grantee, describe_target(change.target)))
+                problem = _report_missing_usage(role, schema, change.grantee, describe_target(change.target))
+                denied.append(DeniedChange(change, problem))
             else:
                 authorized.append(usage)
         authorized.append(change if change.run_as == run_as else replace(change, run_as=run_as))
-    return authorized, problems
+    return authorized, denied
 
 
 class _RoleSelector:

@@ -13,6 +13,7 @@ require ADMIN OPTION on the role, and allow some attributes to be changed only b
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
+from dataclasses import replace
 
 from ....common.findings import Finding
 from ....common.remedies import (
@@ -22,6 +23,7 @@ from ....model.changes import AlterRole, CreateRole, RoleChange, SetConfig, SetP
 from ....model.snapshot import Snapshot
 from . import hints
 from .authority import Authority
+from .hints import DeniedChange
 
 #: The attributes that only a superuser can change before PostgreSQL 16.
 _SUPERUSER_ONLY = ("superuser", "replication", "bypassrls")
@@ -30,8 +32,8 @@ _SUPERUSER_ONLY = ("superuser", "replication", "bypassrls")
 _HOLDER_ONLY = ("createdb", "replication", "bypassrls")
 
 
-def check_roles(changes: Sequence[RoleChange], state: Snapshot, authority: Authority) -> list[Finding]:
-    """Return a problem for each privilege that the admin login lacks to create or alter a role.
+def check_roles(changes: Sequence[RoleChange], state: Snapshot, authority: Authority) -> list[DeniedChange]:
+    """Return an item for each privilege that the admin login lacks to create or alter a role.
 
     Args:
         changes: The planned role changes. Every kind needs the privileges of ALTER ROLE unless it is excepted below.
@@ -40,13 +42,17 @@ def check_roles(changes: Sequence[RoleChange], state: Snapshot, authority: Autho
     """
     if authority.is_superuser(state.server.current_user):
         return []
-    found: list[Finding] = []
+    found: list[DeniedChange] = []
     for change in changes:
         if isinstance(change, (CreateRole, AlterRole)):
             found += _check_attributes(change, state, authority)
-        found += _check_role(change, state, authority)
+        found += [DeniedChange(change, problem) for problem in _check_role(change, state, authority)]
+    return found
 
-    # If a role requires a superuser, its other problems are irrelevant.
+
+def list_role_problems(denied: Sequence[DeniedChange]) -> list[Finding]:
+    """Return the distinct problems from ``check_roles``. If a role requires a superuser, its others are irrelevant."""
+    found = hints.list_problems(denied)
     superuser_required = {problem.role for problem in found if problem.hint == hints.RUN_AS_SUPERUSER}
     problems: dict[tuple[str | None, str], Finding] = {}
     for problem in found:
@@ -55,18 +61,22 @@ def check_roles(changes: Sequence[RoleChange], state: Snapshot, authority: Autho
     return list(problems.values())
 
 
-def _check_attributes(change: CreateRole | AlterRole, state: Snapshot, authority: Authority) -> Iterator[Finding]:
-    """Yield a problem for each attribute that the admin login cannot change."""
+def _check_attributes(change: CreateRole | AlterRole, state: Snapshot, authority: Authority) -> Iterator[DeniedChange]:
+    """Yield the part of the change for each attribute that the admin login cannot change."""
     name = change.role.name
     admin = state.ref(state.server.current_user)
     before_16 = state.server.version < 16
-    for attribute in change.attributes:
+    for attribute, value in change.attributes.items():
         keyword = attribute.upper()
         if attribute == "superuser" or (before_16 and attribute in _SUPERUSER_ONLY):
-            yield _report(change, f'only a superuser can change {keyword} of role "{name}"', hints.RUN_AS_SUPERUSER)
+            message = f'only a superuser can change {keyword} of role "{name}"'
+            hint = hints.RUN_AS_SUPERUSER
         elif not before_16 and attribute in _HOLDER_ONLY and not authority.has_attribute(admin.oid, attribute):
             message = f'role "{admin.name}" cannot change {keyword} of role "{name}" without {keyword}'
-            yield _report(change, message, hints.suggest_attribute(admin, attribute))
+            hint = hints.suggest_attribute(admin, attribute)
+        else:
+            continue
+        yield DeniedChange(replace(change, attributes={attribute: value}), _report(change, message, hint))
 
 
 def _check_role(change: RoleChange, state: Snapshot, authority: Authority) -> Iterator[Finding]:

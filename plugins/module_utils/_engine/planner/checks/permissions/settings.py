@@ -23,15 +23,15 @@ from ...diff.roles.settings import can_be_set
 from . import hints
 
 
-def check_setting_permissions(changes: Iterable[Change], state: Snapshot) -> list[Finding]:
-    """Return a problem for each parameter that the admin login cannot set or reset.
+def check_setting_permissions(changes: Iterable[Change], state: Snapshot) -> list[hints.DeniedChange]:
+    """Return the changes to parameters that the admin login cannot set or reset.
 
     Any role can set parameters with the context ``user``. The others require a superuser or the SET privilege on
     the parameter (validate_option_array_item in guc.c).
     """
     if state.roles[state.server.current_user].superuser:
         return []
-    problems = []
+    denied = []
     for change in select(changes, SetConfig):
         name = fold_name(change.name)
         if not can_be_set(name, state):
@@ -39,8 +39,8 @@ def check_setting_permissions(changes: Iterable[Change], state: Snapshot) -> lis
         setting = state.settings.get(name)
         if setting is not None and (setting.context == "user" or setting.granted):
             continue
-        problems.append(_report_denied(change, state, is_known=setting is not None))
-    return problems
+        denied.append(hints.DeniedChange(change, _report_denied(change, state, is_known=setting is not None)))
+    return denied
 
 
 def _report_denied(change: SetConfig, state: Snapshot, *, is_known: bool) -> Finding:

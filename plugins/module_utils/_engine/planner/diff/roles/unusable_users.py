@@ -15,7 +15,7 @@ from ....model.changes import AlterRole
 from ....model.policy import Policy
 from ....model.snapshot import Snapshot
 from ...checks.permissions.authority import Authority
-from ...checks.permissions.roles import check_roles
+from ...checks.permissions.roles import check_roles, list_role_problems
 
 
 def find_unusable_users(policy: Policy, snapshot: Snapshot) -> dict[str, str]:
@@ -40,7 +40,7 @@ def find_unusable_users(policy: Policy, snapshot: Snapshot) -> dict[str, str]:
 
     # A read-only login without plan_for cannot tell what the admin login may do.
     if enablings and snapshot.can_manage_roles:
-        for problem in check_roles(enablings, snapshot, Authority(snapshot)):
+        for problem in list_role_problems(check_roles(enablings, snapshot, Authority(snapshot))):
             reasons[str(problem.role)] = problem.message
     return reasons
 

@@ -35,6 +35,7 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planne
 )
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.checks.permissions.roles import (
     check_roles,
+    list_role_problems,
 )
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.diff.privileges.bound_entries import (
     Lookups,
@@ -54,7 +55,8 @@ def server(version: int = 18, **attributes: Any) -> World:
 
 
 def messages(world: World, *changes: Any, **options: Any) -> list[str]:
-    return [problem.message for problem in check_roles(changes, world.state, Authority(world.state), **options)]
+    denied = check_roles(changes, world.state, Authority(world.state), **options)
+    return [problem.message for problem in list_role_problems(denied)]
 
 
 # Roles
@@ -112,7 +114,7 @@ def test_several_changes_of_a_role_are_one_problem() -> None:
 def test_no_hint_grants_a_role_to_itself() -> None:
     world = server(createrole=True)
     change = AlterRole(world.ref("adm"), {"connection_limit": 3}, {"connection_limit": -1}, frozenset(), "")
-    (problem,) = check_roles([change], world.state, Authority(world.state))
+    (problem,) = list_role_problems(check_roles([change], world.state, Authority(world.state)))
     assert "GRANT" not in str(problem.hint)
 
 
@@ -130,8 +132,8 @@ def remove(world: World, group: str, member: str, grantor: str | None, **flags: 
 
 def members(world: World, *changes: Any) -> tuple[list[Any], list[str]]:
     state = world.state
-    ordered, problems, _authority = authorize_members(changes, state, Authority(state))
-    return ordered, [problem.message for problem in problems]
+    ordered, denied, _authority = authorize_members(changes, state, Authority(state))
+    return ordered, [item.problem.message for item in denied]
 
 
 def test_membership_is_granted_before_those_that_depend_on_it() -> None:

@@ -373,7 +373,8 @@ def authorized(world: World, grantee: str = "b", *, revoke: bool = False) -> tup
     table = world.state.groups[0].members.objects()[0]
     target = world.target("table", "s", [table], "o")
     change = world.revoke(target, grantee, "SELECT") if revoke else world.grant(target, grantee, "SELECT")
-    return authorize_privileges([change], world.state, authority(world, change))
+    changes, denied = authorize_privileges([change], world.state, authority(world, change))
+    return changes, [item.problem for item in denied]
 
 
 def test_a_superuser_and_the_owner_run_as_themselves() -> None:

@@ -490,6 +490,7 @@ access_changes:
         - V(terminate) reports terminated sessions, and V(record) a change to the state store.
         - V(privileged) is a new way to act as a privileged role. The change that opens it has an item of its own.
         - V(unlisted) is a loss in an unlisted schema or an undeclared group, with C(complete). It has an item of its own too.
+        - V(leftover) is undeclared access that stays, because the admin login cannot remove it.
         - In check mode, V(failure) is a reason why an apply would fail, and V(guard) is a guard finding.
       type: str
       sample: lose

@@ -37,6 +37,7 @@ _DRIFT_CODES = {
     "access_undeclared": "roles have undeclared access",
     "databases_undeclared": "the cluster has undeclared databases",
     "database_owner_differs": "a database has another owner",
+    "leftover": "leftovers remain",
 }
 
 

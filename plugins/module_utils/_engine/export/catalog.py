@@ -71,7 +71,8 @@ def _read_superuser_code(connection: Connection, state: Snapshot) -> dict[Object
 def accounts_for_everything(connection: Connection, manifest: Mapping[str, Any]) -> bool:
     """Return whether a manifest that ``verify_export`` has accepted would also be free of drift with ``complete``."""
     decision = _plan(connection, replace(build_policy(manifest), complete=True))
-    return not (decision.plan.changes or decision.problems or any(item.drift for item in decision.plan.skipped))
+    plan = decision.plan
+    return not (plan.changes or plan.leftovers or decision.problems or any(item.drift for item in plan.skipped))
 
 
 def _plan(connection: Connection, policy: Policy) -> Decision:
@@ -99,9 +100,10 @@ def verify_export(connection: Connection, manifest: Mapping[str, Any]) -> None:
         raise Failure("not_converged", message, problems=invalid.problems, hint=hint) from None
     outcome = _plan(connection, policy)
     plan = outcome.plan
-    if not (plan.changes or plan.suppressed or outcome.problems):
+    changes = [*plan.changes, *plan.suppressed, *(item.change for item in plan.leftovers)]
+    if not (changes or outcome.problems):
         return
-    statements = [format_sql(change, brief=True) for change in (*plan.changes, *plan.suppressed)]
+    statements = [format_sql(change, brief=True) for change in changes]
     problems = list(outcome.problems)
     if not problems:
         problems = [Finding(message=f"applying the manifest would run: {statement}") for statement in statements]

@@ -15,7 +15,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
-from typing import Union
+from typing import NamedTuple, Union
 
 from ..common.findings import Finding
 from ..common.grouping import select
@@ -57,6 +57,7 @@ __all__ = [
     "DropRole",
     "Grant",
     "GrantDefault",
+    "Leftover",
     "MemberChange",
     "OwnerRelation",
     "Plan",
@@ -130,6 +131,13 @@ class SkippedChange:
     drift: bool = False
 
 
+class Leftover(NamedTuple):
+    """A removal of undeclared access that the plan omits, and the reason why the admin login cannot make it."""
+
+    change: Change
+    reason: Finding
+
+
 @dataclass(frozen=True)
 class Plan:
     """The changes that a run makes in one database, and those that it only reports.
@@ -143,6 +151,8 @@ class Plan:
         state_changes: The writes to the state store.
         scheduled_revokes: The existing access that these writes cause to expire earlier.
         remaining_sessions: The roles whose sessions are terminated because they have outlasted an earlier revocation.
+        leftovers: The undeclared access that stays. It fails an apply after the commit.
+        leftover_sql: The statements with which a superuser can remove it after the plan.
     """
 
     changes: tuple[Change, ...] = ()
@@ -153,6 +163,8 @@ class Plan:
     state_changes: tuple[StateChange, ...] = ()
     scheduled_revokes: tuple[Change, ...] = ()
     remaining_sessions: tuple[str, ...] = ()
+    leftovers: tuple[Leftover, ...] = ()
+    leftover_sql: tuple[str, ...] = ()
 
 
 def select_sent_passwords(changes: Sequence[object]) -> Sequence[SetPassword]:

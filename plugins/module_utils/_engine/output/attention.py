@@ -40,12 +40,15 @@ def list_attention(lines: Sequence[PlanLine], *, applied: bool) -> list[Row]:
     subject = f"every role (PUBLIC) {'gained' if applied else 'will gain'}"
     texts += _limit([f"{subject} {shorten(row.text, _LONGEST_LIST)}" for row in list_entries(of_public, None)])
     # These lines appear nowhere else, so they are complete, and the longest come last.
-    others = [line for line in events if line.action is not Action.PRIVILEGED and not line.topic]
+    others = [line for line in events if line.action not in (Action.PRIVILEGED, Action.LEFTOVER) and not line.topic]
     last = [
         Row("!", describe(line, applied=applied), rank=Rank.GUARD if line.action is Action.GUARD else Rank.OTHER)
         for line in others
     ]
     rows = [*(Row("!", text, rank=Rank.PRIVILEGED) for text in urgent), *(Row("!", text) for text in texts)]
+    for line in events:
+        if line.action is Action.LEFTOVER:
+            rows.append(Row("!", describe(line, applied=applied), rank=Rank.LEFTOVER))
     return [*rows, *sorted(last, key=lambda row: len(row.text))]
 
 

@@ -14,6 +14,7 @@ from ..analysis.impact.events import WOULD_FAIL, list_findings, list_remaining_s
 from ..analysis.impact.impact import list_plan_lines, sort_lines
 from ..analysis.impact.lines import Action, PlanLine
 from ..common.findings import Finding
+from .leftovers import list_leftover_lines
 from .outcome import Outcome
 from .state_changes import list_state_lines
 
@@ -31,4 +32,6 @@ def collect_lines(outcomes: Sequence[Outcome], failures: Iterable[Finding] = ())
         lines += list_state_lines(outcome.plan.state_changes)
         lines += list_remaining_sessions(outcome.plan.remaining_sessions)
         lines += outcome.verdict.lines
+    # The main plan can find the same leftovers as the revocation of expired access.
+    lines += dict.fromkeys(line for each in outcomes for line in list_leftover_lines(each.plan, each.snapshot))
     return sort_lines([*lines, *list_findings(Action.FAILURE, WOULD_FAIL, failures)])

@@ -16,11 +16,12 @@ from ..common.escaping import escape_invisible
 
 
 class Rank(IntEnum):
-    """The order of dangerous changes: those that stop an apply, those about privileged roles, and the rest."""
+    """The order of dangerous changes: those that stop an apply, those about privileged roles, leftovers, the rest."""
 
     GUARD = 0
     PRIVILEGED = 1
-    OTHER = 2
+    LEFTOVER = 2
+    OTHER = 3
 
 
 class Row(NamedTuple):

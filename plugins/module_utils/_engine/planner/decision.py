@@ -11,7 +11,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 
 from ..common.findings import Finding
-from ..model.changes import AlterRole, Change, Plan, Revoke, RevokeDefault, RoleChange, SkippedChange
+from ..model.changes import AlterRole, Change, Leftover, Plan, Revoke, RevokeDefault, RoleChange, SkippedChange
 from ..model.desired_state import DesiredState
 from ..model.prediction.retirements import RetiringRoles
 from ..model.snapshot import Snapshot
@@ -39,6 +39,7 @@ class Differences:
         suppressed: The revocations that a role's ``privilege_reconciliation: additive`` prevents.
         skipped: The changes that are not made for any other reason.
         skipped_drops: The ``skipped`` changes that would drop a role.
+        leftovers: The removals that are not made because the admin login cannot make them.
         role_problems: The problems with the manifest's roles and databases.
         membership_problems: The problems with its memberships.
         object_problems: The problems with the schemas and objects that it names.
@@ -58,14 +59,20 @@ class Differences:
     suppressed: tuple[Revoke | RevokeDefault, ...]
     skipped: tuple[SkippedChange, ...]
     skipped_drops: tuple[SkippedChange, ...]
+    leftovers: tuple[Leftover, ...]
     role_problems: tuple[Finding, ...]
     membership_problems: tuple[Finding, ...]
     object_problems: tuple[Finding, ...]
 
     @property
+    def changes(self) -> tuple[Change, ...]:
+        """All changes to make."""
+        return (*self.roles, *self.members, *self.schemas, *self.privileges, *self.retired)
+
+    @property
     def nothing_to_check(self) -> bool:
         """Whether the permission checks and the admin login's self-protection can be bypassed."""
-        if self.roles or self.members or self.schemas or self.privileges or self.retired:
+        if self.changes:
             return False
         # A skipped attribute change may concern the admin login.
         return not any(isinstance(item.change, AlterRole) for item in self.skipped)
@@ -87,7 +94,6 @@ class Decision:
         after: The snapshot after all changes.
         authority: The roles that can act as grantors while the plan runs, or None if nothing had to be checked.
         differences: The differences from which the plan was made.
-        unrevoked: The reasons why some expired access remains, although the plan revokes the rest.
     """
 
     plan: Plan
@@ -96,7 +102,6 @@ class Decision:
     after: Snapshot
     authority: Authority | None
     differences: Differences
-    unrevoked: tuple[Finding, ...] = ()
 
     @property
     def desired(self) -> DesiredState:

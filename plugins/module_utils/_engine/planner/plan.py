@@ -8,17 +8,19 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from dataclasses import replace
 from typing import NamedTuple
 
-from ..common.findings import INSUFFICIENT_PRIVILEGE, Finding, join_names
+from ..common.findings import Finding, join_names
 from ..common.grouping import select
+from ..common.privileges import BOOTSTRAP_OID
 from ..model.changes import (
     AlterOwner,
     Change,
     CreateRole,
     DropRole,
+    Leftover,
     Plan,
     RemoveMember,
     Revoke,
@@ -27,6 +29,7 @@ from ..model.changes import (
     SkippedEntry,
 )
 from ..model.desired_state import DesiredState
+from ..model.memberships import Memberships
 from ..model.options import EXPIRY_MODE, PasswordOptions, PolicyOptions
 from ..model.prediction.predict import predict
 from ..model.prediction.retirements import RetiringRoles
@@ -36,6 +39,9 @@ from .checks.acl_size import may_have_large_acl
 from .checks.feasibility import CheckedChanges
 from .checks.new_owners import OwnerComparer
 from .checks.passwords import check_passwords
+from .checks.permissions.defaults import is_provider_default
+from .checks.permissions.hints import add_declarations, harmonize_hints
+from .checks.permissions.runners import add_runners
 from .decision import Decision, Differences
 from .diff.databases import check_databases, note_other_owner
 from .diff.drift import mark_drift
@@ -63,6 +69,8 @@ from .diff.roles.retirements import (
 from .diff.roles.settings import check_settings
 from .diff.schemas import find_schema_changes
 from .diff.scope import Scope
+from .leftovers import LeftoverFilter, removes_undeclared
+from .sql.order import compose_statements
 from .stray_children import describe_stray_children
 
 
@@ -84,13 +92,16 @@ def make_plan(
         options: The reconciliation mode.
         passwords: When to send passwords. None selects the defaults.
     """
-    differences = find_differences(desired, snapshot, scope, lookups, options, passwords or PasswordOptions())
-    prepared = differences.prepared
+    passwords = passwords or PasswordOptions()
 
-    checked = CheckedChanges((), differences.problems)
-    unrevoked: tuple[Finding, ...] = ()
-    if not differences.nothing_to_check or may_have_large_acl((), prepared):
-        checked, unrevoked = _check_differences(differences, desired, options)
+    def compare(state: Snapshot, omitted: LeftoverFilter) -> Differences:
+        return find_differences(desired, state, scope, lookups, options, passwords, omitted)
+
+    whole, partial = _check_differences(lambda omitted: compare(snapshot, omitted), desired, options)
+    differences, checked = partial
+    if partial is not whole and options.mode != EXPIRY_MODE and _may_be_reviewer(snapshot, checked):
+        differences, checked = whole
+    prepared = differences.prepared
 
     after = predict(snapshot, checked.changes)
     skipped = (*differences.skipped, *checked.skipped)
@@ -106,36 +117,98 @@ def make_plan(
         findings=(*checked.warnings, *differences.desired.warnings, *notes),
         managed=scope.describe(),
     )
-    return Decision(plan, checked.problems, prepared, after, checked.authority, differences, unrevoked)
+    if differences.leftovers:
+        leftovers = _complete_hints(differences.leftovers, plan, desired, options, snapshot)
+        sql = _compose_leftover_sql(lambda omitted: compare(after, omitted), desired, options)
+        plan = replace(plan, leftovers=leftovers, leftover_sql=sql)
+    return Decision(plan, checked.problems, prepared, after, checked.authority, differences)
+
+
+class _Attempt(NamedTuple):
+    """Differences, and the result of checking them."""
+
+    differences: Differences
+    checked: CheckedChanges
 
 
 def _check_differences(
-    differences: Differences, desired: DesiredState, options: PolicyOptions
-) -> tuple[CheckedChanges, tuple[Finding, ...]]:
-    """Return the checked changes, and the problems with any membership removals that had to be omitted.
+    compare: Callable[[LeftoverFilter], Differences], desired: DesiredState, options: PolicyOptions
+) -> tuple[_Attempt, _Attempt]:
+    """Return the checked differences, first all of them and then without leftovers.
 
-    When access expires or directory users are removed, a membership that the admin login cannot revoke must not
-    block the revocation of the others.
+    Each round omits all the leftovers that it can identify, so their number does not affect the number of rounds.
     """
-    checked = check_changes(differences, desired, options)
-    allows_partial_plan = options.mode == EXPIRY_MODE or bool(desired.directory_groups)
-    if not checked.problems or not allows_partial_plan:
-        return checked, ()
+    omitted = LeftoverFilter()
 
-    denied = {}
-    for problem in checked.problems:
-        if problem.code == INSUFFICIENT_PRIVILEGE:
-            denied[problem.role, problem.object] = problem
-    permitted = []
-    for change in differences.members:
-        is_denied = isinstance(change, RemoveMember) and (change.member.name, f"role {change.group.name}") in denied
-        if not is_denied:
-            permitted.append(change)
-    if len(permitted) == len(differences.members):
-        return checked, ()
+    def attempt() -> _Attempt:
+        differences = compare(omitted)
+        if differences.nothing_to_check and not may_have_large_acl((), differences.prepared):
+            return _Attempt(differences, CheckedChanges((), differences.problems))
+        return _Attempt(differences, check_changes(differences, desired, options))
 
-    reduced = replace(differences, members=tuple(permitted))
-    return check_changes(reduced, desired, options), tuple(denied.values())
+    whole = partial = attempt()
+    while omitted.add(partial.checked.denied, partial.differences):
+        partial = attempt()
+    return whole, partial
+
+
+def _may_be_reviewer(snapshot: Snapshot, checked: CheckedChanges) -> bool:
+    """Return whether the login may only be previewing another login's plan, in which the removals belong."""
+    if snapshot.can_manage_roles:
+        return False
+    in_charge = {snapshot.database.owner, *(each.owner for each in (*snapshot.schemas.values(), *snapshot.groups))}
+    in_charge.update(row.member for row in snapshot.memberships if row.admin)
+    return bool(checked.problems) or in_charge.isdisjoint(
+        Memberships(snapshot).find_groups(snapshot.server.current_user)
+    )
+
+
+def _complete_hints(
+    leftovers: Sequence[Leftover], plan: Plan, desired: DesiredState, options: PolicyOptions, snapshot: Snapshot
+) -> tuple[Leftover, ...]:
+    """Return the leftovers with the same additions to their hints that the problems of a plan get."""
+    reasons = list(dict.fromkeys(item.reason for item in leftovers))
+    completed = add_declarations(harmonize_hints(reasons), plan.managed, desired, options, snapshot)
+    by_original = dict(zip(reasons, add_runners(completed, snapshot, desired.retirements)))
+    return tuple(Leftover(change, by_original[reason]) for change, reason in leftovers)
+
+
+def _compose_leftover_sql(
+    compare: Callable[[LeftoverFilter], Differences], desired: DesiredState, options: PolicyOptions
+) -> tuple[str, ...]:
+    """Return the plan with which a superuser would remove the undeclared access that ``compare`` still finds.
+
+    A plain REVOKE is not enough, because it can fail for dependent privileges or take declared ones with it.
+    """
+
+    def as_superuser(state: Snapshot) -> Snapshot:
+        return replace(state, server=replace(state.server, current_user=BOOTSTRAP_OID, session_user=BOOTSTRAP_OID))
+
+    def find_removals(omitted: LeftoverFilter) -> Differences:
+        found = compare(omitted)
+        privileges = [change for change in found.privileges if removes_undeclared(change) or change.compensating]
+        return replace(
+            found,
+            before=as_superuser(found.before),
+            with_roles=as_superuser(found.with_roles),
+            prepared=as_superuser(found.prepared),
+            roles=tuple(filter(removes_undeclared, found.roles)),
+            members=tuple(filter(removes_undeclared, found.members)),
+            schemas=(),
+            privileges=tuple(change for change in privileges if not is_provider_default(change)),
+            retired=(),
+        )
+
+    # An ignored role keeps its privileges, but may need another grantor for them.
+    _whole, (_differences, checked) = _check_differences(find_removals, replace(desired, ignore_roles=()), options)
+    try:
+        statements = compose_statements(checked.changes, {}, version=0)
+    except UnicodeEncodeError:
+        return ()
+    sql = tuple(statement.text for statement in statements)
+    if any(change.run_as or change.compensating for change in checked.changes):
+        return ("BEGIN", *sql, "COMMIT")
+    return sql
 
 
 def find_differences(
@@ -145,11 +218,14 @@ def find_differences(
     lookups: Lookups,
     options: PolicyOptions,
     passwords: PasswordOptions,
+    omitted: LeftoverFilter | None = None,
 ) -> Differences:
     """Compare the desired state with the snapshot, and separate the changes to make from those to skip.
 
-    Each step works on the snapshot as the preceding steps will have left it. The arguments are those of ``make_plan``.
+    Each step works on the snapshot as the preceding steps will have left it, including the leftovers that ``omitted``
+    identifies. The other arguments are those of ``make_plan``.
     """
+    omitted = omitted or LeftoverFilter()
     role_problems = find_missing_roles(desired, snapshot)
     role_problems += check_role_names(desired, snapshot)
     role_problems += check_settings(desired, snapshot)
@@ -160,6 +236,7 @@ def find_differences(
     created = [change.role for change in select(role_changes, CreateRole)]
     role_changes += find_password_changes(desired, snapshot, passwords, created)
     roles, skipped = apply_filters(role_changes, FilterContext(desired, snapshot, options))
+    roles, leftovers = omitted.split(roles)
     role_problems += check_passwords(roles, desired, snapshot, passwords)
     with_roles = predict(snapshot, roles)
     context = FilterContext(desired, with_roles, options)
@@ -167,6 +244,7 @@ def find_differences(
     # Memberships.
     membership_problems = check_options(desired, with_roles)
     members, skipped_members = apply_filters(compare_memberships(desired, with_roles), context)
+    members, leftover_members = omitted.split(members)
 
     # The owners of objects, which determine their ACLs and what is left for the retirements.
     owners = OwnerComparer(snapshot, with_roles, members)
@@ -193,8 +271,9 @@ def find_differences(
     # Privileges and default privileges.
     planner = _PrivilegePlanner(prepared, with_schemas, scope, lookups, options, retiring)
     desired = planner.add_future_objects(desired, members)
-    privileges = planner.compare(desired, skipped_schemas)
+    privileges = planner.compare(desired, skipped_schemas, omitted)
     skipped += privileges.skipped
+    leftovers += leftover_members + privileges.leftovers
     suppressed = list(privileges.suppressed)
     if scope.complete:
         skipped, backlog = mark_drift(skipped, desired, scope)
@@ -215,6 +294,7 @@ def find_differences(
         suppressed=tuple(suppressed),
         skipped=tuple(skipped),
         skipped_drops=tuple(skipped_drops),
+        leftovers=tuple(item for item in leftovers if not _is_made_by_retirement(item.change, retiring)),
         role_problems=tuple(role_problems),
         membership_problems=tuple(membership_problems),
         object_problems=(*schema_problems, *privileges.problems),
@@ -227,6 +307,7 @@ class _PrivilegeDifferences(NamedTuple):
     changes: list[Change]
     skipped: list[SkippedChange]
     suppressed: list[Revoke | RevokeDefault]
+    leftovers: list[Leftover]
     comparison: PrivilegeComparison
     entry_warnings: list[Finding]
     problems: list[Finding]
@@ -271,7 +352,9 @@ class _PrivilegePlanner:
         projected = self._plan_schema_privileges(desired, replace(with_members, memberships=permanent))
         return add_implied_defaults(desired, CreatorFinder(desired, projected, self._retiring))
 
-    def compare(self, desired: DesiredState, skipped_schemas: Sequence[SkippedChange]) -> _PrivilegeDifferences:
+    def compare(
+        self, desired: DesiredState, skipped_schemas: Sequence[SkippedChange], omitted: LeftoverFilter
+    ) -> _PrivilegeDifferences:
         """Compare privileges and default privileges, and filter the resulting changes."""
         prepared = self._prepared
         entries, missing = bind_entries(desired, prepared, self._lookups)
@@ -301,11 +384,13 @@ class _PrivilegePlanner:
         skipped += [SkippedChange(change, OBJECT_MISSING) for change in entries.skipped]
         skipped += find_unmanaged_privileges(desired, prepared, self._scope, entries, defaults, self._retiring)
         changes, suppressed = suppress_revokes(changes, desired)
+        changes, leftovers = omitted.split(changes)
         changes += preserve_chunk_privileges(changes, prepared, entries)
         return _PrivilegeDifferences(
             changes=changes,
             skipped=skipped,
             suppressed=suppressed,
+            leftovers=leftovers,
             comparison=objects,
             entry_warnings=list(entries.warnings),
             problems=missing + default_problems,

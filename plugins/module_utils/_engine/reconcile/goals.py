@@ -298,8 +298,9 @@ class RevokeRecorded(Goal):
         records = inspection.records
         protected = _find_protected_roles(plan)
         # A record stays open while any of its access remains, so that the next run tries again.
-        unfinished = {(problem.role, problem.object) for problem in decision.unrevoked}
-        unfinished_roles = {problem.role for problem in decision.unrevoked}
+        remaining = select([item.change for item in plan.leftovers], RemoveMember)
+        unfinished = {(change.member.name, change.group.name) for change in remaining}
+        unfinished_roles = {change.member.name for change in remaining}
 
         allowed_set_role: dict[Subject, bool] = {}
         for change in select(plan.changes, RemoveMember):
@@ -314,7 +315,7 @@ class RevokeRecorded(Goal):
                 continue
             if subject.kind == ROLE and subject.role in unfinished_roles:
                 continue
-            if (subject.role, f"role {subject.name}") not in unfinished:
+            if subject.kind != MEMBERSHIP or (subject.role, subject.name) not in unfinished:
                 closed.append(CloseExpiry(expiry, allowed_set_role.get(subject)))
         closed += close_revoked(plan.changes, records.open_temporary_access)
         for access in records.open_temporary_access:

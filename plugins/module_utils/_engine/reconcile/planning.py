@@ -19,6 +19,7 @@ from ..common.versions import SUPPORTED_SERVERS
 from ..db.database import Database
 from ..model.options import Options
 from ..model.snapshot import Snapshot
+from ..output.leftovers import report_leftovers, warn_about_leftovers
 from ..output.outcome import Outcome
 from ..planner.checks.permissions.databases import check_database_creation
 from ..planner.checks.permissions.expiries import check_expiry_permissions
@@ -132,6 +133,13 @@ def compose_outcome(
         snapshot.server, options.planning.policy, sql, statements, impact.digest, plan.state_changes, plan.changes
     )
 
+    warnings = [*proposal.warnings, *assessment.warnings, *warn_about_leftovers(plan)]
+    unrevoked = report_leftovers(plan, snapshot)
+    if options.mode.is_check_mode:
+        # The summary announces this failure, which must not fail the check of a pull request.
+        warnings += unrevoked
+        unrevoked = []
+
     return Outcome(
         snapshot=snapshot,
         plan=plan,
@@ -144,8 +152,8 @@ def compose_outcome(
         prepared=proposal.decision.prepared,
         records=inspection.records,
         temporary_access=list_active_memberships(inspection.desired, proposal.decision.plan),
-        unrevoked=proposal.decision.unrevoked,
-        findings=(*progress.warnings, *plan.findings, *proposal.warnings, *assessment.warnings),
+        unrevoked=tuple(unrevoked),
+        findings=(*progress.warnings, *plan.findings, *warnings),
     )
 
 

@@ -56,7 +56,7 @@ class DatabaseResult:
 
     def __init__(self, db: Database, outcomes: Sequence[Outcome], problems: Sequence[Finding], *, diff: bool) -> None:
         *preliminary, main = outcomes
-        outcomes = [outcome for outcome in preliminary if outcome.changed] + [main]
+        outcomes = [outcome for outcome in preliminary if outcome.changed or outcome.plan.leftovers] + [main]
         self._redactor = db.journal.redactor
         self._applied = not db.settings.check_mode
         self._lines = self._collect_lines(outcomes, problems)

@@ -39,6 +39,7 @@ class Action(str, Enum):
     PRIVILEGED = "privileged"
     #: Another line's loss is in a schema or a group that only ``complete`` makes managed.
     UNLISTED = "unlisted"
+    LEFTOVER = "leftover"
     GUARD = "guard"
     FAILURE = "failure"
 

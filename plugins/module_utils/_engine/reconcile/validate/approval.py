@@ -27,7 +27,7 @@ from ...planner.sql.digest import compute_digest, list_state_to_approve, list_to
 #: The error message lists this many differences, and counts the rest. Check mode shows the whole new plan.
 _MAX_DIFFERENCES = 12
 
-_FINDINGS = (Action.GUARD.value, Action.FAILURE.value)
+_FINDINGS = (Action.GUARD.value, Action.FAILURE.value, Action.LEFTOVER.value)
 
 
 def check_approval(outcome: Outcome, options: Options) -> list[Finding]:
@@ -169,7 +169,7 @@ def _describe_missing_plan(outcome: Outcome) -> Finding:
     """List the changes that need approval, which may be unrelated to the reason for the run."""
     changes = tuple(filter(needs_approval, outcome.plan.changes))
     state_changes = tuple(change for change in outcome.plan.state_changes if change.approval_key is not None)
-    plan = replace(outcome.plan, changes=changes, state_changes=state_changes)
+    plan = replace(outcome.plan, changes=changes, state_changes=state_changes, leftovers=())
     texts = [make_item(line, applied=False)["text"] for line in collect_lines([replace(outcome, plan=plan)])]
     message = f'there is no approved plan for database "{outcome.server.database}"'
     if texts:

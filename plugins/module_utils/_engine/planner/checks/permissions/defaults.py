@@ -45,7 +45,8 @@ def authorize_defaults(
 ) -> AuthorizedDefaults:
     """Choose the role that runs each change of default privileges. Other changes pass through unmodified.
 
-    An optional change that no available role can make is omitted, unless ``keep_optional`` is set.
+    An optional change that no available role can make is omitted, unless ``keep_optional`` is set. Undeclared default
+    privileges are denied instead, so that they become leftovers.
     """
     authorized: list[Change] = []
     problems: dict[RoleRef, Finding] = {}
@@ -57,11 +58,11 @@ def authorize_defaults(
             authorized.append(change)
         elif authority.can_become(change.owner.oid):
             authorized.append(replace(change, run_as=change.owner))
-        elif change.optional and isinstance(change, RevokeDefault) and is_provider(change.owner.name):
+        elif is_provider_default(change):
             skipped.append(SkippedChange(change, "provider"))
         elif change.optional and keep_optional:
             authorized.append(change)
-        elif change.optional:
+        elif change.optional and (isinstance(change, GrantDefault) or change.explicit):
             skipped_owners[change.owner] = None
         else:
             authorized.append(change)
@@ -69,6 +70,11 @@ def authorize_defaults(
                 problems[change.owner] = _report_denied(change.owner, state, authority)
             denied.append(hints.DeniedChange(change, problems[change.owner]))
     return AuthorizedDefaults(authorized, denied, list(skipped_owners), skipped)
+
+
+def is_provider_default(change: Change) -> bool:
+    """Return whether a change revokes a default privilege of a provider's role that the manifest does not name."""
+    return isinstance(change, RevokeDefault) and change.optional and is_provider(change.owner.name)
 
 
 def _can_alter_for(owner: RoleRef, state: Snapshot, authority: Authority) -> bool:

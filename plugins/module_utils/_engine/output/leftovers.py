@@ -1,0 +1,120 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+# These utilities are private to the collection: their names and signatures may change in any release.
+
+"""Report the undeclared access that a plan leaves in place, because the admin login cannot remove it."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+from ..analysis.impact.lines import Action, EventLine, Tenses
+from ..common.display_names import format_count, quote_name, quote_role
+from ..common.findings import MAX_LISTED_NAMES, WARNING, Finding, join_names
+from ..common.privileges import KINDS, PUBLIC, PUBLIC_OID, sort_privileges
+from ..common.remedies import SUPERUSER, Remedy, Step
+from ..model.changes import AlterRole, Change, Plan, RemoveMember, Revoke, RevokeDefault, SetConfig
+from ..model.snapshot import Snapshot
+from ..planner.checks.permissions.privileges import describe_target
+
+#: The summary shows no longer SQL, which could push the plan itself past its size limit.
+_LONGEST_SQL = 2_000
+
+#: The error names this many leftovers. Each has a warning too.
+_MAX_IN_ERROR = 5
+
+
+def warn_about_leftovers(plan: Plan) -> list[Finding]:
+    """Return a warning for each leftover, with its reason and the hint that would let the admin login remove it."""
+    warnings = []
+    for change, reason in plan.leftovers:
+        role, text = _describe(change)
+        message = f"{text}: {reason.message}"
+        warnings.append(replace(reason, code="leftover", severity=WARNING, role=role, message=message))
+    return warnings
+
+
+def report_leftovers(plan: Plan, snapshot: Snapshot) -> list[Finding]:
+    """Return the problem with which an apply fails after its commit, unless the plan has no leftovers."""
+    if not plan.leftovers:
+        return []
+    roles = _index_roles(plan)
+    reason = plan.leftovers[0].reason
+    hint = reason.hint
+    if plan.leftover_sql:
+        is_local = not all(item.change.cluster_wide for item in plan.leftovers)
+        database = snapshot.server.database if is_local else None
+        hint = Remedy(steps=tuple(Step(sql, SUPERUSER, database) for sql in plan.leftover_sql))
+    admin = snapshot.ref(snapshot.server.current_user).name
+    listed = join_names(list(roles), most=_MAX_IN_ERROR, comma="; ")
+    message = f'role "{admin}" cannot remove {format_count(len(roles), "leftover")}: {listed}'
+    return [Finding(message=message, hint=hint, code=reason.code, roles=tuple(sorted(set(roles.values()))))]
+
+
+def list_leftover_lines(plan: Plan, snapshot: Snapshot) -> list[EventLine]:
+    """Return a line for each of the first leftovers, and one with the consequence and the SQL."""
+    if not plan.leftovers:
+        return []
+    roles = _index_roles(plan)
+    texts = list(roles)
+    lines = [_make_line("leftover:", Tenses(text, text), (roles[text],)) for text in texts[:MAX_LISTED_NAMES]]
+    if others := texts[MAX_LISTED_NAMES:]:
+        text = f"and {len(others)} more"
+        lines.append(_make_line("leftover:", Tenses(text, text), tuple(sorted({roles[each] for each in others}))))
+
+    sql = "; ".join(plan.leftover_sql)
+    advice = f"Afterward, run as a superuser: {sql};"
+    if not sql:
+        advice = "See the warnings."
+    elif len(sql) > _LONGEST_SQL:
+        advice = 'The SQL for a superuser is in "findings".'
+    planned = f"cannot remove leftovers, so an apply commits the rest and then fails. {advice}"
+    admin = quote_role(snapshot.ref(snapshot.server.current_user).name)
+    return [*lines, _make_line(admin, Tenses(planned, "could not remove leftovers, so the task fails"), ())]
+
+
+def _make_line(subject: str, predicate: Tenses, roles: tuple[str, ...]) -> EventLine:
+    return EventLine(Action.LEFTOVER, subject, predicate, roles, dangerous=True)
+
+
+def _index_roles(plan: Plan) -> dict[str, str]:
+    """Return the role of each leftover by its description, which omits the grantor."""
+    described = [_describe(item.change) for item in plan.leftovers]
+    return {text: role for role, text in sorted(described)}
+
+
+def _describe(change: Change) -> tuple[str, str]:
+    """Return the role that keeps a leftover, and a sentence that says so. It never has the value of a setting."""
+    if isinstance(change, (Revoke, RevokeDefault)):
+        role = PUBLIC if change.grantee.oid == PUBLIC_OID else change.grantee.name
+        access = _describe_privileges(change)
+    elif isinstance(change, RemoveMember):
+        role = change.member.name
+        access = f"membership in {quote_role(change.group.name)}"
+        if change.option:
+            access = f"the {change.option.upper()} option of its {access}"
+    elif isinstance(change, SetConfig):
+        role = change.role.name
+        access = f"its setting of {quote_name(change.name, 'parameter')}"
+    elif isinstance(change, AlterRole):
+        role = change.role.name
+        names = [f"no{name}" if value is False else name for name, value in change.before.items()]
+        access = ", ".join(names).upper().replace("_", " ")
+    else:
+        raise TypeError(f"{type(change).__name__} cannot be a leftover")
+    return role, f"{quote_role(role)} keeps {access}"
+
+
+def _describe_privileges(change: Revoke | RevokeDefault) -> str:
+    if isinstance(change, Revoke):
+        kind = change.target.kind
+        objects = describe_target(change.target)
+    else:
+        kind = change.kind
+        objects = f"future {str(KINDS[kind].plural).lower()} of {quote_role(change.owner.name)}"
+        if change.schema is not None:
+            objects += f" in schema {quote_name(change.schema)}"
+    text = f"{', '.join(sort_privileges(change.privileges, kind))} on {objects}"
+    return f"the grant option for {text}" if change.option_only else text

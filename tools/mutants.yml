@@ -938,6 +938,13 @@ planner/plan.py:
     with: and False
     tests: tests/unit/plugins/module_utils/_engine/planner/checks/test_drop_blockers.py::test_privileges_that_drop_owned_revokes_are_not_reported_as_kept
 
+planner/leftovers.py:
+  - fault: An entry with state absent becomes a leftover
+    in: removes_undeclared
+    replace: change.explicit or change.compensating
+    with: change.compensating
+    tests: tests/server/checks/test_leftovers.py::test_any_other_missing_privilege_stops_the_run
+
 export/memberships.py:
   - fault: An export omits that a member cannot SET ROLE
     in: _build_member

@@ -12,6 +12,7 @@ from typing import Any
 import pytest
 
 from tests.support.harness import Database
+from tests.support.leftovers import fails_for_leftovers, remove_leftovers
 
 ALL_BEFORE_17 = ["SELECT", "INSERT", "UPDATE", "DELETE", "TRUNCATE", "REFERENCES", "TRIGGER"]
 
@@ -228,10 +229,10 @@ def test_hint_works_for_a_new_owner_without_create_on_the_schema(db: Database, m
 def test_hint_revokes_a_membership_that_a_superuser_granted(db: Database) -> None:
     """ADMIN OPTION alone would not help."""
     db.sql("CREATE ROLE adm LOGIN CREATEROLE", "CREATE ROLE e", "CREATE ROLE b", "GRANT e TO b")
-    result = db.fails("roles: [{name: e}]", "insufficient_privilege", 'its grantor "postgres"', login_user="adm")
-    (problem,) = result.problems
-    assert problem["remedy"] == []
-    db.sql(problem["hint"].partition(": ")[2].partition(";")[0])
+    result = fails_for_leftovers(
+        db, "roles: [{name: e}]", "insufficient_privilege", 'its grantor "postgres"', login_user="adm"
+    )
+    remove_leftovers(db, result)
     assert not db.converge("roles: [{name: e}]", login_user="adm").changed and db.members("e") == set()
 
 

@@ -20,6 +20,7 @@ from hypothesis import strategies as st
 
 from tests.support import preludes
 from tests.support.harness import Cluster, Database, Runner
+from tests.support.leftovers import list_leftovers
 from tests.support.output_files import OutputFiles
 from tests.support.properties import Trial, examples
 from tests.support.scripts import find_differences, read_access, read_not_undone, read_statements
@@ -75,7 +76,7 @@ def test_script_has_the_same_effect_as_an_apply(server: Cluster, runner: Runner,
             by_hand = read_access(trial.db)
             assert trial.run().sql == []
         with Trial(second_case, server, runner) as trial:
-            assert not trial.run().failed
+            assert trial.run().failed == bool(list_leftovers(predicted))
             wrong = find_differences(by_hand, read_access(trial.db))
             assert not wrong, "\n".join(["the script and the apply end differently", *wrong])
 

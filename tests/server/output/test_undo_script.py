@@ -36,7 +36,7 @@ def apply_and_undo(
         return []
     preview = output.undo.read_text()
     result = run(output_dir=output.output_dir)
-    if result.failed:
+    if result.failed and "summary" not in result:
         unable = "an apply would fail here" in "".join(predicted.warnings)
         assert unable or result.error_code == "unsafe_plan", result
         return []

@@ -9,6 +9,7 @@ from __future__ import annotations
 import pytest
 
 from tests.support.harness import Database
+from tests.support.leftovers import fails_for_leftovers
 
 SETUP = """
 CREATE ROLE o; CREATE ROLE b; CREATE ROLE r; CREATE ROLE ex LOGIN;
@@ -25,8 +26,8 @@ grants: [{role: b, privileges: [SELECT], with_grant_option: true, object: {type:
 @pytest.mark.versions(min=16)
 def test_uncertain_revoke_is_reported_before_changes(db: Database) -> None:
     db.sql(SETUP)
-    result = db.fails(MANIFEST, "insufficient_privilege", "table s.t", "r", login_user="ex")
-    assert "SET TRUE" in result.problems[0]["hint"]
+    result = fails_for_leftovers(db, MANIFEST, "insufficient_privilege", "table s.t", "r", login_user="ex")
+    assert "SET TRUE" in result.find_findings("leftover")[0]["hint"]
 
 
 @pytest.mark.versions(min=16)

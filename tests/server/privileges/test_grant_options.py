@@ -11,6 +11,7 @@ import re
 import pytest
 
 from tests.support.harness import Database
+from tests.support.leftovers import fails_for_leftovers
 
 pytestmark = pytest.mark.smoke
 
@@ -121,12 +122,13 @@ def test_grantor_without_usage_on_its_own_schema_is_revoked(db: Database) -> Non
     assert db.acl("s", "schema") == {"d=C/d"}
 
 
-def test_ignored_role_that_depends_on_a_revoke_stops_the_run(db: Database) -> None:
+def test_privilege_on_which_an_ignored_role_depends_is_a_leftover(db: Database) -> None:
     db.sql(
         "CREATE ROLE d; CREATE ROLE ign_x; CREATE SCHEMA s; CREATE TABLE s.t (a int); GRANT USAGE ON SCHEMA s TO PUBLIC"
     )
     db.sql("GRANT SELECT ON s.t TO d WITH GRANT OPTION; SET ROLE d; GRANT SELECT ON s.t TO ign_x; RESET ROLE")
-    db.fails(
+    fails_for_leftovers(
+        db,
         "roles: [{name: d}]\nschemas: [{name: s}]\nignore_roles: [ign_*]",
         "dependent_privileges",
         "ign_x",
@@ -152,7 +154,7 @@ def test_declared_grant_without_a_valid_grantor_is_kept(db: Database) -> None:
     assert db.acl("s.t") == {f"o={db.full}/o", "r=r/d"}
 
 
-def test_grant_of_a_role_that_only_inherits_its_option_stops_the_run(db: Database) -> None:
+def test_grant_of_a_role_that_only_inherits_its_option_is_a_leftover(db: Database) -> None:
     db.sql(
         "CREATE ROLE o; CREATE ROLE d; CREATE ROLE g; CREATE ROLE r; CREATE SCHEMA s; GRANT USAGE ON SCHEMA s TO PUBLIC"
     )
@@ -160,7 +162,8 @@ def test_grant_of_a_role_that_only_inherits_its_option_stops_the_run(db: Databas
     db.sql("SET ROLE d; GRANT SELECT ON s.t TO r; RESET ROLE; GRANT g TO d; REVOKE SELECT ON s.t FROM d")
     assert "r=r/d" in (db.acl("s.t") or ())
     entry = "{role: g, privileges: [SELECT], with_grant_option: true, object: {type: table, schema: s, name: t}}"
-    db.fails(
+    fails_for_leftovers(
+        db,
         "roles: [{name: r}, {name: d}, {name: g}]\nschemas: [{name: s}]\nmemberships: [{role: g, members: d}]\n"
         f"grants: [{entry}]",
         "dependent_privileges",

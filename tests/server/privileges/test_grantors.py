@@ -11,6 +11,7 @@ import re
 import pytest
 
 from tests.support.harness import Database, Kept, Result, list_kept
+from tests.support.leftovers import apply_with_leftovers, fails_for_leftovers, list_leftovers
 
 ROLES = "o", "d", "e", "f", "r", "x"
 
@@ -193,13 +194,13 @@ def test_grant_is_revoked_although_its_grantor_lost_the_privilege(db: Database) 
 
 
 def test_grant_by_a_superuser_is_reported_as_a_problem(db: Database) -> None:
-    """A superuser's REVOKE acts as the owner and cannot revoke it. The run fails before the first statement."""
+    """A superuser's REVOKE acts as the owner and cannot revoke it."""
     setup(db)
     grant_as(db, "o", "SELECT ON s.t TO d WITH GRANT OPTION")
     grant_as(db, "d", "SELECT ON s.t TO r")
     db.sql("ALTER ROLE d SUPERUSER")
     text = format_manifest(format_entry("d", more=OPTION)).replace("{name: d}", "{name: d, superuser: true}")
-    db.fails(text, "dependent_privileges", "d", "r", "s.t")
+    fails_for_leftovers(db, text, "dependent_privileges", "d", "r", "s.t")
     db.sql("ALTER ROLE d NOSUPERUSER")
     db.converge(format_manifest(format_entry("d", more=OPTION)))
     assert db.acl("s.t") == get_owner_entry(db) | {"d=r*/o"}
@@ -485,10 +486,11 @@ def test_cycle_of_grants_stops_the_owner(db: Database) -> None:
     grant_as(db, "x", "SELECT ON s.t TO e WITH GRANT OPTION")
     grant_as(db, "e", "SELECT ON s.t TO x WITH GRANT OPTION")
     grant_as(db, "x", "SELECT ON s.t TO d")
-    failed = db.fails(format_assumed(), "dependent_privileges", "their grant options from each other", login_user="ex")
-    assert {problem["role"] for problem in failed.problems} == {"d", "e", "x"}
-    for problem in failed.problems:
-        db.sql(problem["hint"])
+    failed = apply_with_leftovers(db, format_assumed(), login_user="ex")
+    assert "their grant options from each other" in failed.text
+    assert {text[0] for text in list_leftovers(failed)} == {"d", "e", "x"}
+    for leftover in failed.find_findings("leftover"):
+        db.sql(leftover["hint"])
     db.converge(format_assumed(), login_user="ex")
     assert db.acl("s.t") == get_owner_entry(db)
 
@@ -535,7 +537,7 @@ def test_owner_revokes_a_grant_whose_grantor_lost_the_option(db: Database) -> No
     assert db.acl("s.t") == get_owner_entry(db) | {"d=r/o"}
 
 
-def test_grantor_that_is_a_member_of_the_owner_stops_the_run(db: Database) -> None:
+def test_grantor_that_is_a_member_of_the_owner_causes_a_leftover(db: Database) -> None:
     """CASCADE does not reach grants that an inheriting member of the owner made before it became a member."""
     create_plain_login(db)
     grant_as(db, "o", "SELECT ON s.t TO d WITH GRANT OPTION")
@@ -543,7 +545,9 @@ def test_grantor_that_is_a_member_of_the_owner_stops_the_run(db: Database) -> No
     db.sql("GRANT o TO d")
     before = db.acl("s.t")
     assert "r=r/d" in (before or ())
-    db.fails(format_assumed(format_entry("d", more=OPTION)), "dependent_privileges", "d", "r", "s.t", login_user="ex")
+    fails_for_leftovers(
+        db, format_assumed(format_entry("d", more=OPTION)), "dependent_privileges", "d", "r", "s.t", login_user="ex"
+    )
     # A superuser revokes it as the grantor.
     text = format_manifest(format_entry("d", more=OPTION)) + "memberships: [{role: o, members: [d, ex]}]\n"
     text = text.replace("{name: x}", "{name: x}, {name: ex, login: true}")

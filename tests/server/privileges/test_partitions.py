@@ -15,6 +15,7 @@ import pytest
 from tests.support.exports import get_entries
 from tests.support.extension_structures import CARDS, CHILDREN, CHUNKS, COPY_TO_CHUNKS, PARTITIONS, TIMESCALEDB
 from tests.support.harness import Database, Result
+from tests.support.leftovers import apply_with_leftovers
 from tests.support.output_files import OutputFiles
 from tests.support.state_store import EXPIRED_ONLY, PAST, SOON, AdminLogin, pass_expiries, select_entry
 
@@ -81,7 +82,7 @@ def test_admin_login_must_be_able_to_revoke_on_each_child(db: Database) -> None:
     db.sql(PARTITIONS, f"GRANT SELECT ON {CARDS} TO bi; CREATE ROLE other; ALTER TABLE parts.cards_1_1 OWNER TO other")
     options = db.create_admin("bi")
     db.sql("GRANT owner TO adm")
-    db.fails(manage(), "insufficient_privilege", "cards_1_1", **options)
+    assert "cards_1_1" in apply_with_leftovers(db, manage(), approve=True, **options).text
 
 
 def test_temporary_children_are_ignored(db: Database) -> None:

@@ -18,6 +18,7 @@ from hypothesis import event, given, note
 from hypothesis import strategies as st
 
 from tests.support.harness import Database, Result, check_prediction
+from tests.support.leftovers import list_leftovers, remove_leftovers
 from tests.support.membership_strategies import (
     NEW,
     OPTIONS,
@@ -203,6 +204,11 @@ def check_and_run(case: Case, db: Database) -> Result:
     assert db.snapshot() == before, "check mode changed the database"
     result = db.reconcile(case.manifest, diff=True, login_user=case.admin_login, approve=True)
     note(f"{result.error_code} {result.msg}\n" + "\n".join(result.sql or result.planned_sql))
+    if list_leftovers(result) and "summary" in result:
+        event("leftovers")
+        check_prediction(predicted, result)
+        remove_leftovers(db, result)
+        return db.changes_nothing(case.manifest, login_user=case.admin_login)
     if result.failed:
         assert db.snapshot() == before, "a failed run changed the database"
         check_prediction(predicted, result)

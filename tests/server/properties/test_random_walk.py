@@ -20,6 +20,7 @@ import pytest
 
 from tests.support import oracle
 from tests.support.harness import Cluster, Database, Runner
+from tests.support.leftovers import list_leftovers
 from tests.support.strategies import COLUMN_PRIVILEGES, KEYWORD, PRIVILEGES, PUBLIC, RELATIONS, quote_grantee
 
 STEPS = int(os.environ.get("WALK_STEPS", "500" if os.environ.get("PROPERTIES") == "long" else "25"))
@@ -287,10 +288,8 @@ class Walk:
         after = oracle.read_catalog(self.db.connection)
         if expected.refused or (expected.may_refuse and result.failed):
             assert result.failed, f"the run should have been refused: {expected.refused}"
-            assert result.error_code in {*expected.refused, "dependent_privileges"} or "cycle" in result.msg, (
-                result.text
-            )
-            assert after == before, "a failed run changed the database"
+            assert result.cause in {*expected.refused, "dependent_privileges"} or "cycle" in result.msg, result.text
+            assert after == before or list_leftovers(result), "a failed run changed the database"
             # A grant that depends on an ignored role can only be changed by naming this role.
             self.ignore = []
             return False

@@ -23,6 +23,7 @@ from hypothesis import strategies as st
 
 from tests.support import oracle
 from tests.support.harness import Cluster, Kept, Result, Runner, check_prediction, list_kept
+from tests.support.leftovers import list_leftovers, remove_leftovers
 from tests.support.properties import Trial, examples
 from tests.support.strategies import cases
 
@@ -58,8 +59,8 @@ def _check_outcome(expected: oracle.Expected, result: Result, trial: Trial) -> b
     codes = {*expected.refused, *(["dependent_privileges"] if expected.may_refuse else [])}
     if expected.refused or (result.failed and codes):
         assert result.failed, f"the run should have been refused: {expected.refused}"
-        assert result.error_code in codes or ("cycle" in codes and "cycle" in result.msg), result.text
-        assert after == trial.before
+        assert result.cause in codes or ("cycle" in codes and "cycle" in result.msg), result.text
+        assert after == trial.before or list_leftovers(result)
         return False
     assert not result.failed, result.text
     wrong = oracle.find_differences(expected, after, trial.before)
@@ -93,7 +94,7 @@ def test_check_mode_predicts_the_run_and_a_second_one_changes_nothing(
         assert trial.db.snapshot() == before, "check mode changed the database"
         result = trial.run(diff=True)
         if result.failed:
-            assert trial.db.snapshot() == before, "a failed run changed the database"
+            assert trial.db.snapshot() == before or list_leftovers(result), "a failed run changed the database"
             check_prediction(predicted, result)
             return
         for key in ("changed", "sql", "plan_digest", "counts", "suppressed_revokes", "skipped_changes", "diff"):
@@ -122,7 +123,7 @@ def test_statements_can_be_run_by_hand(server: Cluster, runner: Runner, data: st
                 connection.execute(statement)
             catalog = oracle.read_catalog(connection)
         result = trial.run(approve=True)
-        assert not result.failed, result.text
+        assert result.failed == bool(list_leftovers(predicted)), result.text
         assert trial.catalog() == catalog
 
 
@@ -139,6 +140,8 @@ def test_additive_override_keeps_exactly_the_undeclared_revokes(
         carriers = {role["name"] for role in roles if "privilege_reconciliation" in role}
         overridden = trial.run(check=True)
         without = trial.run(check=True, manifest={**trial.case.manifest, "roles": plain})
+        if list_leftovers(without):
+            return  # The override also keeps the grants that no statement could revoke.
         assert without.failed or not overridden.failed
         if without.failed:
             # The override can keep a grant that no statement could revoke.
@@ -227,7 +230,6 @@ def test_grants_of_several_grantors_are_reconciled(server: Cluster, runner: Runn
         predicted = trial.run(check=True)
         result = trial.run()
         if not _check_outcome(expected, result, trial):
-            # The run must fail before the first statement.
             check_prediction(predicted, result)
             assert result.problems
             return
@@ -237,14 +239,22 @@ def test_grants_of_several_grantors_are_reconciled(server: Cluster, runner: Runn
 
 @examples()
 @given(data=st.data())
-def test_limited_admin_login_applies_all_or_nothing(server: Cluster, runner: Runner, data: st.DataObject) -> None:
+def test_limited_admin_login_applies_all_but_leftovers_or_nothing(
+    server: Cluster, runner: Runner, data: st.DataObject
+) -> None:
     with _start_trial(data, server, runner, plain=True) as trial:
         expected = trial.expect()
         before = trial.db.snapshot()
         predicted = trial.run(check=True)
         result = trial.run()
         event(f"{result.error_code}, {'some' if result.changed else 'no'} change")
-        if result.failed:
+        if list_leftovers(result) and "summary" in result:
+            event("leftovers")
+            check_prediction(predicted, result)
+            if expected.refused or expected.may_refuse:
+                return  # Not even a superuser may be able to remove them.
+            remove_leftovers(trial.db, result)
+        elif result.failed:
             # Missing privileges are reported before the first statement.
             check_prediction(predicted, result)
             assert result.problems

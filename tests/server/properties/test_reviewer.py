@@ -11,6 +11,7 @@ from hypothesis import event, given
 from hypothesis import strategies as st
 
 from tests.support.harness import Cluster, Database, Runner
+from tests.support.leftovers import list_leftovers
 from tests.support.properties import Trial, examples
 from tests.support.reviews import REVIEWER, assert_same_plan
 from tests.support.strategies import cases, quote
@@ -53,7 +54,7 @@ def test_reviewer_gets_the_plan_of_the_admin_login(
             return
         applied = trial.run(login_user=admin, approve=reviewed.plan_digest)
         event(f"applied: {applied.error_code}")
-        if applied.failed:
+        if applied.failed and not (list_leftovers(applied) and "summary" in applied):
             assert applied.error_code == "insufficient_privilege", applied.text
             assert "An apply would fail" in str(reviewed.summary)
         else:

@@ -26,6 +26,7 @@ from hypothesis import strategies as st
 from tests.support.access_strategies import ROLES, databases
 from tests.support.harness import Cluster, Database, Runner
 from tests.support.hypothesis_settings import create_settings
+from tests.support.leftovers import list_leftovers
 from tests.support.summaries import read_blocks
 
 pytestmark = pytest.mark.smoke
@@ -196,7 +197,7 @@ def test_summary_states_exactly_the_changes_in_direct_access(server: Cluster, ru
             text = "\n".join(plan.summary)
             note(text)
             result = db.reconcile(manifest, approve=plan.plan_digest)
-            assert not result.failed, result
+            assert result.failed == bool(list_leftovers(plan)), result
             outcomes["plans"] += 1
             outcomes["changes"] += compare(plan.summary, before, ask_server(db), text)
         finally:

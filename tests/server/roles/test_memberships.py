@@ -9,6 +9,7 @@ from __future__ import annotations
 import pytest
 
 from tests.support.harness import UNCONNECTED, Database
+from tests.support.leftovers import apply_with_leftovers
 from tests.support.memberships import GM, IN_G, build_edge, new, old
 from tests.support.summaries import list_lines
 
@@ -401,7 +402,7 @@ def test_removing_a_group_admin_can_require_its_privileges(db: Database) -> None
     prepare_admin(db)
     db.sql("CREATE ROLE adm; SET ROLE boss; GRANT g TO adm WITH ADMIN OPTION; SET ROLE adm; GRANT g TO m; RESET ROLE")
     # To revoke a membership granted by adm, the login must act as adm.
-    db.fails(BOSS % ", m", "insufficient_privilege", "adm", login_user="cr")
+    assert 'its grantor "adm"' in apply_with_leftovers(db, BOSS % ", m", login_user="cr").text
     db.sql("GRANT adm TO cr")
     db.converge(BOSS % ", m", login_user="cr")
     assert db.edges("g") == {build_edge(db, "g", "boss", admin=True), build_edge(db, "g", "m", "boss")}

@@ -15,6 +15,7 @@ import pytest
 import yaml
 
 from tests.support.harness import UNCONNECTED, Database, Result
+from tests.support.leftovers import fails_for_leftovers
 
 
 def read_settings(db: Database, role: str = "r") -> set[str]:
@@ -243,7 +244,9 @@ def test_superuser_sets_custom_settings(db: Database) -> None:
     assert read_settings(db, "q") == {"App.Other=2"}
     result = db.fails(declare_config({"app.tenant": 2}), "insufficient_privilege", "app.tenant", login_user="adm")
     assert result.problems[0]["role"] == "r"
-    db.fails(declare_config({}), "insufficient_privilege", 'reset parameter "app.tenant"', login_user="adm")
+    fails_for_leftovers(
+        db, declare_config({}), "insufficient_privilege", 'reset parameter "app.tenant"', login_user="adm"
+    )
     db.changes_nothing(declare_config({"app.tenant": "a=1"}), login_user="adm")
 
 

@@ -194,9 +194,11 @@ def _check_optional_output(result: Result, *, diff: bool) -> None:
 def check_prediction(predicted: Result, result: Result) -> None:
     """Assert that check mode predicted the failure of an apply.
 
-    Missing privileges are only a warning in check mode, because another login may apply the plan.
+    Missing privileges are only a warning in check mode, because another login may apply the plan. So are leftovers.
     """
-    if result.error_code == "insufficient_privilege" and not predicted.failed:
+    if "summary" in result and result.find_findings("leftover"):
+        assert (result.sql, result.find_findings("leftover")) == (predicted.sql, predicted.find_findings("leftover"))
+    elif result.error_code == "insufficient_privilege" and not predicted.failed:
         assert "an apply would fail here" in " ".join(predicted.warnings), predicted
     else:
         assert predicted.failed and predicted.problems, predicted

@@ -23,7 +23,7 @@ from ..planner.checks.permissions.privileges import describe_target
 _LONGEST_SQL = 2_000
 
 #: The error names this many leftovers. Each has a warning too.
-_MAX_IN_ERROR = 5
+_MAX_IN_ERROR = 3
 
 
 def warn_about_leftovers(plan: Plan) -> list[Finding]:
@@ -48,7 +48,8 @@ def report_leftovers(plan: Plan, snapshot: Snapshot) -> list[Finding]:
         database = snapshot.server.database if is_local else None
         hint = Remedy(steps=tuple(Step(sql, SUPERUSER, database) for sql in plan.leftover_sql))
     admin = snapshot.ref(snapshot.server.current_user).name
-    listed = join_names(list(roles), most=_MAX_IN_ERROR, comma="; ")
+    messages = sorted({warning.message for warning in warn_about_leftovers(plan)})
+    listed = join_names(messages, most=_MAX_IN_ERROR, comma="; ")
     message = f'role "{admin}" cannot remove {format_count(len(roles), "leftover")}: {listed}'
     return [Finding(message=message, hint=hint, code=reason.code, roles=tuple(sorted(set(roles.values()))))]
 

@@ -39,9 +39,9 @@ def apply_with_leftovers(db: Database, manifest: Any, **options: Any) -> Result:
 
 
 def fails_for_leftovers(db: Database, manifest: Any, code: str, *words: str, **options: Any) -> Result:
-    """Like ``apply_with_leftovers``, for a run that has nothing else to do and fails with this code and these words."""
+    """Like ``apply_with_leftovers``, and check that the leftovers cause a problem with this code and these words."""
     result = apply_with_leftovers(db, manifest, **options)
-    assert result.error_code == code, result
+    assert result.cause == code, result
     for word in words:
         assert word in result.text, f"{word!r} is not in {result.text}"
     return result

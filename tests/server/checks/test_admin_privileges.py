@@ -13,6 +13,7 @@ import pytest
 
 from tests.support.grant_entries import format_entry, format_grants
 from tests.support.harness import Database, Result
+from tests.support.leftovers import fails_for_leftovers
 
 #: The admin login is adm unless a case specifies another.
 ADM = "CREATE ROLE adm LOGIN CREATEROLE;"
@@ -24,6 +25,7 @@ class Case(NamedTuple):
 
     ``before`` and ``since`` are the expected message endings before PostgreSQL 16 and in 16 and later, or empty if the
     run is allowed. ``helps`` means that the run succeeds once a superuser has executed the statements in the hints.
+    ``leftover`` means that the denied change only removes undeclared access.
     """
 
     name: str
@@ -32,6 +34,7 @@ class Case(NamedTuple):
     before: tuple[str, ...] = ()
     since: tuple[str, ...] = ()
     helps: bool = True
+    leftover: bool = False
 
 
 SCHEMA = "roles: [{name: o, external: true}]\n"
@@ -112,6 +115,7 @@ CASES = [
         "roles: [{name: m}]",
         (),
         ('role "adm" cannot change CREATEDB of role "m" without CREATEDB',),
+        leftover=True,
     ),
     Case(
         "commenting on a superuser",
@@ -172,6 +176,7 @@ CASES = [
         (),
         ('role "adm" cannot revoke the membership of "m" in "g" without the privileges of its grantor "postgres"',),
         helps=False,
+        leftover=True,
     ),
     Case(
         "a membership that somebody else granted",
@@ -180,6 +185,7 @@ CASES = [
         "roles: [{name: g}, {name: m}, {name: b}]\nmemberships: [{role: g, members: [{name: b, admin: true}]}]",
         (),
         ('role "adm" cannot revoke the membership of "m" in "g" without the privileges of its grantor "b"',),
+        leftover=True,
     ),
     Case(
         "a schema without CREATE on the database",
@@ -247,6 +253,12 @@ def test_missing_privileges_are_reported_with_working_hints(db: Database, case: 
     expected = [text.replace("@", db.name) for text in (case.since if db.version >= 16 else case.before)]
     if not expected:
         db.converge(manifest, login_user="adm")
+        return
+    if case.leftover:
+        result = fails_for_leftovers(db, manifest, "insufficient_privilege", *expected, login_user="adm")
+        if case.helps:
+            db.sql(*(item["hint"] for item in result.find_findings("leftover")))
+            db.converge(manifest, login_user="adm")
         return
     result = db.fails(manifest, "insufficient_privilege", *expected, login_user="adm")
     assert not result.get("sqlstate"), "found before the first statement"

@@ -174,7 +174,7 @@ def test_leftover_that_vanishes_with_its_role_does_not_fail_the_retirement(db: D
 
 def test_access_changes_guards_assertions_and_undo_assume_that_the_leftover_stays(db: Database, tmp_path: Path) -> None:
     db.sql(FOREIGN_TABLE, "CREATE ROLE app LOGIN; GRANT SELECT ON s.foreign TO app")
-    assertion = {"role": "app", "may_not": "SELECT", "object": {"type": "table", "schema": "s", "name": "foreign"}}
+    assertion = {"role": "app", "may_not": "read", "object": {"type": "table", "schema": "s", "name": "foreign"}}
     manifest = {**OFFBOARDING, "assertions": [assertion]}
     by_superuser = db.reconcile(manifest, check=True)
     assert by_superuser.stopped_by_guard and not by_superuser.find_findings("assertion_failed")

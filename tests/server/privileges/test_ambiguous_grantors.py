@@ -24,7 +24,7 @@ grants: [{role: b, privileges: [SELECT], with_grant_option: true, object: {type:
 
 
 @pytest.mark.versions(min=16)
-def test_uncertain_revoke_is_reported_before_changes(db: Database) -> None:
+def test_uncertain_revoke_is_a_leftover(db: Database) -> None:
     db.sql(SETUP)
     result = fails_for_leftovers(db, MANIFEST, "insufficient_privilege", "table s.t", "r", login_user="ex")
     assert "SET TRUE" in result.find_findings("leftover")[0]["hint"]

@@ -7,14 +7,13 @@
 """Keep undeclared access that the admin login cannot remove from blocking the rest of a plan.
 
 Each denied removal is recorded, and the differences are then found again without it, so that everything that follows
-from them assumes that it stays. The next check can deny further changes, such as the revocation of a grant option on
-which a leftover depends.
+from them assumes that it stays. So does every grant option or ADMIN OPTION on which it depends.
 """
 
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Hashable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Hashable, Iterable, Iterator, Sequence
 from dataclasses import replace
 from typing import TypeVar
 
@@ -27,7 +26,6 @@ from ..model.prediction.memberships import get_row_key
 from ..model.prediction.retirements import RetiringRoles
 from .checks.permissions.hints import DeniedChange
 from .decision import Differences
-from .diff.privileges.objects import ObjectSet
 
 _Kind = TypeVar("_Kind", bound=Change)
 
@@ -81,8 +79,10 @@ class LeftoverFilter:
         direct = [item for item in denied if removes_undeclared(item.change)]
         self._record(direct, removable)
         self._record(_find_supporting_memberships(denied, differences), removable)
+        chains = _GrantChains(differences)
+        self._record(chains.find_supporting(denied), removable)
         if len(self._reasons) == count:
-            self._record(_find_grant_chains(denied, differences), removable)
+            self._record(chains.find_affected(denied), removable)
         return len(self._reasons) > count
 
     def _record(self, denied: Iterable[DeniedChange], removable: set[Hashable]) -> None:
@@ -152,35 +152,56 @@ def _find_supporting_memberships(denied: Iterable[DeniedChange], differences: Di
                 yield DeniedChange(removal, problem)
 
 
-def _find_grant_chains(denied: Iterable[DeniedChange], differences: Differences) -> Iterator[DeniedChange]:
-    """Yield the revocations that affect a grant chain of a privilege whose prerequisite changes are denied.
+class _GrantChains:
+    """The sources of the grant options on objects that have other grantors. Columns count as part of their table."""
 
-    A prerequisite does not say which revocation needs it, so all chains of that privilege on the object stay as they
-    are, including those on its columns.
-    """
-    blocked: dict[Hashable, Finding] = {}
-    for change, problem in denied:
-        if isinstance(change, (Grant, Revoke)) and change.compensating:
+    def __init__(self, differences: Differences) -> None:
+        self._revokes = select(differences.privileges, Revoke)
+        self._grantors: dict[tuple[Hashable, int], set[int]] = defaultdict(set)
+        for object_set in differences.comparison.with_other_grantors:
+            for entry, grantable in object_set.group.acl.entries.items():
+                for key in _list_privileges(object_set.target, [entry.privilege] if grantable else []):
+                    self._grantors[key, entry.grantee].add(entry.grantor)
+
+    def find_supporting(self, denied: Iterable[DeniedChange]) -> Iterator[DeniedChange]:
+        """Yield the revocations from the grantor of a privilege that stays, and so on upward."""
+        pending = []
+        for change, problem in denied:
+            if isinstance(change, Revoke) and change.grantor != change.target.owner:
+                keys = _list_privileges(change.target, sorted(change.privileges))
+                pending += [(key, change.grantor.oid, problem) for key in keys]
+
+        needed: dict[tuple[Hashable, int], Finding] = {}
+        while pending:
+            key, role, problem = pending.pop()
+            if (key, role) not in needed:
+                needed[key, role] = problem
+                pending += [(key, grantor, problem) for grantor in self._grantors.get((key, role), ())]
+        return self._select(lambda change, key: needed.get((key, change.grantee.oid)))
+
+    def find_affected(self, denied: Iterable[DeniedChange]) -> Iterator[DeniedChange]:
+        """Yield the revocations in any chain of a privilege for which a prerequisite change is denied.
+
+        This is the last resort, because a prerequisite does not say which revocation needs it.
+        """
+        blocked: dict[Hashable, Finding] = {}
+        for change, problem in denied:
+            if isinstance(change, (Grant, Revoke)) and change.compensating:
+                blocked.update(dict.fromkeys(_list_privileges(change.target, change.privileges), problem))
+
+        def find_reason(change: Revoke, key: Hashable) -> Finding | None:
+            in_chain = change.grantor != change.target.owner or (key, change.grantee.oid) in self._grantors
+            return blocked.get(key) if in_chain else None
+
+        return self._select(find_reason)
+
+    def _select(self, find_reason: Callable[[Revoke, Hashable], Finding | None]) -> Iterator[DeniedChange]:
+        for change in self._revokes if self._grantors else ():
             for privilege in change.privileges:
-                blocked.update(dict.fromkeys(_list_privileges(change.target, privilege), problem))
-
-    grantors = _index_grantors(differences.comparison.with_other_grantors)
-    for change in select(differences.privileges, Revoke):
-        for privilege in change.privileges:
-            for key in _list_privileges(change.target, privilege):
-                if key in blocked and (change.grantor != change.target.owner or change.grantee.oid in grantors[key]):
-                    yield DeniedChange(replace(change, privileges=frozenset({privilege})), blocked[key])
-                    break
+                reasons = (find_reason(change, key) for key in _list_privileges(change.target, [privilege]))
+                if reason := next(filter(None, reasons), None):
+                    yield DeniedChange(replace(change, privileges=frozenset({privilege})), reason)
 
 
-def _index_grantors(object_sets: Iterable[ObjectSet]) -> dict[Hashable, set[int]]:
-    grantors: dict[Hashable, set[int]] = defaultdict(set)
-    for object_set in object_sets:
-        for privilege, grantor in {(entry.privilege, entry.grantor) for entry in object_set.group.acl.entries}:
-            for key in _list_privileges(object_set.target, privilege):
-                grantors[key].add(grantor)
-    return grantors
-
-
-def _list_privileges(target: Target, privilege: str) -> list[Hashable]:
-    return [(target.kind, item.oid, privilege) for item in target.objects]
+def _list_privileges(target: Target, privileges: Iterable[str]) -> list[Hashable]:
+    return [(target.kind, item.oid, privilege) for privilege in privileges for item in target.objects]

@@ -538,7 +538,9 @@ def test_no_statement_names_an_ignored_role() -> None:
     world = World()
     world.member("boss", "g", admin=True)
     world.member("hidden", "g", by="boss")
-    (problem,) = world.outcome({"roles": declared("g"), "ignore_roles": "hidden"}).problems
+    plan = world.outcome({"roles": declared("g"), "ignore_roles": "hidden"}).plan
+    ((_change, problem),) = plan.leftovers
+    assert plan.changes == ()
     assert (problem.role, problem.code) == ("hidden", "dependent_privileges")
 
 

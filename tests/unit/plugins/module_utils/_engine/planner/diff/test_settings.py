@@ -315,8 +315,8 @@ def test_parameter_that_the_executor_cannot_set() -> None:
     assert [text.split(" for ")[0] for text in found] == [
         'roles[0]: role "adm" cannot set parameter "log_statement"',
         'roles[0]: role "adm" cannot set parameter "app.new"',
-        'roles[0]: role "adm" cannot reset parameter "app.old"',
     ]
+    assert [item.reason.object for item in made.outcome(raw).plan.leftovers] == ["app.old"]
     hint = made.outcome(raw).problems[1].full_hint
     assert 'GRANT SET ON PARAMETER "app"."new" TO "adm"' in hint
     assert texts(world(), raw, "insufficient_privilege") == []

@@ -18,7 +18,7 @@ from tests.support.leftovers import apply_with_leftovers, list_leftovers, remove
 from tests.support.output_files import OutputFiles
 from tests.support.playbooks import play
 from tests.support.reviews import REVIEWER, assert_same_plan
-from tests.support.state_store import AdminLogin
+from tests.support.state_store import EXPIRED_ONLY, SOON, AdminLogin, pass_expiries
 from tests.support.summaries import grant, write_playbook
 from tests.support.tenants import Tenants
 
@@ -172,16 +172,33 @@ def test_leftover_that_vanishes_with_its_role_does_not_fail_the_retirement(db: D
     assert "leaver" not in db.roles()
 
 
+@pytest.mark.versions(min=16)
+def test_expired_membership_that_stays_is_a_leftover_and_keeps_its_record(db: Database) -> None:
+    members = [{"name": name, "until": SOON} for name in ("bob", "leaver")]
+    assert not db.reconcile({"memberships": [{"role": "staff", "members": members}]}, **ADMIN).failed
+    db.sql("GRANT staff TO leaver")
+    pass_expiries(db)
+    for changed in (True, False):
+        result = db.reconcile({}, **EXPIRED_ONLY, **ADMIN)
+        assert (result.failed, result.changed) == (True, changed)
+        assert list_leftovers(result) == ["leaver keeps membership in staff"]
+    assert db.members("staff") - {"adm"} == {"leaver"}
+    remove_leftovers(db, result)
+    assert not db.reconcile({}, **EXPIRED_ONLY, **ADMIN).failed
+
+
 def test_access_changes_guards_assertions_and_undo_assume_that_the_leftover_stays(db: Database, tmp_path: Path) -> None:
     db.sql(FOREIGN_TABLE, "CREATE ROLE app LOGIN; GRANT SELECT ON s.foreign TO app")
     assertion = {"role": "app", "may_not": "read", "object": {"type": "table", "schema": "s", "name": "foreign"}}
-    manifest = {**OFFBOARDING, "assertions": [assertion]}
-    by_superuser = db.reconcile(manifest, check=True)
-    assert by_superuser.stopped_by_guard and not by_superuser.find_findings("assertion_failed")
-    assert db.reconcile(manifest, check=True, **ADMIN).find_findings("assertion_failed")
+    usage = {"role": "PUBLIC", "privileges": "USAGE", "object": {"type": "schema", "name": "s"}}
+    manifest = {**OFFBOARDING, "grants": [usage]}
+    assert db.reconcile(manifest, check=True).stopped_by_guard
+    asserting = {**manifest, "assertions": [assertion]}
+    assert not db.reconcile(asserting, check=True).find_findings("assertion_failed")
+    assert db.reconcile(asserting, check=True, **ADMIN).find_findings("assertion_failed")
 
     before = db.acl("s.pay"), db.acl("s.foreign")
-    result = apply_with_leftovers(db, OFFBOARDING, output_dir=str(tmp_path), **ADMIN)
+    result = apply_with_leftovers(db, manifest, output_dir=str(tmp_path), **ADMIN)
     assert {role for item in result.access_changes if item["lost"] for role in item["roles"]} == {"leaver"}
     db.runs(OutputFiles(tmp_path, db.name).undo, user="adm")
     assert (db.acl("s.pay"), db.acl("s.foreign")) == before

@@ -156,7 +156,8 @@ def _may_be_reviewer(snapshot: Snapshot, checked: CheckedChanges) -> bool:
     """Return whether the login may only be previewing another login's plan, in which the removals belong."""
     if snapshot.can_manage_roles:
         return False
-    in_charge = {snapshot.database.owner, *(each.owner for each in (*snapshot.schemas.values(), *snapshot.groups))}
+    in_charge = {snapshot.database.owner, *(schema.owner for schema in snapshot.schemas.values())}
+    in_charge.update(group.owner for group in snapshot.groups)
     in_charge.update(row.member for row in snapshot.memberships if row.admin)
     return bool(checked.problems) or in_charge.isdisjoint(
         Memberships(snapshot).find_groups(snapshot.server.current_user)

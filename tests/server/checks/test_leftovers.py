@@ -161,6 +161,13 @@ def test_any_other_missing_privilege_stops_the_run(db: Database, setup: str, sec
 
 
 @pytest.mark.versions(min=16)
+def test_removal_that_a_declared_membership_requires_stops_the_run(db: Database) -> None:
+    db.sql("GRANT staff TO bob")
+    manifest = {"roles": [{"name": "bob", "member_of": []}, {"name": "staff", "member_of": ["bob"]}]}
+    db.fails(manifest, "insufficient_privilege", 'its grantor "postgres"', **ADMIN)
+
+
+@pytest.mark.versions(min=16)
 def test_leftover_that_vanishes_with_its_role_does_not_fail_the_retirement(db: Database) -> None:
     db.sql("GRANT staff TO bob WITH ADMIN OPTION; GRANT staff TO leaver GRANTED BY bob; GRANT pg_monitor TO leaver")
     manifest = {

@@ -149,6 +149,9 @@ def _check_differences(
     whole = partial = attempt()
     while omitted.add(partial.checked.denied, partial.differences):
         partial = attempt()
+    # If another change requires a removal, as to avoid a membership cycle, the denial is the cause to report.
+    if {problem.code for problem in partial.checked.problems} - {problem.code for problem in whole.checked.problems}:
+        return whole, whole
     return whole, partial
 
 

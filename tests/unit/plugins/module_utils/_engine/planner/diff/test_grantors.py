@@ -198,7 +198,7 @@ def test_grantor_receives_a_transient_grant_option_for_cascade() -> None:
     ]
 
 
-def test_grants_of_superusers_and_members_of_the_owner_are_leftovers() -> None:
+def test_grants_of_superusers_and_members_of_the_owner_are_reported() -> None:
     for member in (False, True):
         world = owner_only(("a", "SELECT*", "o"), ("b", "SELECT", "a"))
         if member:
@@ -209,8 +209,10 @@ def test_grants_of_superusers_and_members_of_the_owner_are_leftovers() -> None:
         raw = manifest(select("a", with_grant_option=True))
         raw["roles"].append({"name": "boss", "superuser": True})
         raw["memberships"] = [{"role": "o", "members": [{"name": "a"}]}] if member else []
-        stuck = [item.reason for item in world.outcome(raw).plan.leftovers]
-        assert {problem.code for problem in stuck} == {"dependent_privileges"}, member
+        decision = world.outcome(raw)
+        found = [*decision.problems, *(item.reason for item in decision.plan.leftovers)]
+        stuck = [problem for problem in found if problem.code == "dependent_privileges"]
+        assert stuck, member
         blocker = "a" if member else "boss"
     assert f'role "{blocker}" can still grant it, as a superuser or through' in stuck[0].message
 

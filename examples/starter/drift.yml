@@ -1,5 +1,5 @@
 ---
-- name: Fail if a run would change anything, an assertion does not hold, or a login or database is undeclared
+- name: Fail if a run would change anything, an assertion does not hold, or any access is undeclared
   ansible.builtin.import_playbook: pg_access.reconcile.check_drift
   vars:
     pg_access_hosts: clusters

@@ -12,7 +12,8 @@ version_added: 1.0.0
 description:
   - Compares a manifest with one or more databases, prints the access that each role would gain or lose, and applies the
     changes in one transaction per database.
-  - In the schemas that the manifest lists, undeclared privileges are revoked. Outside those schemas, grants are additive.
+  - In the schemas that the manifest lists, undeclared privileges are revoked. Outside those schemas, grants are additive,
+    unless the manifest states with C(complete) that it describes the whole cluster.
   - Run the task in check mode to review the plan, and use O(plan) to ensure that only the reviewed plan is applied.
 author:
   - The pg_access.reconcile authors (!UNKNOWN)
@@ -112,8 +113,8 @@ options:
         use O(databases), because applying one task's plan would make the others stale.
       - A guard stops a saved plan too. To approve it despite the guard, pass its digest in the extra variable C(pg_access_approve),
         as check mode shows.
-      - No approval is needed to change a password, or to enforce an expiry that an earlier run recorded. Adding, moving
-        or removing an expiry needs approval, as does creating the state store.
+      - No approval is needed to rotate a password, or to enforce an expiry that an earlier run recorded. Adding, moving
+        or removing an expiry needs approval, as do adding or removing C(managed_password) and creating the state store.
       - In a job of the P(pg_access.reconcile.awx_job_template#role) role, the plan that was approved in AWX replaces this
         option. A plan file cannot be combined with C(async).
     type: raw

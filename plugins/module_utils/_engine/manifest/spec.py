@@ -246,7 +246,7 @@ SECTIONS: Options = {
         "about": "role",
         "in_effect": "none",
         "description": [
-            "Privileges on objects. Entries are cumulative. Outside managed schemas, grants are additive.",
+            "Privileges on objects. Entries are cumulative.",
             "Any privilege on an object implies USAGE on its schema, and INSERT on a table implies USAGE on the"
             " sequences of its serial columns.",
         ],

@@ -95,8 +95,9 @@ RUN_OPTIONS: Options = {
             " memberships, use O(databases), because applying one task's plan would make the others stale.",
             "A guard stops a saved plan too. To approve it despite the guard, pass its digest in the extra variable"
             " C(pg_access_approve), as check mode shows.",
-            "No approval is needed to change a password, or to enforce an expiry that an earlier run recorded."
-            " Adding, moving or removing an expiry needs approval, as does creating the state store.",
+            "No approval is needed to rotate a password, or to enforce an expiry that an earlier run recorded."
+            " Adding, moving or removing an expiry needs approval, as do adding or removing C(managed_password) and"
+            " creating the state store.",
             "In a job of the P(pg_access.reconcile.awx_job_template#role) role, the plan that was approved in AWX"
             " replaces this option. A plan file cannot be combined with C(async).",
         ],

@@ -179,7 +179,7 @@ def test_plan_contains_every_change(db: Database) -> None:
     with connection:
         transaction.begin(connection, ConnectionSettings(), read_only=True)
         inspection = inspect_policy(connection, policy, run_options)
-        state = inspection.snapshot.with_fingerprints({"gone": None})
+        state = inspection.snapshot.with_password_records({"gone": None}, ())
         outcome = make_plan(
             inspection.desired, state, inspection.scope, inspection.lookups, policy_options, passwords=passwords
         )

@@ -37,9 +37,9 @@ SELECT datname, oid::int8, pg_encoding_to_char(encoding), datistemplate, datallo
 FROM pg_database
 """
 
-_CONNECTABLE = """
+_CONNECTABLE = f"""
 SELECT datname FROM pg_database
-WHERE datallowconn AND datconnlimit <> -2 AND has_database_privilege(session_user, oid, 'CONNECT')
+WHERE datallowconn AND NOT {IS_INVALID} AND has_database_privilege(session_user, oid, 'CONNECT')
 """
 
 

@@ -562,7 +562,7 @@ class Snapshot:
             all_roles[role.oid] = role
         return replace(self, roles=all_roles, memberships=(*self.memberships, *memberships), _names={})
 
-    def with_fingerprints(self, fingerprints: Mapping[str, bytes | None], adopted: Iterable[str] = ()) -> Snapshot:
+    def with_password_records(self, fingerprints: Mapping[str, bytes | None], adopted: Iterable[str]) -> Snapshot:
         """Return a copy with these password fingerprints, by role name, and with the logins of adopted passwords."""
         return replace(self, passwords=replace(self.passwords, fingerprints=fingerprints, adopted=frozenset(adopted)))
 

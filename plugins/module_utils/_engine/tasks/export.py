@@ -141,7 +141,7 @@ class ExportTask(Task):
         with db.read_only():
             snapshot, extras = read_catalog(db.connection)
             records = store.read(snapshot)
-            snapshot = snapshot.with_fingerprints(records.fingerprints)
+            snapshot = snapshot.with_password_records(records.fingerprints, records.adopted_passwords)
             redactor.allow(lambda: list_names(snapshot))
             self.journal.activity.phase = "export"
             omitted = [settings for settings in extras.database_settings if settings.database not in databases]

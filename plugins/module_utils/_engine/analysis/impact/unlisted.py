@@ -17,6 +17,7 @@ from ...common.privileges import PUBLIC, PUBLIC_OID, is_system_schema
 from ...model.changes import Change, RemoveMember, Revoke, RevokeDefault
 from ...model.desired_state import DesiredState
 from ...planner.diff.scope import Scope
+from ...planner.leftovers import removes_undeclared
 from .lines import Action, EventLine, Tenses
 from .wording import join_schemas
 
@@ -42,7 +43,7 @@ def _list_groups(changes: Sequence[Change], desired: DesiredState) -> Iterator[E
 def _list_schemas(changes: Sequence[Change], scope: Scope) -> Iterator[EventLine]:
     grantees: dict[str, set[str]] = defaultdict(set)
     for change in changes:
-        if not isinstance(change, (Revoke, RevokeDefault)) or change.explicit or change.compensating:
+        if not (isinstance(change, (Revoke, RevokeDefault)) and removes_undeclared(change)):
             continue
         schema = change.target.containing_schema if isinstance(change, Revoke) else change.schema
         if schema is not None and (schema in scope.unlisted or schema in scope.built_in):

@@ -9,7 +9,7 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from typing import NamedTuple
 
 from ...common.grouping import select
@@ -18,9 +18,6 @@ from ...model.acl import Entry, change_owner
 from ...model.changes import AlterSchemaOwner, Change, Revoke, RevokeDefault
 from ...model.dependencies import AclGroup, DefaultAclKey, ObjectAddress, RoleDependencies, Row
 from ...model.prediction.retirements import RetiringRoles
-
-#: The system catalog of each object type.
-_CATALOGS: Mapping[str, str] = {kind.name: kind.catalog for kind in KINDS.values()}
 
 
 class _RevokedEntries:
@@ -33,7 +30,7 @@ class _RevokedEntries:
                 key = DefaultAclKey(change.owner.oid, change.schema, change.kind)
                 self._rows["pg_default_acl", key, None] |= _list_rows(change, change.owner.oid)
             elif isinstance(change, Revoke) and not change.option_only:
-                catalog = _CATALOGS[change.target.kind]
+                catalog = KINDS[change.target.kind].catalog
                 rows = _list_rows(change, change.grantor.oid)
                 for item in change.target.objects:
                     for column in change.target.columns or (None,):

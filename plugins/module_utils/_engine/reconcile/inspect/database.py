@@ -61,7 +61,7 @@ def inspect_database(
     snapshot = predict(snapshot, [change for change in assumed if not isinstance(change, (Grant, Revoke))])
     # A record is committed before its grant. Reading the store second means that no grant is seen without its record.
     records = _read_records(db, store, goal, snapshot, options.planning)
-    snapshot = snapshot.with_fingerprints(records.fingerprints, records.adopted_passwords)
+    snapshot = snapshot.with_password_records(records.fingerprints, records.adopted_passwords)
 
     if part is not None:
         check_destination(snapshot.server.system_identifier, snapshot.server.database_oid, part.database)

@@ -9,46 +9,15 @@ from __future__ import annotations
 from typing import Any
 
 import pytest
-import yaml
 from ansible_collections.pg_access.reconcile.plugins.plugin_utils._check_results import describe_failed_check
 
 from tests.support.harness import UNCONNECTED, Database, Result
+from tests.support.repository import Repository
 from tests.support.state_store import AdminLogin
 from tests.support.summaries import grant
 from tests.support.traffic import record_traffic
 
 ANN = {"name": "ann", "login": True}
-
-
-class Repository:
-    """The manifests of a cluster with the test's database. ``own`` is the manifest of that database."""
-
-    def __init__(self, db: Database, admin: dict[str, Any] | None = None) -> None:
-        self.db = db
-        self.admin = admin or {}
-
-    def run(self, shared: dict[str, Any], own: dict[str, Any] | None = None, **options: Any) -> Result:
-        scope = {"databases": {self.db.name: own or {}}, "exclude_databases": ["postgres"], "login_db": None}
-        return self.db.reconcile({"complete": True, **shared}, **{**scope, **self.admin, **options})
-
-    def apply(self, *manifests: Any, **options: Any) -> Result:
-        """Apply the manifests without an approval, and return their plan."""
-        planned = self.run(*manifests, check=True, **options)
-        applied = self.run(*manifests, **options)
-        assert not applied.failed, applied.msg
-        assert applied.sql == planned.sql
-        return planned
-
-    def is_green(self, *manifests: Any, **options: Any) -> bool:
-        result = self.run(*manifests, check=True, **options)
-        assert not result.failed, result.msg
-        return not describe_failed_check(result, drift=True)
-
-    def export(self, **options: Any) -> tuple[dict[str, Any], dict[str, Any]]:
-        scope = {"databases": ["*"], "exclude_databases": ["postgres"], "login_db": None}
-        result = self.db.run_export(**{**scope, **self.admin, **options})
-        assert not result.failed, result
-        return yaml.safe_load(result["yaml"]), yaml.safe_load(result["databases"][self.db.name]["yaml"])
 
 
 @pytest.fixture

@@ -143,6 +143,30 @@ def test_other_privilege_stays_and_is_drift_until_it_is_declared_or_revoked(
     assert repository.is_green(shared)
 
 
+@pytest.mark.parametrize(
+    ("privilege", "target"),
+    [
+        ("EXECUTE ON FUNCTION pg_ls_waldir()", name("function", "pg_ls_waldir", "pg_catalog")),
+        ("SELECT ON pg_buffercache", name("view", "pg_buffercache", "public")),
+    ],
+    ids=["catalog", "extension"],
+)
+def test_grant_option_on_an_initial_privilege_is_drift(
+    db: Database, repository: Repository, privilege: str, target: dict[str, Any]
+) -> None:
+    db.sql("CREATE EXTENSION pg_buffercache")
+    before = db.snapshot()
+    db.sql(f"GRANT {privilege} TO pg_monitor WITH GRANT OPTION")
+    (note,) = repository.run({}).find_findings("access_undeclared")
+    assert "grant option" in note["message"] and "with_grant_option" in note["hint"]
+    assert repository.export()[0]["complete"] and repository.is_green(*repository.export())
+
+    entry = {"role": "pg_monitor", "privileges": privilege.split()[0], "object": target}
+    assert repository.is_green({}, {"grants": [{**entry, "with_grant_option": True}]})
+    repository.apply({}, {"grants": [{**entry, "with_grant_option": False}]})
+    assert repository.is_green({}) and db.snapshot() == before
+
+
 @pytest.mark.parametrize("member", ["vendor", "team", "pg_monitor"])
 def test_other_membership_stays_and_is_drift(db: Database, repository: Repository, member: str) -> None:
     db.sql(f"CREATE ROLE vendor LOGIN; CREATE ROLE team; GRANT pg_read_all_data TO {member}")

@@ -77,10 +77,13 @@ def note_undeclared_access(skipped: Iterable[SkippedChange]) -> list[Finding]:
     changes = select([item.change for item in skipped if item.drift], Change)
     notes = []
     for section, kind in (("grants", Revoke), ("default_privileges", RevokeDefault)):
-        hint = f"Declare it in {section}, or revoke it there with state: absent."
         for line in merge_facts(list_statement_facts(describe_changes(select(changes, kind)))):
+            hint = f"Declare it in {section}, or revoke it there with state: absent."
+            if line.form.grant_option:
+                hint = f"In {section}, set with_grant_option: true to accept it, or false to revoke it."
             verb = "keeps" if len(line.roles) == 1 else "keep"
-            access = truncate_text(f"{name_privileges(line)} {name_objects(line)}", _LONGEST_ACCESS)
+            privileges = name_privileges(line).removeprefix("the ")
+            access = truncate_text(f"{privileges} {name_objects(line)}", _LONGEST_ACCESS)
             notes.append(_note_access(f"{join_roles(line.roles)} {verb} undeclared {access}", hint, line.roles))
     for removal in select(changes, RemoveMember):
         member, group = removal.member.name, removal.group.name

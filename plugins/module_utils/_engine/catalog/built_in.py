@@ -24,14 +24,16 @@ _SYSTEM_SCHEMAS = ("pg_catalog", "information_schema", STORE_SCHEMA)
 # initdb creates information_schema after it has filled pg_init_privs, and lets PUBLIC read most of its relations
 # (information_schema.sql; measured on PostgreSQL 15 to 19).
 _INITIAL_PRIVILEGES = """
-SELECT i.classoid::regclass::text, i.objoid::int8, a.attname::text, e.grantee::int8, e.privilege_type
+SELECT i.classoid::regclass::text, i.objoid::int8, a.attname::text, e.grantee::int8, e.privilege_type, g.is_option
 FROM pg_init_privs AS i
 LEFT JOIN pg_attribute AS a ON i.classoid = 'pg_class'::regclass AND a.attrelid = i.objoid AND a.attnum = i.objsubid
 CROSS JOIN LATERAL aclexplode(i.initprivs) AS e
+JOIN (VALUES (false), (true)) AS g(is_option) ON e.is_grantable OR NOT g.is_option
 UNION ALL
-SELECT 'pg_namespace', oid::int8, NULL, 0, 'USAGE' FROM pg_namespace WHERE nspname = 'information_schema'
+SELECT 'pg_namespace', oid::int8, NULL, 0, 'USAGE', false FROM pg_namespace WHERE nspname = 'information_schema'
 UNION ALL
-SELECT 'pg_class', c.oid::int8, NULL, 0, 'SELECT' FROM pg_class AS c JOIN pg_namespace AS n ON n.oid = c.relnamespace
+SELECT 'pg_class', c.oid::int8, NULL, 0, 'SELECT', false
+FROM pg_class AS c JOIN pg_namespace AS n ON n.oid = c.relnamespace
 WHERE n.nspname = 'information_schema' AND c.oid < 16384 AND c.relname !~ '^(_pg_|sql_parts$|transforms$)'
 """
 
@@ -39,7 +41,7 @@ WHERE n.nspname = 'information_schema' AND c.oid < 16384 AND c.relname !~ '^(_pg
 _SYSTEM_PRIVILEGES = """
 WITH schemas AS (SELECT oid FROM pg_namespace WHERE nspname IN ('pg_catalog', 'information_schema')),
 relations AS (SELECT oid, relnamespace, relowner, relacl FROM pg_class WHERE relnamespace IN (TABLE schemas))
-SELECT o.schema::regnamespace::text, o.catalog, o.oid::int8, o.col, e.grantee::int8, e.privilege_type
+SELECT o.schema::regnamespace::text, o.catalog, o.oid::int8, o.col, e.grantee::int8, e.privilege_type, e.is_grantable
 FROM (
     SELECT relnamespace, 'pg_class', oid, NULL::text, relowner, relacl FROM relations
     UNION ALL

@@ -20,6 +20,7 @@ class InitialPrivilege(NamedTuple):
         column: The column's name, or None for the object itself.
         grantee: The grantee's OID.
         privilege: The privilege.
+        grant_option: Whether this stands for the grant option. The privilege itself then has an item too.
     """
 
     catalog: str
@@ -27,3 +28,4 @@ class InitialPrivilege(NamedTuple):
     column: str | None
     grantee: int
     privilege: str
+    grant_option: bool = False

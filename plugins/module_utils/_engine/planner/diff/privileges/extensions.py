@@ -13,6 +13,7 @@ from dataclasses import replace
 
 from ....common.grouping import group_by
 from ....common.privileges import KINDS, PUBLIC_OID
+from ....model.acl_lookup import AclLookup
 from ....model.changes import Change, Plan, Revoke
 from ....model.initial_privileges import InitialPrivilege
 from ....model.object_id import ObjectId
@@ -43,6 +44,7 @@ def omit_built_in_privileges(changes: Iterable[Change], scope: Scope, snapshot: 
     """
     initial = snapshot.initial_privileges
     recorded = {ObjectId(each.catalog, each.oid) for each in initial if each.column is None}
+    acls = AclLookup(snapshot)
     remaining: list[Change] = []
     for change in changes:
         if not isinstance(change, Revoke) or change.explicit or change.exclusive:
@@ -61,18 +63,40 @@ def omit_built_in_privileges(changes: Iterable[Change], scope: Scope, snapshot: 
         }
         for part in _subtract(change, initial):
             remaining += _subtract(part, built_in)
+        if not change.option_only:
+            remaining += _revoke_later_options(change, initial, acls)
     return remaining
+
+
+def _revoke_later_options(change: Revoke, initial: Set[InitialPrivilege], acls: AclLookup) -> Iterator[Revoke]:
+    """Yield the revokes of the grant options that have been added to the initial privileges among those of a revoke."""
+    target = change.target
+    (column,) = target.columns or (None,)
+
+    def find_options(item: Object) -> frozenset[str]:
+        held = acls.of(target.kind, item.oid, column).of(change.grantee.oid)
+        return frozenset(
+            privilege
+            for privilege in change.privileges
+            if InitialPrivilege(KINDS[target.kind].catalog, item.oid, column, change.grantee.oid, privilege) in initial
+            and held.get(privilege, {}).get(change.grantor.oid)
+        )
+
+    for privileges, objects in group_by(target.objects, find_options).items():
+        narrowed = target._replace(objects=tuple(objects))
+        yield from _subtract(replace(change, target=narrowed, privileges=privileges, option_only=True), initial)
 
 
 def _subtract(change: Revoke, initial: Set[InitialPrivilege]) -> Iterator[Revoke]:
     target = change.target
+    catalog = KINDS[target.kind].catalog
 
     def find_granted_later(item: Object) -> frozenset[str]:
         return frozenset(
             privilege
             for privilege in change.privileges
             for column in target.columns or (None,)
-            if InitialPrivilege(KINDS[target.kind].catalog, item.oid, column, change.grantee.oid, privilege)
+            if InitialPrivilege(catalog, item.oid, column, change.grantee.oid, privilege, change.option_only)
             not in initial
         )
 

@@ -167,6 +167,18 @@ def test_grant_option_on_an_initial_privilege_is_drift(
     assert repository.is_green({}) and db.snapshot() == before
 
 
+def test_pattern_does_not_account_for_a_privilege_on_an_extension(db: Database, repository: Repository) -> None:
+    db.sql("CREATE ROLE ann LOGIN; CREATE TABLE t (); CREATE EXTENSION pg_buffercache")
+    own = {"grants": [{**grant("ann", "SELECT", "public", "*"), "future": False}]}
+    repository.apply({"roles": [ANN]}, own)
+    assert repository.is_green({"roles": [ANN]}, own)
+    db.sql("GRANT SELECT ON pg_buffercache TO ann")
+    (note,) = repository.run({"roles": [ANN]}, own).find_findings("access_undeclared")
+    assert note["roles"] == ["ann"]
+    exported = repository.export(wildcards=True)
+    assert exported[0]["complete"] and repository.is_green(*exported)
+
+
 @pytest.mark.parametrize("member", ["vendor", "team", "pg_monitor"])
 def test_other_membership_stays_and_is_drift(db: Database, repository: Repository, member: str) -> None:
     db.sql(f"CREATE ROLE vendor LOGIN; CREATE ROLE team; GRANT pg_read_all_data TO {member}")

@@ -269,9 +269,11 @@ class _Comparer:
         self, requested: list[Difference], group: ObjectGroup, schema: str | None, subset: Subset, wanted: Grantees
     ) -> list[Difference]:
         """Return the differences that entries request on unmanaged objects, followed by all undeclared privileges."""
+        if group.extension:
+            wanted = subset.declared.named  # Its objects match no pattern.
         allowed: list[Grantees] = []
         if group.column is None:
-            # An extension's new objects get every default privilege, but match no pattern.
+            # An extension's new objects get every default privilege.
             defaults = self._defaults._replace(permitted=self._defaults.wanted) if group.extension else self._defaults
             allowed = find_allowed(defaults, group.owner, schema, group.kind, subset.declared.ancestry)
         spared = dict(self._find_spared(group, subset))

@@ -321,6 +321,18 @@ def test_directory_users_of_another_task_are_not_drift_in_its_groups(db: Databas
     assert not repository.is_green(shared)
 
 
+def test_directory_user_with_another_attribute_than_login_is_drift(db: Database, repository: Repository) -> None:
+    users = {"memberships": [{"role": "staff", "members": "dana", "manage_logins": True}]}
+    staff = {"name": "staff"}
+    repository.apply({"roles": [staff], **users})
+    db.sql("ALTER ROLE dana SUPERUSER")
+    for shared in ({"roles": [staff], **users}, {"roles": [{**staff, "external": True}]}):
+        assert [note["roles"] for note in repository.run(shared).find_findings("roles_undeclared")] == [["dana"]]
+    declared = {"roles": [staff, {"name": "dana", "login": True}], **users}
+    repository.apply(declared)
+    assert repository.is_green(declared) and not db.attribute("dana", "rolsuper")
+
+
 def test_only_a_complete_manifest_calls_others_undeclared(db: Database, repository: Repository) -> None:
     db.sql("CREATE ROLE other_team LOGIN")
     partial = {"exclude_databases": None}

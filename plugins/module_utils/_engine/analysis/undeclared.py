@@ -42,13 +42,17 @@ def note_undeclared_roles(desired: DesiredState, state: Snapshot, recorded: Iter
         state: The snapshot before the plan.
         recorded: The directory users in the state store, which another task may synchronize.
     """
-    known = {*desired.roles, *desired.retirements, *(user.member for user in recorded if not user.removed)}
+    known = {*desired.retirements, *(name for name, role in desired.roles.items() if not role.login_only)}
+    # The directory accounts only for the LOGIN attribute of its users.
+    logins = {*desired.roles, *(user.member for user in recorded if not user.removed)}
     built_in = {BOOTSTRAP_OID, *state.running_as}
     present = {role.name for role in state.roles.values()}
     undeclared = []
     for role in state.roles.values():
-        has_access = any(getattr(role, attribute) for attribute in ACCESS_ATTRIBUTES)
-        if not has_access or role.name in known or role.oid in built_in:
+        attributes = {attribute for attribute in ACCESS_ATTRIBUTES if getattr(role, attribute)}
+        if role.name in logins:
+            attributes.discard("login")
+        if not attributes or role.name in known or role.oid in built_in:
             continue
         if not (is_provider_here(role.name, present) or matches_any(role.name, desired.ignore_roles)):
             undeclared.append(role)

@@ -179,6 +179,16 @@ def test_pattern_does_not_account_for_a_privilege_on_an_extension(db: Database, 
     assert exported[0]["complete"] and repository.is_green(*exported)
 
 
+@pytest.mark.versions(min=16)
+def test_nobody_is_the_creator_of_a_predefined_role(db: Database, repository: Repository) -> None:
+    db.sql("CREATE ROLE ann LOGIN CREATEROLE; SET ROLE ann; CREATE ROLE team; RESET ROLE")
+    db.sql("GRANT pg_execute_server_program TO ann WITH ADMIN TRUE, INHERIT FALSE, SET FALSE")
+    db.sql("SET ROLE ann; GRANT pg_execute_server_program TO ann; RESET ROLE")
+    assert repository.export()[0]["complete"] and repository.is_green(*repository.export())
+    repository.apply({"roles": [{**ANN, "createrole": True}]})
+    assert [edge[:2] for edge in db.edges()] == [("team", "ann")]
+
+
 @pytest.mark.parametrize("member", ["vendor", "team", "pg_monitor"])
 def test_other_membership_stays_and_is_drift(db: Database, repository: Repository, member: str) -> None:
     db.sql(f"CREATE ROLE vendor LOGIN; CREATE ROLE team; GRANT pg_read_all_data TO {member}")

@@ -16,7 +16,7 @@ from typing import Any
 from ..common.grouping import group_by
 from ..common.names import describe_object
 from ..common.privileges import API_ROLES, is_built_in_membership, is_predefined, is_provider
-from ..model.memberships import is_creator_row
+from ..model.memberships import is_creator_row, may_have_created
 from ..model.snapshot import Membership, Role, Snapshot
 from .model import Omission
 from .role_filter import RoleFilter
@@ -52,7 +52,7 @@ def export_memberships(state: Snapshot, roles: RoleFilter, complete: bool) -> tu
             continue
 
         explicit = rows
-        if member.createrole:
+        if may_have_created(member, group, complete=complete):
             explicit = [row for row in rows if not is_creator_row(row, rows)]
         if explicit:
             members[group.name].append(_build_member(member, explicit))

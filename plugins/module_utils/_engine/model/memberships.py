@@ -18,9 +18,9 @@ from dataclasses import replace
 from typing import NamedTuple
 
 from ..common.grouping import group_by
-from ..common.privileges import BOOTSTRAP_OID
+from ..common.privileges import BOOTSTRAP_OID, is_predefined
 from .settings import parse_self_grant
-from .snapshot import Membership, Snapshot
+from .snapshot import Membership, Role, Snapshot
 
 #: The predefined role whose only member is the owner of the connected database.
 DATABASE_OWNER = "pg_database_owner"
@@ -230,6 +230,15 @@ def is_creator_row(row: Membership, rows: Sequence[Membership]) -> bool:
     if row.automatic:
         return True
     return row.self_granted and any(other.automatic for other in rows)
+
+
+def may_have_created(member: Role, group: Role, *, complete: bool) -> bool:
+    """Return whether rows that look like those of a group's creator are accepted as such.
+
+    Otherwise, they only give the member control over the group. Nobody creates a predefined role, but only a
+    ``complete`` manifest has to declare who administers one.
+    """
+    return member.createrole and not (complete and is_predefined(group.name))
 
 
 def omit_creator_rows(snapshot: Snapshot, kept: Set[tuple[int, int]] = frozenset()) -> Snapshot:

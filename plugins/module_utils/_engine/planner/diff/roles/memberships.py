@@ -21,7 +21,7 @@ from ....common.findings import Finding
 from ....common.privileges import is_built_in_membership, is_predefined, is_provider
 from ....model.changes import AddMember, MemberChange, RemoveMember
 from ....model.desired_state import DesiredState
-from ....model.memberships import Memberships, is_creator_row
+from ....model.memberships import Memberships, is_creator_row, may_have_created
 from ....model.policy import DesiredMembership, Policy, TemporaryAccessPolicy
 from ....model.prediction.memberships import (
     get_row_key,
@@ -221,8 +221,7 @@ def _remove_undeclared(
         if not source and declared is not None:
             source = declared.source
     for row in rows:
-        # Without CREATEROLE, the member did not create the group, and the row only gives it control over the group.
-        if not (member.createrole and is_creator_row(row, rows)):
+        if not (may_have_created(member, group, complete=bool(policy.complete)) and is_creator_row(row, rows)):
             yield make_removal(row, snapshot, claimed=claimed, source=source)
 
 

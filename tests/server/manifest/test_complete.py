@@ -189,15 +189,18 @@ def test_nobody_is_the_creator_of_a_predefined_role(db: Database, repository: Re
     assert [edge[:2] for edge in db.edges()] == [("team", "ann")]
 
 
-@pytest.mark.parametrize("member", ["vendor", "team", "pg_monitor"])
-def test_other_membership_stays_and_is_drift(db: Database, repository: Repository, member: str) -> None:
-    db.sql(f"CREATE ROLE vendor LOGIN; CREATE ROLE team; GRANT pg_read_all_data TO {member}")
+@pytest.mark.parametrize(
+    ("group", "member"),
+    [*(("pg_read_all_data", member) for member in ("vendor", "team", "pg_monitor")), ("rds_superuser", "pg_monitor")],
+)
+def test_other_membership_stays_and_is_drift(db: Database, repository: Repository, group: str, member: str) -> None:
+    db.sql(f"CREATE ROLE vendor LOGIN; CREATE ROLE team; CREATE ROLE rds_superuser; GRANT {group} TO {member}")
     shared = {"roles": [{"name": "vendor", "external": True}]}
     result = repository.run(shared)
     (note,) = result.find_findings("access_undeclared")
     assert (result.changed, note["roles"]) == (False, [member])
     assert repository.is_green(shared | {"ignore_roles": "*"}) == (member != "vendor")
-    assert repository.is_green(shared | {"memberships": [{"role": "pg_read_all_data", "members": member}]})
+    assert repository.is_green(shared | {"memberships": [{"role": group, "members": member}]})
     assert repository.export()[0]["complete"] and repository.is_green(*repository.export())
     db.sql(note["hint"].partition(": ")[2])
     assert repository.is_green(shared)

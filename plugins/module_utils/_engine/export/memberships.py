@@ -15,7 +15,7 @@ from typing import Any
 
 from ..common.grouping import group_by
 from ..common.names import describe_object
-from ..common.privileges import API_ROLES, is_built_in_membership, is_predefined, is_provider
+from ..common.privileges import API_ROLES, is_built_in_membership, is_predefined
 from ..model.memberships import is_creator_row, may_have_created
 from ..model.snapshot import Membership, Role, Snapshot
 from .model import Omission
@@ -44,7 +44,7 @@ def export_memberships(state: Snapshot, roles: RoleFilter, complete: bool) -> tu
             continue
         group = state.roles[rows[0].group]
         member = state.roles[rows[0].member]
-        is_accountable = member.name in API_ROLES or (is_predefined(member.name) and not is_provider(group.name))
+        is_accountable = member.name in API_ROLES or is_predefined(member.name)
         is_needed = complete and is_accountable and not is_built_in_membership(group.name, member.name)
         if roles.is_reserved(group.oid) and roles.is_reserved(member.oid) and not is_needed:
             if not (is_predefined(group.name) and is_predefined(member.name)):

@@ -11,7 +11,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 from dataclasses import replace
 
-from ...common.privileges import is_predefined, is_provider
+from ...common.privileges import is_provider
 from ...model.changes import RemoveMember, Revoke, RevokeDefault, SetConfig, SkippedChange
 from ...model.desired_state import DesiredState
 from .filters import SECRET_SETTING
@@ -40,7 +40,7 @@ def mark_drift(
             is_external = group in desired.roles and desired.roles[group].external
             if (group, member) in desired.synchronized or (is_external and member in synchronized):
                 continue  # The task that reads the directory manages it.
-            if member not in scope.exempt and not (item.reason == "provider" and is_predefined(member)):
+            if member not in scope.exempt:
                 marked.append(replace(item, drift=True))
             elif change.claimed:
                 marked.append(item)

@@ -206,10 +206,11 @@ def test_other_membership_stays_and_is_drift(db: Database, repository: Repositor
     assert repository.is_green(shared)
 
 
-def test_global_default_for_public_is_drift(db: Database, repository: Repository) -> None:
-    db.sql("DROP SCHEMA public; ALTER DEFAULT PRIVILEGES GRANT SELECT ON TABLES TO PUBLIC")
+@pytest.mark.parametrize("schema", ["", "IN SCHEMA pg_catalog"], ids=["global", "system schema"])
+def test_default_for_public_outside_managed_schemas_is_drift(db: Database, repository: Repository, schema: str) -> None:
+    db.sql(f"DROP SCHEMA public; ALTER DEFAULT PRIVILEGES {schema} GRANT SELECT ON TABLES TO PUBLIC")
     assert [note["roles"] for note in repository.run({}).find_findings("access_undeclared")] == [["PUBLIC"]]
-    assert repository.is_green(*repository.export())
+    assert repository.export()[0]["complete"] and repository.is_green(*repository.export())
 
 
 @pytest.mark.parametrize("attribute", ["LOGIN", "SUPERUSER", "CREATEROLE", "BYPASSRLS"])

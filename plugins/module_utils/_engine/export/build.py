@@ -19,7 +19,7 @@ from typing import Any, NamedTuple
 from ..common.durations import format_duration
 from ..common.grouping import group_by
 from ..common.names import can_be_named, describe_object
-from ..common.privileges import is_predefined, is_system_schema
+from ..common.privileges import STORE_SCHEMA, is_predefined, is_system_schema
 from ..model.policy import Policy
 from ..model.records import Records
 from ..model.snapshot import DefaultAcl, Schema, Snapshot
@@ -165,6 +165,9 @@ class _ManifestBuilder:
                 self._export_schema(schema)
             elif self._state.inheritance.get_families_in(schema.name):
                 self._export_children(schema)
+            if self._selection.complete and is_system_schema(schema.name) and schema.name != STORE_SCHEMA:
+                for row in self._default_acls.get(schema.oid, ()):
+                    self._default_exporter.add(row)
         for row in self._default_acls.get(None, ()):
             if self._is_relevant(row):
                 self._default_exporter.add(row)

@@ -263,6 +263,13 @@ model/change_kinds/memberships.py:
     with: only_adds = True
     tests: tests/unit/plugins/module_utils/_engine/planner/diff/test_filters.py::test_each_mode_skips_the_documented_changes
 
+planner/diff/drift.py:
+  - fault: A privilege that a complete manifest neither declares nor revokes passes the drift check
+    in: _is_exempt
+    replace: return not scope.accounts_for(change.target.containing_schema)
+    with: return True
+    tests: tests/server/properties/test_complete_manifests.py
+
 planner/diff/privileges/bound_entries.py:
   - fault: An entry with state absent no longer takes precedence over grants
     in: _combine_for_grantee

@@ -75,6 +75,7 @@ def test_iam_logins_and_groups_keep_their_markers(db: Database, admin_login: Adm
     if cluster:
         options["databases"] = {db.name: {}}
     manifest = {"roles": [{"name": name, "external": True, "member_of": "reader"} for name in ("ann", "team", "empty")]}
+    manifest["roles"].append({"name": "bob", "external": True})
     refused = db.fails(manifest, "unsafe_plan", check_too=False, **options)
     assert sorted(role for problem in refused.problems for role in problem["roles"]) == ["ann", "bob", "empty", "team"]
     digest = db.reconcile(manifest, check=True, **options).plan_digest

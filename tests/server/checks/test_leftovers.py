@@ -211,6 +211,30 @@ def test_access_changes_guards_assertions_and_undo_assume_that_the_leftover_stay
     assert (db.acl("s.pay"), db.acl("s.foreign")) == before
 
 
+@pytest.mark.versions(min=16)
+@pytest.mark.parametrize(
+    "scope", [{}, {"login_db": "postgres", "databases": {"app*": {}}}], ids=["database", "cluster"]
+)
+def test_incomplete_directory_disables_nobody_whose_membership_stays(db: Database, scope: dict[str, Any]) -> None:
+    def declare(*users: str) -> dict[str, Any]:
+        return {"memberships": [{"role": "staff", "members": list(users), "manage_logins": True}]}
+
+    users = [f"user{number}" for number in range(6)]
+    count_logins = "SELECT count(*) FROM pg_roles WHERE rolname LIKE 'user_' AND rolcanlogin"
+    options = {**ADMIN, **scope}
+    assert db.reconcile(declare(*users), **options).changed
+    db.sql(f"GRANT staff TO {', '.join(users)}; REVOKE staff FROM {', '.join(users)} GRANTED BY adm")
+
+    assert db.reconcile(declare(), check=True, **options).stopped_by_guard
+    assert db.reconcile(declare(), **options).error_code == "plan_too_large"
+    assert db.value(count_logins) == 6
+    # Those who were disabled earlier do not count again.
+    for left in (4, 2):
+        assert len(list_leftovers(apply_with_leftovers(db, declare(*users[:left]), **options))) == 6 - left
+        assert db.value(count_logins) == left
+    assert db.reconcile(declare(), **options).error_code == "plan_too_large"
+
+
 def test_reviewer_gets_the_same_plan_and_a_new_leftover_does_not_make_it_stale(db: Database) -> None:
     db.sql(f"CREATE ROLE {REVIEWER} LOGIN; GRANT postgres TO leaver")
     reviewed = db.reconcile(OFFBOARDING, check=True, login_user=REVIEWER, plan_for="adm")

@@ -60,23 +60,32 @@ def check_max_revokes(plan: Plan, max_revokes: int | None) -> list[Finding]:
     return [Finding(path="max_revokes", message=message, hint=hint, code="plan_too_large")]
 
 
-def check_member_removals(plan: Plan, state: Snapshot, policy: Policy, limit: int | None) -> list[Finding]:
+def check_member_removals(plan: Plan, state: Snapshot, policy: DesiredState, limit: int | None) -> list[Finding]:
     """Return a problem for each group that loses too many members, starting with the largest loss.
 
     Args:
         plan: The plan, whose scheduled revokes also count.
         state: The snapshot before the plan.
-        policy: Identifies the groups of directory users.
+        policy: Identifies the directory users and their groups.
         limit: The value of ``max_member_removals``, or None for the default rules.
     """
     removed: dict[int, set[int]] = defaultdict(set)
     for change in select((*plan.changes, *plan.scheduled_revokes), RemoveMember):
         if not change.replaced and not change.option:
             removed[change.group.oid].add(change.member.oid)
+    # A directory user whose membership is a leftover leaves the group by losing LOGIN.
+    former = set()
+    for change in select([item.change for item in plan.leftovers], RemoveMember):
+        if change.member.name not in policy.removed_users:
+            continue
+        if state.roles[change.member.oid].login:
+            removed[change.group.oid].add(change.member.oid)
+        else:
+            former.add((change.group.oid, change.member.oid))
     if not removed:
         return []
 
-    memberships = {(row.group, row.member) for row in _list_deliberate_memberships(state)}
+    memberships = {(row.group, row.member) for row in _list_deliberate_memberships(state)} - former
     sizes = Counter(group for group, _member in memberships)
     problems = []
     for group in sorted(removed, key=lambda group: -len(removed[group])):

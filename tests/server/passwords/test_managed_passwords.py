@@ -158,10 +158,15 @@ def test_tasks_for_one_database_can_ignore_each_others_logins(db: Database, admi
     assert db.logs_in("migrator", ROTATED)
 
 
-def test_ignoring_a_login_in_a_cluster_task_ends_the_approval(db: Database, admin_login: AdminLogin) -> None:
+@pytest.mark.parametrize(
+    "ignoring", [{"ignore_roles": "migrator", "complete": True}, {"ignore_roles": "*"}], ids=["complete", "all"]
+)
+def test_ignoring_a_login_that_no_other_task_declares_ends_the_approval(
+    db: Database, admin_login: AdminLogin, ignoring: dict[str, Any]
+) -> None:
     options = {**admin_login(), **K, "databases": {f"{db.name}*": {}}}
     assert db.reconcile({"roles": [MANAGED]}, passwords={"migrator": OWN}, **options).changed
-    assert db.reconcile({"roles": [], "ignore_roles": "migrator"}, **options).changed
+    assert db.reconcile({"roles": [], **ignoring}, **options).changed
     again = db.reconcile({"roles": [MANAGED]}, passwords={"migrator": CHOSEN}, plan={}, **options)
     assert again.error_code == "not_approved"
 

@@ -20,7 +20,7 @@ from ....model.policy import DesiredRole, Password, Policy
 from ....model.records import Records
 from ....model.snapshot import Role, RoleRef, Snapshot
 from ....model.state_changes import AdoptPassword, DeleteFingerprint, ReleasePassword, SetFingerprint, StateChange
-from ..filters import is_ignored
+from ..filters import is_specifically_ignored
 from .attributes import is_external, keeps_omitted
 
 
@@ -153,8 +153,8 @@ def plan_managed_passwords(desired: DesiredState, before: Snapshot, records: Rec
         if created or mode != "additive":
             changes.append(AdoptPassword(name, created, tuple(record.id for record in recorded.get(name, ()))))
     for name in sorted(recorded.keys() - declared):
-        # Another task for the same database may declare an ignored login.
-        if desired.complete or not is_ignored(name, desired):
+        # Another task for the same database may declare an ignored login. The pattern * does not suggest that.
+        if desired.complete or not is_specifically_ignored(name, desired):
             changes.append(ReleasePassword(name, tuple(record.id for record in recorded[name])))
     return changes
 

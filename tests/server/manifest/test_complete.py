@@ -143,6 +143,36 @@ def test_other_privilege_stays_and_is_drift_until_it_is_declared_or_revoked(
     assert repository.is_green(shared)
 
 
+def test_hints_have_the_sql_for_what_the_admin_login_cannot_revoke(db: Database) -> None:
+    repository = Repository(db, db.create_admin())
+    db.sql("CREATE ROLE team; CREATE ROLE other; CREATE EXTENSION pg_buffercache")
+    before = db.snapshot()
+    db.sql(
+        "GRANT SET ON PARAMETER log_statement TO PUBLIC; GRANT SELECT ON pg_authid, pg_buffercache TO PUBLIC",
+        "ALTER DEFAULT PRIVILEGES GRANT SELECT ON TABLES TO PUBLIC",
+        "GRANT SELECT ON pg_shadow TO team WITH GRANT OPTION",
+        "SET ROLE team; GRANT SELECT ON pg_shadow TO other; RESET ROLE",
+    )
+    for note in repository.run({}, check=True).find_findings("access_undeclared"):
+        assert note["remedy"], note
+        session = db.connect(dbname=note["remedy"][0]["database"])
+        for step in note["remedy"]:
+            session.execute(step["sql"])
+    assert repository.is_green({}) and db.snapshot() == before
+
+
+def test_leftover_in_an_unlisted_schema_names_ignore_schemas(db: Database) -> None:
+    repository = Repository(db, db.create_admin())
+    db.sql("CREATE ROLE team; CREATE SCHEMA dbt; CREATE TABLE dbt.m (); CREATE SCHEMA own")
+    db.sql("GRANT USAGE ON SCHEMA dbt, own TO team; GRANT SELECT ON dbt.m TO team")
+    own = {"schemas": [{"name": "own"}]}
+    (line,) = [text for text in repository.run({}, own, check=True).needs_attention if "ignore_schemas" in text]
+    assert "dbt" in line and "own" not in line.split()
+    assert "ignore_schemas" in repository.run({}, own).msg
+    db.sql("REVOKE USAGE ON SCHEMA own FROM team")
+    assert repository.is_green({}, {**own, "ignore_schemas": ["dbt"]})
+
+
 @pytest.mark.parametrize(
     ("privilege", "target"),
     [
@@ -202,7 +232,7 @@ def test_other_membership_stays_and_is_drift(db: Database, repository: Repositor
     assert repository.is_green(shared | {"ignore_roles": "*"}) == (member != "vendor")
     assert repository.is_green(shared | {"memberships": [{"role": group, "members": member}]})
     assert repository.export()[0]["complete"] and repository.is_green(*repository.export())
-    db.sql(note["hint"].partition(": ")[2])
+    db.sql(*(step["sql"] for step in note["remedy"]))
     assert repository.is_green(shared)
 
 

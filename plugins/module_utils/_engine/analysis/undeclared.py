@@ -16,13 +16,16 @@ from ..common.findings import Finding, join_names, truncate_text
 from ..common.grouping import select
 from ..common.patterns import matches_any
 from ..common.privileges import ACCESS_ATTRIBUTES, BOOTSTRAP_OID, PUBLIC, is_provider_here
+from ..common.remedies import SUPERUSER, Remedy, Step
 from ..model.changes import Change, RemoveMember, Revoke, RevokeDefault, SetConfig, SkippedChange, describe_changes
 from ..model.desired_state import DesiredState
 from ..model.effects import PropertyEffect
 from ..model.records import DirectoryUser
-from ..model.snapshot import Snapshot
+from ..model.snapshot import RoleRef, Snapshot
+from ..planner.checks.permissions.authority import Authority
 from ..planner.sql.order import format_sql
 from .impact.grouping import merge_facts
+from .impact.lines import PrivilegeLine
 from .impact.statements import list_statement_facts
 from .impact.wording import name_objects, name_privileges
 
@@ -76,26 +79,33 @@ def note_undeclared_databases(names: Sequence[str]) -> list[Finding]:
     return [Finding.info("databases_undeclared", message, objects=names)]
 
 
-def note_undeclared_access(skipped: Iterable[SkippedChange]) -> list[Finding]:
+def note_undeclared_access(skipped: Iterable[SkippedChange], state: Snapshot, authority: Authority) -> list[Finding]:
     """Return a note for each skipped change that is drift, with a way to remove or to accept the access."""
     changes = select([item.change for item in skipped if item.drift], Change)
     notes = []
-    for section, kind in (("grants", Revoke), ("default_privileges", RevokeDefault)):
-        for line in merge_facts(list_statement_facts(describe_changes(select(changes, kind)))):
+    sections: dict[str, Sequence[Revoke | RevokeDefault]] = {
+        "grants": select(changes, Revoke),
+        "default_privileges": select(changes, RevokeDefault),
+    }
+    for section, revokes in sections.items():
+        revocable = []
+        # A privilege that its holder has granted onward can be revoked only after those grants.
+        for change in sorted(revokes, key=_is_granted_by_owner):
+            if authority.can_become(_get_grantor(change).oid):
+                revocable.append(change)
+                continue
+            for line in _list_lines([change]):
+                notes.append(_note_privileges(line, _suggest_sql(section, change, state)))
+        for line in _list_lines(revocable):
             hint = f"Declare it in {section}, or revoke it there with state: absent."
             if line.form.grant_option:
                 hint = f"In {section}, set with_grant_option: true to accept it, or false to revoke it."
-            verb = "keeps" if len(line.roles) == 1 else "keep"
-            privileges = name_privileges(line).removeprefix("the ")
-            access = truncate_text(f"{privileges} {name_objects(line)}", _LONGEST_ACCESS)
-            notes.append(_note_access(f"{join_roles(line.roles)} {verb} undeclared {access}", hint, line.roles))
+            notes.append(_note_privileges(line, hint))
     for removal in select(changes, RemoveMember):
         member, group = removal.member.name, removal.group.name
         membership = f"{removal.option.upper()} OPTION on" if removal.option else "membership in"
-        hint = f"Declare it in memberships, or run as a superuser: {format_sql(removal)}"
-        notes.append(
-            _note_access(f"{quote_role(member)} keeps undeclared {membership} {quote_role(group)}", hint, [member])
-        )
+        message = f"{quote_role(member)} keeps undeclared {membership} {quote_role(group)}"
+        notes.append(_note_access(message, _suggest_sql("memberships", removal, state), [member]))
     for reset in select(changes, SetConfig):
         key = "config" if reset.in_database is None else "database_config"
         (effect,) = select(list(reset.describe()), PropertyEffect)
@@ -105,6 +115,35 @@ def note_undeclared_access(skipped: Iterable[SkippedChange]) -> list[Finding]:
     return notes
 
 
-def _note_access(message: str, hint: str, roles: Iterable[str]) -> Finding:
+def _get_grantor(change: Revoke | RevokeDefault) -> RoleRef:
+    return change.grantor if isinstance(change, Revoke) else change.owner
+
+
+def _is_granted_by_owner(change: Revoke | RevokeDefault) -> bool:
+    return isinstance(change, RevokeDefault) or change.grantor == change.target.owner
+
+
+def _suggest_sql(section: str, change: Change, state: Snapshot) -> Remedy:
+    """Return the remedy in which a superuser makes the change, unless the user declares the access."""
+    statements = [format_sql(change)]
+    if isinstance(change, Revoke) and not _is_granted_by_owner(change):
+        statements = ["BEGIN", *statements, "COMMIT"]  # It uses SET LOCAL ROLE.
+    database = None if change.cluster_wide else state.server.database
+    steps = tuple(Step(sql, SUPERUSER, database) for sql in statements)
+    return Remedy(steps=steps, advice=f"To accept it instead, declare it in {section}.")
+
+
+def _list_lines(changes: Sequence[Change]) -> list[PrivilegeLine]:
+    return merge_facts(list_statement_facts(describe_changes(changes)))
+
+
+def _note_privileges(line: PrivilegeLine, hint: str | Remedy) -> Finding:
+    verb = "keeps" if len(line.roles) == 1 else "keep"
+    privileges = name_privileges(line).removeprefix("the ")
+    access = truncate_text(f"{privileges} {name_objects(line)}", _LONGEST_ACCESS)
+    return _note_access(f"{join_roles(line.roles)} {verb} undeclared {access}", hint, line.roles)
+
+
+def _note_access(message: str, hint: str | Remedy, roles: Iterable[str]) -> Finding:
     names = ["PUBLIC" if name == PUBLIC else name for name in roles]
     return replace(Finding.info("access_undeclared", message, roles=names), hint=hint)

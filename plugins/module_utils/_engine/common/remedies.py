@@ -85,7 +85,7 @@ class Remedy:
         runners: Who can grant each prerequisite, as phrases that follow "Run as". Empty if that is unknown.
         declarations: Pairs of a section and an entry, without which the next run would revoke a prerequisite.
         database: The database in which to grant them, if it is not the connected one.
-        steps: Statements to run in this order, for a repair that is more than a grant. They are the whole hint.
+        steps: Statements to run in this order, instead of prerequisites.
     """
 
     prerequisites: tuple[Prerequisite, ...] = ()
@@ -108,7 +108,7 @@ class Remedy:
 
     def __str__(self) -> str:
         if self.steps:
-            return _format_steps(self.steps)
+            return f"{_format_steps(self.steps)} {self.advice}".rstrip()
         parts = self.statements
         if self.advice:
             parts.append(self.advice)

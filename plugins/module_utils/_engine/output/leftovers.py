@@ -8,16 +8,20 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from dataclasses import replace
 
 from ..analysis.impact.lines import Action, EventLine, Tenses
-from ..common.display_names import format_count, quote_name, quote_role
+from ..analysis.impact.wording import join_schemas
+from ..common.display_names import format_count, pluralize, quote_name, quote_role
 from ..common.findings import MAX_LISTED_NAMES, WARNING, Finding, join_names
+from ..common.grouping import select
 from ..common.privileges import KINDS, PUBLIC, PUBLIC_OID, sort_privileges
 from ..common.remedies import SUPERUSER, Remedy, Step
 from ..model.changes import AlterRole, Change, Plan, RemoveMember, Revoke, RevokeDefault, SetConfig
 from ..model.snapshot import Snapshot
 from ..planner.checks.permissions.privileges import describe_target
+from ..planner.diff.scope import COMPLETE
 
 #: The summary shows no longer SQL, which could push the plan itself past its size limit.
 _LONGEST_SQL = 2_000
@@ -51,6 +55,8 @@ def report_leftovers(plan: Plan, snapshot: Snapshot) -> list[Finding]:
     messages = sorted({warning.message for warning in warn_about_leftovers(plan)})
     listed = join_names(messages, most=_MAX_IN_ERROR, comma="; ")
     message = f'role "{admin}" cannot remove {format_count(len(roles), "leftover")}: {listed}'
+    if schemas := _list_unlisted_schemas(plan):
+        message += f". {_suggest_ignoring(schemas)}"
     return [Finding(message=message, hint=hint, code=reason.code, roles=tuple(sorted(set(roles.values()))))]
 
 
@@ -64,6 +70,9 @@ def list_leftover_lines(plan: Plan, snapshot: Snapshot) -> list[EventLine]:
     if others := texts[MAX_LISTED_NAMES:]:
         text = f"and {len(others)} more"
         lines.append(_make_line("leftover:", Tenses(text, text), tuple(sorted({roles[each] for each in others}))))
+    if schemas := _list_unlisted_schemas(plan):
+        text = _suggest_ignoring(schemas)
+        lines.append(_make_line("leftover:", Tenses(text, text), ()))
 
     sql = "; ".join(plan.leftover_sql)
     advice = f"Afterward, run as a superuser: {sql};"
@@ -74,6 +83,18 @@ def list_leftover_lines(plan: Plan, snapshot: Snapshot) -> list[EventLine]:
     planned = f"cannot remove leftovers, so an apply commits the rest and then fails. {advice}"
     admin = quote_role(snapshot.ref(snapshot.server.current_user).name)
     return [*lines, _make_line(admin, Tenses(planned, "could not remove leftovers, so the task fails"), ())]
+
+
+def _list_unlisted_schemas(plan: Plan) -> list[str]:
+    """Return the schemas with leftovers that only ``complete`` makes managed."""
+    changes = [item.change for item in plan.leftovers]
+    schemas = {change.schema for change in select(changes, RevokeDefault)}
+    schemas.update(change.target.containing_schema for change in select(changes, Revoke))
+    return sorted(name for name in schemas if name is not None and plan.managed.get(f"schema {name}") == COMPLETE)
+
+
+def _suggest_ignoring(schemas: Sequence[str]) -> str:
+    return f"Use ignore_schemas if another tool manages {pluralize('schema', len(schemas))} {join_schemas(schemas)}"
 
 
 def _make_line(subject: str, predicate: Tenses, roles: tuple[str, ...]) -> EventLine:

@@ -281,7 +281,7 @@ class AccessLossGuard:
         if self._with_expired_entries.intersection(line.roles):
             return f"Correct the until date that has passed, declare the required privileges, {_OR_APPROVE}."
         if "CONNECT" in line.privileges:
-            return f"Declare CONNECT on the database, {_OR_APPROVE}."
+            return f"Declare CONNECT on the database for these roles or for PUBLIC, {_OR_APPROVE}."
         if line.form.kind == MEMBERSHIP:
             return _MEMBERSHIP_HINT
         if line.form.kind == "view":

@@ -14,7 +14,7 @@ from dataclasses import replace
 from ..analysis.impact.lines import Action, EventLine, Tenses
 from ..analysis.impact.wording import join_schemas
 from ..common.display_names import format_count, pluralize, quote_name, quote_role
-from ..common.findings import MAX_LISTED_NAMES, WARNING, Finding, join_names
+from ..common.findings import MAX_LISTED_NAMES, Finding, join_names
 from ..common.grouping import select
 from ..common.privileges import KINDS, PUBLIC, PUBLIC_OID, sort_privileges
 from ..common.remedies import SUPERUSER, Remedy, Step
@@ -35,8 +35,10 @@ def warn_about_leftovers(plan: Plan) -> list[Finding]:
     warnings = []
     for change, reason in plan.leftovers:
         role, text = _describe(change)
-        message = f"{text}: {reason.message}"
-        warnings.append(replace(reason, code="leftover", severity=WARNING, role=role, message=message))
+        warning = Finding.warning(
+            "leftover", f"{text}: {reason.message}", roles=reason.roles, objects=reason.objects, hint=reason.hint
+        )
+        warnings.append(replace(warning, role=role, object=reason.object))
     return warnings
 
 

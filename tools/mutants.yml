@@ -263,6 +263,13 @@ model/change_kinds/memberships.py:
     with: only_adds = True
     tests: tests/unit/plugins/module_utils/_engine/planner/diff/test_filters.py::test_each_mode_skips_the_documented_changes
 
+planner/diff/scope.py:
+  - fault: A complete manifest revokes the privileges in a schema that it ignores
+    in: extend_to_cluster
+    replace: matches_any(name, desired.ignore_schemas)
+    with: "False"
+    tests: tests/server/manifest/test_complete.py::test_work_of_others_is_neither_revoked_nor_drift
+
 planner/diff/drift.py:
   - fault: A privilege that a complete manifest neither declares nor revokes passes the drift check
     in: _is_exempt
@@ -354,6 +361,11 @@ planner/diff/privileges/columns.py:
     tests: tests/unit/plugins/module_utils/_engine/planner/diff/test_grantors.py::test_columns_that_stay_are_granted_again_after_a_revoke_on_the_table
 
 planner/diff/roles/passwords.py:
+  - fault: Deleting managed_password and adding it again replaces a password without approval
+    in: plan_managed_passwords
+    replace: sorted(recorded.keys() - declared)
+    with: "[]"
+    tests: tests/server/passwords/test_managed_passwords.py::test_deleting_it_and_adding_it_again_needs_approval
   - fault: A password without a recorded fingerprint is never sent
     in: _must_be_sent
     replace: "if record is None or options.key is None:\n        return True"

@@ -36,6 +36,7 @@ SUCCESS |= {
     "findings",
     "temporary_access",
     "next_expiry",
+    "scope",
     "server",
     "diff",
     "ansible_facts",

@@ -88,9 +88,8 @@ def test_other_databases_are_processed_first(db: Database, others: Others) -> No
     where = f"      - in database {db.name}_b:"
     reassigned = "its objects, reassigned to new_owner: table s.t, large object 4711, schema s"
     assert any(line.startswith(f"{where} {reassigned}") for line in result.summary), result.summary
-    assert any(
-        f"{where} all privileges revoked (DROP OWNED): table public.kept, column a" in line for line in result.summary
-    )
+    revoked = "all privileges revoked (DROP OWNED): column a of table public.kept, table public.kept"
+    assert any(line.startswith(f"{where} {revoked}") for line in result.summary), result.summary
     assert any(f'in database "{db.name}_b" drops row-level security policies: mine on' in w for w in result.warnings)
     for session in (other, db.connection):
         assert get_owner(session) == "new_owner"

@@ -14,7 +14,7 @@ from tests.support.harness import Database, Result
 
 def list_leftovers(result: Result) -> list[str]:
     """Return the sorted beginnings of the warnings about leftovers, such as ``bob keeps membership in staff``."""
-    return sorted(item["message"].partition(": ")[0] for item in result.find_findings("leftover"))
+    return sorted(item["message"].partition(" as a leftover")[0] for item in result.find_findings("leftover"))
 
 
 def apply_with_leftovers(db: Database, manifest: Any, **options: Any) -> Result:

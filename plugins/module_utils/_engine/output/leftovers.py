@@ -35,9 +35,8 @@ def warn_about_leftovers(plan: Plan) -> list[Finding]:
     warnings = []
     for change, reason in plan.leftovers:
         role, text = _describe(change)
-        warning = Finding.warning(
-            "leftover", f"{text}: {reason.message}", roles=reason.roles, objects=reason.objects, hint=reason.hint
-        )
+        message = f"{text} as a leftover: {reason.message}"
+        warning = Finding.warning("leftover", message, roles=reason.roles, objects=reason.objects, hint=reason.hint)
         warnings.append(replace(warning, role=role, object=reason.object))
     return warnings
 
@@ -54,7 +53,7 @@ def report_leftovers(plan: Plan, snapshot: Snapshot) -> list[Finding]:
         database = snapshot.server.database if is_local else None
         hint = Remedy(steps=tuple(Step(sql, SUPERUSER, database) for sql in plan.leftover_sql))
     admin = snapshot.ref(snapshot.server.current_user).name
-    messages = sorted({warning.message for warning in warn_about_leftovers(plan)})
+    messages = sorted({f"{_describe(item.change)[1]}: {item.reason.message}" for item in plan.leftovers})
     listed = join_names(messages, most=_MAX_IN_ERROR, comma="; ")
     message = f'role "{admin}" cannot remove {format_count(len(roles), "leftover")}: {listed}'
     if schemas := _list_unlisted_schemas(plan):

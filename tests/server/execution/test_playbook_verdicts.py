@@ -95,8 +95,9 @@ def test_undeclared_login_or_database_is_drift(db: Database, tmp_path: Path) -> 
     assert played.status == 2 and "undeclared databases: postgres." in played.output, played.output
     excluded = ("-e", "exclude_databases=postgres")
     played = play(db, tmp_path, *check, *excluded)
-    (covered,) = [line for line in played.output.splitlines() if "No drift" in line]
-    assert played.status == 0 and db.name in covered and "postgres" in covered, played.output
+    covered = played.output.partition("No drift")[2]
+    assert played.status == 0 and "shop" in covered and "postgres" in covered, played.output
+    assert "WARNING" not in played.output
 
     db.sql("CREATE ROLE backdoor LOGIN SUPERUSER")
     played = play(db, tmp_path, *check, *excluded)

@@ -165,7 +165,8 @@ class ManifestRun(DatabaseRun):
 
     def warn_if_empty(self, db: Database) -> None:
         """Warn if the task declares nothing. An undefined variable must not look like a database without drift."""
-        if not self.only_revokes and all(policy.is_empty for policy in self._task.request.policies.values()):
+        policies = self._task.request.policies.values()
+        if not self.only_revokes and all(policy.is_empty and not policy.complete for policy in policies):
             db.report(Finding.warning("manifest_empty", "the manifest is empty, so this run manages nothing"))
 
     def note_undeclared(self, outcome: Outcome, databases: Sequence[str]) -> Outcome:

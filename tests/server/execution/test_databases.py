@@ -112,7 +112,7 @@ def test_losses_in_every_database_are_shown_and_guarded(pair: Pair) -> None:
         "guard: undeclared roles will lose access: bob",
     ]
     refused = pair.run(*manifests)
-    assert refused.error_code == "unsafe_plan" and "bob (undeclared) will lose SELECT on s.t" in refused.msg
+    assert refused.error_code == "unsafe_plan" and "bob (undeclared) will lose membership in readers" in refused.msg
     assert pair.db.members("readers") == {"bob"}
     digests = [part["plan_digest"] for part in (planned.cluster, *planned.databases.values())]
     assert pair.run(*manifests, check=True, pg_access_approve=digests).stopped_by_guard

@@ -103,6 +103,7 @@ def check_symmetry(db: Database, additions: list[Addition], *, superuser: bool) 
 def test_every_section_that_grants_access_has_additions() -> None:
     # A profile only abbreviates grants and default privileges, and the other sections grant nothing.
     others = {"database_owner", "profiles", "schemas", "retirements", "assertions", "ignore_roles", "role_pattern"}
+    others |= {"complete", "ignore_schemas"}
     assert {section for section, _entry in list_additions(superuser=True)} == set(SECTIONS) - others
 
 

@@ -12,7 +12,7 @@ from typing import Any
 import pytest
 
 from tests.support.harness import Database
-from tests.support.leftovers import fails_for_leftovers, remove_leftovers
+from tests.support.leftovers import apply_with_leftovers, fails_for_leftovers, remove_leftovers
 
 ALL_BEFORE_17 = ["SELECT", "INSERT", "UPDATE", "DELETE", "TRUNCATE", "REFERENCES", "TRIGGER"]
 
@@ -147,9 +147,9 @@ def test_no_hint_grants_a_grantor_to_its_own_group(db: Database) -> None:
         "SET ROLE o; GRANT r TO m; RESET ROLE",
     )
     manifest = "roles: [{name: r}]\nmemberships: [{role: r, members: [{name: o, admin: true}]}]"
-    for hint in _get_hints(db, manifest):
-        assert "superuser" in hint
-        assert "GRANT" not in hint
+    (leftover,) = apply_with_leftovers(db, manifest, login_user="adm").find_findings("leftover")
+    assert "superuser" in leftover["hint"]
+    assert "GRANT" not in leftover["hint"]
 
 
 def test_no_hint_grants_an_owner_that_does_not_exist_yet(db: Database) -> None:

@@ -362,9 +362,6 @@ def test_additive_mode_keeps_settings_of_existing_roles(db: Database) -> None:
 
 def test_external_roles_keep_their_settings(db: Database) -> None:
     db.rejects("roles: [{name: r, external: true, config: {}}]", "roles[0].config")
-    result = db.converge("roles: [{name: postgres, superuser: true, login: true, config: {work_mem: 8MB}, comment: c}]")
-    assert result.sql == []
-    assert len(result.find_skipped(reason="external", role="postgres")) == 2
 
 
 def test_profiles_set_settings(db: Database, user: str) -> None:

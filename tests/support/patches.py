@@ -256,7 +256,7 @@ def randomize_server_identity() -> None:
 
 def slow_down_role_query() -> None:
     """Make the query for roles sleep for one second."""
-    _replace(cluster, "_ROLES", cluster._ROLES + ", (SELECT pg_sleep(1)) AS slow")
+    _replace(cluster, "_ROLES", f"SELECT r.* FROM ({cluster._ROLES}) AS r, (SELECT pg_sleep(1)) AS slow")
 
 
 # Concurrent sessions

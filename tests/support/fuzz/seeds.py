@@ -42,6 +42,8 @@ _TEXTS = (
     default_privileges:
       - {owner: app_owner, schema: inv, grant: [{role: app, privileges: [SELECT], on_type: table, with_grant_option: true}]}
     ignore_roles: "tmp_*"
+    ignore_schemas: "dbt_*"
+    complete: false
     passwords: {app: Pa55-word-of-app}
     fingerprint_key: k-0123456789abcdef0123
     """,

@@ -105,7 +105,9 @@ class SchemaBuilder:
             return {"type": "object", "additionalProperties": {"type": ["string", "null"]}}
         if option.get("settings"):
             settings = {"type": "object", "additionalProperties": {"type": ["string", "number", "boolean", "null"]}}
-            return {"anyOf": [settings, {"type": "string", "enum": [option["or_word"]]}]} if "or_word" in option else settings
+            if "or_word" in option:
+                return {"anyOf": [settings, {"type": "string", "enum": [option["or_word"]]}]}
+            return settings
         return self._build_object(option["options"])
 
     def _restrict_privileges(self, options: Options, allowed: tuple[str, ...]) -> Schema:

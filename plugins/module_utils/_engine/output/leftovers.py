@@ -16,8 +16,9 @@ from ..analysis.impact.wording import join_schemas
 from ..common.display_names import format_count, pluralize, quote_name, quote_role
 from ..common.findings import MAX_LISTED_NAMES, Finding, join_names
 from ..common.grouping import select
-from ..common.privileges import KINDS, PUBLIC, PUBLIC_OID, sort_privileges
+from ..common.privileges import KINDS, sort_privileges
 from ..common.remedies import SUPERUSER, Remedy, Step
+from ..model.change_kinds.privileges import name_grantee
 from ..model.changes import AlterRole, Change, Plan, RemoveMember, Revoke, RevokeDefault, SetConfig
 from ..model.snapshot import Snapshot
 from ..planner.checks.permissions.privileges import describe_target
@@ -111,7 +112,7 @@ def _index_roles(plan: Plan) -> dict[str, str]:
 def _describe(change: Change) -> tuple[str, str]:
     """Return the role that keeps a leftover, and a sentence that says so. It never has the value of a setting."""
     if isinstance(change, (Revoke, RevokeDefault)):
-        role = PUBLIC if change.grantee.oid == PUBLIC_OID else change.grantee.name
+        role = name_grantee(change.grantee)
         access = _describe_privileges(change)
     elif isinstance(change, RemoveMember):
         role = change.member.name

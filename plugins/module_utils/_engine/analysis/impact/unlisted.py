@@ -13,7 +13,8 @@ from collections.abc import Collection, Iterator, Mapping, Sequence
 
 from ...common.display_names import join_roles, pluralize
 from ...common.grouping import group_by, select
-from ...common.privileges import PUBLIC, PUBLIC_OID, is_system_schema
+from ...common.privileges import is_system_schema
+from ...model.change_kinds.privileges import name_grantee
 from ...model.changes import Change, RemoveMember, Revoke, RevokeDefault
 from ...model.desired_state import DesiredState
 from ...planner.diff.scope import Scope
@@ -47,7 +48,7 @@ def _list_schemas(changes: Sequence[Change], scope: Scope) -> Iterator[EventLine
             continue
         schema = change.target.containing_schema if isinstance(change, Revoke) else change.schema
         if schema is not None and (schema in scope.unlisted or schema in scope.built_in):
-            grantees[schema].add(PUBLIC if change.grantee.oid == PUBLIC_OID else change.grantee.name)
+            grantees[schema].add(name_grantee(change.grantee))
     for roles, found in _group_by_roles(grantees).items():
         for is_system, names in group_by(found, is_system_schema).items():
             loss = f"privileges in unlisted {pluralize('schema', len(names))} {join_schemas(names)}"

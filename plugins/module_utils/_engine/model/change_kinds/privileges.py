@@ -54,14 +54,15 @@ class Target(NamedTuple):
         return [ObjectId.of(self.kind, item.oid) for item in self.objects]
 
 
-def _name_grantee(role: RoleRef) -> str:
+def name_grantee(role: RoleRef) -> str:
+    """Return a grantee's name, or the constant ``PUBLIC``."""
     return PUBLIC if role.oid == PUBLIC_OID else role.name
 
 
 def _describe_target(change: Grant | Revoke, *, granted: bool, **flags: Any) -> PrivilegeEffect:
     target = change.target
     return PrivilegeEffect(
-        _name_grantee(change.grantee),
+        name_grantee(change.grantee),
         granted,
         change.privileges,
         target.kind,
@@ -225,7 +226,7 @@ class _DefaultPrivilegeChange(Change):
         return self.owner, self.grantee
 
     def _describe(self, *, granted: bool) -> PrivilegeEffect:
-        role = _name_grantee(self.grantee)
+        role = name_grantee(self.grantee)
         return PrivilegeEffect(role, granted, self.privileges, self.kind, self.schema or "", creator=self.owner.name)
 
 

@@ -13,7 +13,7 @@ from ansible_collections.pg_access.reconcile.plugins.plugin_utils._check_results
 
 from tests.support.harness import UNCONNECTED, Database, Result
 from tests.support.repository import Repository
-from tests.support.state_store import AdminLogin
+from tests.support.state_store import PAST, AdminLogin, pass_expiries
 from tests.support.summaries import grant
 from tests.support.traffic import record_traffic
 
@@ -403,6 +403,55 @@ def test_export_is_complete_only_without_a_filter(db: Database, repository: Repo
         'SET allow_system_table_mods = on; CREATE TABLE pg_catalog."a*b" (); GRANT SELECT ON pg_catalog."a*b" TO ann'
     )
     assert repository.export()[0]["complete"] is False and repository.is_green(*repository.export())
+
+
+@pytest.mark.each_version
+def test_export_keeps_expiries(db: Database, admin_login: AdminLogin) -> None:
+    admin = admin_login()
+    owner = admin.get("login_user", "postgres")
+    db.sql(f"ALTER DATABASE {db.name} OWNER TO {owner}; GRANT pg_signal_backend, pg_read_all_stats TO {owner}")
+    db.sql(
+        f"SET ROLE {owner}; CREATE SCHEMA s; CREATE TABLE s.a (id serial); CREATE TABLE s.b (id int);"
+        "CREATE TABLE s.log (day date) PARTITION BY RANGE (day); CREATE TABLE s.log_2026 PARTITION OF s.log DEFAULT;"
+        "CREATE FUNCTION s.f(int) RETURNS int RETURN 1; RESET ROLE"
+    )
+    roles = [
+        ANN,
+        {"name": "bob", "login": True, "until": "2098-01-01", "member_of": "staff"},
+        {"name": "gone", "login": True, "until": "2090-01-01"},
+        {"name": "staff"},
+        {"name": "urgent", "temporary_access": {"eligible": "ann", "max_duration": "2h"}},
+    ]
+    shared = {"roles": roles, "memberships": [{"role": "staff", "members": {"name": "ann", "until": "2097-01-01"}}]}
+    grants = [
+        grant(["ann", "gone"], "SELECT", "s", "a"),
+        grant("ann", ["SELECT", "INSERT"], "s", until="2096-01-01"),
+        grant("staff", "UPDATE", "s", "b", columns="id", until="2095-01-01"),
+        grant("bob", "SELECT", "s", "*"),
+        grant("bob", "DELETE", "s", "log", until="2094-01-01"),
+        {"role": "PUBLIC", "privileges": "CREATE", "object": {"type": "database"}, "until": "2093-01-01"},
+        grant("ann", "EXECUTE", "s", object={"type": "function", "schema": "s", "name": "f"}, until="2092-01-01"),
+    ]
+    own = {"schemas": [{"name": "s"}], "grants": grants}
+    repository = Repository(db, admin)
+    repository.apply(shared, own, approve=True)
+    request = {"group": "urgent", "member": "ann", "duration": "1h", "reason": "INC-1"}
+    assert db.temporary_access(shared, **request, **admin).changed
+    pass_expiries(db, "2091-01-01")
+    assert db.reconcile({}, reconciliation_mode="expired_only", **admin).changed
+    roles[2]["until"] = PAST
+    repository.apply(shared, own)
+
+    for wildcards in (False, True):
+        exported = repository.export(wildcards=wildcards)
+        assert exported[0]["complete"] and repository.is_green(*exported)
+    assert {"name": "bob", "login": True, "until": "2098-01-02T00:00:00Z"} in exported[0]["roles"]
+    assert not db.run_export(**admin).find_findings("expiries_differ")
+
+    db.sql("ALTER ROLE bob VALID UNTIL 'infinity'")
+    assert db.run_export(**admin).find_findings("expiries_differ")
+    (bob,) = [role for role in repository.export()[0]["roles"] if role["name"] == "bob"]
+    assert "until" in bob
 
 
 @UNCONNECTED

@@ -21,12 +21,13 @@ from ..common.grouping import group_by
 from ..common.names import can_be_named, describe_object
 from ..common.privileges import STORE_SCHEMA, is_predefined, is_system_schema
 from ..model.policy import Policy
-from ..model.records import Records
+from ..model.records import ROLE, Records, Subject
 from ..model.snapshot import DefaultAcl, Schema, Snapshot
 from ..output.grant_entries import MANIFEST_TYPES, GrantEntries
 from ..planner.diff.privileges.future_objects import CreatorFinder
 from ..planner.diff.scope import belongs_to_provider
 from .defaults import DefaultPrivilegeExporter, SchemaDefaults
+from .expiries import RecordedExpiries
 from .grants import GrantExporter
 from .memberships import export_memberships
 from .model import ExportedManifest, ExportPatterns, Omission
@@ -69,8 +70,8 @@ def build_manifest(
             schemas.add(schema.name)
     with_parents = {family.parent.table.schema for family in state.inheritance.families}
     while True:
-        builder = _ManifestBuilder(state, extras, selection, schemas, omissions)
-        exported = builder.build(leaks, records)
+        builder = _ManifestBuilder(state, extras, records, selection, schemas, omissions)
+        exported = builder.build(leaks)
         if with_parents.isdisjoint(schemas - builder.exported_schemas):
             return exported
         # Children cannot rely on the entries for their parents in a schema that was not exported after all.
@@ -89,6 +90,7 @@ class _ManifestBuilder:
         self,
         state: Snapshot,
         extras: ExportCatalog,
+        records: Records,
         selection: ExportPatterns,
         schemas: Set[str],
         omissions: list[Omission],
@@ -97,9 +99,13 @@ class _ManifestBuilder:
         self._schemas = schemas
         self._state = state
         self._extras = extras
+        self._records = records
+        self._expiries = RecordedExpiries(records)
         self._selection = selection
         self._roles = RoleFilter(state, selection)
-        self._grant_exporter = GrantExporter(state, extras, self._roles, schemas, wildcards=selection.wildcards)
+        self._grant_exporter = GrantExporter(
+            state, extras, self._roles, self._expiries, schemas, wildcards=selection.wildcards
+        )
         self._default_exporter = DefaultPrivilegeExporter(state, self._roles)
         declared_roles = {role.name: "roles" for role in self._roles.list_declared()}
         policy = Policy(ignore_roles=tuple(self._roles.list_ignore_patterns()), named_roles=declared_roles)
@@ -115,9 +121,11 @@ class _ManifestBuilder:
         self._declared_schemas: dict[_SchemaOptions, list[str]] = defaultdict(list)
         self._object_counts: dict[tuple[str, str], int] = defaultdict(int)
 
-    def build(self, leaks: Callable[[str], bool], records: Records) -> ExportedManifest:
+    def build(self, leaks: Callable[[str], bool]) -> ExportedManifest:
         self._export_privileges()
-        memberships, omitted_memberships = export_memberships(self._state, self._roles, self._selection.complete)
+        memberships, omitted_memberships = export_memberships(
+            self._state, self._roles, self._expiries, self._records.open_temporary_access, self._selection.complete
+        )
         self._omissions.extend(omitted_memberships)
         declared_names = set()
         for names in self._declared_schemas.values():
@@ -126,7 +134,7 @@ class _ManifestBuilder:
         sections: dict[str, Any] = {
             "database_owner": self._find_database_owner(),
             "schemas": list(self._build_schema_entries()),
-            "roles": self._export_roles(leaks, records),
+            "roles": self._export_roles(leaks),
             "memberships": memberships,
             "grants": self._grants.join(self._object_counts, declared_names),
             "default_privileges": self._default_exporter.list_entries(),
@@ -261,7 +269,8 @@ class _ManifestBuilder:
                 entry["creators"] = _unwrap_single(options.creators)
             yield entry
 
-    def _export_roles(self, leaks: Callable[[str], bool], records: Records) -> list[dict[str, Any]]:
+    def _export_roles(self, leaks: Callable[[str], bool]) -> list[dict[str, Any]]:
+        records = self._records
         complete = self._selection.complete
         exporter = RoleExporter(self._state, self._extras, leaks, complete=complete)
         roles = self._roles.list_declared()
@@ -272,6 +281,12 @@ class _ManifestBuilder:
             entries += [{"name": name, "external": True} for name in sorted(undeclared)]
         readers = {self._roles.get_name(oid) for oid in records.status.readers} - records.status.owners
         for entry in entries:
+            until = self._expiries.get(Subject(ROLE, entry["name"]))
+            if until and not entry.get("external"):
+                entry["until"] = until
+                # Otherwise, the password would still expire on the old date after someone has moved until.
+                if entry.get("password_valid_until") == until:
+                    del entry["password_valid_until"]
             if entry["name"] in records.adopted_passwords and entry.get("login"):
                 entry["managed_password"] = True
             if entry["name"] in readers:

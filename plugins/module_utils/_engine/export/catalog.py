@@ -20,20 +20,26 @@ from ..catalog.objects import query_default_acls, query_objects, query_schemales
 from ..catalog.superuser_code import read_owner_code
 from ..common.driver import Connection
 from ..common.failure import Failure
-from ..common.findings import Finding, ManifestInvalid
+from ..common.findings import Finding, ManifestInvalid, join_names
+from ..common.grouping import select
 from ..common.nested import iter_leaves
 from ..common.text_checks import is_evaluated
+from ..db.database import Database
 from ..db.queries import read, read_together
+from ..expiry.planning import plan_expiries
 from ..manifest.sections import build_policy
 from ..model.object_id import ObjectId
 from ..model.options import Options, PolicyOptions
 from ..model.policy import Policy
+from ..model.records import Records
 from ..model.settings import fold_name
 from ..model.snapshot import Snapshot
+from ..model.state_changes import SetExpiry
 from ..planner.decision import Decision
 from ..planner.plan import make_plan
 from ..planner.sql.order import format_sql
-from ..reconcile.inspect.objects import inspect_policy
+from ..reconcile.goals import ApplyManifest
+from ..reconcile.inspect.objects import Inspection, inspect_objects, read_roles
 from .queries import ExportCatalog, read_extras
 
 
@@ -68,24 +74,28 @@ def _read_superuser_code(connection: Connection, state: Snapshot) -> dict[Object
     return {each.object_id: users for each, users in select_gaining_users(candidates, code, state).items()}
 
 
-def accounts_for_everything(connection: Connection, manifest: Mapping[str, Any]) -> bool:
+def accounts_for_everything(db: Database, manifest: Mapping[str, Any], records: Records) -> bool:
     """Return whether a manifest that ``verify_export`` has accepted would also be free of drift with ``complete``."""
-    decision = _plan(connection, replace(build_policy(manifest), complete=True))
+    decision, _inspection = _plan(db, replace(build_policy(manifest), complete=True), records)
     plan = decision.plan
     return not (plan.changes or plan.leftovers or decision.problems or any(item.drift for item in plan.skipped))
 
 
-def _plan(connection: Connection, policy: Policy) -> Decision:
-    inspection = inspect_policy(connection, policy, Options())
-    return make_plan(inspection.desired, inspection.snapshot, inspection.scope, inspection.lookups, PolicyOptions())
+def _plan(db: Database, policy: Policy, records: Records) -> tuple[Decision, Inspection]:
+    snapshot = read_roles(db.connection, policy, Options())
+    desired = ApplyManifest(policy, snapshot.server.clock).resolve(db, snapshot, records)
+    inspection = inspect_objects(db.connection, desired, snapshot, Options())
+    decision = make_plan(inspection.desired, inspection.snapshot, inspection.scope, inspection.lookups, PolicyOptions())
+    return decision, inspection
 
 
-def verify_export(connection: Connection, manifest: Mapping[str, Any]) -> None:
+def verify_export(db: Database, manifest: Mapping[str, Any], records: Records) -> None:
     """Verify that applying an exported manifest to its own database would change nothing.
 
     Args:
-        connection: The connection, still in the transaction that read the catalog.
+        db: The database, still in the transaction that read the catalog.
         manifest: The exported manifest.
+        records: The contents of the state store. Its expiries are left to ``compare_expiries``.
 
     Raises:
         Failure: The manifest is invalid, its plan is not empty, or it contains a string that Ansible would template.
@@ -98,7 +108,7 @@ def verify_export(connection: Connection, manifest: Mapping[str, Any]) -> None:
         policy = build_policy(manifest)
     except ManifestInvalid as invalid:
         raise Failure("not_converged", message, problems=invalid.problems, hint=hint) from None
-    outcome = _plan(connection, policy)
+    outcome, _inspection = _plan(db, policy, records)
     plan = outcome.plan
     changes = [*plan.changes, *plan.suppressed, *(item.change for item in plan.leftovers)]
     if not (changes or outcome.problems):
@@ -108,3 +118,32 @@ def verify_export(connection: Connection, manifest: Mapping[str, Any]) -> None:
     if not problems:
         problems = [Finding(message=f"applying the manifest would run: {statement}") for statement in statements]
     raise Failure("not_converged", message, problems=problems, hint=hint, plan=statements)
+
+
+def compare_expiries(db: Database, manifest: Mapping[str, Any], records: Records) -> list[Finding]:
+    """Return a warning if applying an export with ``until`` would change the catalog or the recorded expiries.
+
+    That happens if access has expired without being revoked, or if expiring access was changed by hand.
+    """
+    try:
+        decision, inspection = _plan(db, build_policy(manifest), records)
+    except (ManifestInvalid, Failure) as error:
+        differences = [problem.text for problem in error.problems]
+    else:
+        differences = [problem.text for problem in decision.problems]
+        differences += [format_sql(change, brief=True) for change in decision.plan.changes]
+        for change in plan_expiries(
+            decision.desired, inspection.snapshot, decision.prepared, inspection.lookups, records
+        ):
+            for expiry in select(change.state_changes, SetExpiry):
+                if expiry.until != expiry.before:
+                    differences.append(f'another expiry for role "{expiry.subject.role}"')
+    if not differences:
+        return []
+    listed = join_names(list(dict.fromkeys(differences)), comma="; ")
+    message = f"the recorded expiries do not match the catalog, so applying the export would cause: {listed}"
+    return [
+        Finding.warning(
+            "expiries_differ", message, hint="Run the export's manifests in check mode, and review the plan."
+        )
+    ]

@@ -17,6 +17,7 @@ from ..model.acl import default_acl
 from ..model.acl_lookup import list_shared_groups
 from ..model.snapshot import ObjectGroup, Snapshot
 from .defaults import SchemaDefaults
+from .expiries import RecordedExpiries
 from .initial_acls import get_non_owner_privileges
 from .model import ExportPatterns, Omission
 from .named_grants import GrantContext, GrantWriter
@@ -32,12 +33,19 @@ class GrantExporter:
     """
 
     def __init__(
-        self, state: Snapshot, extras: ExportCatalog, roles: RoleFilter, schemas: Collection[str], *, wildcards: bool
+        self,
+        state: Snapshot,
+        extras: ExportCatalog,
+        roles: RoleFilter,
+        expiries: RecordedExpiries,
+        schemas: Collection[str],
+        *,
+        wildcards: bool,
     ) -> None:
         self._state = state
         self._extras = extras
         self._roles = roles
-        self._context = GrantContext(state, extras, roles, schemas, wildcards=wildcards)
+        self._context = GrantContext(state, extras, roles, expiries, schemas, wildcards=wildcards)
 
         self._groups_by_schema: dict[int, list[ObjectGroup]] = defaultdict(list)
         for group in state.groups:

@@ -17,7 +17,9 @@ from ..common.grouping import group_by
 from ..common.names import describe_object
 from ..common.privileges import API_ROLES, is_built_in_membership, is_predefined
 from ..model.memberships import is_creator_row, may_have_created
+from ..model.records import MEMBERSHIP, Subject, TemporaryAccess
 from ..model.snapshot import Membership, Role, Snapshot
+from .expiries import RecordedExpiries
 from .model import Omission
 from .role_filter import RoleFilter
 
@@ -27,18 +29,26 @@ _MAX_NAMED = 5
 _Entry = dict[str, Any]
 
 
-def export_memberships(state: Snapshot, roles: RoleFilter, complete: bool) -> tuple[list[_Entry], list[Omission]]:
+def export_memberships(
+    state: Snapshot, roles: RoleFilter, expiries: RecordedExpiries, temporary: Sequence[TemporaryAccess], complete: bool
+) -> tuple[list[_Entry], list[Omission]]:
     """Return the entries of a manifest's ``memberships`` section, and the omitted memberships.
 
     Memberships that reconciliation never changes are omitted: those between reserved roles, and those that a role got
     automatically by creating the group. Memberships between two predefined roles are not even reported. A
     ``complete`` manifest does have the groups that a predefined role or an API role has joined since, which would
-    otherwise be drift.
+    otherwise be drift. The ``temporary`` memberships are not declared, because that would make them permanent.
     """
     members: dict[str, list[_Entry]] = defaultdict(list)
     automatic_groups: dict[str, list[str]] = defaultdict(list)
     omissions = []
-    rows_by_pair = group_by(state.memberships, lambda row: (row.group, row.member))
+    temporary_rows = {
+        (state.role_oid(record.group), state.role_oid(record.member), grantor)
+        for record in temporary
+        for grantor in record.grantors
+    }
+    lasting = [row for row in state.memberships if (row.group, row.member, row.grantor) not in temporary_rows]
+    rows_by_pair = group_by(lasting, lambda row: (row.group, row.member))
     for pair, rows in sorted(rows_by_pair.items()):
         if not all(map(roles.can_name, pair)) or not any(map(roles.is_selected, pair)):
             continue
@@ -55,7 +65,8 @@ def export_memberships(state: Snapshot, roles: RoleFilter, complete: bool) -> tu
         if may_have_created(member, group, complete=complete):
             explicit = [row for row in rows if not is_creator_row(row, rows)]
         if explicit:
-            members[group.name].append(_build_member(member, explicit))
+            until = expiries.get(Subject(MEMBERSHIP, member.name, group.name))
+            members[group.name].append(_build_member(member, explicit, until))
         if len(explicit) < len(rows):
             automatic_groups[member.name].append(group.name)
 
@@ -64,7 +75,7 @@ def export_memberships(state: Snapshot, roles: RoleFilter, complete: bool) -> tu
     return _merge_groups(members), omissions
 
 
-def _build_member(member: Role, rows: Sequence[Membership]) -> _Entry:
+def _build_member(member: Role, rows: Sequence[Membership], until: str) -> _Entry:
     """Return an item of ``members``, with the options that any of the membership's rows grants."""
     entry: _Entry = {"name": member.name}
     if any(row.admin for row in rows):
@@ -74,7 +85,9 @@ def _build_member(member: Role, rows: Sequence[Membership]) -> _Entry:
     # ``inherit`` can be omitted only if all server versions would then make the member inherit.
     if not (inherits and member.inherit):
         entry["inherit"] = inherits
-    if all(row.set is False for row in rows):
+    if until:
+        entry["until"] = until  # This implies set: false.
+    elif all(row.set is False for row in rows):
         entry["set"] = False
     return entry
 

@@ -17,9 +17,11 @@ from ..common.privileges import KINDS, PUBLIC_OID, is_system_schema
 from ..common.text_checks import is_evaluated
 from ..model.acl import Acl
 from ..model.inheritance import TableName
+from ..model.records import Subject
 from ..model.snapshot import Object, ObjectGroup, Snapshot
 from ..output.grant_entries import GrantEntries, order_privileges
 from .children import ChildGrants, OmittedCopies
+from .expiries import RecordedExpiries
 from .initial_acls import InitialAcls, Privileges, get_non_owner_privileges
 from .model import Omission
 from .queries import ExportCatalog
@@ -36,6 +38,7 @@ class GrantContext:
         state: The snapshot.
         extras: The additional catalog data.
         roles: The export's role filter.
+        expiries: The expiries that the entries have to state.
         initial_acls: The initial privileges of objects.
         children: Compares child tables with their ancestors in the exported schemas.
         wildcards: The option of that name.
@@ -43,12 +46,20 @@ class GrantContext:
     """
 
     def __init__(
-        self, state: Snapshot, extras: ExportCatalog, roles: RoleFilter, schemas: Collection[str], *, wildcards: bool
+        self,
+        state: Snapshot,
+        extras: ExportCatalog,
+        roles: RoleFilter,
+        expiries: RecordedExpiries,
+        schemas: Collection[str],
+        *,
+        wildcards: bool,
     ) -> None:
         self.wildcards = wildcards
         self.state = state
         self.extras = extras
         self.roles = roles
+        self.expiries = expiries
         self.initial_acls = InitialAcls(state, extras.initial_acls)
         self.children = ChildGrants(state, schemas, extras.supertypes)
         self.implied_usage: dict[int, set[int]] = defaultdict(set)
@@ -255,25 +266,28 @@ class GrantWriter:
         is_member = group.extension and schema is not None
         if_exists = is_member or self._context.children.is_child(group, item)
         pattern = None if parent is None else self._context.children.find_pattern(parent, group, item)
-        # Its siblings may lack a grant option.
-        if parent and pattern and not any(privileges.values()):
+        by_options: dict[tuple[bool, str], set[str]] = defaultdict(set)
+        for privilege, option in privileges.items():
+            subject = Subject(group.kind, role, item.label, schema or "", group.column or "", privilege)
+            by_options[option, self._context.expiries.get(subject) if present else ""].add(privilege)
+        # Its siblings may lack a grant option or an expiry.
+        if parent and pattern and not any(option or until for option, until in by_options):
             # In the parent's schema, the pattern joins the parent's entry, so that they are deleted together.
             name, if_exists = pattern, schema != parent.schema
-        for option in (False, True):
-            names = {privilege for privilege, has_option in privileges.items() if has_option is option}
-            if names:
-                self.entries.add(
-                    role,
-                    group.kind,
-                    schema,
-                    name,
-                    names,
-                    option=option,
-                    present=present,
-                    column=group.column,
-                    if_exists=if_exists,
-                    bypasses_parent=present and self._context.children.bypasses_parent(group, item, grantee, names),
-                )
+        for (option, until), names in by_options.items():
+            self.entries.add(
+                role,
+                group.kind,
+                schema,
+                name,
+                names,
+                option=option,
+                present=present,
+                column=group.column,
+                if_exists=if_exists,
+                bypasses_parent=present and self._context.children.bypasses_parent(group, item, grantee, names),
+                until=until,
+            )
 
     def _is_managed(self, group: ObjectGroup) -> bool:
         """Return whether reconciliation revokes undeclared privileges on a group's objects."""

@@ -204,7 +204,7 @@ class SchemaExporter:
         """Write and return a grantee's other privileges on all or most objects. They imply no default privileges."""
         wildcards: dict[_Wildcard, list[str]] = defaultdict(list)
         common = {}
-        for privilege in sorted(KINDS[COVERS[object_type][0]].privileges.keys() - written.keys()):
+        for privilege in sorted(self._find_lasting_privileges(object_type, grantee) - written.keys()):
             wildcard = self._choose_wildcard(grantee, holdings, privilege)
             if wildcard is None:
                 continue
@@ -247,8 +247,14 @@ class SchemaExporter:
         return None if excepted is None else _Wildcard(grant_option, excepted)
 
     def _list_wildcard_candidates(self, object_type: str, grantee: int) -> list[str]:
-        supported = KINDS[COVERS[object_type][0]].privileges.keys()
-        return sorted(self._defaults.find_privileges(object_type, grantee) & supported)
+        lasting = self._find_lasting_privileges(object_type, grantee)
+        return sorted(self._defaults.find_privileges(object_type, grantee) & lasting)
+
+    def _find_lasting_privileges(self, object_type: str, grantee: int) -> set[str]:
+        """Return the privileges on a manifest type that a grantee has on no object with an expiry of their own."""
+        role = self._roles.get_name(grantee)
+        supported = KINDS[COVERS[object_type][0]].privileges
+        return {name for name in supported if not self._context.expiries.affects(role, self._name, object_type, name)}
 
     def _claim_for_wildcard(
         self, object_type: str, grantee: int, holdings: Sequence[_Holding], privilege: str, *, grant_option: bool

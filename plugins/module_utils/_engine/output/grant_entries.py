@@ -59,6 +59,7 @@ class _Grant(NamedTuple):
     future: bool = True
     if_exists: bool = False
     bypasses_parent: bool = False
+    until: str = ""
 
 
 #: For each partial grant, either the privileges by object or the columns by privilege.
@@ -93,6 +94,7 @@ class GrantEntries:
         column: str | None = None,
         if_exists: bool = False,
         bypasses_parent: bool = False,
+        until: str = "",
     ) -> None:
         """Add privileges of a role on one object or column.
 
@@ -107,6 +109,7 @@ class GrantEntries:
             column: The column, for column privileges.
             if_exists: Whether the entry must remain valid after the object is dropped.
             bypasses_parent: Whether the object is a child table whose ancestors lack these privileges.
+            until: The expiry as a manifest states it, or an empty string.
         """
         schemas = tuple(as_list(schema))
         key = _Grant(
@@ -117,6 +120,7 @@ class GrantEntries:
             present=present,
             if_exists=if_exists,
             bypasses_parent=bypasses_parent,
+            until=until,
         )
         if column is None:
             self._privileges_by_object[key][name or ""].update(privileges)
@@ -265,6 +269,8 @@ def _make_entry(grant: _Grant) -> CommentedEntry:
         entry["state"] = "absent"
     if grant.if_exists:
         entry["if_exists"] = True
+    if grant.until:
+        entry["until"] = grant.until
     return entry
 
 
@@ -291,7 +297,7 @@ def _choose_comment(grant: _Grant, counts: Mapping[tuple[str, str], int]) -> str
     if not grant.present and grant.privileges == ("USAGE",) and _PUBLIC not in grant.roles:
         return _IMPLIED_USAGE_COMMENTS.get(grant.type)
     count = len(grant.names)
-    if count < 2 or not grant.schemas or grant.columns:
+    if count < 2 or not grant.schemas or grant.columns or grant.until:
         return None
     for schema in grant.schemas:
         if counts.get((schema, grant.type)) != count:
@@ -322,4 +328,5 @@ def _rank_grant(grant: _Grant) -> tuple[Any, ...]:
         not grant.present,
         grant.grant_option,
         grant.privileges,
+        grant.until,
     )

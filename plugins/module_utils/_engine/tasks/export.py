@@ -25,7 +25,7 @@ from ..common.privileges import is_system_schema
 from ..common.yaml_text import to_yaml
 from ..db.database import Database
 from ..export.build import build_manifest
-from ..export.catalog import accounts_for_everything, read_catalog, verify_export
+from ..export.catalog import accounts_for_everything, compare_expiries, read_catalog, verify_export
 from ..export.cluster import add_scope, select_cluster_part, select_database_part
 from ..export.model import ExportedManifest, ExportPatterns
 from ..export.omissions import list_warnings, summarize_omissions
@@ -110,7 +110,7 @@ class ExportTask(Task):
                 own, whole[name] = self._export(other, store, replace(selection, database_owner=True), names)
                 if selection.complete:
                     with other.read_only():
-                        if not accounts_for_everything(other.connection, whole[name].manifest):
+                        if not accounts_for_everything(other, whole[name].manifest, store.read(own)):
                             incomplete.append(name)
             schemas.update(_list_schemas(own))
         _check_patterns(db, snapshot, selection, schemas)
@@ -145,19 +145,16 @@ class ExportTask(Task):
             redactor.allow(lambda: list_names(snapshot))
             self.journal.activity.phase = "export"
             omitted = [settings for settings in extras.database_settings if settings.database not in databases]
-            exported = build_manifest(
-                snapshot, replace(extras, database_settings=omitted), selection, redactor.leaks, records
-            )
-            verify_export(db.connection, exported.manifest)
+            extras = replace(extras, database_settings=omitted)
+            # Only a bug can make this manifest differ from the catalog, whereas its expiries can be overdue.
+            timeless = replace(records, expiries=())
+            exported = build_manifest(snapshot, extras, selection, redactor.leaks, timeless)
+            verify_export(db, exported.manifest, timeless)
+            if records.expiries:
+                exported = build_manifest(snapshot, extras, selection, redactor.leaks, records)
+                db.report(*compare_expiries(db, exported.manifest, records))
 
         db.report(*list_warnings(exported))
-        if records.open_temporary_access or any(not record.revoked for record in records.expiries):
-            db.report(
-                Finding.warning(
-                    "expiries_not_exported",
-                    "the export omits recorded expiries, so applying it would make that access permanent",
-                )
-            )
         return snapshot, exported
 
 

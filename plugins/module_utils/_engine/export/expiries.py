@@ -1,0 +1,52 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+# These utilities are private to the collection: their names and signatures may change in any release.
+
+"""Derive the ``until`` keys of an export from the state store, so that applying it makes no access permanent."""
+
+from __future__ import annotations
+
+from datetime import datetime
+
+from ..common.privileges import PUBLIC
+from ..model.records import ROLE, Records, Subject
+from ..model.snapshot import PUBLIC_REF
+from ..output.grant_entries import MANIFEST_TYPES
+from .roles import format_iso_timestamp
+
+
+class RecordedExpiries:
+    """The expiries that an export has to state.
+
+    A role's expiry is also recorded for each of its memberships and privileges. Their entries do not repeat it.
+    The methods take the names that the export writes, in which PUBLIC is in uppercase.
+    """
+
+    def __init__(self, records: Records) -> None:
+        earliest: dict[Subject, datetime] = {}
+        for record in records.expiries:
+            if not record.orphaned:
+                subject = record.subject
+                if subject.role == PUBLIC:
+                    subject = subject._replace(role=PUBLIC_REF.name)
+                earliest[subject] = min(record.until, earliest.get(subject, record.until))
+        self._stated = {
+            subject: format_iso_timestamp(until) or ""
+            for subject, until in earliest.items()
+            if subject.kind == ROLE or until != earliest.get(Subject(ROLE, subject.role))
+        }
+        self._in_schemas = {
+            (subject.role, subject.schema, MANIFEST_TYPES[subject.kind], subject.privilege)
+            for subject in self._stated
+            if subject.is_privilege and not subject.column
+        }
+
+    def get(self, subject: Subject) -> str:
+        """Return the ``until`` of the entry for a role, a membership or a privilege, which is empty if it has none."""
+        return self._stated.get(subject, "")
+
+    def affects(self, role: str, schema: str, object_type: str, privilege: str) -> bool:
+        """Return whether a privilege needs ``until`` on any object of a manifest type, which rules out a wildcard."""
+        return (role, schema, object_type, privilege) in self._in_schemas

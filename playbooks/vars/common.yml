@@ -4,7 +4,7 @@ _common_inputs: [databases, exclude_databases, login_db, login_host, login_passw
                  manifest_format, pg_access_hosts, session_role, state_db, state_owner]
 
 # Resolve relative paths against the current directory, because the playbook is inside the collection.
-_cwd: "{{ lookup('ansible.builtin.env', 'PWD') }}/"
+_cwd: "{{ '.' | realpath }}/"
 
 _manifests: "{{ [manifest | default([])] | flatten | map('regex_replace', '^(?!/)', _cwd) | list }}"
 

@@ -197,7 +197,7 @@ class CollectionAction(ActionBase):  # type: ignore[misc]
         reason = self._find_reason_for_module(variables)
         if reason is None:
             show_verbose("The task runs on the controller", host)
-            return _WorkerExecutor(self.CONTROLLER.TASK, self._loader.get_basedir(), environment, status_pipe)
+            return _WorkerExecutor(self.CONTROLLER.TASK, environment, status_pipe)
         show_verbose(f"The task runs as a module ({reason})", host)
         return _ModuleExecutor(self, variables)
 
@@ -280,7 +280,7 @@ def load_manifest_files(manifest: Any, loader: Any, search_path: Sequence[str]) 
         content, _was_plaintext = loader._decrypt_if_vault_data(Path(path).read_bytes())
         return bytes(content)
 
-    # The collection's playbooks resolve paths against PWD.
+    # A user can build an absolute path from $PWD, which keeps the links through which they reached the directory.
     roots = [*search_path, loader.get_basedir(), os.environ.get("PWD", "")]
     return read_manifest_files(manifest, find, read, roots)
 
@@ -312,7 +312,15 @@ class _ModuleExecutor:
         action = self._action
         wrap_async = action.is_async and not action._connection.has_native_async
         arguments = request.to_module_arguments()
-        result = action._execute_module(module_args=arguments, task_vars=self._variables, wrap_async=wrap_async)
+        # A local connection starts the module in the playbook's directory, which can be inside this collection. A path
+        # such as PGSSLROOTCERT=ca.pem must mean the same in every playbook, and in the local worker.
+        playbook_directory = action._loader.get_basedir()
+        if action._connection.transport == "local":
+            action._loader.set_basedir(os.getcwd())
+        try:
+            result = action._execute_module(module_args=arguments, task_vars=self._variables, wrap_async=wrap_async)
+        finally:
+            action._loader.set_basedir(playbook_directory)
         return Response.from_module_result(_keep_only_data(result))
 
 
@@ -324,11 +332,10 @@ class _WorkerExecutor:
 
     is_local = True
 
-    def __init__(self, task: str, directory: str, environment: Mapping[str, str], status_pipe: int) -> None:
+    def __init__(self, task: str, environment: Mapping[str, str], status_pipe: int) -> None:
         self._task = task
         self._status_pipe = status_pipe
-        self._directory = directory
-        # Relative entries would import from the playbook's directory.
+        # Relative entries would import from the current directory.
         python_path = filter(os.path.isabs, environment.get("PYTHONPATH", "").split(os.pathsep))
         self._environment = {**environment, "PYTHONPATH": os.pathsep.join(python_path)}
 
@@ -342,7 +349,6 @@ class _WorkerExecutor:
         command = [sys.executable, str(_WORKER), str(_COLLECTION)]
         with subprocess.Popen(
             command,
-            cwd=self._directory,
             env=self._environment,
             stdin=subprocess.PIPE,
             stdout=subprocess.PIPE,

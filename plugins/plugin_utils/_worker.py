@@ -4,7 +4,7 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Start the engine in a subprocess on the controller, without importing from the playbook directory.
+"""Start the engine in a subprocess on the controller, without importing from the current directory.
 
 This is a script because ``python -c`` and ``python -m`` put the working directory on the import path.
 """

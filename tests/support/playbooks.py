@@ -112,7 +112,7 @@ def play(db: Database, directory: Path, playbook: str, *words: str, **variables:
     """
     zygote, settings = _start_zygote()
     connection = {"PGHOST": str(db.server.socket_directory), "PGPORT": str(db.server.port), "PGUSER": "postgres"}
-    environment = {**_copy_environment(), **settings, **connection, "HOME": str(directory), "PWD": str(directory)}
+    environment = {**_copy_environment(), **settings, **connection, "HOME": str(directory)}
     status, output = zygote.play((playbook, *words), directory, {**environment, **variables})
     # On a busy machine, any task can take long enough to report its progress.
     output = re.sub(r"(?m)^.* \(\d+ s elapsed\)\n", "", output)

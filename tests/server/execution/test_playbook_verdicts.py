@@ -106,6 +106,30 @@ def test_undeclared_login_or_database_is_drift(db: Database, tmp_path: Path) -> 
     assert "backdoor" in (tmp_path / "comment.md").read_text(encoding="utf-8")
 
 
+@pytest.mark.parametrize("as_module", [False, True])
+def test_relative_paths_start_at_the_current_directory(db: Database, tmp_path: Path, as_module: bool) -> None:
+    """PWD is stale if a launcher has changed the directory. libpq resolves PGSSLROOTCERT like PGSERVICEFILE."""
+    project = tmp_path / "project"
+    (project / "plays").mkdir(parents=True)
+    (tmp_path / "access.yml").write_text("roles: []", encoding="utf-8")
+    (project / "access.yml").write_text("roles: [{name: reporting}]", encoding="utf-8")
+    (project / "services.conf").write_text("[main]\nconnect_timeout=10\n", encoding="utf-8")
+    task = {"pg_access.reconcile.pg_access_info": {"login_db": db.name}}
+    plays = [
+        {"hosts": "localhost", "gather_facts": False, "tasks": [task]},
+        {"import_playbook": "pg_access.reconcile.check_drift"},
+    ]
+    (project / "plays/drift.yml").write_text(yaml.safe_dump(plays), encoding="utf-8")
+    wrapper = tmp_path / "python"
+    wrapper.write_text(f'#!/bin/sh\nexec {sys.executable} "$@"\n', encoding="utf-8")
+    wrapper.chmod(0o755)
+    python = str(wrapper) if as_module else sys.executable
+    variables = json.dumps({"login_db": db.name, "manifest": "access.yml", "ansible_python_interpreter": python})
+    environment = {"PWD": str(tmp_path), "PGSERVICE": "main", "PGSERVICEFILE": "services.conf"}
+    played = play(db, project, "plays/drift.yml", "-e", variables, **environment)
+    assert played.status != 0 and "drift found" in played.output and "reporting" in played.output, played.output
+
+
 def test_comment_has_the_hints_of_the_warnings(db: Database) -> None:
     db.sql(f"CREATE DATABASE closed ALLOW_CONNECTIONS false {db.cluster.template}")
     result = db.reconcile({}, databases={"c*": {}}, check=True)

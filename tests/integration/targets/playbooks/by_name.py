@@ -26,7 +26,6 @@ def main() -> None:
             database="shop",
         )
         del sandbox.environment["ANSIBLE_INVENTORY"]
-        sandbox.environment["PWD"] = str(sandbox.directory)
         check_who_can(sandbox)
         check_export(sandbox)
         check_assertions(sandbox)

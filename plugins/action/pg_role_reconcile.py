@@ -60,8 +60,10 @@ class ActionModule(CollectionAction):
                 f"To apply all {len(digests)} guarded plans above, add:", f"  -e pg_access_approve={','.join(digests)}"
             )
 
-    def _read_plans(self, plan: Any, host: str) -> dict[str, Any]:
-        """Return the host's saved plans, from a file or from an AWX artifact."""
+    def _read_plans(self, plan: Any, host: str) -> dict[str, Any] | str:
+        """Return the host's saved plans, from a file or from an AWX artifact. A digest is returned as it is."""
+        if isinstance(plan, str) and plan.startswith("sha256:"):
+            return plan
         if isinstance(plan, str) and self.is_async:
             raise AnsibleActionFail("a task with async cannot save a plan\nHint: Remove async or plan.")
         if plan == "":

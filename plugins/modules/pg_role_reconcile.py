@@ -105,8 +105,8 @@ options:
     default: false
   plan:
     description:
-      - Apply only a plan that was saved in check mode. The value is the path of a plan file on the controller, or the content
-        of such a file. By default, the module applies its plan without approval.
+      - Apply only a plan that check mode has shown. The value is the path of a plan file on the controller, the content
+        of such a file, or the digest of one plan (V(sha256:...)). By default, the module applies its plan without approval.
       - Check mode saves the plan to the file. The next run applies that plan and removes it from the file. If the plan
         is stale, the task fails and lists the differences.
       - One file holds the plans of all hosts, tasks and loop items. If several databases share new roles or memberships,

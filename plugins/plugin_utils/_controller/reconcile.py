@@ -24,7 +24,7 @@ from ...module_utils._engine.tasks.specs.reconcile import RECONCILE_OPTIONS
 from .._loading.compile import compile_policies
 from .._rendering.output_directory import OutputDirectory
 from .._rendering.reports import write_reports
-from .plans import number_name
+from .plans import DIGEST, number_name
 from .task import ControllerTask, Executor
 from .undo_handshake import apply_with_undo_scripts
 
@@ -40,8 +40,9 @@ class ReconcileController(ControllerTask):
     def check_params(self) -> list[Finding]:
         params = self.params
         _key, problems = read_fingerprint_key(params["fingerprint_key"], {})
-        if params["plan"] is not None and not isinstance(params["plan"], Mapping):
-            message = f"must be a path or a dict, not {describe_value(params['plan'])}"
+        plan = params["plan"]
+        if not (plan is None or isinstance(plan, Mapping) or DIGEST.fullmatch(str(plan))):
+            message = f"must be a path, a complete digest or a dict, not {describe_value(plan)}"
             problems.append(Finding(path="plan", message=message))
         for name in ("output_dir", "expected_system_identifier"):
             if params[name] == "":

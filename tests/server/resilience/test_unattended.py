@@ -265,6 +265,23 @@ def test_different_plan_is_refused(db: Database) -> None:
     assert result.planned_sql == ['CREATE ROLE "app" LOGIN', 'CREATE ROLE "other"']
 
 
+@pytest.mark.parametrize("cluster", [False, True])
+def test_digest_approves_only_its_own_plan(db: Database, cluster: bool) -> None:
+    scope = {"databases": {db.name: {}}, "login_db": None} if cluster else {}
+    digest = db.reconcile(APP, check=True, **scope).plan_digest
+    db.fails({"roles": [*APP["roles"], {"name": "other"}]}, "not_approved", "another digest", plan=digest, **scope)
+    assert db.reconcile(APP, plan=digest, **scope).changed and "app" in db.roles()
+
+    db.sql("CREATE SCHEMA s; CREATE TABLE s.t (); CREATE ROLE legacy LOGIN; GRANT ALL ON SCHEMA s TO legacy")
+    db.sql("GRANT SELECT ON s.t TO legacy")
+    guarded = {**APP, "schemas": [{"name": "s"}]}
+    if cluster:
+        guarded, scope["databases"] = APP, {db.name: {"schemas": [{"name": "s"}]}}
+    digest = db.reconcile(guarded, check=True, **scope).plan_digest
+    assert db.reconcile(guarded, plan=digest, **scope).error_code == "unsafe_plan"
+    assert db.reconcile(guarded, plan=digest, pg_access_approve=[digest], **scope).changed
+
+
 def test_statements_without_effect_are_compared_with_the_approved_ones(db: Database) -> None:
     """Without USAGE on the schema, a REVOKE changes no effective access. A large saved plan has only statements."""
     db.sql("CREATE SCHEMA s; CREATE TABLE s.t (); CREATE TABLE s.u (); CREATE ROLE a LOGIN; GRANT SELECT ON s.t TO a")

@@ -58,6 +58,8 @@ def find_saved_plans(params: Mapping[str, Any], database: str) -> tuple[Mapping[
     """Return the saved plans for databases of this name, or None if the task needs no approval."""
     if params["plan"] is None or params["reconciliation_mode"] == "expired_only":
         return None
+    if isinstance(params["plan"], str):
+        return ({"digest": params["plan"]},)  # A digest covers the cluster and the database.
     approved = []
     for key, plan in params["plan"].items():
         is_plan = isinstance(plan, Mapping) and isinstance(plan.get("digest"), str)

@@ -27,6 +27,9 @@ from ...planner.sql.digest import compute_digest, list_state_to_approve, list_to
 #: The error message lists this many differences, and counts the rest. Check mode shows the whole new plan.
 _MAX_DIFFERENCES = 12
 
+#: Why a plan is stale if the approval has no details to compare.
+_OTHER_DIGEST = "the current plan has another digest"
+
 _FINDINGS = (Action.GUARD.value, Action.FAILURE.value, Action.LEFTOVER.value)
 
 
@@ -117,12 +120,12 @@ def check_approval_of_parts(
         return [replace(problems[0], message=message)]
 
     listed = _choose_saved_plan(whole, options.guards.saved_plans).get("parts")
-    saved = {str(name): digest for name, digest in listed.items()} if isinstance(listed, Mapping) else {}
     current = {part.name: part.digest for part in parts}
+    saved = {str(name): digest for name, digest in listed.items()} if isinstance(listed, Mapping) else current
     differences = [f"added: {name}" for name in current if name not in saved]
     differences += [f"removed: {name}" for name in saved if name not in current]
     differences += [f"changed: {name}" for name, digest in current.items() if saved.get(name, digest) != digest]
-    message = f"the approved plan for the cluster is stale: {join_names(differences, comma='; ')}"
+    message = f"the approved plan for the cluster is stale: {join_names(differences, comma='; ') or _OTHER_DIGEST}"
     hint = problems[0].hint if options.guards.in_workflow else "Run with --check, and review the new plan."
     return [replace(problems[0], message=message, hint=hint)]
 
@@ -185,9 +188,12 @@ def _describe_stale_plan(outcome: Outcome, approved: Sequence[Mapping[str, Any]]
         added, removed = _compare(saved.get("sql"), outcome.sql)
 
     differences = [f"added: {text}" for text in added] + [f"removed: {text}" for text in removed]
-    detail = "its options or the objects that its statements affect have changed"
     if differences:
         detail = join_names(differences, most=_MAX_DIFFERENCES, comma="; ")
+    elif "sql" in saved:
+        detail = "its options or the objects that its statements affect have changed"
+    else:
+        detail = _OTHER_DIGEST
     hint = "Run with --check, and review the new plan."
     if removed and not added:
         hint += " If an earlier task made these changes to shared roles, use one task with the databases option."

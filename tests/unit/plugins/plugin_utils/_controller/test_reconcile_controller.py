@@ -66,7 +66,8 @@ def list_paths(result: dict[str, Any]) -> list[str | None]:
         ({"reconciliation_mode": ""}, "must be one of authoritative"),
         ({"output_dir": ""}, "is empty"),
         ({"expected_system_identifier": ""}, "is empty"),
-        ({"plan": 5}, "must be a path or a dict"),
+        ({"plan": 5}, "must be a path, a complete digest or a dict"),
+        ({"plan": "sha256:20e63e4a"}, "must be a path, a complete digest or a dict"),
         # YAML parses 0123 as 83, which would name a different database or login.
         ({"login_db": 83}, "must be a string, not the number 83"),
         ({"login_user": 1.5}, "must be a string, not the number 1.5"),

@@ -237,7 +237,14 @@ class Builder:
         # Playbooks derive a secret's name from this one. It must not escape their prefix, or collide in uppercase.
         if not re.fullmatch(r"[a-z0-9_]+", name):
             message = "requires a role name of lowercase letters, digits and underscores"
-            self._report.add(path, message, "Remove it, and name the role in the passwords option.", role=name)
+            # The user pastes this into a template, so it must not repeat just any name.
+            key = name if re.fullmatch(r"[\w.@-]+", name) else "LOGIN"
+            secret = "ROLE_PASSWORD_" + re.sub(r"[^A-Z0-9]", "_", key.upper())
+            hint = (
+                "Remove managed_password, and add this to the expression in the task's passwords option:"
+                f" | combine({{'{key}': lookup('ansible.builtin.env', '{secret}')}})"
+            )
+            self._report.add(path, message, hint, role=name)
             return False
         return fields["login"] is True
 

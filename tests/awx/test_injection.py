@@ -10,8 +10,6 @@ The module runs with exactly the environment that AWX would build, against a rea
 from __future__ import annotations
 
 import json
-import os
-import shutil
 import subprocess
 from collections.abc import Iterator
 from dataclasses import dataclass
@@ -52,30 +50,18 @@ class TlsServer:
 
 @pytest.fixture(scope="module")
 def tls() -> Iterator[TlsServer]:
-    directory = Path(os.path.realpath("/tmp")) / f"pgar-{os.getpid()}-awx"
-    directory.mkdir(mode=0o755)
-    try:
-        subprocess.run(
-            [servers.find_openssl(), "req", "-x509", "-newkey", "rsa:2048", "-nodes", "-days", "2", "-subj", "/CN=awx-test",
-             "-addext", "subjectAltName=IP:127.0.0.1", "-keyout", "server.key", "-out", "server.crt"],
-            check=True, cwd=directory, capture_output=True,
-        )  # fmt: skip
-        (directory / "server.key").chmod(0o600)
-        servers.hand_over(directory / "server.key", directory / "server.crt")
-        settings = f"ssl = on\nssl_cert_file = '{directory}/server.crt'\nssl_key_file = '{directory}/server.key'\n"
+    with servers.create_certificate() as (certificate_file, settings):
         server = servers.start(servers.DEFAULT, settings)
         with psycopg.connect(
             host=server.socket_directory, port=server.port, user="postgres", dbname="postgres", autocommit=True
         ) as connection:
             connection.execute(psycopg.sql.SQL("CREATE ROLE access_admin SUPERUSER LOGIN PASSWORD {}").format(PASSWORD))
             connection.execute("CREATE DATABASE shop")
-        standard = directory / "socket"
+        standard = certificate_file.parent / "socket"
         standard.mkdir()
         (standard / ".s.PGSQL.5432").symlink_to(Path(server.socket_directory) / f".s.PGSQL.{server.port}")
-        yield TlsServer(server, (directory / "server.crt").read_text(), standard)
+        yield TlsServer(server, certificate_file.read_text(), standard)
         server.stop()
-    finally:
-        shutil.rmtree(directory)
 
 
 def certificate(directory: Path, subject: str) -> tuple[str, str]:

@@ -17,6 +17,7 @@ import companions
 
 from tests.support.debian_server import DebianDatabase
 from tests.support.downloads import fetch_or_skip
+from tests.support.servers import Server
 
 
 class Application(ABC):
@@ -270,6 +271,14 @@ else:
 """
 
 
+def run_django(server: Server, database: str, login: str, action: str, *extra_apps: str) -> None:
+    """Run the migrations of a Django project or, if ``action`` is not ``migrate``, the queries of its site."""
+    address = (server.socket_directory, str(server.port), database, login)
+    command = (sys.executable, "-c", _DJANGO_PROJECT, action, *address, *extra_apps)
+    process = subprocess.run(command, check=False, stdin=subprocess.DEVNULL, capture_output=True, text=True)
+    assert process.returncode == 0, process.stderr
+
+
 class Django(Application):
     """A Django project with one login for migrations and another for the site."""
 
@@ -291,22 +300,15 @@ class Django(Application):
             GRANT CREATE ON SCHEMA public TO migrator;
             ALTER DEFAULT PRIVILEGES FOR ROLE migrator IN SCHEMA public GRANT ALL ON TABLES TO web
         """)
-        self._run(db, "migrate", "migrator")
+        run_django(db.server, db.name, "migrator", "migrate")
         db.sql("GRANT SELECT ON auth_user TO intern")
 
     def run_workload(self, db: DebianDatabase) -> None:
         if db.value("SELECT to_regclass('django_flatpage') IS NOT NULL"):
-            self._run(db, "serve", "web", "sites", "flatpages")
+            run_django(db.server, db.name, "web", "serve", "sites", "flatpages")
         else:
-            self._run(db, "serve", "web")
+            run_django(db.server, db.name, "web", "serve")
 
     def maintain(self, db: DebianDatabase) -> None:
-        self._run(db, "migrate", "migrator", "sites", "flatpages")
+        run_django(db.server, db.name, "migrator", "migrate", "sites", "flatpages")
         assert db.value("SELECT to_regclass('django_flatpage') IS NOT NULL")
-
-    @staticmethod
-    def _run(db: DebianDatabase, action: str, login: str, *extra_apps: str) -> None:
-        address = (db.server.socket_directory, str(db.server.port), db.name, login)
-        command = (sys.executable, "-c", _DJANGO_PROJECT, action, *address, *extra_apps)
-        process = subprocess.run(command, check=False, stdin=subprocess.DEVNULL, capture_output=True, text=True)
-        assert process.returncode == 0, process.stderr

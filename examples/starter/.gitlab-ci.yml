@@ -14,26 +14,26 @@ variables:
   before_script:
     - pip install -r requirements.txt && ansible-galaxy collection install -r requirements.yml
 
-# A merge request can change this file, so its plan is only a preview. The plan that is applied comes from main.
+# A merge request can change this file, so its plan is only a preview. Take the digest from the pipeline of main.
 plan:
   extends: .each-cluster
   stage: plan
   rules:
     - if: $CI_PIPELINE_SOURCE == "merge_request_event"
     - if: $CI_PIPELINE_SOURCE != "schedule" && $CI_COMMIT_BRANCH == $CI_DEFAULT_BRANCH
-      # One cluster's failure must not block the other. The apply fails for a cluster that has no plan.
-      allow_failure: true
   environment: {name: $CLUSTER-plan, action: verify}
   script:
-    - PGPASSWORD="$READER_PASSWORD" ansible-playbook plan.yml --limit "$CLUSTER" -e "plan=$CLUSTER.plan"
+    - PGPASSWORD="$READER_PASSWORD" ansible-playbook plan.yml --limit "$CLUSTER"
   artifacts:
     when: always
-    paths: [comment.md, $CLUSTER.plan]
+    paths: [comment.md]
 
-# Read the log of the plan job before you start this one. If a guard stops the plan, set APPROVE to its digest.
+# Read the log of the plan job, and start this one with the variable DIGEST. Without it, only passwords are rotated.
+# To apply that plan even if a guard stops it, also set DESPITE_GUARDS to true.
 apply:
   extends: .each-cluster
   stage: apply
+  needs: []
   rules:
     - if: $CI_PIPELINE_SOURCE != "schedule" && $CI_COMMIT_BRANCH == $CI_DEFAULT_BRANCH
       when: manual
@@ -43,9 +43,10 @@ apply:
     - &require-latest-commit >-
       test "$(git ls-remote origin "refs/heads/$CI_DEFAULT_BRANCH" | cut -f1)" = "$(git rev-parse HEAD)"
       || { echo "A later commit has replaced this one. Use its pipeline."; exit 1; }
-    - >-
-      PGPASSWORD="$ADMIN_PASSWORD" ansible-playbook site.yml --limit "$CLUSTER" -e "plan=$CLUSTER.plan"
-      -e "pg_access_approve=${APPROVE//[^a-z0-9:,]/}"
+    - |
+      digest=${DIGEST//[^a-z0-9:]/}
+      if [ "$DESPITE_GUARDS" = true ]; then approve=$digest; else approve=; fi
+      PGPASSWORD="$ADMIN_PASSWORD" ansible-playbook site.yml --limit "$CLUSTER" -e "plan=${digest:-none}" -e "pg_access_approve=$approve"
   artifacts:
     when: always
     paths: [output]
@@ -75,7 +76,8 @@ on-call:
   stage: apply
   needs: []
   rules:
-    - if: $CI_PIPELINE_SOURCE != "schedule" && $CI_COMMIT_BRANCH == $CI_DEFAULT_BRANCH
+    # This includes the scheduled pipelines, one of which is usually the latest.
+    - if: $CI_COMMIT_BRANCH == $CI_DEFAULT_BRANCH
       when: manual
       allow_failure: true
   environment: {name: $CLUSTER-on-call, action: access}

@@ -1,5 +1,5 @@
 ---
-- name: Save the plan and write comment.md, with the read-only login
+- name: Print the plan and write comment.md, with the read-only login
   ansible.builtin.import_playbook: pg_access.reconcile.check_pull_request
   vars:
     pg_access_hosts: clusters

@@ -7,7 +7,7 @@ roles:
   - {name: warehouse_owner, comment: Owns the tables of the warehouse}
   - {name: analysts}
   - {name: shop_app, login: true, managed_password: true, connection_limit: 50, config: {statement_timeout: 30s}}
-  - {name: shop_migrations, login: true, member_of: shop_owner}
+  - {name: shop_migrations, login: true, member_of: shop_owner, config: {role: shop_owner}}
   - {name: etl, login: true, member_of: warehouse_owner}
   - {name: alice, login: true, member_of: analysts}
   - {name: contractor, login: true, member_of: analysts, until: "2099-12-31"}

@@ -18,6 +18,7 @@ import pytest
 import yaml
 
 from tests.support import servers
+from tests.support.applications import run_django
 from tests.support.harness import COLLECTIONS, Cluster, Database, Runner, start_another_server
 from tests.support.paths import CHECKOUT, REMOTE_TEMP
 from tests.support.summaries import grant
@@ -36,7 +37,7 @@ SECRETS = {
 #: The workflow file on GitHub, and the name of the job in both systems.
 JOBS = {
     "pull request": ("pull-request", "plan"),
-    "plan": ("apply", "plan"),
+    "plan": ("plan", "plan"),
     "apply": ("apply", "apply"),
     "drift": ("drift", "drift"),
     "expire": ("expire", "expire"),
@@ -111,16 +112,17 @@ class Project:
         assert self.run(command, **self.admin, **SECRETS, **variables), self.output
         assert not re.search(r"\[WARNING\]|ERROR", self.output), self.output
 
-    def run_job(self, system: str, name: str, approve: str = "", user: str = "", **inputs: str) -> bool:
+    def run_job(self, system: str, name: str, user: str = "", **inputs: str) -> bool:
         """Run a job for staging. ``user`` has started it, and has entered the ``inputs``."""
-        inputs["cluster"] = "staging"
         file, job_name = JOBS[name]
         if system == "gitlab":
             pipeline = yaml.safe_load((self.path / ".gitlab-ci.yml").read_bytes())
             job = pipeline[job_name]
             secrets = {"READER_PASSWORD": SECRETS["READER_PASSWORD"]} if job["stage"] == "plan" else self.secrets
-            variables = {**pipeline["variables"], **secrets, "CLUSTER": "staging", "APPROVE": approve}
+            variables = {**pipeline["variables"], **secrets, "CLUSTER": "staging"}
             variables.update(CI_DEFAULT_BRANCH="main", GITLAB_USER_LOGIN=user)
+            if "inputs" not in job:
+                variables.update({key.upper(): value for key, value in inputs.items()})
             script = [
                 re.sub(r"\${{ job\.inputs\.(\w+) }}", lambda name: inputs[name[1]], each) for each in job["script"]
             ]
@@ -128,16 +130,32 @@ class Project:
 
         workflow = yaml.safe_load((self.path / f".github/workflows/{file}.yml").read_bytes())
         job = workflow["jobs"][job_name]
-        context = {"matrix.cluster": "staging", "github.event.number": "7", "inputs.approve": approve}
+        inputs = {"cluster": "staging", "digest": "", "despite_guards": "false", **inputs}
+        context = {"matrix.cluster": "staging", "github.event.number": "7", "github.triggering_actor": user}
         context.update({f"secrets.{key}": value for key, value in SECRETS.items()})
         context["toJSON(secrets)"] = json.dumps(self.secrets)
-        context.update({f"inputs.{key}": value for key, value in inputs.items()}, **{"github.triggering_actor": user})
+        context.update({f"inputs.{key}": value for key, value in inputs.items()})
         for step in job["steps"]:
             variables = {**workflow.get("env", {}), **job["env"], **step.get("env", {})}
             resolved = {key: context[text[4:-3]] if text.startswith("${{") else text for key, text in variables.items()}
             if "run" in step and not self.run(step["run"], **resolved):
                 return False
         return True
+
+    def read_comment(self) -> str:
+        return (self.path / "comment.md").read_text(encoding="utf-8")
+
+    def read_digest(self) -> str:
+        """Return the digest that the last plan job has shown, or an empty string if its plan has no changes."""
+        (digest,) = set(re.findall(r"sha256:\w{64}", self.read_comment())) or {""}
+        return str(digest)
+
+    def merge_and_apply(self) -> str:
+        """Commit the files, let GitLab plan them, and apply that plan. Return the plan's comment."""
+        assert self.run("git add . && git -c user.name=a -c user.email=a@example.com commit --allow-empty -m Change")
+        assert self.run_job("gitlab", "plan"), self.output
+        assert self.run_job("gitlab", "apply", digest=self.read_digest()), self.output
+        return self.read_comment()
 
 
 @pytest.fixture
@@ -169,23 +187,27 @@ def test_change_goes_through_the_pipeline(db: Database, project: Project, system
     project.edit("access/cluster.yml", "roles:", f"roles:\n  - {bob}")
     assert project.run(commit + (" && git checkout main" if system == "github" else ""))
     assert project.run_job(system, "pull request"), project.output
-    comment = (project.path / "comment.md").read_text(encoding="utf-8")
+    comment = project.read_comment()
     assert "bob" in comment
     assert project.run("git rev-parse pull/7/head")
     assert system == "gitlab" or project.output.strip() in comment.splitlines()[0]
     assert project.run("git checkout -f main && git merge pull/7/head")
 
     assert project.run_job(system, "plan"), project.output
-    (digest,) = set(re.findall(r"sha256:\w{64}", (project.path / "comment.md").read_text(encoding="utf-8")))
-    assert not project.run_job(system, "apply", digest)
+    approval = {"digest": project.read_digest(), "despite_guards": "true"}
+    assert not project.run_job(system, "apply", **approval)
     assert "passwords.bob" in project.output and "bob" not in db.members("analysts")
-    project.secrets["ROLE_PASSWORD_BOB"] = "un-{{ 'guess' }}-able-4"
-    assert not project.run_job(system, "apply")
+    project.secrets["ROLE_PASSWORD_BOB"] = "un-{{ 'guess' }}-$(able)\n4"
+    # The plan job has left its plan file behind, which must not count as an approval.
+    assert not project.run_job(system, "apply", digest="", despite_guards="true")
+    assert not project.run_job(system, "apply", digest="sha256:" + "0" * 64, despite_guards="true")
+    assert "not_approved" in project.output
+    assert not project.run_job(system, "apply", digest=approval["digest"], despite_guards="false")
     assert "unsafe_plan" in project.output
     assert project.run(f"{commit} --allow-empty && git checkout HEAD^")
-    assert not project.run_job(system, "apply", digest) and "bob" not in db.members("analysts")
+    assert not project.run_job(system, "apply", **approval) and "bob" not in db.members("analysts")
     assert project.run("git checkout main")
-    assert project.run_job(system, "apply", digest), project.output
+    assert project.run_job(system, "apply", **approval), project.output
     assert {"bob", "contractor"} <= db.members("analysts")
     assert db.logs_in("bob", project.secrets["ROLE_PASSWORD_BOB"])
     assert not project.run_job(system, "drift")
@@ -214,11 +236,8 @@ def test_change_goes_through_the_pipeline(db: Database, project: Project, system
 def test_month_of_everyday_jobs(db: Database, project: Project) -> None:
     """Only a guard, or a check that has found something, may fail a job."""
 
-    def run(job: str, approve: str = "", **inputs: str) -> bool:
-        return project.run_job("gitlab", job, approve, **inputs)
-
-    def merge() -> None:
-        assert project.run("git add . && git -c user.name=a -c user.email=a@example.com commit -m Change")
+    def run(job: str, **inputs: str) -> bool:
+        return project.run_job("gitlab", job, **inputs)
 
     def can_select(role: str, database: str, table: str) -> bool:
         query = "SELECT has_table_privilege(%s, %s, 'SELECT')"
@@ -251,8 +270,7 @@ def test_month_of_everyday_jobs(db: Database, project: Project) -> None:
     manifest["grants"].append(grant("urgent", "SELECT", "app", "cards"))
     shop.write_text(yaml.safe_dump(manifest), encoding="utf-8")
     project.secrets["ROLE_PASSWORD_CAROL"] = "un-guess-able-5"
-    merge()
-    assert run("plan") and run("apply"), project.output
+    project.merge_and_apply()
     assert db.logs_in("carol", "un-guess-able-5")
     assert run("on-call", user="carol-example", group="urgent", duration="2h", reason="INC-1"), project.output
     assert "app.cards" in project.output and can_select("carol", "shop", "app.cards")
@@ -263,9 +281,8 @@ def test_month_of_everyday_jobs(db: Database, project: Project) -> None:
     assert not run("drift")
     assert "app.coupon" in project.output and "app.cards" in project.output
     assert not run("plan")
-    (digest,) = set(re.findall(r"sha256:\w{64}", (project.path / "comment.md").read_text(encoding="utf-8")))
-    assert not run("apply") and "unsafe_plan" in project.output
-    assert run("apply", digest), project.output
+    assert not run("apply", digest=project.read_digest()) and "unsafe_plan" in project.output
+    assert run("apply", digest=project.read_digest(), despite_guards="true"), project.output
     assert not can_select("warehouse_app", "warehouse", "app.cards")
     project.edit("access/databases/shop.yml", "coupon", "voucher")
 
@@ -274,10 +291,9 @@ def test_month_of_everyday_jobs(db: Database, project: Project) -> None:
     project.secrets.update(
         ROLE_PASSWORD_BILLING_APP="un-guess-able-8", ROLE_PASSWORD_BILLING_MIGRATIONS="un-guess-able-9"
     )
-    merge()
-    assert run("plan") and run("apply"), project.output
-    db.connect("billing_migrations", dbname="billing").execute("CREATE TABLE billing.invoices ()")
-    db.connect("billing_app", dbname="billing").execute("TABLE billing.invoices")
+    assert "Needs attention" not in project.merge_and_apply()
+    run_django(db.server, "billing", "billing_migrations", "migrate")
+    run_django(db.server, "billing", "billing_app", "serve")
 
     # An offboarding, without a guard.
     cluster = project.path / "access/cluster.yml"
@@ -287,8 +303,7 @@ def test_month_of_everyday_jobs(db: Database, project: Project) -> None:
     exceptions = {"warehouse": {"reassign_owned_to": "warehouse_owner"}}
     manifest["retirements"] = [{"role": "erin", "reassign_owned_to": "shop_owner", "databases": exceptions}]
     cluster.write_text(yaml.safe_dump(manifest), encoding="utf-8")
-    merge()
-    assert run("plan") and run("apply"), project.output
+    project.merge_and_apply()
     assert "erin" not in db.roles()
     assert all(can_select(f"{name}_owner", name, "app.notes") for name in ("shop", "warehouse"))
 
@@ -300,29 +315,28 @@ def test_month_of_everyday_jobs(db: Database, project: Project) -> None:
 @pytest.mark.slow(ci=False)
 @pytest.mark.versions(min=16)
 def test_examples_of_everyday_jobs(db: Database, project: Project) -> None:
-    def merge() -> None:
-        assert project.run("git add . && git -c user.name=a -c user.email=a@example.com commit --allow-empty -m Change")
-        assert project.run_job("gitlab", "plan") and project.run_job("gitlab", "apply"), project.output
-
     project.follow_readme(3)
     db.connect(dbname="warehouse").execute("SET ROLE warehouse_owner; CREATE TABLE imports.rates ()")
     assert project.run("git init -b main && git remote add origin .")
-    merge()
+    project.merge_and_apply()
 
     project.follow_readme("Add a login")
+    project.secrets["ROLE_PASSWORD_DANA"] = "un-guess-able-6"
+    assert project.run_job("github", "plan") and not project.run_job("github", "apply")
+    assert "not_approved" in project.output and "dana" not in db.roles()
     project.follow_readme("Grant or revoke a privilege")
     own_grant = grant("dana", "INSERT", "imports", "rates")
     project.edit("access/databases/warehouse.yml", "grants:\n", f"grants:\n- {json.dumps(own_grant)}\n")
     for password in ("un-guess-able-6", "un-guess-able-7"):
         project.secrets["ROLE_PASSWORD_DANA"] = password
-        merge()
+        project.merge_and_apply()
         assert db.logs_in("dana", password)
     assert db.connect("dana", dbname="warehouse").execute("TABLE imports.rates").fetchall() == []
 
     # Revert both files, and retire the new login in the same commit.
     assert project.run("git checkout HEAD~2 -- access")
     project.follow_readme("Offboard someone")
-    merge()
+    project.merge_and_apply()
     assert "dana" not in db.roles()
     granted = "SELECT has_table_privilege('analysts', 'imports.rates', 'SELECT')"
     assert db.connect(dbname="warehouse").execute(granted).fetchone() == (False,)
@@ -347,16 +361,20 @@ def list_commands(guide: str) -> list[str]:
 @pytest.mark.versions(min=18, max=18)  # The version of pg_dump.
 def test_staging_is_refreshed_from_a_dump(db: Database, project: Project) -> None:
     project.follow_readme(3)
+    db.sql("ALTER DATABASE shop OWNER TO shop_owner")
+    project.edit("access/databases/shop.yml", "schemas:", "database_owner: shop_owner\nschemas:")
     db.sql(f"CREATE DATABASE production {db.cluster.template}")
     db.connect(dbname="production").execute(
         "CREATE ROLE only_there; CREATE SCHEMA sales AUTHORIZATION shop_owner; SET ROLE shop_owner;"
         "CREATE TABLE sales.orders AS SELECT 1 AS id; GRANT SELECT ON sales.orders TO only_there"
     )
+    project.edit("inventory.yml", "exclude_databases: [", "exclude_databases: [production, ")
     for command in list_commands("refresh-staging.md"):
         project.run_as_admin(command, PRODUCTION="dbname=production user=postgres")
     assert db.connect("shop_app", dbname="shop").execute("TABLE sales.orders").fetchall() == [(1,)]
     granted = "SELECT has_table_privilege('only_there', 'sales.orders', 'SELECT')"
     assert db.connect(dbname="shop").execute(granted).fetchone() == (False,)
+    assert project.run_job("gitlab", "drift"), project.output
 
 
 @pytest.mark.slow(ci=False)
@@ -428,26 +446,76 @@ def test_export_replaces_the_sample(db: Database, project: Project) -> None:
     assert db.connect("shop_app", dbname="shop").execute("SELECT count(*) FROM purchases").fetchone() == (0,)
 
 
+@pytest.mark.versions(min=16)
+def test_setup_prints_the_memberships_in_existing_owners(db: Database, tmp_path: Path) -> None:
+    db.sql("CREATE ROLE access_admin LOGIN CREATEROLE CREATEDB; CREATE ROLE legacy; CREATE ROLE reader")
+    db.connect("access_admin").execute('CREATE ROLE "Own"')
+    db.sql(
+        'CREATE SCHEMA a AUTHORIZATION legacy; CREATE SCHEMA b AUTHORIZATION "Own"; GRANT USAGE ON SCHEMA a TO reader'
+    )
+    project = Project(db, tmp_path)
+    project.follow_readme(1)
+    db.sql(*re.findall(r"GRANT .*;", project.output))
+    query = "SELECT rolname FROM pg_roles WHERE pg_has_role('access_admin', oid, 'USAGE')"
+    assert {name for (name,) in db.query(query)} == {"access_admin", "legacy", "Own"}
+
+
+@pytest.mark.slow(ci=False)
+@pytest.mark.versions(min=16)
+def test_hint_supplies_the_password_of_a_login_with_a_dot(db: Database, project: Project) -> None:
+    project.edit("access/cluster.yml", "roles:", "roles:\n  - {name: gina.k, login: true, managed_password: true}")
+    assert not project.run("ansible-playbook site.yml --limit staging --check", **SECRETS)
+    addition = re.findall(r"\| combine\(.*?\)}\)", " ".join(project.output.split()))[0]
+    project.edit("site.yml", "*secrets)))", f"*secrets))) {addition}")
+    project.edit("access/cluster.yml", "gina.k, login: true, managed_password: true", "gina.k, login: true")
+    project.admin["ROLE_PASSWORD_GINA_K"] = "un-guess-able-4"
+    project.follow_readme(3)
+    assert db.logs_in("gina.k", "un-guess-able-4") and db.logs_in("shop_app", SECRETS["ROLE_PASSWORD_SHOP_APP"])
+
+
+@pytest.mark.slow
+@pytest.mark.versions(min=18, max=18)
+def test_jobs_verify_the_certificate_with_a_relative_path(server: Cluster, runner: Runner, tmp_path: Path) -> None:
+    with servers.create_certificate() as (certificate, settings), start_another_server(server.version, settings) as tls:
+        db = Database(tls, runner)
+        db.sql("CREATE ROLE access_admin LOGIN CREATEROLE CREATEDB IN ROLE pg_signal_backend, pg_read_all_stats")
+        db.sql("CREATE DATABASE shop OWNER access_admin", "CREATE DATABASE warehouse OWNER access_admin")
+        project = Project(db, tmp_path)
+        project.follow_readme(1)
+        db.sql(f"ALTER ROLE access_admin PASSWORD '{SECRETS['ADMIN_PASSWORD']}'")
+        project.edit("inventory.yml", db.server.socket_directory, "127.0.0.1")
+        shutil.copy(certificate, project.path / "ca.pem")
+        project.admin.update(PGPASSWORD=SECRETS["ADMIN_PASSWORD"], PGSSLMODE="verify-full", PGSSLROOTCERT="ca.pem")
+        project.follow_readme(3)
+        assert not project.run_job("gitlab", "drift") and "root certificate" in project.output
+        project.edit(".gitlab-ci.yml", "  PGSSLMODE:", "  PGSSLROOTCERT: ca.pem\n  PGSSLMODE:")
+        assert project.run_job("gitlab", "drift"), project.output
+
+
 @pytest.mark.slow
 @pytest.mark.parametrize("playbook", ["site.yml", "plan.yml", "drift.yml", "expire.yml", "on-call.yml"])
 def test_playbook_fails_without_a_cluster(db: Database, tmp_path: Path, playbook: str) -> None:
     project = Project(db, tmp_path)
-    project.edit("inventory.yml", "clusters:", "web: {hosts: {frontend: }}\nclusters:")
-    assert not project.run(f"ansible-playbook {playbook} --limit frontend")
-    assert "no host matches" in project.output
-    project.path.chmod(0o777)  # Ansible now ignores ansible.cfg, and has no inventory.
-    assert not project.run(f"ansible-playbook {playbook} --limit staging")
-    assert "no host matches" in project.output
+    project.path.chmod(0o777)  # As GitLab's Docker executor does.
+
+    def fails(limit: str) -> bool:
+        succeeded = project.run(f"ansible-playbook {playbook} --limit {limit}", ANSIBLE_CONFIG="ansible.cfg")
+        return not succeeded and "PLAY RECAP" not in project.output
+
+    assert fails("stagign")
+    project.edit("inventory.yml", "clusters:", "cluster:")
+    assert fails("staging")
+    project.edit("inventory.yml", "cluster:", "clusters: [")
+    assert fails("staging")
 
 
-@pytest.mark.parametrize(("limit", "runs"), [("frontend,@retry", True), ("@web", False)])
-def test_limit_can_name_a_file(db: Database, tmp_path: Path, limit: str, runs: bool) -> None:
-    project = Project(db, tmp_path)
-    project.edit("inventory.yml", "clusters:", "web: {hosts: {frontend: }}\nclusters:")
-    (project.path / "retry").write_text("staging\n", encoding="utf-8")
-    (project.path / "web").write_text("frontend\n", encoding="utf-8")
-    assert project.run(f"ansible-playbook site.yml --list-hosts --limit {limit}") == runs, project.output
-    assert ("hosts (1):\n      staging" if runs else "no host matches") in project.output
+def test_only_a_person_starts_an_apply() -> None:
+    for path in STARTER.glob(".github/workflows/*.yml"):
+        if "site.yml" in path.read_text(encoding="utf-8"):
+            assert list(yaml.safe_load(path.read_bytes())["on"]) == ["workflow_dispatch"], path
+    pipeline = yaml.safe_load((STARTER / ".gitlab-ci.yml").read_bytes())
+    (job,) = [job for job in pipeline.values() if "site.yml" in str(job)]
+    assert [rule["when"] for rule in job["rules"]] == ["manual"]
 
 
 def test_actions_are_pinned_to_commits() -> None:

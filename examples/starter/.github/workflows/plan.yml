@@ -1,0 +1,34 @@
+---
+name: Plan
+
+"on":
+  push:
+    branches: [main]
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+jobs:
+  plan:
+    runs-on: self-hosted
+    strategy:
+      fail-fast: false
+      matrix:
+        cluster: [staging, production]
+    environment: ${{ matrix.cluster }}-plan
+    env:
+      CLUSTER: ${{ matrix.cluster }}
+      ANSIBLE_CONFIG: ansible.cfg
+      PGSSLMODE: verify-full
+    steps:
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1  # v7.0.1
+      - uses: actions/setup-python@5fda3b95a4ea91299a34e894583c3862153e4b97  # v7.0.0
+        with:
+          python-version: "3.13"
+      - run: pip install -r requirements.txt && ansible-galaxy collection install -r requirements.yml
+      - run: ansible-playbook plan.yml --limit "$CLUSTER"
+        env:
+          PGPASSWORD: ${{ secrets.READER_PASSWORD }}
+      - run: cat comment.md >> "$GITHUB_STEP_SUMMARY"
+        if: ${{ !cancelled() }}

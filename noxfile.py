@@ -338,7 +338,7 @@ def oldest_psycopg(session: nox.Session) -> None:
     run_pytest(session, *PSYCOPG_TESTS, "--pg", str(OLDEST_SERVER), bin_directory=bin_directory)
 
 
-@check("awx")
+@check("awx", requires=("dev", "job"))
 def awx(session: nox.Session) -> None:
     """Test the AWX role against a simulated controller."""
     run_pytest(session, "tests/awx", *SELECTION)

@@ -45,6 +45,7 @@ EXAMPLES: |
         inventory: {}
         plan: {job_type: run}
         apply: {}
+        drift: {}
         workflow: {}
 
 RETURN:

@@ -28,7 +28,16 @@ _COLLECTION_ROOT = Path(__file__).resolve().parents[2]
 #: The role's variables by kind: object names, lists, and dicts of module options.
 _NAME_VARIABLES = ("organization", "name", "credential")
 _LIST_VARIABLES = ("databases",)
-_OBJECT_VARIABLES = ("project", "execution_environment", "credential_type", "inventory", "plan", "apply", "workflow")
+_OBJECT_VARIABLES = (
+    "project",
+    "execution_environment",
+    "credential_type",
+    "inventory",
+    "plan",
+    "apply",
+    "drift",
+    "workflow",
+)
 
 _NO_PROMPTS = {
     "ask_extra_vars": False,
@@ -41,6 +50,7 @@ _NO_PROMPTS = {
 _FIXED_OPTIONS: dict[str, dict[str, Any]] = {
     "plan": {"state": "present", "job_type": "check", **_NO_PROMPTS},
     "apply": {"state": "present", "job_type": "run", **_NO_PROMPTS},
+    "drift": {"state": "present", "job_type": "check", **_NO_PROMPTS},
     "workflow": {"state": "present", "copy_from": None, "schema": None, "workflow_nodes": None, **_NO_PROMPTS},
 }
 

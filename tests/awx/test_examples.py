@@ -26,7 +26,7 @@ PAGES = (ROOT / "docs/how-to/awx.md", ROOT / "roles/awx_job_template/README.md")
 CERTIFICATE = "-----BEGIN CERTIFICATE-----\nMII\n-----END CERTIFICATE-----\n"
 
 #: The files of the example project, which are tested together.
-PROJECT = ("site.yml", "access/shop.yml", "inventory.yml", "fleet.yml")
+PROJECT = ("site.yml", "drift.yml", "access/cluster.yml", "access/databases/shop.yml", "inventory.yml", "fleet.yml")
 
 
 def _examples() -> dict[str, str]:
@@ -63,7 +63,7 @@ def test_every_example_is_tested() -> None:
 def test_role_examples_run(name: str, playbooks: Playbooks, tmp_path: Path) -> None:
     (tmp_path / "ca.pem").write_text(CERTIFICATE)
     play = EXAMPLES[name].replace("'ca.pem'", f"'{tmp_path}/ca.pem'")
-    controller = Controller(["site.yml"])
+    controller = Controller(["site.yml", "drift.yml"])
     organization = {each: controller.add("organizations", name=each) for each in ("Default", "Databases")}["Default"]
     controller.add("projects", name="Access", organization=organization)
     kind = controller.add("credential_types", name="theirs", kind="cloud")
@@ -122,14 +122,14 @@ def test_project_is_planned_and_applied(playbooks: Playbooks, tmp_path: Path) ->
     values: dict[str, Any] = {
         "awx_job_template_project": {"name": "Access"},
         "awx_job_template_api_credential": "AWX",
-        "awx_job_template_databases": ["shop", "billing"],
     }
     objects = playbooks.objects(values)
     server = servers.start(servers.DEFAULT)
     for name in PROJECT:
-        (tmp_path / name).parent.mkdir(exist_ok=True)
+        (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
         text = re.sub(r"db\d\.example\.com", str(server.socket_directory), EXAMPLES[name])
         (tmp_path / name).write_text(text, encoding="utf-8")
+    (tmp_path / "access/shop.yml").write_text("schemas: [{name: inventory}]\n", encoding="utf-8")
     (tmp_path / "access/billing.yml").write_text("schemas: [{name: invoices}]\n", encoding="utf-8")
     host = {"all": {"hosts": {"localhost": objects["host_variables"]}}}
     (tmp_path / "awx.yml").write_text(yaml.safe_dump(host), encoding="utf-8")
@@ -150,7 +150,7 @@ def test_project_is_planned_and_applied(playbooks: Playbooks, tmp_path: Path) ->
             return played.code, bool(played.changed), played.output
 
         for expected in (True, False):
-            code, changed, output = run("site.yml", "-e", "database=shop")
+            code, changed, output = run("site.yml")
             assert (code, changed) == (0, expected), output
         for words, expected in ((["--check"], True), ([], True), ([], False)):
             code, changed, output = run("fleet.yml", *words, inventory="inventory.yml")

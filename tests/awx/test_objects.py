@@ -56,6 +56,7 @@ FULL: dict[str, Any] = {
     "awx_job_template_credential_type": {"name": "PostgreSQL login"},
     "awx_job_template_plan": {"extra_vars": {"trial_apply": True}, "timeout": 600},
     "awx_job_template_apply": {"extra_vars": {"tenant": "two"}, "instance_groups": ["production"]},
+    "awx_job_template_drift": {"notification_templates_error": ["DBAs"]},
     "awx_job_template_workflow": {"notification_templates_approvals": ["DBAs"]},
 }
 MINIMAL: dict[str, Any] = {"awx_job_template_project": {"name": "Access"}, "awx_job_template_api_credential": "AWX"}
@@ -89,6 +90,7 @@ def as_arguments(objects: dict[str, Any]) -> Iterator[tuple[str, dict[str, Any]]
         yield "execution_environment", objects["execution_environment"]
     yield "job_template", objects["plan"]
     yield "job_template", objects["apply"]
+    yield "job_template", objects["drift"]
     yield "workflow_job_template", objects["workflow"]
     workflow = {
         "workflow_job_template": objects["workflow"]["name"],
@@ -160,6 +162,8 @@ def test_variables_reach_the_objects(full: dict[str, Any]) -> None:
         assert (template["execution_environment"], template["labels"]) == ("pg-access", ["postgresql", "shop"])
         assert template["extra_vars"] == {"pg_access_workflow": None, "database": "shop", **variables}
     assert full["apply"]["instance_groups"] == ["production"]
+    assert full["drift"]["notification_templates_error"] == ["DBAs"]
+    assert full["drift"]["credentials"] == full["apply"]["credentials"]
     assert full["workflow"]["notification_templates_approvals"] == ["DBAs"]
     (database,) = full["workflow"]["survey_spec"]["spec"]
     assert (database["choices"], database["default"]) == (["shop", "crm"], "shop")
@@ -178,10 +182,11 @@ def test_templates_have_their_job_types(objects: dict[str, Any]) -> None:
     plan, apply = objects["plan"], objects["apply"]
     assert (plan["job_type"], plan["diff_mode"]) == ("check", True)
     assert (apply["job_type"], apply["diff_mode"]) == ("run", True)
+    assert (objects["drift"]["job_type"], objects["drift"]["playbook"]) == ("check", "drift.yml")
 
 
 def test_jobs_neither_cache_facts_nor_run_concurrently(objects: dict[str, Any]) -> None:
-    for name in ("plan", "apply"):
+    for name in ("plan", "apply", "drift"):
         assert objects[name]["use_fact_cache"] is False
         assert objects[name]["allow_simultaneous"] is False
         assert objects[name]["job_slice_count"] == 1
@@ -191,7 +196,7 @@ def test_jobs_neither_cache_facts_nor_run_concurrently(objects: dict[str, Any]) 
 def test_a_launch_can_only_answer_the_survey(objects: dict[str, Any], collections: Path) -> None:
     """Every prompt must be disabled explicitly, because an omitted option would preserve a manual change."""
     directory = collections / "ansible_collections" / "awx" / "awx" / "plugins" / "modules"
-    for module, names in (("job_template", ("plan", "apply")), ("workflow_job_template", ("workflow",))):
+    for module, names in (("job_template", ("plan", "apply", "drift")), ("workflow_job_template", ("workflow",))):
         known = set(
             re.findall(r"^        (ask_\w+)=dict", (directory / f"{module}.py").read_text(encoding="utf-8"), re.M)
         )

@@ -72,7 +72,7 @@ class Scenario:
 def _populated() -> Controller:
     """Return a controller that already contains unrelated objects."""
     controller = Controller(
-        ["site.yml", "grant_temporary_access.yml", "revoke_temporary_access.yml", "revoke_expired.yml"]
+        ["site.yml", "drift.yml", "grant_temporary_access.yml", "revoke_temporary_access.yml", "revoke_expired.yml"]
     )
     organizations = {name: controller.add("organizations", name=name) for name in ("Default", HERE, THERE)}
     for team in ("DBAs", "Developers", "Oncall"):
@@ -150,6 +150,16 @@ def test_first_run_creates_the_expected_objects(steps: dict[str, Step], controll
     workflow = controller.posted("workflow_job_template_nodes", "try")["workflow_job_template"]
     variables: dict[str, Any] = {"pg_access_workflow": workflow, "database": "shop"}
     node = {"workflow_job_template": f"{HERE}: PostgreSQL access", "type": "workflow_job_template_node"}
+    survey = {
+        "name": "", "description": "",
+        "spec": [
+            {
+                "question_name": "Database", "variable": "database", "type": "multiplechoice", "required": False,
+                "choices": ["shop", "crm"], "default": "shop", "question_description": "",
+            },
+        ],
+    }  # fmt: skip
+    drift = "PostgreSQL access: check for drift"
     # The module attaches a template's three credentials in arbitrary order.
     for first in [number for number, (_method, path, _data) in enumerate(made) if path.endswith("/credentials")][::3]:
         made[first : first + 3] = sorted(made[first : first + 3])
@@ -190,15 +200,7 @@ def test_first_run_creates_the_expected_objects(steps: dict[str, Step], controll
             **prompts,
         }),
         ("POST", f"{HERE}: PostgreSQL access/labels", f"{HERE}: postgresql"),
-        ("POST", f"{HERE}: PostgreSQL access/survey_spec", {
-            "name": "", "description": "",
-            "spec": [
-                {
-                    "question_name": "Database", "variable": "database", "type": "multiplechoice", "required": False,
-                    "choices": ["shop", "crm"], "default": "shop", "question_description": "",
-                },
-            ],
-        }),
+        ("POST", f"{HERE}: PostgreSQL access/survey_spec", survey),
         ("POST", "job_templates", {
             **template, "name": "PostgreSQL access: plan", "job_type": "check", "extra_vars": variables,
             "description": "Shows the plan without applying it",
@@ -215,6 +217,16 @@ def test_first_run_creates_the_expected_objects(steps: dict[str, Step], controll
         ("POST", f"{HERE}: PostgreSQL access: apply/credentials", f"{HERE}: PostgreSQL access"),
         ("POST", f"{HERE}: PostgreSQL access: apply/credentials", f"{HERE}: Vault of the DBAs"),
         ("POST", f"{HERE}: PostgreSQL access: apply/labels", f"{HERE}: postgresql"),
+        ("POST", "job_templates", {
+            **template, "name": drift, "job_type": "check", "playbook": "drift.yml", "diff_mode": False,
+            "extra_vars": {**variables, "pg_access_workflow": None}, "survey_enabled": True,
+            "description": "Fails if there is drift or an assertion does not hold, and changes nothing",
+        }),
+        ("POST", f"{HERE}: {drift}/credentials", f"{HERE}: AWX"),
+        ("POST", f"{HERE}: {drift}/credentials", f"{HERE}: PostgreSQL access"),
+        ("POST", f"{HERE}: {drift}/credentials", f"{HERE}: Vault of the DBAs"),
+        ("POST", f"{HERE}: {drift}/labels", f"{HERE}: postgresql"),
+        ("POST", f"{HERE}: {drift}/survey_spec", survey),
         ("POST", "workflow_job_template_nodes", {
             **node, "identifier": "try", "unified_job_template": f"{HERE}: PostgreSQL access: apply",
         }),
@@ -232,11 +244,11 @@ def test_first_run_creates_the_expected_objects(steps: dict[str, Step], controll
         ("POST", "try/failure_nodes", "plan"),
         ("POST", "plan/success_nodes", "approve"),
         ("POST", "approve/success_nodes", "apply"),
-        *[("POST", "roles/read_role", f"{HERE}: {team}") for team in ("DBAs", "Developers") * 3],
+        *[("POST", "roles/read_role", f"{HERE}: {team}") for team in ("DBAs", "Developers") * 4],
         ("POST", "roles/approval_role", f"{HERE}: DBAs"),
     ]  # fmt: skip
     assert controller.list_teams("workflow_job_templates", "PostgreSQL access", "approval_role", HERE) == ["DBAs"]
-    for name in ("plan", "apply"):
+    for name in ("plan", "apply", "check for drift"):
         teams = controller.list_teams("job_templates", f"PostgreSQL access: {name}", "read_role", HERE)
         assert sorted(teams) == ["DBAs", "Developers"]
 

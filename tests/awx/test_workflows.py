@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import json
 import re
+import shutil
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
@@ -15,19 +16,23 @@ from typing import Any
 import psycopg
 import pytest
 import yaml
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.parts import CLUSTER
+from layout import VENVS
 
 from tests.support import servers
 from tests.support.awx import injection
-from tests.support.awx.controller import Item, serving
+from tests.support.awx.controller import TOKEN, Item, serving
 from tests.support.awx.launches import Forbidden, Launcher
 from tests.support.awx.playbooks import Playbooks, Run
 from tests.support.paths import CHECKOUT
 from tests.support.runner.extra_vars import write_variables
+from tests.support.runner.jobs import Controller, Template
 
 Connection = psycopg.Connection[Any]
 
 MAIN = "PostgreSQL access"
 REQUEST, REVOKE_OWN, REVOKE_ANY = (f"{MAIN}: {name} access" for name in ("request", "revoke my", "revoke"))
+DRIFT, NIGHTLY = f"{MAIN}: check for drift", f"{MAIN}: nightly"
 TEAMS = {"alice": "Oncall", "mallory": "Oncall", "bob": "DBAs", "dev": "Developers", "service": "Developers"}
 ANSWERS = {"group": "shop_editor", "duration": "2h", "reason": "0123"}
 
@@ -53,13 +58,14 @@ def connect(server: servers.Server, database: str) -> Connection:
 def project(tmp_path_factory: pytest.TempPathFactory) -> Path:
     """A directory with the files that the guides show."""
     directory = tmp_path_factory.mktemp("project")
-    (directory / "access").mkdir()
+    (directory / "access/databases").mkdir(parents=True)
     (directory / "ca.pem").touch()
     pages = "".join((CHECKOUT / "docs" / name).read_text() for name in ("how-to/awx.md", "how-to/temporary-access.md"))
     for name, text in re.findall(r"^```yaml\n# (\S+)\n(.*?)^```", pages, re.M | re.S):
         (directory / name).write_text(text)
+    (directory / "access/shop.yml").replace(directory / "access/databases/shop.yml")
     (variable,) = re.findall(r"^```yaml\n(awx_job_template_temporary_access:.*?)^```", pages, re.M | re.S)
-    (directory / "temporary.yml").write_text(variable)
+    (directory / "temporary.yml").write_text(f"{variable}awx_job_template_databases: [shop, crm]")
     return directory
 
 
@@ -74,21 +80,21 @@ def awx(playbooks: Playbooks, server: servers.Server, project: Path) -> Iterator
     awx.add("credentials", name="AWX", organization=organization, credential_type=platform)
 
     def execute(job: Item, template: Item) -> Run:
-        inputs = {"host": server.socket_directory, "port": str(server.port), "username": "postgres"}
-        login = injection.inject(awx.posted("credential_types", "PostgreSQL (pg_access.reconcile)"), inputs, project)
         (project / "extravars").write_text(
             write_variables({}, {**json.loads(job["extra_vars"]), "awx_job_id": job["id"]})
         )
         words = ["-i", str(project / "hosts.json"), "-e", f"@{project}/extravars"]
         words += ["--check"] if template["job_type"] == "check" else []
-        environment = {**login, "JOB_ID": str(job["id"]), "AWX_HOST": address}
-        return playbooks.run(project / template["playbook"], *words, address=address, variables=environment)
+        return playbooks.run(project / template["playbook"], *words, variables=awx.build_environment(job))
 
     awx.execute = execute
     with serving(awx) as address:
         for name in ("awx.yml", "schedule.yml"):
             run = playbooks.run(project / name, "-e", f"@{project}/temporary.yml", address=address)
             assert run.code == 0, run.output
+        inputs = {"host": server.socket_directory, "port": str(server.port), "username": "postgres"}
+        login = injection.inject(awx.posted("credential_types", "PostgreSQL (pg_access.reconcile)"), inputs, project)
+        awx.environment = {**login, "AWX_HOST": address, "CONTROLLER_HOST": address, "CONTROLLER_OAUTH_TOKEN": TOKEN}
         host = json.loads(awx.posted("hosts", "localhost")["variables"])
         (project / "hosts.json").write_text(json.dumps({"all": {"hosts": {"localhost": host}}}))
         runs = awx.launch_workflow("dev", MAIN, {}, approver="bob")
@@ -124,7 +130,7 @@ def test_only_an_approved_plan_is_applied(awx: Launcher, db: Connection) -> None
     assert read_codes(denied) == {"try": 2, "plan": 0}
     assert says(denied["try"], "launch the workflow")
     artifacts = denied["plan"].artifacts
-    assert artifacts["pg_access_plan"]["localhost"]["shop"]["changed"]
+    assert artifacts["pg_access_plan"]["localhost"][CLUSTER]["changed"]
     assert awx.launch_workflow("dev", MAIN, artifacts, launch_type="workflow")["try"].code
     assert awx.launch_in_bulk("admin", f"{MAIN}: apply", artifacts).code
     assert says(awx.launch_job("admin", f"{MAIN}: apply"), "there is no approved plan")
@@ -135,9 +141,43 @@ def test_only_an_approved_plan_is_applied(awx: Launcher, db: Connection) -> None
     assert read_codes(awx.launch_workflow("bob", MAIN, {}, launch_type="scheduled")) == {"try": 0}
 
 
+def test_schedule_fails_for_drift_that_no_plan_removes(
+    awx: Launcher, db: Connection, project: Path, collections: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    """These jobs run in ansible-runner, which changes to the project's directory and sets no PWD."""
+    shutil.copytree(project, tmp_path / "project")
+    worker = Controller(VENVS / "job" / "bin", collections, tmp_path / "project", "worker")
+
+    def execute(job: Item, template: Item) -> Run:
+        settings = Template(
+            template["playbook"],
+            check=template["job_type"] == "check",
+            environment=awx.build_environment(job),
+            variables=json.loads(job["extra_vars"]),
+        )
+        finished = worker.run(settings)
+        return Run(0 if finished.status == "successful" else 2, finished.output)
+
+    monkeypatch.setattr(awx, "execute", execute)
+    # A schedule can answer the survey.
+    monkeypatch.setitem(awx.posted("schedules", NIGHTLY), "extra_data", {"database": "crm"})
+    run = awx.run_schedule(NIGHTLY)
+    assert run.code == 0 and says(run, "No drift"), run.output
+
+    db.execute("CREATE ROLE backdoor LOGIN SUPERUSER")
+    run = awx.run_schedule(NIGHTLY)
+    db.execute("DROP ROLE backdoor")
+    assert run.code and says(run, "the cluster has undeclared roles") and says(run, "backdoor"), run.output
+
+    manifest = tmp_path / "project/access/cluster.yml"
+    manifest.write_text(manifest.read_text().replace("role: shop_reader, may_not", "role: shop_editor, may_not"))
+    run = awx.run_schedule(NIGHTLY)
+    assert run.code and says(run, "an assertion does not hold (see"), run.output
+
+
 def test_teams_can_launch_only_their_workflows(awx: Launcher) -> None:
     templates = awx.answer("GET", "/api/v2/job_templates/", [], None)[1]["results"]
-    assert len(templates) == 7
+    assert len(templates) == 8
     for user in TEAMS:
         for template in templates:
             with pytest.raises(Forbidden):
@@ -160,6 +200,7 @@ def test_foreign_launch_runs_nothing(awx: Launcher, db: Connection, tmp_path: Pa
     for run in (
         awx.launch_in_bulk("admin", f"{MAIN}: revoke own membership", attack),
         awx.launch_in_bulk("admin", f"{MAIN}: revoke expired access", attack),
+        awx.launch_in_bulk("admin", DRIFT, attack),
         awx.launch_workflow("mallory", REVOKE_OWN, attack, launch_type="workflow")["revoke own"],
         awx.launch_workflow("admin", "foreign", {})["foreign"],
     ):
@@ -193,7 +234,7 @@ def test_requester_gets_and_revokes_the_access(awx: Launcher, db: Connection) ->
 def test_approver_revokes_access_from_the_collections_playbook(
     awx: Launcher, db: Connection, project: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    variables = {"manifest": str(project / "access/shop.yml"), "member": "mallory", "approved_by": "mallory"}
+    variables = {"manifest": str(project / "access/databases/shop.yml"), "member": "mallory", "approved_by": "mallory"}
     variables["login_db"] = "shop"
     plays = [
         {"import_playbook": "pg_access.reconcile.check_awx_job"},

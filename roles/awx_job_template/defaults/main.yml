@@ -26,4 +26,5 @@ awx_job_template_credential_type: {}
 awx_job_template_inventory: {}
 awx_job_template_plan: {}
 awx_job_template_apply: {}
+awx_job_template_drift: {}
 awx_job_template_workflow: {}

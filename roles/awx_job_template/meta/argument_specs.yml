@@ -7,7 +7,8 @@ argument_specs:
       - The pg_access.reconcile authors (!UNKNOWN)
     description:
       - Uses the C(awx.awx) collection to configure a credential type, a credential, a project, an inventory, plan and
-        apply job templates, and a workflow that applies a plan only after it has been approved.
+        apply job templates, and a workflow that applies a plan only after it has been approved. Another job template
+        runs the drift check.
       - Configure the connection to AWX as for any C(awx.awx) module, with environment variables such as
         C(CONTROLLER_HOST) and C(CONTROLLER_OAUTH_TOKEN), or with C(module_defaults) for C(group/awx.awx.controller).
       - The role is idempotent and supports check mode. In check mode, objects that depend on a new object cannot be
@@ -103,8 +104,8 @@ argument_specs:
         elements: str
         default: []
         description:
-          - The choices for the C(database) survey variable. The first one is the default. If the list is empty, the
-            credential or the playbook must specify the database.
+          - The choices for the C(database) survey variable of the workflow and the drift check. The first one is the
+            default. If the list is empty, the credential or the playbook must specify the databases.
           - Names such as V(0123) or V(on) are rejected, because ansible-core 2.19 and later would not read them as
             strings.
       awx_job_template_launchers:
@@ -193,6 +194,14 @@ argument_specs:
         description:
           - Options of C(awx.awx.job_template) that override the role's defaults for the apply job template.
             Dictionaries such as C(extra_vars) are merged with the defaults.
+      awx_job_template_drift:
+        type: dict
+        default: {}
+        description:
+          - Options of C(awx.awx.job_template) that override the role's defaults for the drift check, such as
+            C(notification_templates_error). Dictionaries such as C(extra_vars) are merged with the defaults.
+          - Its C(playbook), C(drift.yml) by default, must be in the project. It must import
+            C(pg_access.reconcile.check_awx_job) and then C(pg_access.reconcile.check_drift).
       awx_job_template_workflow:
         type: dict
         default: {}

@@ -95,6 +95,14 @@
   when: not _awx_job_template_missing_dependency | bool
   register: _awx_job_template_apply_result
 
+- name: Configure the job template for the drift check
+  awx.awx.job_template:
+    name: "{{ _awx_job_template_drift.name }}"
+  module_defaults:
+    awx.awx.job_template: "{{ _awx_job_template_drift }}"
+  when: not _awx_job_template_missing_dependency | bool
+  register: _awx_job_template_drift_result
+
 - name: Configure the workflow nodes
   awx.awx.workflow_job_template_node:
     workflow_job_template: "{{ _awx_job_template_workflow_result.id | string }}"
@@ -122,12 +130,16 @@
     label: "{{ item.identifier }}"
   when: not _awx_job_template_missing_node | bool
 
+# The jobs need this role too, because they look themselves up with the token of a reader.
 - name: Allow teams to read the jobs
   awx.awx.role:
     teams: "{{ _awx_job_template_teams }}"
     role: read
     workflows: ["{{ _awx_job_template_workflow_result.id | string }}"]
-    job_templates: "{{ [_awx_job_template_plan_result.id, _awx_job_template_apply_result.id] | map('string') | list }}"
+    job_templates:
+      - "{{ _awx_job_template_plan_result.id | string }}"
+      - "{{ _awx_job_template_apply_result.id | string }}"
+      - "{{ _awx_job_template_drift_result.id | string }}"
   when:
     - _awx_job_template_teams | length > 0
     - not _awx_job_template_missing_template | bool

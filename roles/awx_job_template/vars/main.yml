@@ -184,6 +184,16 @@ _awx_job_template_apply_defaults:
   job_type: run
   extra_vars: "{{ _awx_job_template_extra_vars }}"
 
+_awx_job_template_drift_defaults:
+  name: "{{ awx_job_template_name }}: check for drift"
+  description: Fails if there is drift or an assertion does not hold, and changes nothing
+  playbook: drift.yml
+  job_type: check
+  diff_mode: false
+  # It belongs to no workflow, so it needs the survey itself for a schedule to select a database.
+  extra_vars: "{{ _awx_job_template_extra_vars | combine({'pg_access_workflow': none}) }}"
+  survey_enabled: "{{ awx_job_template_databases | length > 0 }}"
+
 _awx_job_template_workflow_defaults:
   name: "{{ awx_job_template_name }}"
   description: Requests approval if there are changes, and then applies the approved plan
@@ -222,6 +232,10 @@ _awx_job_template_plan: >-
   {{ _awx_job_template_job_options | combine(_awx_job_template_plan_defaults) | combine(awx_job_template_plan, recursive=true) }}
 _awx_job_template_apply: >-
   {{ _awx_job_template_job_options | combine(_awx_job_template_apply_defaults) | combine(awx_job_template_apply, recursive=true) }}
+_awx_job_template_drift: >-
+  {{ _awx_job_template_job_options | combine(_awx_job_template_drift_defaults)
+     | combine({'survey_spec': _awx_job_template_survey} if awx_job_template_databases else {})
+     | combine(awx_job_template_drift, recursive=true) }}
 _awx_job_template_workflow: >-
   {{ _awx_job_template_workflow_defaults | combine(_awx_job_template_no_prompts)
      | combine({'survey_spec': _awx_job_template_survey} if awx_job_template_databases else {})
@@ -384,7 +398,7 @@ _awx_job_template_missing_dependency: >-
      or (_awx_job_template_manages_credential and _awx_job_template_credential_result.id is not defined) }}
 _awx_job_template_missing_template: >-
   {{ _awx_job_template_plan_result.id is not defined or _awx_job_template_apply_result.id is not defined
-     or _awx_job_template_workflow_result.id is not defined }}
+     or _awx_job_template_drift_result.id is not defined or _awx_job_template_workflow_result.id is not defined }}
 _awx_job_template_missing_node: >-
   {{ _awx_job_template_missing_template
      or _awx_job_template_nodes_result.results | selectattr('id', 'undefined') | length > 0 }}
@@ -404,6 +418,7 @@ _awx_job_template_problems: >-
       'inventory': awx_job_template_inventory,
       'plan': awx_job_template_plan,
       'apply': awx_job_template_apply,
+      'drift': awx_job_template_drift,
       'workflow': awx_job_template_workflow}
      | pg_access.reconcile._awx_problems(_awx_job_template_credential_type,
                                          query('ansible.builtin.varnames', '^awx_job_template_')) }}

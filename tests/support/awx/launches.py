@@ -30,9 +30,11 @@ class Launcher(Controller):
     Attributes:
         teams: The team of each user. The user ``admin`` has every role.
         execute: Runs a job's playbook, given the job and its template.
+        environment: The environment variables that AWX and the credentials set in every job.
     """
 
     execute: Callable[[Item, Item], Run]
+    environment: Mapping[str, str]
 
     def __init__(self, playbooks: Iterable[str], teams: Mapping[str, str], api_user: str) -> None:
         """``api_user`` is the user whose token the jobs have."""
@@ -42,9 +44,17 @@ class Launcher(Controller):
         self._jobs: dict[int, Item] = {}
         self._running = False
 
+    def build_environment(self, job: Item) -> dict[str, str]:
+        return {**self.environment, "JOB_ID": str(job["id"])}
+
     def launch_job(self, user: str, name: str) -> Run:
         """Launch a job template on its own."""
         return self._run_job(self._authorize(user, "job_templates", name), user, {}, None)[1]
+
+    def run_schedule(self, name: str) -> Run:
+        """Run the job template of a schedule."""
+        schedule = self.posted("schedules", name)
+        return self._run_job(schedule["unified_job_template"], None, schedule["extra_data"], None)[1]
 
     def launch_in_bulk(self, user: str, name: str, variables: Item) -> Run:
         """Launch a job template through /api/v2/bulk/job_launch/, which passes any variable."""
@@ -130,7 +140,7 @@ class Launcher(Controller):
         return template
 
     def _add_job(
-        self, kind: str, template: int | None, user: str, variables: Item, launch_type: str, **more: Any
+        self, kind: str, template: int | None, user: str | None, variables: Item, launch_type: str, **more: Any
     ) -> Item:
         self._next += 1
         self._jobs[self._next] = {
@@ -146,11 +156,12 @@ class Launcher(Controller):
         return self._jobs[self._next]
 
     def _run_job(
-        self, number: int, user: str, variables: Item, workflow: Item | None, node: Item | None = None
+        self, number: int, user: str | None, variables: Item, workflow: Item | None, node: Item | None = None
     ) -> tuple[Item, Run]:
         template = self._items["job_templates"][number]
         variables = {**json.loads(template["extra_vars"]), **variables}
-        job = self._add_job("job", number, user, variables, "workflow" if workflow else "manual", job_template=number)
+        launch_type = "workflow" if workflow else "manual" if user else "scheduled"
+        job = self._add_job("job", number, user, variables, launch_type, job_template=number)
         if workflow:
             job["summary_fields"] = {**workflow["summary_fields"], "source_workflow_job": {"id": workflow["id"]}}
         if node:

@@ -87,7 +87,7 @@ class Playbooks:
     def objects(self, values: Mapping[str, Any]) -> dict[str, Any]:
         """Return the objects that the role passes to the modules of awx.awx when none exists yet."""
         names = "credential_type credential project execution_environment inventory host_variables plan apply workflow"
-        read = ", ".join(f"'{name}': _awx_job_template_{name}" for name in [*names.split(), "nodes", "links"])
+        read = ", ".join(f"'{name}': _awx_job_template_{name}" for name in [*names.split(), "drift", "nodes", "links"])
         target = self._directory / "objects.json"
         copied = {"content": f"{{{{ {{{read}}} | to_json }}}}", "dest": str(target), "mode": "0600"}
         # The role's variables apply to the whole play, even though its tasks do not run.

@@ -23,6 +23,7 @@ VARIABLES: dict[str, Any] = {
     "inventory": {},
     "plan": {},
     "apply": {},
+    "drift": {},
     "workflow": {},
 }
 TYPE: dict[str, Any] = {
@@ -74,6 +75,7 @@ INVALID: list[Any] = [
     ({"apply": {"state": "exists"}}, "apply.state cannot be overridden"),
     ({"apply": {"ask_variables_on_launch": True}}, "apply.ask_variables_on_launch cannot be overridden"),
     ({"plan": {"ask_job_type": True}}, "plan.ask_job_type cannot be overridden"),
+    ({"drift": {"ask_variables_on_launch": True}}, "drift.ask_variables_on_launch cannot be overridden"),
     ({"workflow": {"ask_variables_on_launch": True}}, "workflow.ask_variables_on_launch cannot be overridden"),
     ({"workflow": {"schema": []}}, "workflow.schema cannot be overridden"),
     ({"workflow": {"copy_from": "x"}}, "workflow.copy_from cannot be overridden"),

@@ -283,14 +283,6 @@ EXAMPLES = r"""
       - access/shop.yml
       - roles: [{name: pgloader_pg, external: true, privilege_reconciliation: additive}]
 
-- name: Fail if the database has drifted from its manifest
-  pg_access.reconcile.pg_role_reconcile:
-    login_db: shop
-    manifest: access/shop.yml
-  check_mode: true
-  register: drift
-  failed_when: drift is failed or drift is changed
-
 - name: Revoke expired access without applying a manifest
   pg_access.reconcile.pg_role_reconcile:
     login_db: shop

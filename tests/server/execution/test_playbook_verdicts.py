@@ -102,6 +102,8 @@ def test_undeclared_login_or_database_is_drift(db: Database, tmp_path: Path) -> 
     db.sql("CREATE ROLE backdoor LOGIN SUPERUSER")
     played = play(db, tmp_path, *check, *excluded)
     assert played.status == 2 and played.output.count("backdoor") == 1, played.output
+    assert "undeclared roles" in played.output.partition("FAILED!")[2], played.output
+    assert "skipped=0" in played.output and "failed_when" not in played.output, played.output
     assert play(db, tmp_path, "pg_access.reconcile.check_pull_request", *check[1:]).status == 0
     assert "backdoor" in (tmp_path / "comment.md").read_text(encoding="utf-8")
 

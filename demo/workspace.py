@@ -56,7 +56,9 @@ def build_environment() -> dict[str, str]:
     environment["ANSIBLE_LOCAL_TEMP"] = str(ANSIBLE_HOME / "tmp")
     environment["ANSIBLE_REMOTE_TEMP"] = str(ANSIBLE_HOME / "remote")
     environment["ANSIBLE_FORCE_COLOR"] = str(sys.stdout.isatty())
-    environment["PYTHONDONTWRITEBYTECODE"] = "1"
+    # Without a bytecode cache, every run would spend most of its time compiling Ansible and the collection.
+    environment.pop("PYTHONDONTWRITEBYTECODE", None)
+    environment["PYTHONPYCACHEPREFIX"] = str(WORK_DIR / "bytecode")
     if sys.platform == "linux":
         # Ansible refuses to start without a UTF-8 locale.
         environment["LC_ALL"] = "C.UTF-8"

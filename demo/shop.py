@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Load and query the demo database, and run the playbook against it."""
+"""Load and query the demo database, and run the playbooks against it."""
 
 from __future__ import annotations
 
@@ -40,7 +40,7 @@ class DemoError(Exception):
 
 @dataclass(frozen=True)
 class PlaybookResult:
-    """The outcome of a successful playbook run.
+    """The outcome of a playbook run.
 
     Attributes:
         changed: Whether the task reported a change.
@@ -76,15 +76,15 @@ class Shop:
         output = self.run_psql(PRIVILEGES_QUERY, f"--set=role={role}")
         return set(output.splitlines())
 
-    def run_playbook(self, *arguments: str) -> PlaybookResult:
-        """Run site.yml, printing the command and every nonblank line of its output.
+    def run_playbook(self, *arguments: str, expected_status: int = 0) -> PlaybookResult:
+        """Run ansible-playbook in the demo's directory, printing the command and its output.
 
         Raises:
-            DemoError: The playbook failed.
+            DemoError: It exited with another status.
         """
-        echo(" ".join(["$ ansible-playbook site.yml", *arguments]), BOLD)
+        echo(" ".join(["$ ansible-playbook", *arguments]), BOLD)
         # The same entry point as ansible-playbook, which need not be on PATH.
-        command = [sys.executable, "-m", "ansible", "playbook", "site.yml", *arguments]
+        command = [sys.executable, "-m", "ansible", "playbook", *arguments]
         output = ""
         with subprocess.Popen(
             command,
@@ -98,12 +98,11 @@ class Shop:
             try:
                 for line in process.stdout or ():
                     output += line
-                    if line.strip():
-                        echo(f"  {line.rstrip()}")
+                    echo(f"  {line}".rstrip())
             except BaseException:
                 process.terminate()
                 raise
-        if process.returncode != 0:
+        if process.returncode != expected_status:
             raise DemoError(f"ansible-playbook exited with status {process.returncode}")
         return _parse_output(output)
 

@@ -15,3 +15,14 @@
           - access/pgloader_pg/{{ stage }}.yml
         plan: "{{ output_dir }}/shop.plan"
         output_dir: "{{ output_dir }}"
+
+    - name: Log the SQL that ran and the remaining backlog
+      ansible.builtin.debug:
+        msg: |
+          {% for statement in ansible_facts.pg_role_reconcile.sql %}
+          sql: {{ statement }}
+          {% endfor %}
+          {% for entry in ansible_facts.pg_role_reconcile.suppressed_revokes %}
+          suppressed_revokes: {{ entry | to_json }}
+          {% endfor %}
+      when: not ansible_check_mode

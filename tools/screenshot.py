@@ -64,7 +64,7 @@ def write_report() -> None:
         # The path of a temporary socket would be a distraction in the report's header.
         shop.run_psql("ALTER ROLE postgres PASSWORD 'screenshot'")
         shop = Shop({**server.variables, "PGHOST": "localhost", "PGPASSWORD": "screenshot"}, shop.psql)
-        shop.run_playbook("--check", "-e", f"stage={write_stage()}")
+        shop.run_playbook("site.yml", "--check", "-e", f"stage={write_stage()}")
     finally:
         server.stop()
 

@@ -16,7 +16,7 @@ import pytest
 
 from tests.support.paths import CHECKOUT
 
-MAX_LINES = 125
+MAX_LINES = 300
 
 
 @pytest.fixture(scope="module")
@@ -35,7 +35,7 @@ def output() -> str:
 
 
 def test_demo_warns_only_about_its_guard(output: str) -> None:
-    (warning,) = re.findall(r"^.*(?:warning|deprecat).*$", output, re.IGNORECASE | re.MULTILINE)
+    (warning,) = re.findall(r"^.*(?:warning\b|deprecat).*$", output, re.IGNORECASE | re.MULTILINE)
     assert "undeclared roles will lose access" in warning
 
 
@@ -43,13 +43,27 @@ def test_demo_is_short(output: str) -> None:
     assert len(output.splitlines()) <= MAX_LINES
 
 
-def test_demo_shows_the_plan_the_apply_and_an_empty_run(output: str) -> None:
-    headers = re.findall(r"Plan for|Applied to|no changes", output)
-    assert headers == ["Plan for", "Applied to", "no changes", "no changes", "Plan for", "Applied to"]
+def test_only_the_guard_stands_under_needs_attention(output: str) -> None:
+    sections = re.findall(r"Needs attention:\n(.*?)\n\n", output, re.DOTALL)
+    assert [len(section.splitlines()) for section in sections] == [1, 1]
+
+
+def test_demo_shows_a_diff_and_the_facts(output: str) -> None:
+    assert re.search(r"--check --diff$.*^  --- before", output, re.DOTALL | re.MULTILINE)
+    assert 'sql: ALTER ROLE "dashboard" NOCREATEDB' in output
+    assert 'suppressed_revokes: {"role": "pgloader_pg"' in output
+
+
+def test_demo_ends_with_drift_and_its_correction(output: str) -> None:
+    ending = output.partition("GRANT UPDATE ON inventory.products TO dashboard")[2]
+    assert re.findall(r"failed=(\d)", ending) == ["1", "0", "0"]
+    check = ending.partition("failed=1")[0]
+    assert "1 statement" in check and "- UPDATE on inventory.products" in check
+    assert 'sql: REVOKE UPDATE ON TABLE "inventory"."products" FROM "dashboard"' in ending
 
 
 def test_backlog_reaches_zero(output: str) -> None:
-    assert re.findall(r"pgloader_pg keeps (\d+) undeclared", output) == ["50", "50", "50", "14"]
+    assert re.findall(r"pgloader_pg keeps (\d+) undeclared", output) == ["50", "50", "14"]
     assert "Exactly 14 privileges were revoked. The backlog is 0." in output
 
 

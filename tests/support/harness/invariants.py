@@ -76,6 +76,7 @@ def check_shape(result: Result, *, check: bool, diff: bool) -> None:
     if result.failed:
         _check_failure(result)
     elif "databases" in result:
+        _check_totals(result)
         for part in (result.get("cluster", {}), *result["databases"].values()):
             if "summary" in part:
                 check_shape(Result(part), check=check, diff=False)
@@ -83,6 +84,7 @@ def check_shape(result: Result, *, check: bool, diff: bool) -> None:
         _check_missing_database(result, check=check)
     else:
         _check_plan(result)
+        _check_header(result)
         _check_counts(result)
         _check_skipped_changes(result)
         _check_optional_output(result, diff=diff)
@@ -102,6 +104,7 @@ def check_common_shape(result: Result) -> None:
     _check_privileges(result)
     if "sql" in result:
         plan_coverage.check_statements_are_listed(result)
+        _check_header(result)
 
 
 @functools.cache
@@ -149,6 +152,25 @@ def _check_plan(result: Result) -> None:
     assert set(result.server) >= {"version", "database", "system_identifier", "in_recovery", "executor"}
     if not result.get("truncated"):
         plan_coverage.check_statements_are_listed(result)
+
+
+def _check_totals(result: Result) -> None:
+    parts = [part for part in (result.get("cluster"), *result["databases"].values()) if part]
+    assert result.changed == any(part["changed"] for part in parts), "changed contradicts the parts"
+    # Without a cluster part, the summary consists of those of the databases, each with its own header.
+    if "cluster" in result:
+        _check_header(result)
+
+
+def _check_header(result: Result) -> None:
+    """Many readers stop at the first line, so it must agree with ``changed`` and count all statements."""
+    header = result.summary[0]
+    announces_changes = header.startswith(("Plan for ", "Applied to ")) or bool(result.get("missing_databases"))
+    assert announces_changes == result.changed, f"changed contradicts the header: {header}"
+    assert not (result.changed and header.endswith(": no changes")), f"changed contradicts the header: {header}"
+    if not result.get("truncated"):
+        counted = re.search(r": (\d+) statements?( to run)?$", header)
+        assert (int(counted[1]) if counted else 0) == len(result.sql), f"sql contradicts {header}"
 
 
 def _check_counts(result: Result) -> None:

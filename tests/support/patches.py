@@ -114,13 +114,15 @@ def break_termination_query() -> None:
 
 
 def lock_before_terminating(key: int) -> None:
-    """Wait for an advisory lock between finding the sessions that have outlasted an expiry and signaling them."""
+    """Wait for an advisory lock between finding the sessions to terminate and signaling them."""
 
     def terminate(db: Any, reasons: Any) -> Any:
-        db.connection.execute("SELECT pg_advisory_xact_lock(%s)", [key])
+        if reasons:
+            db.connection.execute("SELECT pg_advisory_xact_lock(%s)", [key])
         return sessions.terminate_sessions(db, reasons)
 
     _replace(remaining_sessions, "terminate_sessions", terminate)
+    _replace(termination, "terminate_sessions", terminate)
 
 
 def lock_before_confirm(key: int) -> None:

@@ -391,6 +391,20 @@ def test_session_is_spared_if_its_transaction_ends_before_the_signal(db: Databas
     assert is_alive(ann)
 
 
+def test_session_of_a_retired_login_cannot_escape_by_committing(db: Database, admin: dict[str, Any]) -> None:
+    ben = db.connect("ben", autocommit=False)
+    ben.execute("SELECT 1")
+    db.sql("SELECT pg_advisory_lock(7)")
+    manifest = {"retirements": [{"role": "ben", "drop_owned": True, "terminate_sessions": True}]}
+    with ThreadPoolExecutor() as pool:
+        run = pool.submit(db.reconcile, manifest, patch=partial(patches.lock_before_terminating, 7), **admin)
+        wait_until(lambda: run.done() or db.query("SELECT FROM pg_locks WHERE NOT granted"))
+        ben.commit()
+        db.sql("SELECT pg_advisory_unlock(7)")
+        assert not run.result().failed, run.result()
+    assert not is_alive(ben)
+
+
 @pytest.mark.versions(min=16)
 def test_transaction_that_begins_after_the_commit_is_spared(db: Database, admin: dict[str, Any]) -> None:
     grant_temporary_access(db, admin)

@@ -365,6 +365,14 @@ def test_directory_users_of_another_task_are_not_drift_in_its_groups(db: Databas
     assert not repository.is_green(shared)
 
 
+def test_removed_directory_user_who_can_log_in_again_is_drift(db: Database, repository: Repository) -> None:
+    staff = {"roles": [{"name": "staff"}]}
+    for members in (["dana", "eli"], ["eli"]):
+        repository.apply({**staff, "memberships": [{"role": "staff", "members": members, "manage_logins": True}]})
+    db.sql("ALTER ROLE dana LOGIN")
+    assert [note["roles"] for note in repository.run({}).find_findings("roles_undeclared")] == [["dana"]]
+
+
 def test_directory_user_with_another_attribute_than_login_is_drift(db: Database, repository: Repository) -> None:
     users = {"memberships": [{"role": "staff", "members": "dana", "manage_logins": True}]}
     staff = {"name": "staff"}

@@ -101,6 +101,19 @@ def test_second_admin_and_reviewer_are_told_which_grants_they_need(db: Database)
     db.converge(declare("privilege", LATER), approve=reviewed.plan_digest, **admin)
 
 
+def test_partial_access_to_the_store_is_completed_or_revoked(db: Database, admin: dict[str, Any]) -> None:
+    def declare_reader(reader: bool) -> bool:
+        assert db.reconcile({"roles": [{"name": "ann", "external": True, "state_reader": reader}]}, **admin).changed
+        query = "SELECT has_table_privilege('ann', 'role_reconcile.temporary_access', 'SELECT')"
+        return db.state.execute(query).fetchone() == (True,)
+
+    assert declare_reader(True)
+    db.state.execute("REVOKE SELECT ON role_reconcile.temporary_access FROM ann")
+    assert declare_reader(True)
+    db.state.execute("REVOKE SELECT ON role_reconcile.entry_expiry FROM ann")
+    assert not declare_reader(False)
+
+
 def test_unreachable_store_stops_only_the_tasks_that_need_it(db: Database) -> None:
     admin = create_shop(db, db.create_admin)
     db.sql("REVOKE CONNECT ON DATABASE postgres FROM PUBLIC")

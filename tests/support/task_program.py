@@ -75,8 +75,10 @@ def run_task(module: str, module_arguments: Mapping[str, Any], blocked_libraries
         executor = LocalExecutor(controller.TASK)
     check_mode = internal.get("_ansible_check_mode", False)
     approved = tuple(arguments.pop("pg_access_approve", ()))
+    in_workflow = arguments.pop("pg_access_workflow", False)
+    diff = internal.get("_ansible_diff", False)
     invocation = Invocation(
-        arguments, check_mode, internal.get("_ansible_diff", False), HOST, dict(os.environ), approved_digests=approved
+        arguments, check_mode, diff, HOST, dict(os.environ), in_workflow=in_workflow, approved_digests=approved
     )
     result: dict[str, Any] = controller(invocation).run(executor)
     return result

@@ -107,6 +107,73 @@ def test_missing_privileges_fail_the_apply_of_a_login_that_cannot_manage_roles(d
     assert list(tenants.run({}, approve=digest).databases) == ["t_a", "t_c"]
 
 
+def test_missing_privilege_does_not_make_a_failed_assertion_approvable(db: Database) -> None:
+    tenants = Tenants(db, db.create_admin())
+    tenants.execute("t_b", "CREATE ROLE readers; GRANT USAGE ON SCHEMA s TO readers; GRANT SELECT ON s.t TO readers")
+    db.connect(dbname="t_b").execute("CREATE TABLE s.other ()")
+    assertion = {"role": "app", "may_not": "read", "object": {"schema": "s", "name": "t"}}
+    databases = {"t_a": {}, "t_b": {"assertions": [assertion], "grants": [grant("readers", "SELECT", "s", "other")]}}
+    for check in (True, False):
+        result = tenants.run(READER, databases, check=check)
+        assert result.failed and result.find_findings("assertion_failed"), result
+
+
+def test_guard_of_one_database_needs_the_approval_of_the_whole_plan(tenants: Tenants) -> None:
+    tenants.execute("t_b", "CREATE ROLE old LOGIN; GRANT USAGE ON SCHEMA s TO old")
+    planned = tenants.run(READER, check=True)
+    saved = {"@cluster": {"digest": planned.plan_digest}}
+    of_parts = [part["plan_digest"] for part in (planned.cluster, *planned.databases.values())]
+    warned = tenants.run(READER, check=True, pg_access_approve=of_parts)
+    assert warned.stopped_by_guard and warned.find_findings("apply_would_stop")
+    refusals: list[tuple[dict[str, Any], str]] = [
+        ({"pg_access_approve": of_parts}, "unsafe_plan"),
+        ({"plan": saved}, "unsafe_plan"),
+        ({"plan": {}, "pg_access_approve": [planned.plan_digest]}, "not_approved"),
+        # In an AWX workflow, only a saved plan counts, because a person has approved it.
+        ({"pg_access_workflow": True, "pg_access_approve": [planned.plan_digest]}, "unsafe_plan"),
+        ({"pg_access_workflow": True, "plan": {}}, "not_approved"),
+    ]
+    for options, code in refusals:
+        assert tenants.run(READER, **options).error_code == code, options
+    assert not tenants.run(READER, check=True, pg_access_approve=[planned.plan_digest]).stopped_by_guard
+    assert tenants.run(READER, pg_access_workflow=True, plan=saved).sql == planned.sql
+
+
+def test_one_database_is_enough_to_need_a_saved_plan(db: Database) -> None:
+    tenants = Tenants(db, {})
+    tenants.converge(READER)
+    assert not tenants.run(READER, plan={}).failed
+    tenants.execute("t_b", "REVOKE SELECT ON s.t FROM readers")
+    assert tenants.run(READER, plan={}).error_code == "not_approved"
+    tenants.execute("t_b", "DROP TABLE s.t")
+    digest = tenants.run(READER, check=True).plan_digest
+    assert tenants.run(READER, plan={}, pg_access_approve=[digest]).error_code == "not_approved"
+
+
+def test_guard_that_arises_after_the_preview_stops_its_database(db: Database) -> None:
+    """Neither the approval of another plan nor a new password in the cluster part lifts it."""
+    tenants = Tenants(db, {})
+    tenants.converge(READER)
+    tenants.execute("t_b", "GRANT DELETE ON s.t TO app")
+    code = "CREATE OR REPLACE FUNCTION f() RETURNS int SECURITY DEFINER RETURN 1; ALTER FUNCTION f() OWNER TO app"
+    result = tenants.run(
+        READER,
+        passwords={"app": "a long secret"},
+        update_password="always",
+        pg_access_approve=["sha256:" + "0" * 64],
+        patch=partial(patches.run_sql_before_apply, make_conninfo(**db.cluster.address("t_b")), code),
+    )
+    assert (result.cause, result.committed_databases) == ("unsafe_plan", ["@cluster"])
+
+
+def test_loss_of_what_only_the_cluster_part_grants_needs_no_approval(db: Database) -> None:
+    tenants = Tenants(db, {})
+    tenants.converge(READER)
+    tenants.execute("t_b", "CREATE ROLE api; CREATE FUNCTION f() RETURNS int SECURITY DEFINER RETURN 1")
+    tenants.execute("t_b", "ALTER FUNCTION f() OWNER TO api; GRANT DELETE ON s.t TO readers")
+    tenants.converge({"roles": [*READER["roles"], {"name": "api", "member_of": "readers"}]})
+
+
 def test_apply_leaves_no_planned_undo_script(db: Database, tmp_path: Path) -> None:
     tenants = Tenants(db, db.create_admin())
     db.connect(dbname="t_b").execute("ALTER TABLE s.t OWNER TO postgres")
@@ -211,6 +278,13 @@ def test_trial_apply_tries_each_database_with_the_new_roles(tenants: Tenants) ->
     )
     assert tenants.run(READER, trial_apply=True, **options).sqlstate == "P0001"
     assert tenants.db.roles() <= {"adm"}
+
+    # No part is tried if an apply would not get that far.
+    if tenants.admin:
+        forbidden = {"roles": [*READER["roles"], {"name": "boss", "superuser": True}]}
+        assert not tenants.run(forbidden, trial_apply=True, **options).failed
+    tenants.execute("t_b", "CREATE ROLE old LOGIN; GRANT USAGE ON SCHEMA s TO old")
+    assert tenants.run(READER, trial_apply=True, **options).get("stopped_by_guard")
 
 
 def test_new_database_makes_the_plan_stale(db: Database, tmp_path: Path) -> None:

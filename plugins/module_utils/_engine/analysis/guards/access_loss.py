@@ -375,22 +375,10 @@ def _describe_code(routines: Mapping[int, str], rule_tables: Mapping[int, str]) 
 
 
 def _find_undeclared_roles(access: EffectiveAccess, plan: Plan, policy: DesiredState) -> RoleSet:
-    """Return the roles that the manifest does not declare, except retired ones and those whose access has expired."""
-    state = access.state
-    excluded: list[int | None] = []
-    for change in plan.changes:
-        if isinstance(change, RemoveMember) and change.record_expired:
-            excluded.append(change.member.oid)
-        elif isinstance(change, Revoke) and change.record_expired:
-            excluded.append(change.grantee.oid)
-        elif isinstance(change, DropRole):
-            excluded.append(change.role.oid)
-    for name, role in policy.roles.items():
-        if role.expired:
-            excluded.append(state.role_oid(name))
-
-    undeclared = [role.oid for role in state.roles.values() if is_undeclared(role.ref, policy)]
-    return _to_role_set(access, undeclared) & ~_to_role_set(access, excluded) & ~access.roles.unreported
+    """Return the roles that the manifest neither declares nor retires."""
+    undeclared = [role.oid for role in access.state.roles.values() if is_undeclared(role.ref, policy)]
+    retired = [change.role.oid for change in select(plan.changes, DropRole)]
+    return _to_role_set(access, undeclared) & ~_to_role_set(access, retired) & ~access.roles.unreported
 
 
 def _find_exempt_roles(access: EffectiveAccess, plan: Plan, policy: DesiredState) -> RoleSet:

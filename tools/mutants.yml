@@ -423,7 +423,7 @@ analysis/guards/access_loss.py:
     in: AccessLossGuard._select_undeclared
     replace: in_use |= self._access.before.roles.logins
     with: pass
-    tests: tests/server/checks/test_membership_guard.py::test_undeclared_login_keeps_its_groups
+    tests: tests/server/checks/test_safety_rules.py::test_rule[pg18-undeclared_login_loses_a_membership-declared_group]
   - fault: A connected login loses inherited privileges without approval
     in: AccessLossGuard._select_in_use
     replace: "(self._connected_here & ~self._transferred_users) | "
@@ -892,6 +892,11 @@ access/authentication.py:
     tests: tests/server/checks/test_authentication.py::test_samerole_is_a_group_rule
 
 planner/checks/access_requests.py:
+  - fault: The parent of a temporary group gains TRIGGER without a guard
+    in: find_lasting_access_guards
+    replace: memberships.find_groups(group)
+    with: "[group]"
+    tests: tests/server/checks/test_safety_rules.py::test_rule[pg18-temporary_member_could_keep_access-TRIGGER_of_a_parent_group]
   - fault: A temporary member can leave a foreign key behind
     in: _ALLOWED_PRIVILEGES
     replace: '"TRUNCATE"'
@@ -1407,6 +1412,127 @@ tasks/cluster_manifest.py:
     with: self.combine(database)
     tests: tests/server/execution/test_new_databases.py::test_only_an_exact_name_with_its_own_owner_is_created
 
+tasks/cluster_run.py:
+  - fault: Any digest approves the guards of a plan for a cluster
+    in: ClusterRun._check_whole_plan
+    replace: approves_guards(whole, options)
+    with: first.part.guards_approved
+    tests: tests/server/execution/test_cluster.py::test_guard_of_one_database_needs_the_approval_of_the_whole_plan
+  - fault: A plan for a cluster runs without its saved plan
+    in: ClusterRun._check_whole_plan
+    replace: check_approval_of_parts(whole, parts, guards, options) or stops
+    with: stops
+    tests: tests/server/execution/test_cluster.py::test_one_database_is_enough_to_need_a_saved_plan
+  - fault: A database that cannot be planned is left out without a guard
+    in: ClusterRun._check_whole_plan
+    replace: "combine_parts(parts, guards,"
+    with: "combine_parts(parts, {},"
+    tests: tests/server/execution/test_cluster.py::test_approval_covers_only_the_databases_that_its_plan_left_out
+  - fault: A database that cannot be planned is left out without a saved plan
+    in: ClusterRun._check_whole_plan
+    replace: "(whole, parts, guards, options)"
+    with: "(whole, parts, (), options)"
+    tests: tests/server/execution/test_cluster.py::test_one_database_is_enough_to_need_a_saved_plan
+  - fault: A login that lacks privileges is told to approve a guard that check mode did not show
+    in: ClusterRun._check_whole_plan
+    replace: elif denials and not
+    with: elif False and not
+    tests: tests/server/execution/test_cluster.py::test_missing_privileges_fail_the_apply_of_a_login_that_cannot_manage_roles
+  - fault: A database's part runs although it differs from its preview
+    in: ClusterRun._hold_to_preview
+    replace: "digest=digest,"
+    with: "digest=None,"
+    tests: tests/server/execution/test_cluster.py::test_part_runs_only_as_it_was_planned
+  - fault: The approval of another plan lifts a guard that arises after the preview
+    in: ClusterRun._hold_to_preview
+    replace: "= whole.verdict.guards_approved"
+    with: "= preview.part.guards_approved"
+    tests: tests/server/execution/test_cluster.py::test_guard_that_arises_after_the_preview_stops_its_database
+  - fault: A new password in the cluster part lifts a guard that arises after the preview
+    in: ClusterRun._hold_to_preview
+    replace: any(map(needs_approval, cluster.changes))
+    with: "True"
+    tests: tests/server/execution/test_cluster.py::test_guard_that_arises_after_the_preview_stops_its_database
+  - fault: A database stops at a guard that its plan did not show
+    in: ClusterRun._hold_to_preview
+    replace: " or any(map(needs_approval, cluster.changes))"
+    with: ""
+    tests: tests/server/execution/test_cluster.py::test_loss_of_what_only_the_cluster_part_grants_needs_no_approval
+  - fault: A trial apply runs a plan that a guard stops
+    in: ClusterRun.reconcile
+    replace: " and not whole.verdict.blocking"
+    with: ""
+    tests: tests/server/execution/test_cluster.py::test_trial_apply_tries_each_database_with_the_new_roles
+  - fault: A skipped database loses the privileges of its pattern
+    in: ClusterRun.reconcile
+    replace: 'each.code == "databases_skipped"'
+    with: "False"
+    tests: tests/server/execution/test_cluster.py::test_skipped_database_keeps_the_privileges_of_its_pattern
+  - fault: One failed database holds up all later ones
+    in: ClusterRun._apply
+    replace: if not self._can_continue(db)
+    with: if True
+    tests: tests/server/execution/test_cluster.py::test_part_runs_only_as_it_was_planned
+  - fault: The header of a plan for a cluster counts only the statements of the cluster part
+    in: ClusterRun.build_result
+    replace: "(cluster.rendered, *rendered)"
+    with: "[cluster.rendered]"
+    tests: tests/server/execution/test_cluster.py::test_shared_objects_change_once
+  - fault: An approval in an AWX workflow does not lift the guards of a database
+    in: _preview_cluster
+    replace: "guards.requires_approval if guards.in_workflow else "
+    with: ""
+    tests: tests/server/execution/test_cluster.py::test_guard_of_one_database_needs_the_approval_of_the_whole_plan
+
+tasks/unplanned_database.py:
+  - fault: A missing privilege lets an approval override a failed assertion
+    in: is_local
+    replace: "{problem.code for problem in failure.as_problems()} <= _LOCAL_CODES"
+    with: any(problem.code in _LOCAL_CODES for problem in failure.as_problems())
+    tests: tests/server/execution/test_cluster.py::test_missing_privilege_does_not_make_a_failed_assertion_approvable
+
+reconcile/inspect/cluster_part.py:
+  - fault: A retirement gives the tables of an enforced schema to another role
+    in: _check_retirements
+    replace: " and new_owner.name == schema.object_owner"
+    with: ""
+    tests: tests/server/checks/test_safety_rules.py::test_rule[pg18-retirement_overtakes_the_transfer_of_a_database-another_new_owner]
+
+reconcile/gained_access.py:
+  - fault: Temporary access to a predefined role evades the assertions of a database
+    in: find_affected_databases
+    replace: "is_predefined(role.name) or "
+    with: ""
+    tests: tests/server/checks/test_safety_rules.py::test_rule[pg18-request_violates_an_assertion-predefined_role]
+
+analysis/impact/privileged.py:
+  - fault: A login that can SET ROLE to an administrator is taken for one that cannot
+    in: PrivilegedRoles.find_powers
+    replace: "(row.group, row.options)"
+    with: row.group
+    tests: tests/server/checks/test_safety_rules.py::test_rule_from_16[pg18-privileged_role_can_log_in-SET_on_one_of_two_memberships]
+
+planner/diff/state_readers.py:
+  - fault: A former reader keeps part of its access to the state store
+    in: plan_state_readers
+    replace: "oid in status.partial_readers or "
+    with: ""
+    tests: tests/server/store/test_store.py::test_partial_access_to_the_store_is_completed_or_revoked
+
+planner/diff/roles/directory_users.py:
+  - fault: A directory entry with the name of a group removes that group's declared memberships
+    in: _omit_unusable_users
+    replace: "entry.from_directory and "
+    with: ""
+    tests: tests/server/roles/test_directory_users.py::test_omitted_user_keeps_its_declared_memberships
+
+reconcile/apply/sessions.py:
+  - fault: A retired login keeps its session by committing at the right moment
+    in: _find_sessions
+    replace: session.in_any_state()
+    with: session
+    tests: tests/server/expiry/test_termination.py::test_session_of_a_retired_login_cannot_escape_by_committing
+
 model/prediction/databases.py:
   - fault: The plan hides that PUBLIC can connect to a new database
     in: remove_database
@@ -1420,6 +1546,11 @@ model/prediction/databases.py:
     tests: tests/server/execution/test_new_databases.py::test_contents_of_the_template_are_predicted_without_its_acl_and_settings
 
 reconcile/validate/assessment.py:
+  - fault: Retiring a group changes how its members authenticate without a guard
+    in: _assess_losses
+    replace: RemoveMember, DropRole
+    with: RemoveMember
+    tests: tests/server/checks/test_safety_rules.py::test_rule[pg18-login_authenticates_differently-retired_group]
   - fault: The admin login is locked out of the database that it has just created
     in: assess_plan
     replace: find_lockout(PlannedAccess(created, own.changes))

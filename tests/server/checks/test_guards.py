@@ -81,20 +81,6 @@ def test_approval_covers_only_the_losses_that_were_shown(shop: Database) -> None
     shop.fails(MANIFEST, "not_approved", approve=before.plan_digest, check_too=False)
 
 
-def test_connected_login_is_guarded_for_any_source_of_access(shop: Database) -> None:
-    """Access through a group (bob) is guarded like a direct grant (old) (fault B2)."""
-    shop.sql("CREATE ROLE readers; CREATE ROLE bob LOGIN IN ROLE readers; GRANT readers TO bob")
-    shop.sql("GRANT USAGE ON SCHEMA s TO readers; GRANT SELECT ON s.t TO readers")
-    declared = MANIFEST.replace(
-        "roles: [", "roles: [{name: bob, login: true}, {name: old, login: true}, {name: readers}, "
-    )
-    session = shop.connect(user="bob")
-    shop.fails(declared, "unsafe_plan", "bob (connected) will lose SELECT on s.t", check_too=False)
-    session.close()
-    shop.connect(user="old")
-    check_guard(shop, declared, "old (connected) will lose SELECT on s.t")
-
-
 def test_revoking_connect_from_public_is_guarded(db: Database) -> None:
     """A connected exporter and a login that keeps its privileges would be unable to reconnect (fault B1)."""
     db.sql(
@@ -198,19 +184,6 @@ def test_view_breaks_when_its_owner_loses_access(shop: Database) -> None:
     assert shop.value("SELECT has_table_privilege('old', 'r.v', 'SELECT')")
 
 
-def test_code_owned_by_an_undeclared_role_may_depend_on_its_access(shop: Database) -> None:
-    shop.sql("CREATE ROLE api; GRANT USAGE ON SCHEMA s TO api; GRANT SELECT ON s.t TO api; REVOKE ALL ON s.t FROM old")
-    shop.sql("REVOKE ALL ON SCHEMA s FROM old")
-    result = shop.reconcile(MANIFEST, check=True)
-    assert (result.warnings, result.access_changes[1]["text"]) == ([], "api (undeclared) will lose SELECT on s.t")
-    shop.sql(
-        "CREATE FUNCTION f() RETURNS int LANGUAGE sql SECURITY DEFINER AS 'SELECT 1'; ALTER FUNCTION f() OWNER TO api"
-    )
-    check_guard(
-        shop, MANIFEST, "api (undeclared) will lose SELECT on s.t", "public.f() runs with the privileges of api"
-    )
-
-
 def test_additive_mode_needs_no_approval(shop: Database) -> None:
     shop.connect(user="old")
     shop.converge(MANIFEST, reconciliation_mode="additive")
@@ -256,16 +229,6 @@ def test_admin_login_keeps_attributes_that_it_omits(db: Database) -> None:
     result = db.changes_nothing("roles: [{name: ex}, {name: g}]", login_user="ex")
     assert result.find_skipped(reason="self_protection")
     assert db.members("g") == {"ex"}
-
-
-def test_foreign_keys_need_their_owners_usage(shop: Database) -> None:
-    """An owner keeps USAGE granted to it directly, but not USAGE inherited from a group."""
-    shop.sql(
-        "CREATE ROLE o; CREATE ROLE g; GRANT g TO o; GRANT USAGE ON SCHEMA s TO g; CREATE TABLE s.pk (id int PRIMARY KEY)"
-    )
-    shop.sql("ALTER TABLE s.pk OWNER TO o; CREATE TABLE fk (id int REFERENCES s.pk); REVOKE ALL ON s.t FROM old")
-    shop.sql("REVOKE ALL ON SCHEMA s FROM old")
-    check_guard(shop, MANIFEST, "o (undeclared) will lose USAGE on schema s", "foreign key checks")
 
 
 @pytest.mark.parametrize(

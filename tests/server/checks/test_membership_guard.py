@@ -15,29 +15,6 @@ from tests.support.state_store import EXPIRED_ONLY, AdminLogin, pass_expiries
 
 READERS = {"name": "readers"}
 TEAM = {"name": "team", "external": True}
-NESTED = "GRANT readers TO team; GRANT team TO storefront"
-
-#: The memberships through which the login storefront can read a table, and a manifest that ends this.
-ROUTES: dict[str, tuple[str, dict[str, Any]]] = {
-    "direct": ("GRANT readers TO storefront", {"roles": [READERS]}),
-    "exclusive": (
-        "GRANT readers TO storefront",
-        {"memberships": [{"role": "readers", "members": [], "exclusive": True}]},
-    ),
-    "undeclared group": (NESTED, {"roles": [READERS]}),
-    "group leaves its parent": (NESTED, {"memberships": [{"role": "readers", "members": [], "exclusive": True}], "roles": [TEAM]}),
-    "ignored login": (NESTED, {"roles": [{"name": "team", "member_of": []}], "ignore_roles": ["store*"]}),
-    "group stops inheriting": (
-        NESTED,
-        {
-            "roles": [{"name": "team", "inherit": False}],
-            "memberships": [{"role": "readers", "members": [{"name": "team", "inherit": False}]}],
-            "ignore_roles": ["store*"],
-        },
-    ),
-    "retired group": ("GRANT readers TO storefront", {"retirements": [{"role": "readers", "drop_owned": True}]}),
-    "retired intermediate group": (NESTED, {"retirements": [{"role": "team"}]}),
-}  # fmt: skip
 
 
 @pytest.fixture
@@ -67,31 +44,6 @@ def check_guard(db: Database, manifest: dict[str, Any], **options: Any) -> str:
     assert db.reconcile(manifest, **options).error_code == "unsafe_plan"
     assert can_read(db)
     return str(plan.plan_digest)
-
-
-@pytest.mark.smoke
-@pytest.mark.parametrize("route", ROUTES)
-def test_undeclared_login_keeps_its_groups(db: Database, admin: dict[str, Any], route: str) -> None:
-    statements, manifest = ROUTES[route]
-    grant_as(db, admin, statements)
-    digest = check_guard(db, manifest, **admin)
-    assert db.reconcile(manifest, approve=digest, **admin).changed
-    assert not can_read(db)
-
-
-@pytest.mark.versions(min=16)
-def test_undeclared_login_keeps_set_role(db: Database, admin: dict[str, Any]) -> None:
-    grant_as(db, admin, NESTED)
-    check_guard(db, {"memberships": [{"role": "readers", "members": [{"name": "team", "set": False}]}]}, **admin)
-
-
-@pytest.mark.versions(min=16)
-def test_undeclared_login_keeps_a_membership_without_options(db: Database, admin: dict[str, Any]) -> None:
-    """It can still match a +group in pg_hba.conf, or satisfy pg_has_role() in a policy."""
-    grant_as(db, admin, "GRANT readers TO storefront WITH INHERIT FALSE, SET FALSE")
-    (guard,) = db.reconcile({"roles": [READERS]}, **admin).problems
-    assert (guard["code"], guard["roles"]) == ("unsafe_plan", ["storefront"])
-    assert db.reconcile({"roles": [READERS]}, approve=True, **admin).changed
 
 
 @pytest.mark.parametrize("excluded", [False, True], ids=["unlisted", "excluded"])

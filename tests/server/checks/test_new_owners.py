@@ -227,6 +227,24 @@ def test_subscription_that_a_transfer_would_stop_is_named(db: Database, admin_lo
 
 
 @pytest.mark.versions(min=16)
+def test_subscription_of_a_retired_role_is_checked_in_its_own_database(db: Database) -> None:
+    db.sql(
+        SETUP,
+        f"CREATE ROLE loader IN ROLE old; GRANT CREATE ON DATABASE {db.name} TO app; SET client_min_messages = error",
+        "CREATE SUBSCRIPTION order_feed CONNECTION 'dbname=none' PUBLICATION p WITH (connect = false, slot_name = NONE)",
+        "INSERT INTO pg_subscription_rel SELECT oid, 's.t'::regclass, 'r' FROM pg_subscription",
+        "ALTER SUBSCRIPTION order_feed OWNER TO loader; CREATE TABLE own (); ALTER TABLE own OWNER TO loader",
+    )
+    manifest = {"retirements": [{"role": "loader", "reassign_owned_to": "app"}]}
+    try:
+        for options in ({}, {"login_db": None, "databases": {"*": {}}}):
+            guards = db.reconcile(manifest, check=True, **options).find_findings("unsafe_plan")
+            assert {guard["object"] for guard in guards} == {"subscription order_feed"}, options
+    finally:
+        db.sql("DROP SUBSCRIPTION order_feed")
+
+
+@pytest.mark.versions(min=16)
 @pytest.mark.parametrize(("attribute", "code"), [("BYPASSRLS", "drop_blocked"), ("CREATEROLE", "unsafe_plan")])
 def test_member_that_only_inherits_from_the_previous_owner_counts_too(
     db: Database, admin_login: Login, attribute: str, code: str

@@ -171,15 +171,3 @@ def test_database_config_applies_only_to_the_database_that_declares_it(pair: Pai
     shared = {"roles": [{"name": "app"}, {"name": "late", "database_config": {"jit": False}}]}
     result = pair.converge(shared, first, second, reconciliation_mode="additive")
     assert [item["reason"] for item in result["databases"][pair.names[1]]["skipped_changes"]] == ["mode"]
-
-
-def test_retirement_does_not_overtake_a_transfer_in_a_later_database(pair: Pair) -> None:
-    pair.db.sql("CREATE ROLE app; CREATE ROLE old IN ROLE app")
-    pair.other.execute(f"{TABLES}; ALTER TABLE s.t OWNER TO old")
-    second = {"schemas": [{"name": "s", "owner": "app", "enforce_owner": True}]}
-    result = pair.run({"retirements": [{"role": "old", "drop_owned": True}]}, {}, second)
-    assert result.error_code == "drop_blocked"
-    assert (
-        'ALTER TABLE "s"."t" OWNER TO "app"'
-        in pair.converge({"roles": []}, {}, second)["databases"][pair.names[1]]["sql"]
-    )

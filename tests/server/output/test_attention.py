@@ -20,18 +20,6 @@ pytestmark = pytest.mark.smoke
 ANN = {"name": "ann", "login": True}
 KEY = {"fingerprint_key": "k" * 32}
 
-#: The statement that makes the role x privileged, and what a line then says about it.
-POWERS = {
-    "ALTER TABLE s.t OWNER TO x": "owner of objects in s",
-    "GRANT o TO x": "owner of schema s and objects in s",
-    "ALTER DATABASE postgres OWNER TO x": "owner of database postgres",
-    "GRANT pg_read_all_data TO x": "read every table",
-    "GRANT pg_signal_backend TO x": "administrative privileges",
-    "ALTER ROLE x SUPERUSER": "do anything",
-    "GRANT EXECUTE ON FUNCTION pg_read_file(text) TO x": "restricted features",
-    "GRANT ALTER SYSTEM ON PARAMETER archive_command TO x": "restricted features",
-}
-
 
 @pytest.fixture(autouse=True)
 def shop(db: Database) -> None:
@@ -52,19 +40,6 @@ def join(group: str, member: str = "ann", **options: Any) -> dict[str, Any]:
 def allow_requests(*eligible: str, hours: int = 1) -> dict[str, Any]:
     policy = {"eligible": list(eligible), "max_duration": f"{hours}h"}
     return {"roles": [{"name": "x", "temporary_access": policy}]}
-
-
-@pytest.mark.parametrize("statement", POWERS)
-def test_role_is_privileged_by_what_it_can_reach(db: Database, statement: str) -> None:
-    manifest = {"roles": [{**ANN, "managed_password": True}]}
-    db.sql("GRANT x TO team; GRANT team TO ann")
-    assert list_attention(db.reconcile(manifest, check=True, **KEY)) == []
-    db.sql(statement)
-    try:
-        plan = db.reconcile(manifest, check=True, **KEY)
-    finally:
-        db.sql("REASSIGN OWNED BY x TO postgres; DROP OWNED BY x")
-    assert list_exposed(plan) == [["ann"]] and POWERS[statement] in plan.summary[2], plan.summary
 
 
 @pytest.mark.each_version
@@ -101,36 +76,6 @@ def test_each_way_to_act_as_an_owner_needs_attention(db: Database, admin_login: 
     assert len(list_attention(plan)) == len(list_exposed(plan)), plan.summary
 
 
-@pytest.mark.versions(min=16)
-@pytest.mark.parametrize(("inner", "outer"), [("set", "set"), ("admin", "inherit"), ("inherit", "admin")])
-def test_one_option_in_each_membership_is_enough(db: Database, inner: str, outer: str) -> None:
-    options = ("admin", "inherit", "set")
-    db.sql(f"GRANT o TO x WITH {', '.join(f'{name} {name == inner}' for name in options)}")
-    plan = db.reconcile(join("x", **{name: name == outer for name in options}), check=True)
-    assert list_exposed(plan) == [["ann"]]
-
-
-@pytest.mark.parametrize(
-    ("first", "second", "exposed"),
-    [
-        (join("x", until=SOON), join("x"), [["ann"]]),
-        (join("x", until=SOON), join("x", until=LATER), [["ann"]]),
-        (join("x", until=LATER), join("x", until=SOON), []),
-        (join("team", until=SOON), join("team"), []),
-        ({"roles": [{"name": "x", "until": SOON}]}, {"roles": [{"name": "x"}]}, [["x"]]),
-        (allow_requests("team"), allow_requests("team", "ann"), [["ann"]]),
-        (allow_requests("ann"), allow_requests("ann", hours=2), [["ann"]]),
-        (allow_requests("ann", "team", hours=2), allow_requests("ann"), []),
-        (allow_requests("team"), join("team"), [["ann"]]),
-    ],
-)
-def test_expiries_and_eligibility(db: Database, first: Any, second: Any, exposed: list[list[str]]) -> None:
-    db.sql("GRANT pg_read_all_data TO x")
-    db.converge(first)
-    plan = db.reconcile(second, check=True)
-    assert plan.changed and list_exposed(plan) == exposed, plan.summary
-
-
 @pytest.mark.each_version
 @pytest.mark.parametrize("privilege", ["SELECT (rolpassword) ON pg_authid", "SET ON PARAMETER log_statement"])
 def test_restricted_privileges_count_even_if_no_statement_names_their_holder(
@@ -143,18 +88,6 @@ def test_restricted_privileges_count_even_if_no_statement_names_their_holder(
         assert list_exposed(db.reconcile(join("x"), check=True, **login)) == [["ann"]]
     finally:
         db.sql("DROP OWNED BY x")
-
-
-def test_restricted_privilege_that_becomes_permanent_needs_attention(db: Database) -> None:
-    db.sql("GRANT x TO ann")
-    entry = {
-        "role": "x",
-        "privileges": "SELECT",
-        "object": {"type": "view", "schema": "pg_catalog", "name": "pg_shadow"},
-    }
-    db.converge({"grants": [{**entry, "until": SOON}, grant("team", "INSERT", "s", "t", until=SOON)]})
-    plan = db.reconcile({"grants": [entry, grant("team", "INSERT", "s", "t")]}, check=True)
-    assert list_exposed(plan) == [["ann", "x"]], plan.summary
 
 
 def test_eligibility_counts_like_a_membership(db: Database) -> None:
@@ -183,18 +116,6 @@ def test_new_role_that_takes_over_existing_objects_needs_attention(db: Database)
     roles = [{"name": "heir"}, {**ANN, "member_of": "heir"}]
     plan = db.reconcile({"roles": roles, "schemas": [{"name": "s", "owner": "heir"}]}, check=True)
     assert sorted(list_exposed(plan)) == [["ann"], ["ann", "heir"]]
-
-
-@pytest.mark.parametrize(
-    "manifest",
-    [
-        {"retirements": [{"role": "x", "reassign_owned_to": "ann"}]},
-        {"schemas": [{"name": "public", "owner": "ann"}]},
-    ],
-)
-def test_transfer_needs_attention_whatever_the_schema_contains(db: Database, manifest: Any) -> None:
-    db.sql("CREATE TABLE s.scratch (); ALTER TABLE s.scratch OWNER TO ann; ALTER TABLE s.t OWNER TO x")
-    assert list_exposed(db.reconcile(manifest, check=True)) == [["ann"]]
 
 
 @pytest.mark.each_version

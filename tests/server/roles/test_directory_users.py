@@ -85,16 +85,6 @@ def test_incomplete_list_revokes_nothing(db: Database, left: int, message: str) 
     assert not db.reconcile(build_manifest(*names[:left]), approve=True).failed
 
 
-def test_max_member_removals_is_enforced(db: Database) -> None:
-    assert not db.reconcile(build_manifest("a", "b", "c", "d", "e")).failed
-    assert db.reconcile(build_manifest("c", "d", "e"), max_member_removals=1).error_code == "plan_too_large"
-    assert not db.reconcile(build_manifest("c", "d", "e")).failed
-    assert 'role "staff" would lose all of its 3 members' in db.reconcile(build_manifest()).text
-    assert not db.reconcile(build_manifest(), max_member_removals=3).failed
-    db.reconcile(build_manifest("a"), approve=True)
-    assert 'role "staff" would lose its only member' in db.reconcile(build_manifest()).text
-
-
 def test_existing_role_becomes_a_directory_user_only_with_approval(db: Database) -> None:
     """A directory account can have the same name as an application login or an owner role."""
     db.sql("CREATE ROLE webshop LOGIN; CREATE ROLE owner; CREATE TABLE t (); ALTER TABLE t OWNER TO owner")
@@ -201,6 +191,13 @@ def test_conflicting_names_do_not_block_a_removal(db: Database, admin_login: Adm
     expected = [("directory_overridden", "alice"), *(("directory_user_omitted", name) for name in conflicting)]
     assert sorted(warned) == sorted(expected)
     assert not synchronize("alice", "bob", "carol", *conflicting).changed
+
+
+def test_omitted_user_keeps_its_declared_memberships(db: Database, admin_login: AdminLogin) -> None:
+    roles = [{"name": "base"}, {"name": "staff", "member_of": "base"}]
+    directory = {"role": "staff", "members": ["ann", "staff"], "manage_logins": True}
+    db.converge({"roles": roles, "memberships": [directory]}, **admin_login())
+    assert db.members("base") - {"adm"} == {"staff"}
 
 
 def test_group_in_the_list_keeps_its_members(db: Database) -> None:

@@ -1533,6 +1533,13 @@ reconcile/apply/sessions.py:
     with: session
     tests: tests/server/expiry/test_termination.py::test_session_of_a_retired_login_cannot_escape_by_committing
 
+tasks/reconcile.py:
+  - fault: A truncated list of directory users disables them if the plan has another guard too
+    in: ReconcileTask._remove_access_despite
+    replace: == {"unsafe_plan"}
+    with: '>= {"unsafe_plan"}'
+    tests: tests/server/roles/test_directory_users.py::test_other_guard_delays_removals_only_if_the_list_looks_incomplete
+
 model/prediction/databases.py:
   - fault: The plan hides that PUBLIC can connect to a new database
     in: remove_database

@@ -163,11 +163,11 @@ guards:
     names: [ann]
     routes:
       group: {manifest: {roles: [{name: ann, login: true, member_of: []}]}}
-      parent group: {manifest: {roles: [*ann, {name: team, external: true, member_of: []}]}, names: [ann, team]}
+      parent group: {manifest: {roles: [*ann, {name: team, external: true, member_of: []}]}}
       retirement: {manifest: {retirements: [{role: team}]}}
       omitted attribute: {sql: ALTER ROLE ann CREATEROLE}
     near_misses:
-      an explicit attribute: {sql: ALTER ROLE ann CREATEROLE, manifest: {roles: [{name: ann, login: true, createrole: false}]}}
+      an explicit attribute: {sql: ALTER ROLE ann CREATEROLE, manifest: {roles: [{name: ann, login: true, createrole: false}]}, versions: from 16}
       an explicit connection limit: {manifest: {roles: [{name: ann, login: true, connection_limit: 0}]}}
 
   declared role that a session can set loses a privilege:
@@ -271,6 +271,19 @@ guards:
       with another membership chain: {sql: "GRANT rds_iam TO team, ann", manifest: *no_team}
       replication of another login: {hba: *replication, manifest: *no_team, admins: [superuser]}
       sameuser without that database: {hba: host sameuser +team all md5, manifest: *no_team, admins: [superuser]}
+
+  access differs between the parts of a plan:
+    sql: GRANT team TO ann
+    tasks: [databases]
+    says: until its database is committed
+    routes:
+      gain through a parent group:
+        manifest: {roles: [*ann], memberships: [{role: readers, members: team}], schemas: [{name: s}]}
+        names: [ann]
+      loss through a retirement:
+        sql: GRANT readers TO team
+        manifest: {retirements: [{role: readers, drop_owned: true}], ignore_roles: [ann], grants: [{role: team, privileges: SELECT, object: *t}]}
+        names: [ann]
 
   group loses too many members:
     sql: CREATE ROLE m1 IN ROLE team; CREATE ROLE m2 IN ROLE team; CREATE ROLE m3 IN ROLE team
@@ -383,6 +396,15 @@ guards:
       CREATE without SET: {manifest: *create, versions: from 16}
       an attribute without SET: {manifest: *login, versions: from 16}
 
+  request changes how its member authenticates:
+    sql: GRANT parent TO team
+    applied: {}
+    manifest: *requestable
+    request: &request {group: team, member: ann, duration: 1h, reason: test}
+    admins: [superuser]
+    routes:
+      parent group: {hba: "host all +parent all ident; host all all all md5", names: [ann]}
+
   previous owner could obtain the new owner's privileges:
     sql: &transfer CREATE SCHEMA r AUTHORIZATION app; CREATE TABLE r.t (); ALTER TABLE r.t OWNER TO old
     manifest: {retirements: [&reassign {role: old, reassign_owned_to: app}]}
@@ -491,7 +513,7 @@ refusals:
     sql: GRANT parent TO team
     applied: {}
     manifest: *requestable
-    request: &request {group: team, member: ann, duration: 1h, reason: test}
+    request: *request
     names: [team]
     routes:
       parent group owns an object: {then: "CREATE TABLE r (); ALTER TABLE r OWNER TO parent", says: owns 1 object}

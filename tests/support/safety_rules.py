@@ -95,7 +95,7 @@ class Scene:
         for name in case.sessions:
             db.connect(name)
         for name in case.sessions_elsewhere:
-            db.connect(name, dbname="postgres")
+            db.connect(name, dbname="template1")  # The cluster part connects to postgres.
 
     def run(self, task: str, **more: Any) -> Result:
         """Run the case's task, either with ``login_db`` or with ``databases``."""

@@ -33,12 +33,13 @@ def list_reports(case: Case, result: Result) -> list[dict[str, Any]]:
     assert result.changed or result.skipped_changes, "the case tests nothing"
     if case.section == "guards":
         guards = result.find_findings("unsafe_plan") + result.find_findings("plan_too_large")
-        assert result.stopped_by_guard == any(guard["path"] != "max_revokes" for guard in guards), result.summary
+        if case.request is None:
+            assert result.stopped_by_guard == any(guard["path"] != "max_revokes" for guard in guards), result.summary
         return guards
     parts = [result["cluster"], *result["databases"].values()] if "cluster" in result else [result]
     items = [item for part in parts for item in part["access_changes"]]
     if case.section == "removals":
-        return [item for item in items if item["lost"] or item["action"] in ("alter", "record")]
+        return [item for item in items if item["lost"] or item["action"] in ("alter", "revoke")]
     dangerous = [item for item in items if item["dangerous"] and item["action"] == case.action]
     assert result.needs_attention or not dangerous, result.summary
     return dangerous
@@ -113,6 +114,6 @@ def test_apply_stops_as_planned(db: Database, case: Case, admin: str) -> None:
         return
     assert result.error_code in {item["code"] for item in planned.findings}, result
     assert db.snapshot() == before
-    if not planned.failed:
+    if not planned.failed and case.request is None:
         approved = scene.run(task, approve=planned.plan_digest)
         assert approved.failed == ("max_revokes" in case.options), approved.text

@@ -85,6 +85,16 @@ def test_incomplete_list_revokes_nothing(db: Database, left: int, message: str) 
     assert not db.reconcile(build_manifest(*names[:left]), approve=True).failed
 
 
+@pytest.mark.parametrize("options", [{}, {"databases": {"*": {}}, "login_db": None}], ids=["database", "cluster"])
+def test_other_guard_delays_removals_only_if_the_list_looks_incomplete(db: Database, options: dict[str, Any]) -> None:
+    db.sql("CREATE ROLE webshop LOGIN")
+    assert not db.reconcile(build_manifest("a", "b", "c"), **options).failed
+    stopped = db.reconcile(build_manifest("webshop"), **options)
+    assert ({item["code"] for item in stopped.problems}, stopped.changed) == ({"plan_too_large", "unsafe_plan"}, False)
+    assert db.reconcile(build_manifest("a", "b", "webshop"), **options).failed
+    assert [db.attribute(name, "rolcanlogin") for name in "abc"] == [True, True, False]
+
+
 def test_existing_role_becomes_a_directory_user_only_with_approval(db: Database) -> None:
     """A directory account can have the same name as an application login or an owner role."""
     db.sql("CREATE ROLE webshop LOGIN; CREATE ROLE owner; CREATE TABLE t (); ALTER TABLE t OWNER TO owner")

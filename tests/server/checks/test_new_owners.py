@@ -236,8 +236,9 @@ def test_subscription_of_a_retired_role_is_checked_in_its_own_database(db: Datab
         "ALTER SUBSCRIPTION order_feed OWNER TO loader; CREATE TABLE own (); ALTER TABLE own OWNER TO loader",
     )
     manifest = {"retirements": [{"role": "loader", "reassign_owned_to": "app"}]}
+    tasks: list[dict[str, Any]] = [{}, {"login_db": None, "databases": {"*": {}}}]
     try:
-        for options in ({}, {"login_db": None, "databases": {"*": {}}}):
+        for options in tasks:
             guards = db.reconcile(manifest, check=True, **options).find_findings("unsafe_plan")
             assert {guard["object"] for guard in guards} == {"subscription order_feed"}, options
     finally:

@@ -116,4 +116,4 @@ def test_apply_stops_as_planned(db: Database, case: Case, admin: str) -> None:
     assert db.snapshot() == before
     if not planned.failed and case.request is None:
         approved = scene.run(task, approve=planned.plan_digest)
-        assert approved.failed == ("max_revokes" in case.options), approved.text
+        assert approved.changed == ("max_revokes" not in case.options), approved.text

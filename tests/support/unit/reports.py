@@ -13,6 +13,7 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.analys
     AccessLossGuard,
 )
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.analysis.impact.impact import assess_impact
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.address import Address
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.explain.overview import build_overview
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.options import PolicyOptions
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.output.layout import render
@@ -76,14 +77,13 @@ def report_of(
     )
     name = database or state.server.database
     rows = render(collect_lines([run]), [run], applied=False).rows
-    address = f"{name}@db.example.com:5432"
     report: dict[str, Any] = build_report(
         run,
         policy,
         build_overview(state, access, outcome, Lookups(), frozenset()),
         mode=chosen.mode,
         check_mode=True,
-        address=address,
+        address=Address(name, "db.example.com", 5432),
         leaks=leaks,
         summary_rows=rows,
     )

@@ -17,6 +17,7 @@ from contextlib import suppress
 from types import MappingProxyType
 from typing import Any
 
+from ..common.address import Address
 from ..common.driver import PSYCOPG_PROBLEM, Connection, get_psycopg_version, psycopg
 from ..common.failure import Failure, as_failure
 from ..common.findings import Finding
@@ -247,7 +248,7 @@ def is_private(connection: Connection) -> bool:
         return False
 
 
-def format_address(connection: Connection) -> str:
-    """Return ``<database>@<host or socket>:<port>``, the prefix of a connection's warnings."""
+def get_address(connection: Connection) -> Address:
+    """Return the database and the server that a connection has reached."""
     info = connection.info
-    return f"{info.dbname}@{info.host or info.hostaddr or 'local'}:{info.port}"
+    return Address(info.dbname, info.host or info.hostaddr or "local", info.port)

@@ -13,9 +13,10 @@ from contextlib import contextmanager
 from dataclasses import dataclass, field, replace
 from typing import Any
 
+from ..common.address import Address
 from ..common.driver import Connection, psycopg
 from ..common.findings import Finding
-from .connection import connect, format_address, get_server_address
+from .connection import connect, get_address, get_server_address
 from .journal import Journal
 from .settings import ConnectionSettings
 from .transaction import Transaction, begin, rolled_back_on_exit
@@ -30,15 +31,15 @@ class Database:
         login: The task's ``login_*`` and TLS options, from which further connections are opened.
         settings: The role and timeouts for its transactions.
         journal: The task's journal.
-        address: ``<database>@<host>:<port>`` of the managed database. Further connections keep this value, so that
-            their warnings name the database that the task is working on.
+        address: The managed database. Further connections keep this value, so that their warnings name the database
+            that the task is working on.
     """
 
     connection: Connection
     login: Mapping[str, Any] = field(repr=False)
     settings: ConnectionSettings
     journal: Journal
-    address: str
+    address: Address
     _server_address: Mapping[str, Any]
 
     @classmethod
@@ -49,7 +50,7 @@ class Database:
             Failure: The options are invalid, the connection failed, or the server is too old.
         """
         connection = connect(login, journal.redactor.mask_secrets)
-        return cls(connection, login, settings, journal, format_address(connection), get_server_address(connection))
+        return cls(connection, login, settings, journal, get_address(connection), get_server_address(connection))
 
     def __enter__(self) -> Database:
         return self
@@ -108,4 +109,4 @@ class Database:
 
     def report(self, *findings: Finding) -> None:
         """Add findings about this database to the task's result."""
-        self.journal.findings += [replace(finding, address=self.address) for finding in findings]
+        self.journal.findings += [replace(finding, address=str(self.address)) for finding in findings]

@@ -11,6 +11,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Any
 
+from ..common.address import Address
 from ..common.display_names import format_count, quote_role
 from ..common.escaping import escape_invisible
 from ..common.findings import MAX_LISTED_NAMES, join_names
@@ -18,20 +19,24 @@ from ..planner.diff.filters import OBJECT_MISSING
 from .layout import Body
 from .rows import Row, join_paragraphs
 
+_DEFAULT_PORT = 5432
+
 
 def write_header(
-    result: Mapping[str, Any], address: str, statement_count: int, subject: str = "", *, applied: bool
+    result: Mapping[str, Any], address: Address, statement_count: int, subject: str = "", *, applied: bool
 ) -> str:
     """Return the first line of a summary.
 
     Args:
         result: The module's result for the database.
-        address: The host or socket directory, followed by a colon and the port.
+        address: Any database on the server.
         statement_count: The number of statements, which a truncated result does not list in full.
         subject: What the plan is for, by default the database.
         applied: Whether the plan has been applied.
     """
-    host = "localhost" if address.startswith("/") else address.removesuffix(":5432")
+    host = address.host if address.port == _DEFAULT_PORT else address.server
+    if address.host.startswith("/"):
+        host = "localhost"
     server = result["server"]
     location = escape_invisible(f"{subject or server['database']} on {host} as {server['executor']}")
     if not result["changed"]:

@@ -111,7 +111,7 @@ def _make_context(db: Database, outcome: Outcome, options: Options) -> ScriptCon
         digest=(options.part and options.part.shown_digest) or outcome.digest,
         planning=options.planning,
         settings=db.settings,
-        address=db.address,
+        address=str(db.address),
         name=outcome.name,
         sql_ascii=db.connection.info.parameter_status("server_encoding") == "SQL_ASCII",
     )

@@ -12,6 +12,7 @@ from collections.abc import Mapping, Sequence
 from datetime import timedelta
 from typing import Any, Callable
 
+from ..common.address import Address
 from ..common.escaping import escape_invisible
 from ..common.findings import WARNING
 from ..common.secrets import MASK
@@ -33,7 +34,7 @@ def build_report(
     *,
     mode: str,
     check_mode: bool,
-    address: str,
+    address: Address,
     leaks: Callable[[str], bool],
     summary_rows: Sequence[Row],
     history: Sequence[Sequence[str | None]] = (),
@@ -47,7 +48,7 @@ def build_report(
         overview: The access of all roles.
         mode: The value of ``reconciliation_mode``.
         check_mode: Whether the plan was only computed, and not applied.
-        address: The database and its server, as ``database@host:port``.
+        address: The database and its server.
         leaks: Returns whether a string contains a secret. Such strings are masked.
         summary_rows: The complete plan summary, without its header.
         history: The temporary memberships from ``Store.read_history``.
@@ -72,7 +73,7 @@ def build_report(
     # A review is about the database as it is, so it includes the plan's effect only after an apply.
     current = overview.before.state if check_mode else overview.after.state
     access = {
-        "address": address,
+        "server": address.server,
         "time": format_timestamp(outcome.server.clock),
         "mode": mode,
         "check_mode": check_mode,

@@ -224,14 +224,14 @@ class ClusterRun:
         self._task.journal.signals.resume()  # Raises if the failure came from a signal.
         unplanned = UnplannedDatabase.from_failure(run.database, failure, db.journal.redactor)
         self._unplanned.append(unplanned)
-        address = f"{run.database}@{db.address.rpartition('@')[2]}"
+        address = str(db.address.with_database(run.database))
         db.journal.findings.append(replace(unplanned.warning, address=address))
 
     def _skip_missing(self, run: ManifestRun, first: _Preview) -> None:
         if not self._task.request.check_mode:
             hint = "Declare database_owner in its manifest to have it created, or add it to exclude_databases."
             raise Failure("connection_failed", f'database "{run.database}" does not exist', hint=hint)
-        address = f"{run.database}@{first.db.address.rpartition('@')[2]}"
+        address = str(first.db.address.with_database(run.database))
         run.skip(MissingDatabase(run.database, address, describe_server(first.outcome.snapshot)))
 
     def _check_whole_plan(self) -> Outcome:
@@ -408,7 +408,7 @@ class ClusterRun:
         if errors:
             subject = f"the cluster and {len(runs)} of {format_count(len(runs) + len(errors), 'database')}"
         statements = sum(each.statement_count for each in (cluster.rendered, *rendered))
-        address = self._previews[0].db.address.rpartition("@")[2]
+        address = self._previews[0].db.address
         header = write_header(values, address, statements, subject, applied=not self._task.request.check_mode)
         rows = add_footer(values, join_paragraphs(body.failures, body.rows), body.notice)
         return combine_results(values, results, [header, *map(str, rows)])

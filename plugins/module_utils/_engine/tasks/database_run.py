@@ -135,7 +135,7 @@ class DatabaseRun:
             message = f"could not read {TEMPLATE}, from which it would be created: {failure.message}"
             hint = f"Allow the login to connect to {TEMPLATE}, or create the database first."
             raise Failure(failure.code, message, hint=hint) from None
-        return replace(db, address=self._name + db.address.removeprefix(TEMPLATE))
+        return replace(db, address=db.address.with_database(self._name))
 
     def get_identity(self) -> Identity:
         """Return ``identity``. ``connect`` or ``follow`` must have been called."""

@@ -208,7 +208,7 @@ class ManifestRun(DatabaseRun):
             self.report_failure = failure
             self.problems += failure.as_problems()
         else:
-            self._task.reports.append(ReportData(outcome.server.database, db.address, content))
+            self._task.reports.append(ReportData(outcome.server.database, str(db.address), content))
 
     def _read_history(self, store: Store, outcome: Outcome) -> Sequence[Any]:
         if not self.options.report or outcome.records.status.read_problem is not None:

@@ -20,7 +20,7 @@ from typing import Any
 from ..catalog.cluster import read_cluster
 from ..common.escaping import escape_invisible
 from ..common.failure import Failure
-from ..db.connection import connect, format_address, get_server_address
+from ..db.connection import connect, get_address, get_server_address
 from ..db.database import Database
 from ..db.journal import Journal
 from ..db.settings import ConnectionSettings
@@ -114,11 +114,11 @@ def _look_up(name: str, other: str, login: Mapping[str, Any], journal: Journal) 
         Failure: The other database is not available.
     """
     connection = connect(login, journal.redactor.mask_secrets, {"dbname": other})
-    address = f"{name}@{format_address(connection).removeprefix(f'{other}@')}"
+    address = get_address(connection).with_database(name)
     # The session role is not needed here, and may not exist yet either.
     settings = ConnectionSettings(check_mode=True)
     with Database(connection, login, settings, journal, address, get_server_address(connection)) as db, db.read_only():
         snapshot = read_cluster(connection, [name])
     if any(database.name == name for database in snapshot.databases.values()):
         return None
-    return MissingDatabase(name, address, describe_server(snapshot))
+    return MissingDatabase(name, str(address), describe_server(snapshot))

@@ -15,7 +15,7 @@ from dataclasses import replace
 from ..catalog.cluster import read_identity
 from ..catalog.databases import ListedDatabase, check_destination
 from ..common.failure import Failure
-from ..db.connection import format_address
+from ..db.connection import get_address
 from ..db.database import Database
 from ..model.snapshot import Identity
 from ..store.store import Store
@@ -34,7 +34,7 @@ def visit_read_only(db: Database, store: Store, cluster: Identity, database: Lis
         with db.connect_to(database.name) as connected, store.serving(connected, expected):
             reached = read_identity(connected)
             check_destination(reached.system_identifier, reached.database_oid, expected)
-            yield replace(connected, address=format_address(connected.connection))
+            yield replace(connected, address=get_address(connected.connection))
     except Failure as failure:
         raise failure.in_database(database.name) from None
     finally:

@@ -79,9 +79,7 @@ class DatabaseResult:
             db.report(Finding.warning("summary_incomplete", f"the summary is {self._body.notice}"))
 
         self.statement_count = sum(len(outcome.sql) for outcome in outcomes)
-        self._header = write_header(
-            self.values, db.address.rpartition("@")[2], self.statement_count, applied=self._applied
-        )
+        self._header = write_header(self.values, db.address, self.statement_count, applied=self._applied)
         self.values["summary"] = self._format_summary([])
         self._exempt_plan_from_masking()
 

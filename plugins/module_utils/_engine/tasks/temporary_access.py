@@ -201,8 +201,9 @@ def _add_databases(db: Database, cluster: DatabaseResult, gains: Mapping[str, Da
     own = [row for row in cluster.list_own_rows() if row not in repeated]
     body = list_cluster_rows(own, rows, (), {}, MAX_SUMMARY_LENGTH)
     values = dict(cluster.values)
-    address = db.address.rpartition("@")[2]
-    header = write_header(values, address, cluster.statement_count, "the cluster", applied=not db.settings.check_mode)
+    header = write_header(
+        values, db.address, cluster.statement_count, "the cluster", applied=not db.settings.check_mode
+    )
     values["summary"] = [header, *map(str, add_footer(values, join_paragraphs(body.failures, body.rows), body.notice))]
     values["databases"] = {name: {"access_changes": each.values["access_changes"]} for name, each in gains.items()}
     if body.notice is not None or any(result.values.get("truncated") for result in gains.values()):

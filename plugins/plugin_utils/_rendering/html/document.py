@@ -48,7 +48,6 @@ def render_html(content: Mapping[str, Any], host: str) -> str:
         search_data=format_search_data(report),
         data=data,
         host=host,
-        server=data["address"].removeprefix(f"{data['database']}@"),
         report=report,
         anchors={role["name"]: f"role-{number}" for number, role in enumerate(report.roles)},
         graph=build_graph(report),

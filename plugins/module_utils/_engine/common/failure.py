@@ -48,6 +48,7 @@ class Failure(Exception):
         note: A sentence that ends the error message, after the hint.
         blockers: The sessions that have caused a lock timeout, if they are known.
         context: The call stack of the server's error. It can contain parameter values, so it must never be shown.
+        original: After ``in_database``, the failure whose message does not name the database.
     """
 
     def __init__(
@@ -67,6 +68,7 @@ class Failure(Exception):
         note: str = "",
         blockers: Sequence[str] = (),
         context: str = "",
+        original: Failure | None = None,
     ) -> None:
         super().__init__(message)
         self.code = code
@@ -83,6 +85,7 @@ class Failure(Exception):
         self.note = note
         self.blockers = blockers
         self.context = context
+        self.original = original
 
     @property
     def text(self) -> str:
@@ -107,7 +110,7 @@ class Failure(Exception):
 
     def in_database(self, name: str) -> Failure:
         """Return the failure with a message that names the database in which it occurred."""
-        return self._copy(message=f'database "{name}": {self.message}')
+        return self._copy(message=f'database "{name}": {self.message}', original=self)
 
     def with_blockers(self, blockers: Sequence[str]) -> Failure:
         """Return the failure with these descriptions of sessions, which its message lists too."""

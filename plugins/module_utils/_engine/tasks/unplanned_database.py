@@ -8,7 +8,7 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 
 from ..common.failure import Failure
 from ..common.findings import INSUFFICIENT_PRIVILEGE, Finding
@@ -56,10 +56,11 @@ class UnplannedDatabase:
     @classmethod
     def from_failure(cls, name: str, failure: Failure, redactor: Redactor) -> UnplannedDatabase:
         """Return the description of a failure from ``DatabaseRun.visit``."""
-        if failure.sqlstate is not None:
-            failure = failure.masked(redactor.mask_secrets)
-        prefix = f'database "{name}": '
-        errors = tuple(replace(each, message=each.message.removeprefix(prefix)) for each in failure.as_problems())
+        # The guard and the warning already name the database.
+        original = failure.original or failure
+        if original.sqlstate is not None:
+            original = original.masked(redactor.mask_secrets)
+        errors = tuple(original.as_problems())
         is_denied = failure.sqlstate is None and {each.code for each in errors} == {INSUFFICIENT_PRIVILEGE}
         return cls(name, errors, failure if is_denied else None)
 

@@ -47,7 +47,7 @@ from .manifest_run import ManifestRun
 from .missing_database import MissingDatabase
 from .new_database import check_new_database, plan_creation, run_creation
 from .observed_manifest import ObservedManifest
-from .results import MAX_SUMMARY_LENGTH, combine_results
+from .results import MAX_SUMMARY_LENGTH, combine_results, compute_totals
 from .task import Task
 from .unplanned_database import UnplannedDatabase, is_local
 
@@ -386,21 +386,18 @@ class ClusterRun:
         rendered = [*filter(None, (run.rendered for run in runs)), *cluster.visited]
         results = [*filter(None, (run.result for run in runs)), *(each.values for each in cluster.visited)]
         own = cluster.rendered.values
-        parts = [own, *results]
         values = {
+            **compute_totals([own, *results]),
             "cluster": own,
             "server": own["server"],
             "state_store": own["state_store"],
-            "changed": any(part["changed"] for part in parts),
-            "state_changes": [change for part in parts for change in part["state_changes"]],
             "plan_digest": self._whole.digest,
             "stopped_by_guard": bool(self._whole.verdict.stops),
         }
         by_database = {each.values["server"]["database"]: each.list_own_rows() for each in rendered}
-        missing = values["missing_databases"] = [name for part in results for name in part["missing_databases"]]
         own_rows = [*self._list_guard_rows(self._whole), *cluster.rendered.list_own_rows()]
         errors = {each.name: each.lines for each in self._unplanned}
-        body = list_cluster_rows(own_rows, by_database, missing, errors, MAX_SUMMARY_LENGTH)
+        body = list_cluster_rows(own_rows, by_database, values["missing_databases"], errors, MAX_SUMMARY_LENGTH)
         values["needs_attention"] = [escape_invisible(row.text) for row in body.rows if row.sign == "!"]
         if body.notice is not None:
             values["truncated"] = True

@@ -25,7 +25,7 @@ from ..model.parts import CLUSTER
 from .manifest_run import ManifestRun
 from .observed_manifest import ObservedManifest
 from .options import make_options
-from .results import combine_results, make_facts
+from .results import combine_results, compute_totals, make_facts
 from .specs.reconcile import RECONCILE_OPTIONS
 from .writing_task import WritingTask
 
@@ -89,7 +89,8 @@ class ReconcileTask(WritingTask):
         elif not results:
             return {}
         elif first.visited or "" not in self.request.policies:
-            result = combine_results(results[0], results, [line for each in results for line in each["summary"]])
+            summary = [line for each in results for line in each["summary"]]
+            result = combine_results({**results[0], **compute_totals(results)}, results, summary)
         else:
             result = dict(results[0])
         if "" not in self.request.policies:

@@ -39,6 +39,9 @@ MAX_SUMMARY_LENGTH = 150_000
 #: The return values that each part keeps in a result that is too large.
 _ESSENTIAL = ("changed", "plan_digest", "suppressed_revoke_count")
 
+#: The lists whose totals have the items of all parts.
+_CONCATENATED = ("sql", "state_changes", "suppressed_revokes", "missing_databases", "diff")
+
 
 class DatabaseResult:
     """The return values and the summary of one database.
@@ -125,21 +128,28 @@ class DatabaseResult:
         self._redactor.allow(lambda: iter_leaves(plan, keys=True))
 
 
-def combine_results(values: dict[str, Any], databases: Sequence[dict[str, Any]], summary: list[str]) -> dict[str, Any]:
-    """Return ``values`` with the return values of each database, and with the totals of all parts.
+def compute_totals(parts: Sequence[dict[str, Any]]) -> dict[str, Any]:
+    """Return the return values that sum up those of several parts or databases."""
+    totals: dict[str, Any] = {
+        "changed": any(part["changed"] for part in parts),
+        "suppressed_revoke_count": sum(part["suppressed_revoke_count"] for part in parts),
+    }
+    for name in _CONCATENATED:
+        if name in parts[0]:
+            totals[name] = [item for part in parts for item in part[name]]
+    if any(part.get("truncated") for part in parts):
+        totals["truncated"] = True
+    return totals
 
-    The totals include ``values["cluster"]``, if present. If the result is too large, each part keeps only a few values.
+
+def combine_results(values: dict[str, Any], databases: Sequence[dict[str, Any]], summary: list[str]) -> dict[str, Any]:
+    """Return ``values``, which must include those from ``compute_totals``, with the return values of each database.
+
+    If the result is too large, each database and any ``values["cluster"]`` keep only a few values.
     """
     parts = [values["cluster"], *databases] if "cluster" in values else list(databases)
     combined = {**values, "summary": summary}
-    combined["changed"] = any(part["changed"] for part in parts)
-    combined["suppressed_revoke_count"] = sum(part["suppressed_revoke_count"] for part in parts)
-    lists = {}
-    for name in ("sql", "state_changes", "suppressed_revokes", "missing_databases", "diff"):
-        if name in parts[0]:
-            lists[name] = [item for part in parts for item in part[name]]
-    if any(part.get("truncated") for part in parts):
-        combined["truncated"] = True
+    lists = {name: values[name] for name in _CONCATENATED if name in values}
 
     def add_parts(is_kept: Callable[[str], bool]) -> dict[str, Any]:
         kept = [{name: value for name, value in part.items() if is_kept(name)} for part in parts]

@@ -364,11 +364,17 @@ class ClusterRun:
             inheriting = list_inheriting(line for each in others for line in each.outcome.impact.lines)
             outcome = replace(outcome, impact=replace(outcome.impact, inheriting=inheriting))
             outcome = preview.run.note_undeclared(outcome, self._undeclared)
-            unplanned = {each.name for each in self._unplanned}
-            for run in [run for run in self.runs[1:] if run.database in unplanned]:
-                self.runs.remove(run)
-                first.run.include_expiries(db, run)
+            self._close_unplanned_runs(db)
         preview.run.render(db, store, preview.goal, preview.run.accept(db, outcome))
+
+    def _close_unplanned_runs(self, db: Database) -> None:
+        """Drop the runs of the databases that could not be planned, and report their expiries with the cluster part."""
+        cluster, *runs = self.runs
+        unplanned = {each.name for each in self._unplanned}
+        self.runs = [cluster, *(run for run in runs if run.database not in unplanned)]
+        for run in runs:
+            if run.database in unplanned:
+                cluster.include_expiries(db, run)
 
     def _count(self, items: Sequence[_Item]) -> Iterator[_Item]:
         """Yield the items, and show their position in progress reports."""

@@ -38,8 +38,13 @@ class ReconcileTask(WritingTask):
 
     SPEC = RECONCILE_OPTIONS
 
-    runs: Sequence[ManifestRun] = ()
+    #: The runs that do not belong to ``_cluster``.
+    _own_runs: Sequence[ManifestRun] = ()
     _cluster: ClusterRun | None = None
+
+    @property
+    def runs(self) -> Sequence[ManifestRun]:
+        return self._own_runs if self._cluster is None else [*self._own_runs, *self._cluster.runs]
 
     def make_changes(self) -> None:
         options = make_options(self.request, self.params)
@@ -52,7 +57,6 @@ class ReconcileTask(WritingTask):
                 from .cluster_run import ClusterRun
 
                 self._cluster = ClusterRun(self, options)
-                self.runs = self._cluster.runs
                 self._cluster.reconcile()
             else:
                 self._reconcile_one(ManifestRun(self, name, options))
@@ -120,7 +124,7 @@ class ReconcileTask(WritingTask):
         return escape_invisible(f"{text} ({'; '.join(stated)})" if stated else text)
 
     def _reconcile_one(self, run: ManifestRun) -> None:
-        self.runs = [run]
+        self._own_runs = [run]
         with run.connect() as (db, store):
             run.handle_overdue(db, store, run.enforce_expiries(db, store))
             options = run.complete_options(db, run.database)
@@ -145,6 +149,6 @@ class ReconcileTask(WritingTask):
             self.journal.signals.resume()  # Raises if the failure came from a signal.
             run = ManifestRun(self, self.params["state_db"], first.options)
             run.visited = first.visited
-            self.runs = [run, *self.runs]
+            self._own_runs = [run, *self._own_runs]
             with suppress(Failure), run.connect() as (db, store):
                 run.handle_overdue(db, store, run.enforce_expiries(db, store))

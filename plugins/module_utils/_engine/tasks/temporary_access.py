@@ -8,7 +8,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Mapping
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import replace
 from typing import Any
 
@@ -67,12 +67,18 @@ class TemporaryAccessTask(WritingTask):
         "truncated",
     )
 
+    _runs: Sequence[DatabaseRun] = ()
+
+    @property
+    def runs(self) -> Sequence[DatabaseRun]:
+        return self._runs
+
     def make_changes(self) -> None:
         on_cluster = CLUSTER in self.request.policies
         run = DatabaseRun(
             self, self.get_maintenance_database() if on_cluster else "", Options(choose_mode(self.request))
         )
-        self.runs = [run]
+        self._runs = [run]
         with run.connect() as (db, store):
             if self.params["state"] == "absent":
                 self._render(db, run, self._revoke(db, store, run))

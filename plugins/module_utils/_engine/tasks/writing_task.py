@@ -23,15 +23,16 @@ from .task import Task
 class WritingTask(Task):
     """A task that reports everything it has committed, even if it fails afterward.
 
-    Subclasses implement ``make_changes`` and ``build_result``.
-
-    Attributes:
-        runs: The task's databases. ``make_changes`` sets this before it connects.
+    Subclasses implement ``runs``, ``make_changes`` and ``build_result``.
     """
 
-    runs: Sequence[DatabaseRun] = ()
     #: Whether every database was finished, and the task fails only because of problems that it postponed.
     _finished = False
+
+    @property
+    def runs(self) -> Sequence[DatabaseRun]:
+        """The runs of the task's databases so far. ``make_changes`` must add each one before it connects."""
+        raise NotImplementedError
 
     def make_changes(self) -> None:
         """Run the task's transactions, and set the result of each database.

@@ -21,20 +21,25 @@ from .objects import query_objects, query_schemaless_objects_with_acl
 #: The system schemas whose objects are permanent and accept grants.
 _SYSTEM_SCHEMAS = ("pg_catalog", "information_schema", STORE_SCHEMA)
 
-# initdb creates information_schema after it has filled pg_init_privs, and lets PUBLIC read most of its relations
-# (information_schema.sql; measured on PostgreSQL 15 to 19).
-_INITIAL_PRIVILEGES = """
+#: A subquery with the rows of ``pg_init_privs``, and those that it lacks: initdb creates information_schema after it
+#: has filled that catalog, and lets PUBLIC read most of its relations (measured on PostgreSQL 15 to 19).
+INITIAL_ACLS = """(
+    SELECT classoid, objoid, objsubid, initprivs FROM pg_init_privs
+    UNION ALL
+    SELECT tableoid, oid, 0, ARRAY[makeaclitem(0, nspowner, 'USAGE', false)]
+    FROM pg_namespace WHERE nspname = 'information_schema'
+    UNION ALL
+    SELECT c.tableoid, c.oid, 0, ARRAY[makeaclitem(0, c.relowner, 'SELECT', false)]
+    FROM pg_class AS c JOIN pg_namespace AS n ON n.oid = c.relnamespace
+    WHERE n.nspname = 'information_schema' AND c.oid < 16384 AND c.relname !~ '^(_pg_|sql_parts$|transforms$)'
+)"""
+
+_INITIAL_PRIVILEGES = f"""
 SELECT i.classoid::regclass::text, i.objoid::int8, a.attname::text, e.grantee::int8, e.privilege_type, g.is_option
-FROM pg_init_privs AS i
+FROM {INITIAL_ACLS} AS i
 LEFT JOIN pg_attribute AS a ON i.classoid = 'pg_class'::regclass AND a.attrelid = i.objoid AND a.attnum = i.objsubid
 CROSS JOIN LATERAL aclexplode(i.initprivs) AS e
 JOIN (VALUES (false), (true)) AS g(is_option) ON e.is_grantable OR NOT g.is_option
-UNION ALL
-SELECT 'pg_namespace', oid::int8, NULL, 0, 'USAGE', false FROM pg_namespace WHERE nspname = 'information_schema'
-UNION ALL
-SELECT 'pg_class', c.oid::int8, NULL, 0, 'SELECT', false
-FROM pg_class AS c JOIN pg_namespace AS n ON n.oid = c.relnamespace
-WHERE n.nspname = 'information_schema' AND c.oid < 16384 AND c.relname !~ '^(_pg_|sql_parts$|transforms$)'
 """
 
 # The ACL entries in system schemas, of which there are about 250. pg_shdepend would omit PUBLIC and predefined roles.

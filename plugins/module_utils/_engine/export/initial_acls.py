@@ -11,7 +11,7 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Iterator, Mapping
 
-from ..common.privileges import PUBLIC_OID
+from ..common.privileges import KINDS
 from ..model.acl import Acl, default_acl
 from ..model.snapshot import Object, ObjectGroup, Snapshot
 from .queries import InitialKey
@@ -19,26 +19,8 @@ from .queries import InitialKey
 #: One role's privileges, each with whether it includes the grant option.
 Privileges = Mapping[str, bool]
 
-#: By kind, the catalog under which pg_init_privs records an object.
-_CATALOGS = {
-    "schema": "pg_namespace",
-    "function": "pg_proc",
-    "type": "pg_type",
-    "language": "pg_language",
-    "foreign_data_wrapper": "pg_foreign_data_wrapper",
-    "foreign_server": "pg_foreign_server",
-    "table": "pg_class",
-    "view": "pg_class",
-    "materialized_view": "pg_class",
-    "sequence": "pg_class",
-}
-
-#: The first OID that initdb does not assign (FirstNormalObjectId in transam.h).
-_FIRST_NORMAL_OID = 16384
-
-#: The relations in information_schema on which PUBLIC initially lacks SELECT, in addition to those whose names begin
-#: with ``_pg_`` (measured on PostgreSQL 15 to 19).
-_HIDDEN_FROM_PUBLIC = frozenset({"sql_parts", "transforms"})
+#: An extension's script can grant privileges on these objects, but they never belong to the extension.
+_NEVER_IN_EXTENSIONS = ("large_object", "parameter")
 
 
 def get_privileges(acl: Acl, grantee: int) -> dict[str, bool]:
@@ -56,7 +38,7 @@ class InitialAcls:
 
     Args:
         state: The snapshot.
-        recorded: The contents of pg_init_privs.
+        recorded: The rows of ``INITIAL_ACLS``.
     """
 
     def __init__(self, state: Snapshot, recorded: Mapping[InitialKey, Acl]) -> None:
@@ -70,16 +52,16 @@ class InitialAcls:
             return {}
         return get_non_owner_privileges(default_acl(group.kind, group.owner, self._version), group.owner)
 
-    def find_initial(self, group: ObjectGroup, schema: str | None, item: Object) -> dict[int, Privileges] | None:
+    def find_initial(self, group: ObjectGroup, item: Object) -> dict[int, Privileges] | None:
         """Return the privileges with which an object was created, or None if it had the built-in default."""
-        acl = self._recorded.get(InitialKey(_CATALOGS.get(group.kind, ""), item.oid, group.column))
-        if acl is not None:
-            return _get_initial_privileges(acl)
-        return _find_information_schema_privileges(group, schema, item)
+        acl = self._recorded.get(InitialKey(KINDS[group.kind].catalog, item.oid, group.column))
+        if acl is None or group.kind in _NEVER_IN_EXTENSIONS:
+            return None
+        return _get_initial_privileges(acl)
 
     def list_cleared_columns(self, group: ObjectGroup, item: Object) -> Iterator[tuple[str, dict[int, Privileges]]]:
         """Yield the columns of a relation that have lost their entire ACL, each with its initial privileges."""
-        if _CATALOGS.get(group.kind) != "pg_class" or group.column is not None:
+        if KINDS[group.kind].catalog != "pg_class" or group.column is not None:
             return
         columns = self._cleared_columns.get(item.oid, {})
         for column in sorted(columns):
@@ -90,21 +72,6 @@ def _get_initial_privileges(acl: Acl) -> dict[int, Privileges]:
     # The owner may have changed since. The original owner is the role that is its own grantor.
     owners = {entry.grantee for entry in acl.entries if entry.grantee == entry.grantor}
     return {grantee: get_privileges(acl, grantee) for grantee in acl.grantees().keys() - owners}
-
-
-def _find_information_schema_privileges(
-    group: ObjectGroup, schema: str | None, item: Object
-) -> dict[int, Privileges] | None:
-    """Return the initial privileges in information_schema, which initdb creates too late for pg_init_privs."""
-    if item.oid >= _FIRST_NORMAL_OID or group.column is not None:
-        return None
-    if group.kind == "schema" and item.name == "information_schema":
-        return {PUBLIC_OID: {"USAGE": False}}
-    if schema != "information_schema" or _CATALOGS[group.kind] != "pg_class":
-        return None
-    if item.name in _HIDDEN_FROM_PUBLIC or item.name.startswith("_pg_"):
-        return None
-    return {PUBLIC_OID: {"SELECT": False}}
 
 
 def _find_cleared_columns(state: Snapshot, recorded: Mapping[InitialKey, Acl]) -> dict[int, dict[str, Acl]]:

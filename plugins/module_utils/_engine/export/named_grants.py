@@ -161,12 +161,11 @@ class GrantWriter:
                 then be listed, not only the changed ones.
         """
         initial_acls = self._context.initial_acls
-        schema = self._context.get_schema_name(group)
         current = get_non_owner_privileges(group.acl, group.owner)
         builtin = initial_acls.get_builtin(group)
         for item in group.members.objects():
             self._add_cleared_columns(group, item)
-            initial = initial_acls.find_initial(group, schema, item)
+            initial = initial_acls.find_initial(group, item)
             if initial is None:
                 initial = builtin
             if current == initial:

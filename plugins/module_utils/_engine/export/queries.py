@@ -12,6 +12,7 @@ from collections.abc import Mapping, Sequence, Set
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
+from ..catalog.built_in import INITIAL_ACLS
 from ..catalog.objects import UNTRUSTED_LANGUAGES, query_serial_sequences
 from ..common.driver import Connection
 from ..db.queries import EXPLODED, AclDecoder, Query, fetch, read
@@ -19,13 +20,13 @@ from ..model.acl import Acl
 from ..model.object_id import ObjectId
 
 # This returns a few hundred rows for built-in objects, plus those of extensions.
-_INITIAL = """
-SELECT i.classoid::regclass::text, i.objoid::int8, a.attname::text, {exploded}
-FROM pg_init_privs AS i
+_INITIAL = f"""
+SELECT i.classoid::regclass::text, i.objoid::int8, a.attname::text, {EXPLODED.format(acl="i.initprivs")}
+FROM {INITIAL_ACLS} AS i
 LEFT JOIN pg_attribute AS a ON i.classoid = 'pg_class'::regclass AND i.objsubid <> 0 AND a.attrelid = i.objoid
      AND a.attnum = i.objsubid AND NOT a.attisdropped
 WHERE i.objsubid = 0 OR a.attnum IS NOT NULL
-""".format(exploded=EXPLODED.format(acl="i.initprivs"))
+"""
 
 _DATABASE_SETTINGS = """
 SELECT s.setrole::int8, d.datname, ARRAY(SELECT split_part(item, '=', 1) FROM unnest(s.setconfig) AS item)

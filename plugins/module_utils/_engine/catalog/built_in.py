@@ -81,9 +81,9 @@ def add_built_in_objects(connection: Connection, snapshot: Snapshot) -> Snapshot
     return replace(snapshot, groups=(*other_groups, *system_groups), named=tuple(named))
 
 
-def read_initial_privileges(connection: Connection) -> frozenset[InitialPrivilege]:
-    """Return the privileges that initdb and extension scripts have granted."""
-    return read(connection, _query_initial_privileges())
+def read_initial_privileges(connection: Connection, snapshot: Snapshot) -> frozenset[InitialPrivilege]:
+    """Return the privileges that initdb and extension scripts have granted, from the snapshot if it has them."""
+    return snapshot.initial_privileges or read(connection, _query_initial_privileges())
 
 
 def add_initial_state(connection: Connection, snapshot: Snapshot) -> Snapshot:

@@ -51,7 +51,7 @@ def plan_changes(db: Database, goal: Goal, inspection: Inspection, options: Opti
         inspection.desired, snapshot, inspection.scope, inspection.lookups, planning.policy, planning.passwords
     )
     if skips_extension_revokes(decision.plan):
-        initial = read_initial_privileges(db.connection)
+        initial = read_initial_privileges(db.connection, snapshot)
         decision = replace(decision, plan=omit_initial_privileges(decision.plan, initial))
     decision = add_warnings(decision, inspection.scope)
     plan = goal.plan_state(decision, inspection, planning)

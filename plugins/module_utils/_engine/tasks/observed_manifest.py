@@ -73,7 +73,7 @@ class ObservedManifest(ApplyManifest):
             progress.start("explain")
             snapshot = add_built_in_objects(db.connection, access.state)
             db.journal.redactor.allow(lambda: list_names(snapshot))
-            initial = read_initial_privileges(db.connection)
+            initial = read_initial_privileges(db.connection, inspection.snapshot)
             plan = replace(proposal.plan, changes=(*inspection.preceding.changes, *proposal.plan.changes))
             decision = replace(proposal.decision, plan=plan)
             self.overview = build_overview(snapshot, access, decision, inspection.lookups, initial)

@@ -76,3 +76,12 @@ def test_external_roles_work_in_every_section(db: Database) -> None:
         """
     )
     assert db.acl("public.t") == {f"postgres={db.full}/postgres", "e=r/postgres"}
+
+
+def test_settings_from_the_manifest_of_a_database_are_skipped(db: Database) -> None:
+    """That entry only refers to the role, so validation cannot refuse it."""
+    db.sql("CREATE ROLE e")
+    databases = {db.name: {"roles": [{"name": "e", "database_config": {"work_mem": "5MB"}}]}}
+    result = db.reconcile("roles: [{name: e, external: true}]", databases=databases, login_db=None)
+    assert not result.changed
+    assert [item["reason"] for item in result.databases[db.name]["skipped_changes"]] == ["external"]

@@ -136,6 +136,7 @@ def test_only_differences_from_a_new_database_are_listed_for_built_in_objects(db
         "CREATE ROLE bi; GRANT USAGE ON LANGUAGE plpgsql TO bi; GRANT CREATE ON SCHEMA information_schema TO bi",
         "GRANT SELECT ON pg_authid TO PUBLIC; GRANT EXECUTE ON FUNCTION pg_read_file(text), md5(text) TO bi",
         "GRANT SELECT (subconninfo) ON pg_subscription TO PUBLIC",
+        "CREATE VIEW information_schema.hashes AS TABLE pg_authid; GRANT SELECT ON information_schema.hashes TO PUBLIC",
         "SELECT lo_create(4711); GRANT SELECT ON LARGE OBJECT 4711 TO bi",
     )
     assert list_rows() - stock == {
@@ -146,6 +147,7 @@ def test_only_differences_from_a_new_database_are_listed_for_built_in_objects(db
         ("postgres", "OWNER", "large object 4711"),
         ("PUBLIC", "SELECT", "table pg_catalog.pg_authid"),
         ("PUBLIC", "SELECT", "table pg_catalog.pg_subscription (subconninfo)"),
+        ("PUBLIC", "SELECT", "table information_schema.hashes"),
     }
 
 

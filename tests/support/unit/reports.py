@@ -14,7 +14,11 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.analys
 )
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.analysis.impact.impact import assess_impact
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.address import Address
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.privileges import PUBLIC_OID
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.explain.overview import build_overview
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.initial_privileges import (
+    InitialPrivilege,
+)
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.options import PolicyOptions
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.output.layout import render
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.output.outcome import Outcome
@@ -77,10 +81,15 @@ def report_of(
     )
     name = database or state.server.database
     rows = render(collect_lines([run]), [run], applied=False).rows
+    initial = {
+        InitialPrivilege("pg_namespace", schema.oid, None, PUBLIC_OID, "USAGE")
+        for schema in state.schemas.values()
+        if schema.name in ("pg_catalog", "information_schema")
+    }
     report: dict[str, Any] = build_report(
         run,
         policy,
-        build_overview(state, access, outcome, Lookups(), frozenset()),
+        build_overview(state, access, outcome, Lookups(), initial),
         mode=chosen.mode,
         check_mode=True,
         address=Address(name, "db.example.com", 5432),

@@ -23,7 +23,7 @@ class InitialPrivilegeFilter:
 
     Args:
         state: The snapshot that has the grantees.
-        initial: The contents of ``pg_init_privs``.
+        initial: The result of ``read_initial_privileges``.
     """
 
     def __init__(self, state: Snapshot, initial: Set[InitialPrivilege]) -> None:
@@ -65,7 +65,7 @@ class InitialPrivilegeFilter:
         catalog = KINDS[held.kind].catalog
         if column is not None or (catalog, item.oid) in self._recorded:
             return InitialPrivilege(catalog, item.oid, column, grantee, held.privilege) in self._initial
-        return grantee == PUBLIC_OID and _is_public_by_default(held, item)
+        return grantee == PUBLIC_OID and held.privilege in KINDS[held.kind].public
 
 
 def _is_built_in(held: HeldPrivilege, item: Object) -> bool:
@@ -74,13 +74,3 @@ def _is_built_in(held: HeldPrivilege, item: Object) -> bool:
     if held.schema is not None:
         return is_system_schema(held.schema)
     return held.kind == "parameter" or item.name in _BUILT_IN_NAMES.get(held.kind, ())
-
-
-def _is_public_by_default(held: HeldPrivilege, item: Object) -> bool:
-    """Return whether PUBLIC has a privilege on a built-in object that has no row in ``pg_init_privs``."""
-    if held.kind == "schema":
-        return held.privilege == "USAGE" and item.name in ("pg_catalog", "information_schema")
-    if held.schema == "information_schema" and held.privilege == "SELECT":
-        # initdb creates this schema after it has filled pg_init_privs. The internal views are not readable.
-        return not item.name.startswith("_pg_")
-    return held.privilege in KINDS[held.kind].public

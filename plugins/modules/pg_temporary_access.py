@@ -439,6 +439,8 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.tasks.
 
 
 def main() -> None:
+    # A local play does not normally get here: the action plugin runs the same task in plugin_utils/_worker.py.
+    # See docs/contributing/architecture.md in the repository.
     run_module(TemporaryAccessTask)
 
 

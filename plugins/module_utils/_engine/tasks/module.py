@@ -4,7 +4,7 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Run a task as an ordinary Ansible module."""
+"""Run a task as an ordinary Ansible module. With a local connection, ``plugin_utils/_worker.py`` usually does it."""
 
 from __future__ import annotations
 

@@ -4,7 +4,10 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""The base class of the action plugins. All of the collection's calls to private Ansible APIs are in this file."""
+"""The base class of the action plugins.
+
+This file has most uses of private Ansible APIs. ``docs/contributing/architecture.md`` lists the others.
+"""
 
 from __future__ import annotations
 

@@ -25,8 +25,9 @@ class ClusterManifest:
     """The compiled manifests of a cluster. Methods raise ManifestInvalid for entries that contradict each other.
 
     Args:
-        policies: Under ``CLUSTER``, the ``manifest`` option with the roles and memberships of all manifests. Under
-            each key of ``databases``, its other entries. Their roles are templates, or carry ``database_config``.
+        policies: The policies by key. ``CLUSTER`` has the ``manifest`` option, and the roles and memberships of all
+            manifests. Each key of ``databases`` has the remaining entries of its manifest, in which a role is either a
+            profile's template or only supplies ``database_config``.
 
     Attributes:
         keys: The names and patterns in ``databases``.
@@ -63,7 +64,7 @@ class ClusterManifest:
         return policy
 
     def get_own_owner(self, database: str) -> DatabaseOwner | None:
-        """Return the owner that the manifest for this exact name declares. No other one can have a database created."""
+        """Return the ``database_owner`` under a database's exact name. A pattern never causes it to be created."""
         return self._policies.get(database, Policy()).database_owner
 
     def for_database(self, database: str) -> Policy:

@@ -58,10 +58,10 @@ class _Preview(NamedTuple):
     """A planned part.
 
     Attributes:
-        goal: Has the data for the part's reports.
-        db: Its connection may be closed.
+        goal: The goal that was planned, which keeps the data for the part's reports.
+        db: The database in which the part was planned. Its connection may be closed by now.
         options: The task's options for the part, without ``part``.
-        part: The place from which the part was planned.
+        part: The part's scope and database, and the cluster part's changes that its plan assumes.
     """
 
     run: ManifestRun
@@ -73,7 +73,7 @@ class _Preview(NamedTuple):
 
 
 class ClusterRun:
-    """The cluster part and the database parts of a task. It plans a few of the latter at a time.
+    """Plans and applies the cluster part and the database parts of a task. Databases are planned concurrently.
 
     Attributes:
         runs: The run of the cluster part, followed by those of the databases once they are known. Those that could
@@ -200,7 +200,7 @@ class ClusterRun:
         runs: Sequence[ManifestRun],
         function: Callable[[ManifestRun, Database, Store], _Item],
     ) -> dict[ManifestRun, _Item]:
-        """Return the function's value for each database in which it succeeds, and set the others aside.
+        """Return the function's value for each database in which it succeeds, and record the others as unplanned.
 
         Raises:
             Failure: The failure in one database makes the whole plan invalid.
@@ -235,7 +235,7 @@ class ClusterRun:
         run.skip(MissingDatabase(run.database, address, describe_server(first.outcome.snapshot)))
 
     def _check_whole_plan(self) -> Outcome:
-        """Return the outcome that stands for all parts. In check mode, warn if an apply would stop.
+        """Return the combined outcome of all parts. In check mode, warn if an apply would stop.
 
         Raises:
             Failure: This is an apply, and the plan is not approved or its guards stop it.
@@ -385,7 +385,7 @@ class ClusterRun:
         activity.follow(None, "")
 
     def build_result(self) -> dict[str, Any]:
-        """Return the result for the finished parts, of which the cluster part must be one."""
+        """Return the result for the finished parts. The cluster part must be finished."""
         cluster, *runs = self.runs
         if cluster.rendered is None or self._whole is None:
             raise RuntimeError("the cluster part is not finished")

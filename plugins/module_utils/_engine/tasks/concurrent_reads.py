@@ -34,7 +34,7 @@ _Value = TypeVar("_Value")
 
 
 class _Read(Generic[_Value]):
-    """The work for one database. Only the thread that runs it changes it."""
+    """One call of the function, with its own journal and result. Only the thread that runs the call modifies them."""
 
     def __init__(
         self, task: Task, store: Store, run: ManifestRun, function: Callable[[ManifestRun, Database, Store], _Value]
@@ -47,7 +47,7 @@ class _Read(Generic[_Value]):
 
     @property
     def is_pending(self) -> bool:
-        """Whether the database has not been reached. libpq does not tell a connection limit from other causes."""
+        """Whether no connection has succeeded yet. The cause may be a connection limit, which libpq does not reveal."""
         return isinstance(self.result, Failure) and self.result.code == "connection_failed"
 
     def run(self) -> None:
@@ -68,16 +68,16 @@ def read_databases(
 ) -> list[_Value | Failure]:
     """Call a function in the database of each run, and return the values or failures in the order of ``runs``.
 
-    A thread that cannot connect ends, and whatever the threads have left is read sequentially afterward. A connection
-    limit therefore costs only time.
+    A thread stops when it cannot connect, and the remaining databases are read sequentially afterward. A connection
+    limit therefore slows the task down, but does not fail it.
 
     Args:
-        task: Its journal receives the findings and scripts of the calls, also in the order of ``runs``.
-        leader: The connection of the cluster part.
-        store: The leader's store. The calls take turns on its connection.
-        runs: They must follow the leader.
-        function: It must not write to the server or change its arguments. The ``Database`` is closed afterward, and
-            later reports to its journal are lost.
+        task: The task, whose journal receives the findings and scripts of the calls in the order of ``runs``.
+        leader: The connection of the cluster part, used to check whether the server is still reachable.
+        store: The state store of the cluster part. The calls share its connection, one at a time.
+        runs: The databases to read. ``DatabaseRun.follow`` must have been called on each.
+        function: Reads one database. It must not write to the server or change its arguments. Its ``Database`` is
+            closed afterward, and later reports to that object's journal are lost.
 
     Raises:
         Failure: The server is no longer reachable.

@@ -52,7 +52,7 @@ class DatabaseRun:
 
     Attributes:
         policy: The policy of the main transaction.
-        options: As above.
+        options: The options of the main transaction.
         database: The database's name on the server, which can differ from a pooler's alias. ``connect`` sets it.
         identity: The cluster and the database. ``connect`` sets it.
         cutoff: The server time against which every expiry is compared. The first connection sets it.
@@ -102,7 +102,13 @@ class DatabaseRun:
                 raise failure.with_lines(self.policy.line_numbers) from None
 
     def follow(self, leader: DatabaseRun, database_oid: int) -> None:
-        """Prepare ``visit``, for a run that leaves roles and memberships to ``leader`` and shares its cutoff time."""
+        """Make this run part of a task for several databases, so that ``visit`` can be called.
+
+        Args:
+            leader: The run that changes roles and memberships. This run takes its cluster identity and cutoff time
+                and, in check mode, assumes that its expiries are committed.
+            database_oid: The OID that this run's database must have.
+        """
         self.cutoff = leader.get_cutoff()
         self.identity = leader.get_identity()._replace(
             database=self._name, database_oid=database_oid, clock=self.cutoff
@@ -115,7 +121,9 @@ class DatabaseRun:
 
     @contextmanager
     def visit(self, store: Store, journal: Journal | None = None) -> Iterator[Database]:
-        """Connect, and make the leader's store serve this database. The block must call ``check_destination``.
+        """Connect to this run's database, and use the task's open state store for it during the block.
+
+        ``follow`` must have been called. The block must verify the connection with ``check_destination``.
 
         Raises:
             Failure: The connection or the block failed. The message names the database.
@@ -184,7 +192,7 @@ class DatabaseRun:
             self.add_preliminary(db, outcome)
 
     def revoke(self, db: Database, store: Store, due: Sequence[DueRecord]) -> None:
-        """Revoke the access behind some records, in transactions of their own.
+        """Revoke the access of these due records, in transactions that precede the main one.
 
         Raises:
             Failure: The server or the store cannot be used. ``preliminary`` includes everything committed before.

@@ -42,7 +42,7 @@ class ManifestRun(DatabaseRun):
 
     Attributes:
         rendered: The return values and the rows of the summary, once the run is finished.
-        visited: The same for the databases in which only expiries were enforced.
+        visited: The results of the other databases in which the task only enforced expiries.
         report_failure: The bug that prevented the report, if any.
     """
 
@@ -54,7 +54,7 @@ class ManifestRun(DatabaseRun):
 
     @property
     def only_revokes(self) -> bool:
-        """Whether the task only enforces expiries, which it then does in all databases."""
+        """Whether the mode is ``expired_only``, in which the task enforces the expiries of all databases."""
         return self.options.planning.policy.mode == "expired_only"
 
     def enforce_expiries(self, db: Database, store: Store, *, locally: bool = True) -> list[str]:
@@ -126,7 +126,7 @@ class ManifestRun(DatabaseRun):
                 self.include_expiries(db, run)
 
     def include_expiries(self, db: Database, other: ManifestRun) -> None:
-        """Report the revocations and problems of a run that has only enforced expiries together with this one's."""
+        """Add the revocations and problems of ``other``, which has only enforced expiries, to this run's result."""
         self.problems += other.problems
         if other.preliminary:
             self.visited.append(DatabaseResult(db, other.preliminary, (), diff=self._task.request.diff))
@@ -150,7 +150,7 @@ class ManifestRun(DatabaseRun):
             self.problems += failure.as_problems()
 
     def complete_options(self, db: Database, name: str) -> Options:
-        """Return the options, with those that depend on the connection and with the plans saved under a name."""
+        """Return the options, completed from the connection and from the plans that are saved under ``name``."""
         saved = find_saved_plans(self._task.params, name)
         # The saved form of a reviewer's plan also says what the apply may add to it.
         by_digest = {plan["digest"]: plan for plan in saved or ()}
@@ -170,7 +170,7 @@ class ManifestRun(DatabaseRun):
             db.report(Finding.warning("manifest_empty", "the manifest is empty, so this run manages nothing"))
 
     def note_undeclared(self, outcome: Outcome, databases: Sequence[str]) -> Outcome:
-        """Return the outcome with notes about the undeclared roles and these databases, if the manifest is complete."""
+        """Return the outcome with notes about undeclared roles and ``databases``, if the manifest is complete."""
         if not outcome.desired.complete:
             return outcome
         roles = note_undeclared_roles(outcome.desired, outcome.snapshot, outcome.records.directory_users)

@@ -23,10 +23,10 @@ from .database_run import DatabaseRun
 
 
 def check_new_database(db: Database, name: str, listed: Mapping[str, ListedDatabase]) -> ListedDatabase:
-    """Return the row that a missing database will have, with the OID of its template.
+    """Return the entry that a missing database will have in ``listed``, but with the OID of its template.
 
     Raises:
-        Failure: A task with this connection could not create it, and must not even connect to the template.
+        Failure: The database cannot be created through this connection. The task must then not visit the template.
     """
     if len(name.encode(errors="replace")) > NAME_BYTES or not name.isprintable() or "=" in name or "://" in name:
         hint = f"Use a printable name of at most {NAME_BYTES} bytes that does not resemble a connection string."
@@ -63,10 +63,13 @@ def run_creation(db: Database, leader: DatabaseRun, run: DatabaseRun, creation: 
     """Create a database, and make its run visit it instead of the template.
 
     Args:
-        db: The connection of ``leader``, the run of the cluster part. It may be closed.
+        db: The connection of the cluster part, from which a new one is opened. It may be closed.
+        leader: The run of the cluster part.
+        run: The run of the new database.
+        creation: The planned change.
 
     Raises:
-        Failure: Its message names the database. ``run.created`` tells whether that is known to exist.
+        Failure: A step failed. The message names the database, and ``run.created`` is set if it is known to exist.
     """
     try:
         with db.reconnect() as own:

@@ -23,7 +23,7 @@ from ..store.store import Store
 
 @contextmanager
 def visit_read_only(db: Database, store: Store, cluster: Identity, database: ListedDatabase) -> Iterator[Database]:
-    """Connect to a database of the same cluster as ``db``, and make the store serve it.
+    """Connect to a database of the same cluster as ``db``, and use the open state store for it.
 
     Raises:
         Failure: The connection leads elsewhere, or it or the block failed. The message names the database.

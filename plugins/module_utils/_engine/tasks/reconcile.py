@@ -140,7 +140,7 @@ class ReconcileTask(WritingTask):
             run.render(db, store, goal, outcome)
 
     def _remove_access_despite(self, failure: Failure) -> None:
-        """Do the part of a failed apply that must not wait for the next run."""
+        """After a failed apply, still disable removed directory users or revoke expired access."""
         first = self.runs[0]
         if {problem.code for problem in failure.problems} == {"unsafe_plan"}:
             first.disable_removed_users()

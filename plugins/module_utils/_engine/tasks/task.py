@@ -43,7 +43,7 @@ class Task:
         undo_log: Where undo scripts are saved. By default, the controller must have saved them in advance.
 
     Attributes:
-        request: As above.
+        request: The compiled task.
         params: The validated value of each option, available in ``perform``.
         journal: The warnings and scripts so far.
         reports: The report data so far.

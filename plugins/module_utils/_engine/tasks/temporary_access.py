@@ -121,7 +121,7 @@ class TemporaryAccessTask(WritingTask):
         return replace(outcome, temporary_access=self._find_membership(outcome.records))
 
     def _grant_on_cluster(self, db: Database, store: Store, run: DatabaseRun) -> None:
-        """Grant the membership after assessing it in each database that it affects. No other one can block it."""
+        """Grant the membership after assessing it in each affected database. Unaffected ones cannot block it."""
         manifest = ClusterManifest(self.request.policies)
         excluded = self.params["exclude_databases"] or ()
         with db.read_only():

@@ -46,7 +46,7 @@ class UnplannedDatabase:
     Attributes:
         name: Its name.
         errors: The problems that prevented its preview.
-        denial: The failure, if the database could be read and the login only lacks the privileges for its changes.
+        denial: The failure if its only cause is that the admin login lacks privileges for the changes, or else None.
     """
 
     name: str

@@ -31,7 +31,7 @@ class CauseFinder:
     Args:
         effects: The effects of the plan's changes.
         after: The privileges after the plan.
-        shown: The same, with only the memberships that the summary shows.
+        shown: The privileges after the plan, with only the memberships that the summary shows.
 
     Attributes:
         members: For each group, the roles that inherit its privileges after the plan, directly or indirectly.
@@ -84,7 +84,7 @@ class CauseFinder:
         yield Cause.NONE, remaining
 
     def _list_candidates(self, fact: Fact, privilege: str, same: Sequence[Fact]) -> Iterator[tuple[Cause, _Roles]]:
-        """Yield each cause with the roles to which it applies. ``same`` has all such facts about the fact's objects."""
+        """Yield each cause with the roles to which it applies. ``same`` has the facts with this form and objects."""
         form = fact.form
         is_gain = form.action is Action.GAIN
         # The privileges that a previous owner loses are spelled out like any other loss.

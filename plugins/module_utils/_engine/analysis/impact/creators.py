@@ -20,7 +20,7 @@ from ...model.memberships import omit_creator_rows
 def omit_creators(
     access_changes: Sequence[AccessChange], sides: tuple[EffectiveAccess, EffectiveAccess], changes: Sequence[Change]
 ) -> tuple[list[AccessChange], EffectiveAccess]:
-    """Return the changes in access without the share of the creators, and the final access without their memberships.
+    """Return the changes in access and the final access, both without what roles obtain by creating other roles.
 
     A membership that one of ``changes`` names is not omitted, and neither is the access of a role that joins or leaves
     a creator.

@@ -4,7 +4,7 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Look up who holds the privileges that facts are about, how, and for how long."""
+"""Look up the roles that hold the privileges of a ``Fact``, with their source and expiry."""
 
 from __future__ import annotations
 
@@ -38,10 +38,10 @@ class PrivilegeSource(NamedTuple):
 
 
 class Holdings:
-    """The privileges on one side of a plan, by the names that facts use.
+    """The privileges before or after a plan, looked up by the names in a ``Fact``.
 
     Args:
-        access: The effective access on that side.
+        access: The effective access at that time.
         expiries: When roles, memberships and privileges expire.
     """
 
@@ -54,7 +54,7 @@ class Holdings:
 
     @cached_property
     def obstructed(self) -> set[GroupKey]:
-        """The keys under which ordinary statements on some object fail for some role."""
+        """The keys of the object groups on which a role cannot use a privilege that it holds."""
         return {key for key, groups in self.access.objects.items() if any(each.conditions.failing for each in groups)}
 
     def get_bit(self, role: str) -> RoleSet:
@@ -73,7 +73,7 @@ class Holdings:
         return self._objects[key]
 
     def find_users(self, fact: Fact, privilege: str) -> RoleSet:
-        """Return roles that can use a privilege in the fact's way. The fact's objects must have the same ACL."""
+        """Return the roles that can use a privilege as ``fact.form`` describes. Its objects must share one ACL."""
         form = fact.form
         level = AFTER_SET_ROLE if form.how == AFTER_SET_ROLE else IMMEDIATE
         if form.kind == MEMBERSHIP and privilege == MEMBER:
@@ -88,9 +88,9 @@ class Holdings:
         return self.access.find_effective(level, GroupKey(form.kind, fact.schema or None), found[1], privilege)
 
     def find_source(self, fact: Fact, name: str, privilege: str) -> PrivilegeSource | None:
-        """Return the longest-lasting way in which the fact's only role holds a privilege on one of the fact's objects.
+        """Return the longest-lasting source of a privilege that the fact's only role holds on the object ``name``.
 
-        Like ``has_table_privilege``, this ignores SET ROLE and USAGE on the schema. None means that no way is known.
+        Like ``has_table_privilege``, this ignores SET ROLE and USAGE on the schema. None means that no source is known.
         """
         (role,) = fact.roles
         if fact.form.kind not in KINDS or fact.form.future or fact.form.grant_option:

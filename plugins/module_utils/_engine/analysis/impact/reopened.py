@@ -41,7 +41,7 @@ def list_reopened_access(changes: Sequence[Change], access: PlannedAccess, part:
     if not logins:
         return []
 
-    # Roles are compared by name, so a login that had an impossible name before gains all that it has.
+    # Roles are compared by name, so renaming a login in the earlier state makes all its access appear as a gain.
     renamed = state.with_roles(replace(role, name=f"\0{role.name}") for role in logins)
     roles = after.roles.collect(role.oid for role in logins)
     held = [
@@ -50,7 +50,7 @@ def list_reopened_access(changes: Sequence[Change], access: PlannedAccess, part:
         if change.roles & roles and not change.lost and change.privileges != ("LOGIN",)
         if any(part.has_object(change.key.kind, name) for name in change.names or [""])
     ]
-    # A loss that leaves some of a privilege says so itself.
+    # The line about a partial loss already states what remains.
     stated = [change._replace(lost=False) for change in access.changes]
     kept = list(filter_changes(held, roles, stated, shared=False))
     holdings = Holdings(after, {})

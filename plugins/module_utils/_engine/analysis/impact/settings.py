@@ -39,7 +39,7 @@ _HARMLESS = frozenset(
 #: A new role has no application yet whose statements these could redirect, or whose results they could change.
 _HARMLESS_FOR_NEW_ROLES = frozenset({"application_name", "default_transaction_read_only", "search_path", "timezone"})
 
-#: A login can give itself a setting of any length.
+#: Longer previous values are not shown, because a login can give itself a setting of any length.
 _LONGEST_VALUE = 200
 
 

@@ -87,7 +87,7 @@ def find_unreported(
 def _find_other_source(
     fact: Fact, name: str, before: Holdings, after: Holdings, privilege: str
 ) -> PrivilegeSource | None:
-    """Return how a role holds a privilege without the grant that a statement adds or removes, if it does throughout."""
+    """Return a source other than the statement's grant from which a role has a privilege before and after."""
     without, with_grant = (before, after) if fact.form.action is Action.GAIN else (after, before)
     source = without.find_source(fact, name, privilege)
     return source if source and with_grant.find_source(fact, name, privilege) else None
@@ -110,7 +110,7 @@ def _get_target(fact: Fact, name: str) -> object:
 
 
 def _get_covered(fact: Fact) -> frozenset[str]:
-    """A line about a membership says whether it requires SET ROLE, and thus covers the INHERIT and SET options."""
+    """Return the privileges that a fact reports. A membership's line also covers its INHERIT and SET options."""
     if MEMBER in fact.privileges:
         return fact.privileges | {INHERIT, SET_ROLE}
     return fact.privileges

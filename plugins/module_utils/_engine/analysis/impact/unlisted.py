@@ -4,7 +4,7 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Point out the losses that only ``complete`` causes: a deleted entry looks just like the work of another tool."""
+"""Flag the losses that only ``complete`` causes, because another tool may have granted that access on purpose."""
 
 from __future__ import annotations
 

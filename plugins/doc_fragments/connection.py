@@ -93,6 +93,6 @@ notes:
   - With a local connection, the module runs in a subprocess on the controller if possible. Otherwise, it runs on the
     managed host like any other module.
   - Semantic versioning covers the options, the manifest keys, the error codes and the return values that are marked
-    B(Stable). The other return values, the codes of warnings and notes, and all printed text are informational, and can
-    change in any release.
+    B(Stable). The other return values, most codes of warnings and notes, and all printed text are informational, and
+    can change in any release. The file formats of other tools follow those tools.
 """

@@ -324,6 +324,8 @@ findings:
   description:
     - The errors, warnings and notes of the task. After a failure, the errors come first.
     - If RV(error_code) is V(partially_applied), they say why the task stopped.
+    - Only RV(findings[].severity) and the stable values of RV(findings[].code) are covered by semantic versioning.
+    - B(Stable.)
   returned: always
   type: list
   elements: dict
@@ -333,7 +335,9 @@ findings:
       type: str
       sample: error
     code:
-      description: The identifier of the finding. See C(docs/reference/messages.md) in the collection for the list of codes.
+      description:
+        - The identifier of the finding. See C(docs/reference/messages.md) in the collection for the list of codes.
+        - The error codes are stable, and so are V(assertion_failed) and V(no_match) for warnings.
       type: str
       sample: insufficient_privilege
     address:

@@ -146,6 +146,28 @@ def test_reference_lists_the_return_values_that_are_marked_stable() -> None:
     assert marked == set(re.findall(r"`(\w+)`", first_cells)) >= {"changed", "sql", "suppressed_revokes"}
 
 
+def test_examples_decide_only_on_stable_values() -> None:
+    """A condition on any other return value or code could pass silently after an upgrade."""
+    page = (ROOT / "docs/reference/messages.md").read_text(encoding="utf-8")
+    first_cells = " ".join(re.findall(r"^\| (`.*?) \|", page.partition("## Return values")[2], re.M))
+    stable_values = set(re.findall(r"`(\w+)`", first_cells))
+    stable_codes = set(re.findall(r"^\| `(\w+)` \|.*\*\*Stable\.\*\*", page, re.M)) | set(ERROR_CODES)
+
+    modules = [path.stem for path in (ROOT / "plugins/modules").glob("pg_*.py")]
+    examples = [value for _name, value in _read_examples()] + [_read_constant(name, "EXAMPLES") for name in modules]
+    values, codes = set(), set()
+    for example in examples:
+        tasks = list(_list_mappings(example))
+        conditions = str([task.get(key) for task in tasks for key in ("when", "that", "failed_when", "changed_when")])
+        for task in tasks:
+            if "register" in task and any(f"pg_access.reconcile.{name}" in task for name in modules):
+                values.update(re.findall(rf"\b{task['register']}\.(\w+)", conditions))
+        for operand in re.findall(r"attr\('code', '\w+', (.*?)\)", conditions):
+            codes.update(re.findall(r"\w+", operand))
+    assert values and values <= stable_values
+    assert codes and codes <= stable_codes
+
+
 def test_examples_exist() -> None:
     names = " ".join(name for name, _manifest in _list_manifests())
     assert "README.md" in names and "docs/reference/manifest.md" in names and names.count("EXAMPLES") > 3

@@ -399,7 +399,7 @@ def audited(db: Database) -> Database:
 def test_each_assertion_of_the_audit_can_fail(audited: Database, number: int) -> None:
     audited.sql(VIOLATIONS[number])
     result = audited.reconcile(FILES["access/audit.yml"], check=True, login_user="access_reader")
-    assert any("assertion failed" in text and f"(assertions[{number}]" in text for text in result.warnings), result
+    assert any(f"(assertions[{number}]" in each["message"] for each in result.find_findings("assertion_failed")), result
     assert not result.changed
 
 

@@ -81,6 +81,7 @@ def test_database_that_cannot_be_planned_stops_only_at_a_guard(db: Database, fau
     (warning,) = planned.find_findings("database_unplanned")
     assert (warning["objects"], warning["address"].partition("@")[0]) == (["t_b"], "t_b")
     assert describe_failed_check(planned) and describe_failed_check(planned, drift=True)
+    assert any('"t_b"' in line and '"Needs attention"' in line for line in planned.needs_attention)
 
     stopped = tenants.run(READER)
     assert (stopped.error_code, db.roles()) == ("unsafe_plan", {"adm"})

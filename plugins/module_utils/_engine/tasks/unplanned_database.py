@@ -73,8 +73,8 @@ class UnplannedDatabase:
     def guard(self) -> Finding:
         """The finding that stops an apply."""
         message = (
-            f'database "{self.name}" could not be planned, so its manifest is not applied, and none of its guards or'
-            " assertions checks the effect of retirements and role changes"
+            f'database "{self.name}" could not be planned, so its manifest is not applied, and the effect of'
+            ' retirements and role changes there is missing from its guards, its assertions and "Needs attention"'
         )
         hint = "Fix its errors, or approve the plan as check mode shows."
         return Finding(object=self.name, message=message, hint=hint, code="unsafe_plan", objects=(self.name,))

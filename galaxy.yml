@@ -19,7 +19,7 @@ tags:
 dependencies: {}
 # Placeholders: see the checklist in docs/contributing/release.md.
 repository: https://example.org/reconcile
-documentation: https://example.org/reconcile/tree/main/docs
+documentation: https://docs.example.org/reconcile
 homepage: https://example.org/reconcile
 issues: https://example.org/reconcile/issues
 build_ignore:

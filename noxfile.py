@@ -423,7 +423,9 @@ def build_archive(session: nox.Session, destination: Path) -> Path:
     """Build the collection's archive as the only file in `destination`, and return its path."""
     shutil.rmtree(destination, ignore_errors=True)
     variables = build_variables(toolchain.create_home(session.name))
-    with session.chdir(tree.refresh(session.name)):
+    collection = tree.refresh(session.name)
+    website.convert_for_galaxy(collection)
+    with session.chdir(collection):
         session.run(DEV / "ansible-galaxy", "collection", "build", "--output-path", destination, env=variables)
     return next(destination.glob("*.tar.gz"))
 

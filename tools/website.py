@@ -5,7 +5,7 @@
 """Assemble the source directory for Sphinx from `docs/` and the Markdown pages elsewhere in the checkout.
 
 The pages are written to be read in the repository, so their links are converted for the site. A link to a file that is
-not a page points to the repository.
+not a page points to the repository. The pages that Ansible Galaxy shows are converted too, to link to the site.
 """
 
 from __future__ import annotations
@@ -13,6 +13,7 @@ from __future__ import annotations
 import posixpath
 import re
 import shutil
+from collections.abc import Callable
 from pathlib import Path
 
 #: Pages from outside `docs/`: their paths in the checkout, and their names on the site.
@@ -54,11 +55,47 @@ def list_pages(root: Path) -> dict[str, str]:
     return pages
 
 
+def read_url(root: Path, key: str) -> str:
+    """Return one of the URLs in `galaxy.yml`, without a final slash."""
+    galaxy = (root / "galaxy.yml").read_text(encoding="utf-8")
+    (url,) = re.findall(rf"^{key}: (\S+)$", galaxy, re.MULTILINE)
+    return str(url).rstrip("/")
+
+
+def locate_on_site(root: Path, link: str) -> str:
+    """Return the URL of a page or image on the published site, given a link to it in Sphinx's source directory."""
+    path, separator, anchor = link.partition("#")
+    if path.endswith(".png"):
+        path = f"_images/{posixpath.basename(path)}"
+    elif path.endswith((".md", ".rst")):
+        path = f"{posixpath.splitext(path)[0]}.html"
+    return f"{read_url(root, 'documentation')}/{path}{separator}{anchor}"
+
+
+def convert_for_galaxy(root: Path) -> list[Path]:
+    """Make the links absolute in the pages that Galaxy shows, where a relative one leads nowhere.
+
+    Args:
+        root: A copy of the checkout, whose files are changed.
+
+    Returns:
+        The converted files.
+    """
+    pages = list_pages(root)
+    repository = read_url(root, "repository")
+    paths = [root / "README.md", *root.glob("docs/*.md"), *root.glob("roles/*/README.md")]
+    for path in paths:
+        source = path.relative_to(root).as_posix()
+        text = convert_links(path.read_text(encoding="utf-8"), source, pages, repository)
+        text = _replace_links(text, lambda link: locate_on_site(root, link))
+        path.write_text(text, encoding="utf-8")
+    return paths
+
+
 def write_pages(root: Path, destination: Path) -> None:
     """Create Sphinx's source directory, which must not exist yet, from the checkout in `root`."""
     shutil.copytree(root / "docs", destination, ignore=shutil.ignore_patterns("*.md"))
-    galaxy = (root / "galaxy.yml").read_text(encoding="utf-8")
-    (repository,) = re.findall(r"^repository: (\S+)$", galaxy, re.MULTILINE)
+    repository = read_url(root, "repository")
     pages = list_pages(root)
     for source, name in pages.items():
         text = (root / source).read_text(encoding="utf-8")
@@ -92,9 +129,17 @@ def convert_links(text: str, source: str, pages: dict[str, str], repository: str
         pages: The result of `list_pages`.
         repository: The URL of the repository.
     """
+    text = _ANCHOR.sub(r"\1at-", text)
+    return _replace_links(text, lambda link: _convert_link(link, source, pages, repository))
+
+
+def _replace_links(text: str, convert: Callable[[str], str]) -> str:
+    """Apply a function to each relative link to another file, except in code blocks."""
 
     def replace_link(link: re.Match[str]) -> str:
-        return f"]({_convert_link(link[1], source, pages, repository)})"
+        if re.match(r"#|[a-z]+:", link[1]):
+            return link[0]
+        return f"]({convert(link[1])})"
 
     lines = []
     open_fence = None
@@ -106,16 +151,12 @@ def convert_links(text: str, source: str, pages: dict[str, str], repository: str
             open_fence = None
         elif open_fence is None:
             line = _LINK.sub(replace_link, line)
-            line = _ANCHOR.sub(r"\1at-", line)
         lines.append(line)
     return "\n".join(lines)
 
 
 def _convert_link(link: str, source: str, pages: dict[str, str], repository: str) -> str:
     path = link.partition("#")[0]
-    if not path or re.match(r"[a-z]+:", path):
-        return link
-
     fragment = link.removeprefix(path)
     target = posixpath.normpath(posixpath.join(posixpath.dirname(source), path))
     page = _START_PAGES.get(target) or pages.get(target)

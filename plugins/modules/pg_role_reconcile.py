@@ -39,8 +39,9 @@ attributes:
 options:
   manifest:
     description:
-      - The desired roles, memberships, schemas and privileges. See C(docs/reference/manifest.md) in the collection for
-        the format.
+      - The desired roles, memberships, schemas and privileges.
+      - See L(the manifest reference,https://docs.example.org/reconcile/manifest.html) for the format, or C(docs/reference/manifest.md)
+        in the collection.
       - The value is the path of a YAML file, the path of a directory of such files, a dictionary of manifest sections,
         or a list of any of these. The items of a list are merged into one manifest.
       - Files are read on the controller, relative to the playbook. They can be encrypted with Ansible Vault, and are not

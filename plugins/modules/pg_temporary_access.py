@@ -90,6 +90,8 @@ options:
       - The manifest that defines who is eligible for O(group), and for how long. Its assertions must still hold after the
         grant. Nothing else in it is applied.
       - The policy that was recorded when the manifest was last applied must allow the request too.
+      - See L(the manifest reference,https://docs.example.org/reconcile/manifest.html) for the format, or C(docs/reference/manifest.md)
+        in the collection.
       - The value is the path of a YAML file, the path of a directory of such files, a dictionary of manifest sections,
         or a list of any of these. The items of a list are merged into one manifest.
       - Files are read on the controller, relative to the playbook. They can be encrypted with Ansible Vault, and are not

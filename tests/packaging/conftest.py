@@ -13,6 +13,7 @@ from pathlib import Path
 
 import pytest
 import tree
+import website
 
 from tests.support.archive import RunResult, build_archive
 from tests.support.paths import REMOTE_TEMP
@@ -49,7 +50,10 @@ def run(tmp_path_factory: pytest.TempPathFactory) -> RunResult:
 
 @pytest.fixture(scope="session")
 def archive(run: RunResult, tmp_path_factory: pytest.TempPathFactory) -> Path:
-    return build_archive(run, tree.refresh("packaging"), tmp_path_factory.mktemp("archive"))
+    """Return the archive as `make build` creates it."""
+    collection = tree.refresh("archive")
+    website.convert_for_galaxy(collection)
+    return build_archive(run, collection, tmp_path_factory.mktemp("archive"))
 
 
 @pytest.fixture(scope="session")

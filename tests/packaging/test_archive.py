@@ -15,6 +15,7 @@ from pathlib import Path
 import links
 import psycopg
 import tree
+from markdown_it import MarkdownIt
 
 from tests.support import servers
 from tests.support.archive import RunResult, build_archive
@@ -122,6 +123,16 @@ def test_installed_collection_is_listed_and_verified(run: RunResult, installed: 
 def test_relative_links_resolve_in_the_installed_collection(archive: Path, installed: Path) -> None:
     top = installed / "ansible_collections" / "pg_access" / "reconcile"
     assert links.find_markdown_problems(list_names(archive), top) == []
+
+
+def test_pages_that_galaxy_shows_have_no_relative_links(installed: Path) -> None:
+    top = installed / "ansible_collections" / "pg_access" / "reconcile"
+    site = json.loads((top / "MANIFEST.json").read_bytes())["collection_info"]["documentation"]
+    assert f"]({site}/manifest.html)" in (top / "README.md").read_text(encoding="utf-8")
+    for page in (top / "README.md", *top.glob("docs/*.md"), *top.glob("roles/*/README.md")):
+        parsed = links.Page(MarkdownIt().render(page.read_text(encoding="utf-8")))
+        urls = parsed.links + parsed.resources
+        assert [url for url in urls if not url.startswith(("https://", "#"))] == [], page
 
 
 def test_installed_plugins_and_roles_have_documentation(run: RunResult, installed: Path) -> None:

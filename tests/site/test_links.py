@@ -6,12 +6,13 @@
 
 from __future__ import annotations
 
+import re
 from pathlib import Path
 
 import pytest
 import tree
 import website
-from links import find_anchors, find_html_problems, find_markdown_problems
+from links import Page, find_anchors, find_html_problems, find_markdown_problems
 
 CHECKOUT = Path(__file__).resolve().parents[2]
 
@@ -24,6 +25,19 @@ def test_markdown_links() -> None:
 
 def test_site_links(site: Path) -> None:
     assert find_html_problems(site) == []
+
+
+def test_links_from_galaxy_lead_to_the_site(site: Path) -> None:
+    collection = tree.refresh("galaxy-links")
+    converted = website.convert_for_galaxy(collection)
+    address = re.escape(website.read_url(CHECKOUT, "documentation"))
+    linking = set()
+    for source in (*converted, collection / "docs/docsite/links.yml", *collection.glob("plugins/modules/*.py")):
+        for path, anchor in re.findall(rf"{address}/([^\s)#]+)#?([^\s)]*)", source.read_text(encoding="utf-8")):
+            assert (site / path).is_file(), f"{source.name}: {path}"
+            assert not anchor or anchor in Page((site / path).read_text(encoding="utf-8")).ids, f"{path}#{anchor}"
+            linking.add(source.name)
+    assert linking >= {"README.md", "index.md", "links.yml", "pg_role_reconcile.py"}
 
 
 @pytest.mark.parametrize(

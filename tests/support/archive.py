@@ -14,7 +14,7 @@ RunResult = Callable[..., str]
 
 
 def build_archive(run: RunResult, collection: Path, output: Path) -> Path:
-    """Build the archive from a collection directory."""
+    """Build the archive from a collection directory, without converting its links as `make build` does."""
     run("ansible-galaxy", "collection", "build", "--output-path", output, cwd=collection)
     (archive,) = output.glob("*.tar.gz")
     return archive

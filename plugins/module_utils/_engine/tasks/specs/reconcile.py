@@ -23,8 +23,7 @@ MANIFEST_OPTIONS: Options = {
     "manifest": {
         "type": "raw",
         "description": [
-            "The desired roles, memberships, schemas and privileges. See C(docs/reference/manifest.md) in the"
-            " collection for the format.",
+            "The desired roles, memberships, schemas and privileges.",
             *MANIFEST_SOURCES,
             "Required unless O(databases) is set or O(reconciliation_mode=expired_only).",
         ],

@@ -13,8 +13,9 @@ from ...validation.options import Options
 #: The longest timeout, in seconds. PostgreSQL stores timeouts as signed 32-bit numbers of milliseconds.
 MAX_TIMEOUT = 2147483
 
-#: The paragraphs that describe the value of every ``manifest`` option.
+#: The paragraphs that describe the value of every ``manifest`` option. tools/generate.py completes the link.
 MANIFEST_SOURCES = (
+    "See L(the manifest reference,manifest.md) for the format, or C(docs/reference/manifest.md) in the collection.",
     "The value is the path of a YAML file, the path of a directory of such files, a dictionary of manifest sections, or"
     " a list of any of these. The items of a list are merged into one manifest.",
     "Files are read on the controller, relative to the playbook. They can be encrypted with Ansible Vault, and are not"

@@ -31,7 +31,7 @@ jobs:
           apt-get update
           apt-get install --yes --no-install-recommends npm
           git config --system --add safe.directory "$GITHUB_WORKSPACE"
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1  # v7.0.1
         with:
           persist-credentials: false
       - run: make ${{ inputs.make }}

@@ -72,6 +72,14 @@ def test_workflows_run_every_session_of_make_test_all() -> None:
     assert parts == sessions
 
 
+def test_workflows_pin_their_actions() -> None:
+    """The release workflow calls the others, and whoever controls an action can move its tags."""
+    text = "".join(path.read_text(encoding="utf-8") for path in (CHECKOUT / ".github/workflows").glob("*.yml"))
+    actions = re.findall(r"uses: (\w\S+)", text)
+    assert actions
+    assert [action for action in actions if not re.search(r"@[0-9a-f]{40}$", action)] == []
+
+
 def _read_version() -> str:
     match = re.search(r"^version: (\S+)$", (CHECKOUT / "galaxy.yml").read_text(encoding="utf-8"), re.M)
     assert match

@@ -2,7 +2,8 @@
 # Copyright (c) 2026, the pg_access.reconcile authors
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-# Attaches the archive to a draft release. A maintainer publishes it, as docs/contributing/release.md describes.
+# Publishes the documentation site, and attaches the archive to a draft release. A maintainer publishes the archive, as
+# docs/contributing/release.md describes.
 name: Release
 "on":
   push:
@@ -30,7 +31,36 @@ jobs:
           path: .build/dist/*.tar.gz
           include-hidden-files: true
 
-  # A separate job, so that the build tools never run with a token that can write.
+  build-site:
+    needs: build
+    # The site describes the latest release, and not a prerelease such as 2.0.0-rc1.
+    if: ${{ !contains(github.ref_name, '-') }}
+    runs-on: ubuntu-24.04
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1  # v7.0.1
+        with:
+          persist-credentials: false
+      - run: make docs
+      - uses: actions/upload-pages-artifact@fc324d3547104276b827a68afc52ff2a11cc49c9  # v5.0.0
+        with:
+          path: .build/docs/html
+
+  # These jobs are separate, so that the build tools never run with a token that can write.
+  publish-site:
+    needs: build-site
+    runs-on: ubuntu-24.04
+    timeout-minutes: 15
+    permissions:
+      pages: write
+      id-token: write
+    environment:
+      name: github-pages
+      url: ${{ steps.deployment.outputs.page_url }}
+    steps:
+      - id: deployment
+        uses: actions/deploy-pages@cd2ce8fcbc39b97be8ca5fce6e763baed58fa128  # v5.0.0
+
   draft:
     needs: build
     runs-on: ubuntu-24.04

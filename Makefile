@@ -15,7 +15,7 @@ BENCH_PART ?=
 export BENCH_PG BENCH_ROUNDS BENCH_SHAPES BENCH_SIZES BENCH_TOOLS
 
 .PHONY: help test test-rest test-all coverage lint units sanity playbooks server-tests generate mutants faults load fuzz bench docs build \
-	dev demo demo-server screenshot update-tools clean
+	ansible-devel dev demo demo-server screenshot update-tools clean
 
 help:
 	@echo "make test          run the linters, the unit tests and the smoke tests, in about ten minutes (JOBS=2)"
@@ -37,6 +37,7 @@ help:
 	@echo
 	@echo "On a schedule and before a release:"
 	@echo "make test-all      run all tests, in about three hours on two cores (PART=servers)"
+	@echo "make ansible-devel test with the development version of ansible-core, from GitHub"
 	@echo "make mutants       inject bugs and check that the tests catch them (MUTANTS='planner/ store/' PG=18)"
 	@echo "make faults        interrupt a run at every statement (PG=16,18)"
 	@echo "make load          start many runs concurrently (PG=16,18 LOAD_ROUNDS=40)"
@@ -52,7 +53,7 @@ test-rest test-all:
 coverage:
 	@$(NOX) -s coverage -- $(TESTS)
 
-dev lint sanity docs build:
+dev lint sanity docs build ansible-devel:
 	@$(NOX) -s $@
 
 units:

@@ -85,6 +85,9 @@ CORE_TESTS = (
     "tests/server/passwords/test_secrets.py::test_playbook_shows_and_keeps_no_password",
 )
 
+#: The development version of ansible-core, which no lock pins.
+DEVEL_CORE = "ansible-core @ https://github.com/ansible/ansible/archive/devel.tar.gz"
+
 #: The oldest supported release of psycopg, and the tests that `make test-rest` runs with it.
 OLDEST_PSYCOPG = "3.1.7"
 PSYCOPG_TESTS = (
@@ -275,6 +278,13 @@ def define_core_environment(core: CoreRelease) -> None:
 
 for core in RUNNABLE_CORES[:-1]:
     define_core_environment(core)
+
+
+@nox.session(name="core-devel", python=PYTHON, default=False)
+def core_devel(session: nox.Session) -> None:
+    """Install the test dependencies with the development version of ansible-core."""
+    install(session, "--group", "tests")
+    session.install("--reinstall-package", "ansible-core", DEVEL_CORE, env=toolchain.build_uv_variables())
 
 
 # Checks
@@ -575,6 +585,12 @@ for core in CORES:
         define_core_check(core)
     else:
         define_skipped_core_check(core)
+
+
+@check("ansible-devel", requires=("dev", "core-devel"), tiers=())
+def ansible_devel(session: nox.Session) -> None:
+    """Run the tests that depend on ansible-core with its development version."""
+    run_pytest(session, *CORE_TESTS, bin_directory=VENVS / "core-devel" / "bin")
 
 
 @check("coverage", tiers=())

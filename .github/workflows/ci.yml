@@ -7,6 +7,9 @@ name: CI
   push:
     branches: [main]
   pull_request:
+  schedule:
+    - cron: 43 3 * * 1
+  workflow_dispatch:
   workflow_call:
 permissions:
   contents: read
@@ -27,6 +30,13 @@ jobs:
     uses: ./.github/workflows/run-on-ubuntu.yml
     with:
       make: test-all PART=${{ matrix.session }}-${{ matrix.version }}
+
+  # Its failures come from other people's commits, so it blocks neither a pull request nor a release.
+  ansible-core-devel:
+    if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
+    uses: ./.github/workflows/run-on-ubuntu.yml
+    with:
+      make: ansible-devel
 
   postgresql:
     strategy:

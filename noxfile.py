@@ -527,6 +527,23 @@ def lint(session: nox.Session) -> None:
         raise CommandFailed
 
 
+@check("pipelines")
+def pipelines(session: nox.Session) -> None:
+    """Lint the pipelines for GitHub Actions and GitLab CI, including those of the examples."""
+    files = tree.list_files()
+    workflows = [name for name in files if Path(name).match(".github/workflows/*.y*ml")]
+    gitlab = [name for name in files if Path(name).match("*.gitlab-ci.yml")]
+    session.run(DEV / "check-jsonschema", "--builtin-schema", "vendor.github-workflows", *workflows)
+    gitlab_options = ("--builtin-schema", "vendor.gitlab-ci", "--data-transform", "gitlab-ci")
+    session.run(DEV / "check-jsonschema", *gitlab_options, *gitlab)
+    try:
+        actionlint = companions.fetch_actionlint(sys.stderr)
+    except companions.Unavailable as error:
+        record_skip(session, f"actionlint: {error}")
+        return
+    session.run(actionlint, "-shellcheck", DEV / "shellcheck", *workflows)
+
+
 @check("sanity", tiers=("rest",))
 def sanity(session: nox.Session) -> None:
     """Run the fast sanity tests of ansible-test, and import the modules with Python 3.9."""

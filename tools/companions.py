@@ -41,6 +41,10 @@ _PGROLES_VERSION = "0.15.0"
 #: The last release of ldap2pg that is written in Python. Version 6 is not in any package registry.
 _LDAP2PG_VERSION = "5.9"
 
+_ACTIONLINT_VERSION = "1.7.12"
+
+_MICROMAMBA_OPTIONS = ("--yes", "--quiet", "--override-channels", "--channel", "conda-forge")
+
 
 class Unavailable(Exception):
     """A program is not installed and cannot be fetched."""
@@ -135,11 +139,22 @@ def fetch_ldap2pg(log: TextIO) -> Path:
     program = directory / "bin" / "ldap2pg"
     with hold_lock("companion-ldap2pg"):
         if not program.is_file():
-            options = ("--yes", "--quiet", "--override-channels", "--channel", "conda-forge")
             packages = ("python=3.11", "pip", "psycopg2", "python-ldap", "pyyaml", "setuptools<81")
-            _run(log, "micromamba", "create", *options, "--prefix", directory, *packages)
+            _run(log, "micromamba", "create", *_MICROMAMBA_OPTIONS, "--prefix", directory, *packages)
             python = directory / "bin" / "python"
             _run(log, python, "-m", "pip", "install", "--quiet", "--no-deps", f"ldap2pg=={_LDAP2PG_VERSION}")
+    return program
+
+
+def fetch_actionlint(log: TextIO) -> Path:
+    """Return the path of actionlint, from conda-forge."""
+    directory = _DIRECTORY / f"actionlint-{_ACTIONLINT_VERSION}"
+    program = directory / "bin" / "actionlint"
+    with hold_lock("companion-actionlint"):
+        if not program.is_file():
+            _require_programs("micromamba")
+            package = f"actionlint=={_ACTIONLINT_VERSION}"
+            _run(log, "micromamba", "create", *_MICROMAMBA_OPTIONS, "--prefix", directory, package)
     return program
 
 

@@ -12,14 +12,15 @@ Sets of roles are bit masks (``RoleSet``).
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Collection, Iterable, Iterator, Mapping
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from dataclasses import replace
 from typing import Callable
 
-from ...access.changes import ATTRIBUTES, CONNECTION_LIMIT, AccessChange
+from ...access.changes import ATTRIBUTES, CONNECTION_LIMIT, INDIRECT, AccessChange
 from ...access.effective import EffectiveAccess
 from ...access.grants import GroupKey
 from ...access.planned import PlannedAccess
-from ...access.role_sets import AFTER_SET_ROLE, PUBLIC_BIT, RoleSet, list_bits
+from ...access.role_sets import AFTER_SET_ROLE, IMMEDIATE, PUBLIC_BIT, RoleSet, list_bits
 from ...common.display_names import join_roles, quote_name, quote_role
 from ...common.findings import Finding, join_names
 from ...common.grouping import select
@@ -42,10 +43,14 @@ from ..impact.effective import list_effective_facts, list_role_names
 from ..impact.grouping import Inventory, merge_facts
 from ..impact.impact import RoleMarks, mark_connected
 from ..impact.lines import MEMBERSHIP, PrivilegeLine
-from ..impact.wording import describe
+from ..impact.wording import describe, name_objects, name_privileges
 
 _OR_APPROVE = "or approve the plan as check mode shows"
 _MEMBERSHIP_HINT = f"Declare the memberships that the plan revokes, {_OR_APPROVE}."
+_VIEW_HINT = f"Declare the required privileges, including those of the view's owner, {_OR_APPROVE}."
+
+#: The summary names the views of this many findings.
+_MAX_VIEW_FINDINGS = 5
 
 #: Selects the roles for which a change of effective access trips a guard.
 _Selector = Callable[[AccessChange], RoleSet]
@@ -80,6 +85,8 @@ class AccessLossGuard:
         before = access.before
         self._database = before.state.server.database
 
+        self._logins = before.roles.logins | access.after.roles.logins
+        self._connecting = before.find_connecting() & access.after.find_connecting()
         self._connected = _to_role_set(before, sessions)
         self._connected_here = _to_role_set(before, (oid for oid, is_here in sessions.items() if is_here))
         self._code = _describe_code(routines, rule_tables or {})
@@ -125,7 +132,32 @@ class AccessLossGuard:
         problems += self._report(
             self._select_locked_out, "roles with privileges will be locked out", ", while other privileges remain"
         )
-        return problems + self._report_bare_memberships()
+        return problems + self._report_views() + self._report_bare_memberships()
+
+    def _report_views(self) -> list[Finding]:
+        """Return a problem for the views that stop working, with all the logins that can use them.
+
+        Such a view fails for superusers too, so it can trip the guard through one that never uses it.
+        """
+        before = self._access.before
+        superusers = before.roles.superusers[IMMEDIATE]
+        losses = []
+        for change in filter(_breaks_view, self._access.changes):
+            guarded = (self._select_undeclared(change) | self._select_in_use(change)) & self._find_able(change)
+            if guarded:
+                users = change.roles & (before.roles.logins | guarded) & ~superusers & ~self._exempt
+                losses.append(change._replace(roles=change.roles & PUBLIC_BIT or users or guarded))
+
+        only_superusers = frozenset(list_role_names(before.roles, superusers)).issuperset
+        problems = []
+        for line in self._summarize(losses, undeclared=0):
+            roles = () if only_superusers(line.roles) else line.roles
+            fact = f"{name_privileges(line)} {name_objects(line)} will fail for {join_roles(roles) or 'superusers'}"
+            message = "; ".join([fact, *self._describe_dependents(replace(line, roles=roles))])
+            role = roles[0] if len(roles) == 1 else None
+            problems.append(Finding(role=role, roles=roles, message=message, hint=_VIEW_HINT, code="unsafe_plan"))
+        brief = join_names([problem.message for problem in problems], most=_MAX_VIEW_FINDINGS, comma="; ")
+        return [replace(problem, brief=brief) for problem in problems]
 
     def _report_bare_memberships(self) -> list[Finding]:
         """Return a problem for the undeclared logins that lose a membership which conveys no privileges.
@@ -238,26 +270,29 @@ class AccessLossGuard:
         return problems
 
     def _summarize_losses(self, select_roles: _Selector) -> list[PrivilegeLine]:
-        before = self._access.before
-        after = self._access.after
-        logins = before.roles.logins | after.roles.logins
-        # A login that cannot connect has no use for privileges. If the plan locks it out, the loss of CONNECT counts.
-        can_use_privileges = ~logins | (before.find_connecting() & after.find_connecting())
-
         losses = []
         for change in self._access.changes:
             # No query depends on future objects or on a grant option.
-            if not change.lost or change.creator or change.grant_option:
+            if not change.lost or change.creator or change.grant_option or _breaks_view(change):
                 continue
-            roles = select_roles(change) & ~PUBLIC_BIT
-            if _concerns_objects(change):
-                roles &= logins if "CONNECT" in change.privileges else can_use_privileges
-            if roles:
+            if roles := select_roles(change) & self._find_able(change):
                 losses.append(change._replace(roles=roles))
+        return self._summarize(losses, self._undeclared)
+
+    def _find_able(self, change: AccessChange) -> RoleSet:
+        """Return the roles that have a use for the access, if they have it."""
+        if not _concerns_objects(change):
+            return ~PUBLIC_BIT
+        # A login that cannot connect has no use for privileges. If the plan locks it out, the loss of CONNECT counts.
+        roles = self._logins if "CONNECT" in change.privileges else ~self._logins | self._connecting
+        return roles & ~PUBLIC_BIT
+
+    def _summarize(self, losses: Sequence[AccessChange], undeclared: RoleSet) -> list[PrivilegeLine]:
         if not losses:
             return []
-        facts = list_effective_facts(losses, after.roles, self._undeclared)
-        return mark_connected(merge_facts(facts, Inventory(before.state)), after, self.get_marks())
+        after = self._access.after
+        facts = list_effective_facts(losses, after.roles, undeclared)
+        return mark_connected(merge_facts(facts, Inventory(self._access.before.state)), after, self.get_marks())
 
     def _describe_dependents(self, line: PrivilegeLine) -> Iterator[str]:
         """Yield a note on everything that depends on the lost access, other than the roles' own sessions."""
@@ -285,7 +320,7 @@ class AccessLossGuard:
         if line.form.kind == MEMBERSHIP:
             return _MEMBERSHIP_HINT
         if line.form.kind == "view":
-            return f"Declare the required privileges, including those of the view's owner, {_OR_APPROVE}."
+            return _VIEW_HINT
         if "LOGIN" not in line.privileges:
             return f"Declare the required privileges, {_OR_APPROVE}."
         login_key = self._login_keys.get(line.roles[0], "login")
@@ -351,6 +386,11 @@ class _IntendedLosses:
 def _covers(labels: set[str], change: AccessChange) -> bool:
     """Return whether the labels include every object of a change."""
     return labels.issuperset(change.names or [""]) and len(labels) >= change.object_count
+
+
+def _breaks_view(change: AccessChange) -> bool:
+    """Return whether roles keep a privilege on views, but can no longer use it."""
+    return change.lost and change.key.kind == "view" and change.qualifier == INDIRECT
 
 
 def _concerns_objects(change: AccessChange) -> bool:

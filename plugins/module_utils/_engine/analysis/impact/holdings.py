@@ -87,18 +87,18 @@ class Holdings:
             return 0
         return self.access.find_effective(level, GroupKey(form.kind, fact.schema or None), found[1], privilege)
 
-    def find_source(self, fact: Fact, name: str, privilege: str) -> PrivilegeSource | None:
-        """Return the longest-lasting source of a privilege that the fact's only role holds on the object ``name``.
+    def list_sources(self, fact: Fact, name: str, privilege: str) -> list[PrivilegeSource]:
+        """Return the known sources of a privilege that the fact's only role holds on the object ``name``.
 
-        Like ``has_table_privilege``, this ignores SET ROLE and USAGE on the schema. None means that no source is known.
+        The longest-lasting comes first. Like ``has_table_privilege``, this ignores SET ROLE and USAGE on the schema.
         """
         (role,) = fact.roles
         if fact.form.kind not in KINDS or fact.form.future or fact.form.grant_option:
-            return None
+            return []
         roles = self.access.roles
         bit = self.get_bit(role)
         if bit & roles.superusers[IMMEDIATE]:
-            return PrivilegeSource("as a superuser")
+            return [PrivilegeSource("as a superuser")]
 
         candidates = []
         # A privilege on the table includes its columns.
@@ -110,11 +110,11 @@ class Holdings:
                 if self.get_bit(holder) & found[1].holders[privilege]:
                     grant = Subject(fact.form.kind, holder, name, fact.schema, column, privilege)
                     candidates.append((min(until, self._find_expiry(grant)), holder))
-        if not candidates:
-            return None
-        until, holder = max(candidates)
-        phrase = "through another grant" if holder == role else f"through {quote_role(holder)}"
-        return PrivilegeSource(phrase, "" if until == _NEVER else format_timestamp(until))
+        sources = []
+        for until, holder in sorted(candidates, reverse=True):
+            phrase = "through another grant" if holder == role else f"through {quote_role(holder)}"
+            sources.append(PrivilegeSource(phrase, "" if until == _NEVER else format_timestamp(until)))
+        return sources
 
     def _find_expiry(self, grant: Subject) -> datetime:
         until = self._expiries.get(grant, _NEVER)

@@ -89,8 +89,15 @@ def _find_other_source(
 ) -> PrivilegeSource | None:
     """Return a source other than the statement's grant from which a role has a privilege before and after."""
     without, with_grant = (before, after) if fact.form.action is Action.GAIN else (after, before)
-    source = without.find_source(fact, name, privilege)
-    return source if source and with_grant.find_source(fact, name, privilege) else None
+    sources = without.list_sources(fact, name, privilege)
+    others = {source.phrase for source in with_grant.list_sources(fact, name, privilege)} if sources else set()
+    if not others:
+        return None
+    if fact.form.action is Action.LOSE:
+        return sources[0]
+    # The grant may be what keeps the role's access when the same plan removes its source.
+    lasting = [source for source in sources if source.phrase in others]
+    return lasting[0] if lasting else sources[0]._replace(until="this plan")
 
 
 def _index_by_target(effective: Iterable[Fact]) -> dict[object, list[Fact]]:

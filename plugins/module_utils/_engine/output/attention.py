@@ -35,7 +35,7 @@ def list_attention(lines: Sequence[PlanLine], *, applied: bool) -> list[Row]:
     urgent = _describe_dangers(attributes, applied=applied)
     urgent += [describe(line, applied=applied) for line in events if line.action is Action.PRIVILEGED]
     texts = _describe_settings([line for line in events if line.topic], applied=applied)
-    for same in group_by(on_objects, lambda line: line.objects[0].schema in ("", "pg_catalog")).values():
+    for same in group_by(on_objects, _get_kind_of_danger).values():
         texts += _limit(_describe_dangers(same, applied=applied))
     subject = f"every role (PUBLIC) {'gained' if applied else 'will gain'}"
     texts += _limit([f"{subject} {shorten(row.text, _LONGEST_LIST)}" for row in list_entries(of_public, None)])
@@ -50,6 +50,12 @@ def list_attention(lines: Sequence[PlanLine], *, applied: bool) -> list[Row]:
         if line.action is Action.LEFTOVER:
             rows.append(Row("!", describe(line, applied=applied), rank=Rank.LEFTOVER))
     return [*rows, *sorted(last, key=lambda row: len(row.text))]
+
+
+def _get_kind_of_danger(line: PrivilegeLine) -> str:
+    """Return the same value for all SECURITY DEFINER functions, whose dangers differ by owner."""
+    is_definer = line.form.kind == "function" and line.objects[0].schema != "pg_catalog"
+    return "" if is_definer else line.form.danger
 
 
 def _describe_dangers(lines: Sequence[PrivilegeLine], *, applied: bool) -> list[str]:

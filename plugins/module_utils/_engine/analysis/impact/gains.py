@@ -12,9 +12,10 @@ from collections import defaultdict
 from collections.abc import Iterable, Iterator
 
 from ...access.changes import INDIRECT
+from ...access.effective import NO_EFFECT
 from ...access.grants import TABLE_KINDS, GroupKey
 from ...access.obstacles import NO_POLICY
-from ...access.role_sets import IMMEDIATE, PUBLIC_BIT, RoleSet
+from ...access.role_sets import AFTER_SET_ROLE, IMMEDIATE, PUBLIC_BIT, RoleSet
 from ...common.display_names import quote_name, quote_role
 from ...common.grouping import group_by
 from .grouping import Fact
@@ -22,16 +23,20 @@ from .holdings import Holdings
 from .lines import ATTRIBUTE, Action, Form
 from .privileged import ATTRIBUTE_DANGERS, RESTRICTED_FEATURES
 
+_TRIGGERS = "create triggers that run as other roles"
+
 
 def classify_gains(facts: Iterable[Fact], before: Holdings, after: Holdings) -> list[Fact]:
     """Return the facts with ``danger``, ``ordinary`` and ``obstacle``, split wherever these differ."""
     classified = []
     for fact in facts:
-        if not fact.form.adds or fact.form.future:
+        if not fact.form.adds:
             classified.append(fact)
-            continue
-        for part in _mark_dangers(fact, before, after):
-            classified += _mark_obstacles(part, after)
+        elif fact.form.future:
+            classified += _mark_triggers(fact, after)
+        else:
+            for part in _mark_dangers(fact, before, after):
+                classified += _mark_obstacles(part, after)
     return classified
 
 
@@ -46,7 +51,27 @@ def _mark_dangers(fact: Fact, before: Holdings, after: Holdings) -> Iterator[Fac
         for marked, names in group_by(fact.names, lambda name: _mark_function(fact, name, before, after)).items():
             yield fact._replace(form=marked, names=tuple(names))
     else:
+        yield from _mark_triggers(fact, after)
+
+
+def _mark_triggers(fact: Fact, after: Holdings) -> Iterator[Fact]:
+    """Mark TRIGGER as dangerous, except for the roles that can act as the owner anyway."""
+    if "TRIGGER" not in fact.privileges or "TRIGGER" in NO_EFFECT.get(fact.form.kind, ()):
         yield fact
+        return
+
+    def get_owner(name: str) -> RoleSet:
+        if fact.form.future:
+            return after.get_bit(fact.qualifier) & ~PUBLIC_BIT
+        found = after.index(fact).get(name)
+        return found[1].owner if found else 0
+
+    for owner, names in group_by(fact.names, get_owner).items():
+        acting = after.access.roles.reach(AFTER_SET_ROLE, owner)
+        others = frozenset(role for role in fact.roles if not after.get_bit(role) & acting)
+        for roles, danger in ((fact.roles - others, ""), (others, _TRIGGERS)):
+            if roles:
+                yield fact._replace(form=fact.form._replace(danger=danger), roles=roles, names=tuple(names))
 
 
 def _mark_function(fact: Fact, name: str, before: Holdings, after: Holdings) -> Form:

@@ -8,9 +8,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections import defaultdict
+from collections.abc import Iterable, Sequence
+from typing import NamedTuple
 
-from ...common.findings import Finding, sort_findings
+from ...common.findings import Finding, join_names, sort_findings
 from ...common.privileges import PUBLIC_OID, is_predefined
 from ...model.acl import Acl
 from ...model.acl_lookup import AclLookup
@@ -24,6 +26,19 @@ from ...planner.diff.privileges.declarations import ComparedSubset, Subset
 #: them, because the role then keeps its access when PUBLIC loses it.
 _BASIC_PRIVILEGES = {"database": {"CONNECT", "TEMPORARY"}, "schema": {"USAGE"}}
 
+#: A warning about remaining access names this many objects.
+_MAX_OBJECTS = 5
+
+
+class _Remaining(NamedTuple):
+    """A privilege that an entry revokes or lets expire, and the chain through which the role keeps it."""
+
+    source: str
+    is_revoked: bool
+    role: str
+    privilege: str
+    through: str
+
 
 def warn_about_entries(policy: Policy, compared: Iterable[ComparedSubset], after: Snapshot) -> list[Finding]:
     """Return notes about redundant grants, and warnings about revocations that do not remove the access."""
@@ -31,6 +46,15 @@ def warn_about_entries(policy: Policy, compared: Iterable[ComparedSubset], after
     for group, schema, subset in compared:
         warnings.inspect(group, schema, subset)
     return warnings.finish()
+
+
+def _warn_about_remaining(remaining: _Remaining, labels: Sequence[str]) -> Finding:
+    source, is_revoked, role, privilege, through = remaining
+    access = f"{privilege} on {join_names(labels, most=_MAX_OBJECTS)}"
+    message = f'{source} expires, but role "{role}" will still have {access} through {through}'
+    if is_revoked:
+        message = f'{source} revokes {access}, but role "{role}" still has it through {through}'
+    return Finding.warning("access_remains", message, roles=[role], objects=labels)
 
 
 class _EntryWarnings:
@@ -46,7 +70,7 @@ class _EntryWarnings:
         # An entry can be redundant on one object and effective on another.
         self._redundant_sources: set[str] = set()
         self._effective_sources: set[str] = set()
-        self._remaining_access: set[Finding] = set()
+        self._remaining_access: dict[_Remaining, set[str]] = defaultdict(set)
         self._owner_warnings: set[Finding] = set()
 
     def inspect(self, group: ObjectGroup, schema: str | None, subset: Subset) -> None:
@@ -57,13 +81,13 @@ class _EntryWarnings:
         self._record_redundant_grants(group, subset.declared.grantees, held)
         # The export revokes USAGE on sequences only to cancel the USAGE that INSERT implies.
         if group.kind != "sequence":
-            for grantee, wanted in subset.declared.grantees.items():
+            for grantee in subset.declared.grantees:
                 if grantee != PUBLIC_OID:
-                    self._record_remaining_access(group, grantee, wanted, held)
+                    self._record_remaining_access(group, schema, subset, grantee, held)
         self._record_revoke_from_owner(group, schema, subset)
 
     def finish(self) -> list[Finding]:
-        warnings = set(self._remaining_access)
+        warnings = {_warn_about_remaining(key, sorted(labels)) for key, labels in self._remaining_access.items()}
         for source in self._redundant_sources - self._effective_sources:
             warnings.add(
                 Finding.info(
@@ -86,8 +110,11 @@ class _EntryWarnings:
                 else:
                     self._effective_sources.update(sources)
 
-    def _record_remaining_access(self, group: ObjectGroup, grantee: int, wanted: DesiredPrivileges, held: Acl) -> None:
+    def _record_remaining_access(
+        self, group: ObjectGroup, schema: str | None, subset: Subset, grantee: int, held: Acl
+    ) -> None:
         """Record the revoked or expiring privileges that a role also has through PUBLIC or a group."""
+        wanted = subset.declared.grantees[grantee]
         revocations = self._list_revocations(wanted)
         if not revocations:
             return
@@ -99,12 +126,11 @@ class _EntryWarnings:
                 continue
             chain = chains.get(holders[0]) or holders[:1]
             through = " > ".join(snapshot.ref(oid).name for oid in chain)
-            role = snapshot.ref(grantee).name
-            if privilege in wanted.absent:
-                warning = f'{source} revokes {privilege}, but role "{role}" still has it through {through}'
-            else:
-                warning = f'{source} expires, but role "{role}" will still have {privilege} through {through}'
-            self._remaining_access.add(Finding.warning("access_remains", warning, roles=[role]))
+            key = _Remaining(source, privilege in wanted.absent, snapshot.ref(grantee).name, privilege, through)
+            prefix = f"{group.kind.replace('_', ' ')} {'' if schema is None else f'{schema}.'}"
+            suffix = "" if group.column is None else f" ({group.column})"
+            for item in subset.objects or group.members.objects():
+                self._remaining_access[key].add(prefix + item.label + suffix)
 
     def _prevents_direct_grant(
         self, group: ObjectGroup, grantee: int, wanted: DesiredPrivileges, privilege: str

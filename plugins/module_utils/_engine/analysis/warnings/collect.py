@@ -18,7 +18,7 @@ from .children import warn_about_future_children, warn_about_row_security
 from .entries import warn_about_entries
 from .global_defaults import report_global_defaults
 from .permitted import note_permitted_privileges
-from .roles import collect_plan_warnings, note_expired_passwords
+from .roles import collect_plan_warnings
 from .triggers import report_remaining_triggers
 
 
@@ -36,5 +36,4 @@ def add_warnings(decision: Decision, scope: Scope) -> Decision:
     findings += warn_about_entries(decision.desired, differences.comparison.compared, after)
     findings += note_permitted_privileges(decision.desired, after, scope, differences.comparison.declarations)
     findings += report_remaining_triggers(before, after, scope.schemas)
-    findings += note_expired_passwords(decision.desired, before)
     return replace(decision, plan=replace(plan, findings=tuple(findings)))

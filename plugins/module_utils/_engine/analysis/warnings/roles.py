@@ -21,7 +21,7 @@ from ...common.privileges import PUBLIC, is_provider
 from ...common.timestamps import format_timestamp
 from ...model.changes import AlterRole, Change, CreateRole, CreateSchema, DropOwned, DropRole, SkippedChange
 from ...model.policy import Policy
-from ...model.snapshot import Role, Snapshot
+from ...model.snapshot import Snapshot
 from ...planner.diff.filters import is_specifically_ignored
 
 #: How long before ``password_valid_until`` the warnings start.
@@ -49,7 +49,7 @@ def collect_plan_warnings(
     warnings += _warn_about_creators(policy, after)
     warnings += _warn_about_last_admin(changes, before)
     warnings += _warn_about_omitted_attributes(changes)
-    warnings += _warn_about_password_expiry(policy, before)
+    warnings += _warn_about_password_expiry(changes, policy, before)
     warnings += warn_about_drop_owned(changes)
     warnings += _warn_about_skipped_retirements(skipped_drops)
     return warnings
@@ -137,9 +137,11 @@ def _warn_about_omitted_attributes(changes: Sequence[Change]) -> list[Finding]:
     return warnings
 
 
-def _warn_about_password_expiry(policy: Policy, snapshot: Snapshot) -> list[Finding]:
-    """Warn about each declared ``password_valid_until`` that has passed or is near, by the server's clock."""
+def _warn_about_password_expiry(changes: Sequence[Change], policy: Policy, snapshot: Snapshot) -> list[Finding]:
+    """Warn about each declared ``password_valid_until`` that is near, or that the plan sets although it has passed."""
     now = snapshot.server.clock
+    created = {change.role.name for change in select(changes, CreateRole)}
+    altered = {change.role.name for change in select(changes, AlterRole) if "valid_until" in change.attributes}
     warnings = []
     for role in policy.roles.values():
         if role.until is not None or role.expired:
@@ -147,40 +149,16 @@ def _warn_about_password_expiry(policy: Policy, snapshot: Snapshot) -> list[Find
         valid_until = role.attributes.get("valid_until")
         if not isinstance(valid_until, datetime) or valid_until > now + EXPIRY_NOTICE:
             continue
-        existing = snapshot.roles.get(snapshot.role_oid(role.name) or 0)
-        if existing is not None and _stays_expired(existing, policy, now):
-            continue  # note_expired_passwords reports it.
         subject = f'password_valid_until of role "{role.name}" ({format_timestamp(valid_until)})'
-        if valid_until <= now:
-            # A new role, such as one that an export rebuilds, loses nothing.
-            report = Finding.info if existing is None else Finding.warning
-            warnings.append(report("password_expiry", f"{subject} is in the past", roles=[role.name]))
-        else:
+        if valid_until > now:
             warnings.append(
                 Finding.warning("password_expiry", f"{subject} is less than 14 days away", roles=[role.name])
             )
+        elif role.name in created or role.name in altered:
+            # A new role, such as one that an export rebuilds, loses nothing.
+            report = Finding.info if role.name in created else Finding.warning
+            warnings.append(report("password_expiry", f"{subject} is in the past", roles=[role.name]))
     return warnings
-
-
-def note_expired_passwords(policy: Policy, snapshot: Snapshot) -> list[Finding]:
-    """Return a note that names the roles whose passwords had expired before the plan, as the manifest declares."""
-    now = snapshot.server.clock
-    names = sorted(role.name for role in snapshot.roles.values() if _stays_expired(role, policy, now))
-    if not names:
-        return []
-    return [
-        Finding.info(
-            "password_expiry", f"roles whose password_valid_until is in the past: {join_names(names)}", roles=names
-        )
-    ]
-
-
-def _stays_expired(role: Role, policy: Policy, now: datetime) -> bool:
-    declared = policy.roles.get(role.name)
-    if declared is None or declared.until is not None or declared.expired:
-        return False
-    valid_until = declared.attributes.get("valid_until")
-    return isinstance(valid_until, datetime) and valid_until == role.valid_until and valid_until <= now
 
 
 def warn_about_drop_owned(changes: Iterable[object]) -> list[Finding]:

@@ -12,10 +12,13 @@ from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any, NamedTuple
 
+from ..common.display_names import format_count
 from ..common.escaping import escape_invisible
 from ..common.findings import join_names
+from ..common.grouping import group_by
+from ..common.privileges import KINDS, is_system_schema
 from ..model.snapshot import PUBLIC_REF
-from .model import BY_PUBLIC, DIRECT, EVERYTHING, OWNER, OWNS, SUPERUSER
+from .model import ABSENT, BY_PUBLIC, DIRECT, EVERYTHING, GROUP, OWNER, OWNS, SUPERUSER, UNDECLARED
 
 _MAX_ROWS = 100
 
@@ -49,8 +52,12 @@ def format_explanations(items: Sequence[_Item], roles: Sequence[str], *, by_obje
             superusers.append(item["role"])
 
     tables: dict[str, dict[_Row, list[str]]] = defaultdict(dict)
-    for item in _omit_implied_by_public(items, roles):
+    built_in: dict[str, list[_Item]] = defaultdict(list)
+    for item in _omit_implied_by_ownership(list(_omit_implied_by_public(items, roles))):
         if item["role"] in superusers:
+            continue
+        if _is_built_in(item):
+            built_in[item["role"]].append(item)
             continue
         title, subject = _choose_title(item, by_object=by_object)
         source = _describe_source(item)
@@ -58,6 +65,8 @@ def format_explanations(items: Sequence[_Item], roles: Sequence[str], *, by_obje
             source += f": {_describe_status(item)}"
         row = _Row(f"  {subject}", source, _describe_unusable(item))
         tables[title].setdefault(row, []).append(_describe_privilege(item))
+    for role, same in built_in.items():
+        tables[role][_Row("  built-in privileges", "granted to PUBLIC", "")] = [_count_built_in(same)]
 
     lines = []
     for title, table in tables.items():
@@ -83,6 +92,38 @@ def _omit_implied_by_public(items: Sequence[_Item], roles: Sequence[str]) -> Ite
             if of_public in ([], item["unusable"]):
                 continue
         yield item
+
+
+def _omit_implied_by_ownership(items: Sequence[_Item]) -> Iterator[_Item]:
+    """Omit the privileges that a role has through groups on the objects whose owner's privileges it has anyway."""
+
+    def identify(item: _Item) -> tuple[Any, ...]:
+        return item["role"], _describe_object(item), *item["objects"], item["parent_of"]
+
+    owned = {identify(item) for item in items if item["privilege"] == OWNS and item["set_role"] is None}
+    return (item for item in items if item["source"] != GROUP or identify(item) not in owned)
+
+
+def _is_built_in(item: _Item) -> bool:
+    """Return whether a role has a privilege that PostgreSQL grants to PUBLIC by default, and that no apply revokes."""
+    if item["source"] != BY_PUBLIC or item["role"] == PUBLIC_REF.name or item["status"] in (ABSENT, UNDECLARED):
+        return False
+    kind = item["object"]["type"]
+    if kind == "schema":
+        is_initial = all(name == "public" or is_system_schema(name) for name in item["objects"])
+        return is_initial and item["privilege"] == "USAGE"
+    return item["privilege"] in KINDS[kind].public
+
+
+def _count_built_in(items: Sequence[_Item]) -> str:
+    """Return a phrase such as ``CONNECT on 1 database; USAGE on 3 schemas, 2 languages``."""
+    privileges = defaultdict(list)
+    for privilege, same in group_by(items, lambda item: item["privilege"]).items():
+        counts = []
+        for kind, of_kind in group_by(same, lambda item: item["object"]["type"]).items():
+            counts.append(format_count(sum(item["count"] for item in of_kind), kind.replace("_", " ")))
+        privileges[", ".join(counts)].append(privilege)
+    return "; ".join(f"{', '.join(names)} on {objects}" for objects, names in privileges.items())
 
 
 def _choose_title(item: _Item, *, by_object: bool) -> tuple[str, str]:

@@ -65,6 +65,7 @@ def list_rows(
     body: Body,
     expired: Sequence[str],
     remaining: Iterable[Row],
+    has_files: bool,
     most: int = MAX_LISTED_NAMES,
 ) -> list[Row]:
     """Return the rows between the header and the footer.
@@ -74,10 +75,13 @@ def list_rows(
         body: The rendered plan lines.
         expired: The manifest entries that have expired.
         remaining: The rows about skipped changes, notes and temporary memberships.
+        has_files: Whether the controller writes the database's reports, which include its backlog.
         most: The maximum number of names in a line about remaining differences.
     """
     rows = list(body.rows)
-    for text in _describe_remaining(result, most):
+    if result["counts"]["suppressed_revokes"]:
+        rows.append(Row("=", _describe_backlog(result, has_files, most)))
+    for text in _describe_missing_objects(result, most):
         rows.append(Row("=", text))
     if expired:
         rows.append(
@@ -125,19 +129,13 @@ def _describe_review(result: Mapping[str, Any]) -> str:
     return text + "."
 
 
-def _describe_remaining(result: Mapping[str, Any], most: int) -> Iterator[str]:
-    """Describe the differences from the manifest that remain after the plan."""
-    if result["counts"]["suppressed_revokes"]:
-        yield _describe_backlog(result, most)
-    yield from _describe_missing_objects(result, most)
-
-
-def _describe_backlog(result: Mapping[str, Any], most: int) -> str:
+def _describe_backlog(result: Mapping[str, Any], has_files: bool, most: int) -> str:
     counts: Mapping[str, int] = result["counts"]["suppressed_revokes"]
     phrases = []
     for role in sorted(counts, key=lambda role: (-counts[role], role)):
         phrases.append(f"{quote_role(role)} keeps {format_count(counts[role], 'undeclared privilege')}")
-    return f"{join_names(phrases, most=most)} (see suppressed_revokes)"
+    place = f"see {result['server']['database']}-backlog.yml in output_dir" if has_files else "listed with --diff"
+    return f"{join_names(phrases, most=most)} ({place})"
 
 
 def _name_missing_object(target: Mapping[str, Any]) -> str:

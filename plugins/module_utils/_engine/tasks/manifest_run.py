@@ -180,12 +180,14 @@ class ManifestRun(DatabaseRun):
         """Set the database's result, and collect its report data."""
         options = self.options
         history = self._read_history(store, outcome)
-        result = DatabaseResult(db, [*self.preliminary, outcome], self.problems, diff=self._task.request.diff)
+        has_files = options.report and outcome.desired.part.has_local_objects
+        outcomes = [*self.preliminary, outcome]
+        result = DatabaseResult(db, outcomes, self.problems, diff=self._task.request.diff, has_files=has_files)
         result.add_temporary_access()
         self.rendered = result
         self.result = result.values
 
-        if not (options.report and outcome.desired.part.has_local_objects):
+        if not has_files:
             return
         try:
             from ..report.build import build_report

@@ -51,19 +51,29 @@ class DatabaseResult:
         outcomes: Its preliminary transactions, followed by the main one.
         problems: Why the task fails after these transactions.
         diff: Whether to include a diff.
+        has_files: Whether the controller writes the database's reports.
 
     Attributes:
         values: The return values. ``summary`` has the header and the plan, but not the remaining temporary access.
         statement_count: The number of statements, even if ``values`` is truncated.
     """
 
-    def __init__(self, db: Database, outcomes: Sequence[Outcome], problems: Sequence[Finding], *, diff: bool) -> None:
+    def __init__(
+        self,
+        db: Database,
+        outcomes: Sequence[Outcome],
+        problems: Sequence[Finding],
+        *,
+        diff: bool,
+        has_files: bool = False,
+    ) -> None:
         *preliminary, main = outcomes
         outcomes = [outcome for outcome in preliminary if outcome.changed or outcome.plan.leftovers] + [main]
         self._redactor = db.journal.redactor
         self._applied = not db.settings.check_mode
         self._lines = self._collect_lines(outcomes, problems)
         self._outcomes = outcomes
+        self._has_files = has_files
         self._body = render(self._lines, outcomes, applied=self._applied, limit=MAX_SUMMARY_LENGTH)
         self._expired = main.desired.expired_entries
         self._remaining = list_remaining_rows(main.plan, main.snapshot, complete=False)
@@ -92,9 +102,8 @@ class DatabaseResult:
 
     def list_own_rows(self) -> list[Row]:
         """Return the summary without its header and footer, as a section in that of several databases."""
-        rows = list_rows(
-            self.values, self._body, self._expired, [*self._remaining, *list_temporary_access(self.values)]
-        )
+        remaining = [*self._remaining, *list_temporary_access(self.values)]
+        rows = list_rows(self.values, self._body, self._expired, remaining, self._has_files)
         return rows if self._body.notice is None else [Row("!", self._body.notice), *rows]
 
     def list_all_rows(self) -> list[Row]:
@@ -102,7 +111,8 @@ class DatabaseResult:
         body = render(self._lines, self._outcomes, applied=self._applied)
         main = self._outcomes[-1]
         remaining = list_remaining_rows(main.plan, main.snapshot, complete=True)
-        rows = self._add_footer(list_rows(self.values, body, self._expired, remaining, most=sys.maxsize), None)
+        rows = list_rows(self.values, body, self._expired, remaining, self._has_files, most=sys.maxsize)
+        rows = self._add_footer(rows, None)
         self._redactor.allow(lambda: [escape_invisible(row.text) for row in rows])
         return [*rows, *list_temporary_access(self.values)]
 
@@ -114,7 +124,7 @@ class DatabaseResult:
         return collect_lines(outcomes, masked)
 
     def _format_summary(self, temporary_access: Sequence[Row]) -> list[str]:
-        rows = list_rows(self.values, self._body, self._expired, [*self._remaining, *temporary_access])
+        rows = list_rows(self.values, self._body, self._expired, [*self._remaining, *temporary_access], self._has_files)
         return [self._header, *map(str, self._add_footer(rows, self._body.notice))]
 
     def _add_footer(self, rows: Sequence[Row], notice: str | None) -> list[Row]:

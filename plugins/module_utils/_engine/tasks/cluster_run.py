@@ -499,7 +499,9 @@ def _include_cluster_part(applied: Outcome, preview: _Preview) -> Outcome:
     if cluster is None or not ((cluster.changes or cluster.state_changes) and applied.changed):
         return applied
     planned = preview.outcome
-    findings = tuple(dict.fromkeys((*planned.findings, *applied.findings)))
+    # A hint can differ once the cluster part has created its roles.
+    by_subject = {replace(finding, hint=None): finding for finding in (*planned.findings, *applied.findings)}
+    findings = tuple(by_subject.values())
     return replace(applied, impact=planned.impact, verdict=planned.verdict, digest=planned.digest, findings=findings)
 
 

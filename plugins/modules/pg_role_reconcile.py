@@ -485,6 +485,7 @@ access_changes:
         - V(privileged) is a new way to act as a privileged role. The change that opens it has an item of its own.
         - V(unlisted) is a loss in an unlisted schema or an undeclared group, with C(complete). It has an item of its own too.
         - V(leftover) is undeclared access that stays, because the admin login cannot remove it.
+        - V(drift) is a database that does not belong to its C(database_owner), which no run corrects.
         - In check mode, V(failure) is a reason why an apply would fail, and V(guard) is a guard finding.
       type: str
       sample: lose
@@ -501,6 +502,7 @@ access_changes:
         - The other change that this one follows from, or null. V(group) means that a group of the roles gains the same access,
           V(membership) that they join a group that has it, and V(transfer) that the objects get a new owner.
           V(login) means that the roles already have the access, and can log in again.
+          V(creation) means that every new database offers the access.
       type: str
       sample: group
     redundant:

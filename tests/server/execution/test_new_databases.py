@@ -136,7 +136,8 @@ def test_other_owner_is_drift_and_its_remedy_works(db: Database, whole_cluster: 
     result = run(check=True)
     assert not describe_failed_check(result) and describe_failed_check(result, drift=True)
     (finding,) = result.find_findings("database_owner_differs")
-    assert any(finding["message"] in line for line in result.summary)
+    assert [finding["message"] in line for line in result.needs_attention] == [True]
+    assert sum(finding["message"] in line for line in result.summary) == 1
     db.sql(finding["message"].partition("run: ")[2])
     assert not describe_failed_check(run(check=True), drift=True)
 

@@ -21,6 +21,7 @@ from ..common.privileges import ACCESS_ATTRIBUTES
 from ..model.changes import Change, Plan, describe_changes
 from ..model.effects import Effect, PropertyEffect, RoleEffect, SchemaEffect, TransferEffect
 from ..model.snapshot import Snapshot
+from ..planner.diff.databases import OWNER_DIFFERS
 from .reason_labels import REASON_LABELS
 from .rows import Row, shorten
 
@@ -47,8 +48,10 @@ _REMEDIES = {
 
 def list_remaining_rows(plan: Plan, before: Snapshot, *, complete: bool) -> list[Row]:
     """Return the rows for a plan's notes and skipped changes. Unless ``complete``, long lists are shortened."""
-    notes = [note.complete_text if complete else note.text for note in plan.findings if note.severity == INFO]
-    rows = _limit([Row("=", note) for note in notes], "findings", complete=complete)
+    # The owner of the database has a line under "Needs attention".
+    notes = [note for note in plan.findings if note.severity == INFO and note.code != OWNER_DIFFERS]
+    rows = [Row("=", note.complete_text if complete else note.text) for note in notes]
+    rows = _limit(rows, "findings", complete=complete)
     for reason, skipped in sorted(group_by(plan.skipped, lambda item: item.reason).items()):
         changes = select([item.change for item in skipped if not item.drift], Change)
         if reason == "extension":

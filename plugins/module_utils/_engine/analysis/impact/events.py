@@ -36,9 +36,11 @@ from ...model.effects import (
     SchemaEffect,
     TransferEffect,
 )
+from ...model.memberships import find_inheriting
 from ...model.snapshot import Snapshot
 from ...model.terminations import plan_terminations
 from .lines import DROPPED, NEW, Action, EventLine, Tenses
+from .openings import index_members
 from .owners import list_transfers
 from .settings import SettingFacts
 from .wording import join_schemas
@@ -69,7 +71,7 @@ def list_events(changes: Sequence[Change], snapshot: Snapshot, settings: Setting
         *_list_terminations(changes, snapshot),
         *_list_temporary_memberships(select(effects, MembershipEffect)),
         *_list_retirements(select(effects, RetirementEffect), snapshot),
-        *_list_shared_transfers(select(effects, RetirementEffect)),
+        *_list_shared_transfers(select(effects, RetirementEffect), snapshot),
         *list_transfers(select(effects, TransferEffect), snapshot),
     ]
 
@@ -193,10 +195,9 @@ def _format_attribute(value: object) -> str:
 
 
 def _describe_database(effect: DatabaseEffect) -> EventLine:
-    """Return the line, which needs attention, because the database may have been dropped or renamed by mistake."""
     subject = f"database {quote_name(effect.name)}"
     predicate = _passive(f"created with owner {quote_role(effect.owner)}")
-    line = EventLine(Action.CREATE, subject, predicate, (effect.owner,), "database", (effect.name,), dangerous=True)
+    line = EventLine(Action.CREATE, subject, predicate, (effect.owner,), "database", (effect.name,))
     return _in_blocks(line, f"ownership of new {subject}")
 
 
@@ -266,14 +267,21 @@ def _list_retirements(retirements: Sequence[RetirementEffect], snapshot: Snapsho
                 yield from _describe_drop_owned(effect, own, sorted(names))
 
 
-def _list_shared_transfers(retirements: Sequence[RetirementEffect]) -> Iterator[EventLine]:
+def _list_shared_transfers(retirements: Sequence[RetirementEffect], snapshot: Snapshot) -> Iterator[EventLine]:
     """Yield one line for each role whose databases, tablespaces or subscriptions get a new owner."""
     transfers = {(effect.role.name, effect.new_owner, effect.shared) for effect in retirements if effect.shared}
+    if not transfers:
+        return
+    index = index_members(snapshot, {})
     for old, new, shared in sorted(transfers):
         objects = ", ".join(shared)
+        owner = snapshot.role_oid(new) or 0
+        members = sorted(snapshot.ref(oid).name for oid in find_inheriting(index, {owner}) - {owner})
         owners = f"from {quote_role(old)} to {quote_role(new)}"
+        if members:
+            owners += f" (members: {join_roles(members)})"
         predicate = Tenses(f"will change {owners}", f"changed {owners}")
-        line = EventLine(Action.ALTER, f"{objects}: owner", predicate, (old, new), dangerous=True)
+        line = EventLine(Action.ALTER, f"{objects}: owner", predicate, (old, new, *members), dangerous=True)
         yield replace(line, entry=f"replaces {quote_role(old)} as the owner of {objects}", blocks=(new,))
 
 

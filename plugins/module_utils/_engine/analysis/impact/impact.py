@@ -18,9 +18,9 @@ from datetime import datetime
 from ...access.authentication import AuthenticationChange
 from ...access.changes import AccessChange
 from ...access.effective import EffectiveAccess
-from ...access.role_sets import RoleSet
+from ...access.role_sets import IMMEDIATE, RoleSet
 from ...common.grouping import select
-from ...common.privileges import KINDS
+from ...common.privileges import KINDS, PUBLIC
 from ...model.changes import Change, describe_changes
 from ...model.records import Subject
 from ...model.snapshot import Snapshot
@@ -112,7 +112,7 @@ def assess_impact(
     logins = before.roles.logins | after.roles.logins
     access_changes = omit_implied_by_public(_omit_new_logins(access_changes, sides), logins, grantees)
     shown, without_creators = omit_creators(access_changes, sides, (*preceding, *changes))
-    effective = list_effective_facts(shown, after.roles, marks.undeclared)
+    effective = list_effective_facts(_omit_superusers(shown, after), after.roles, marks.undeclared)
     old = Holdings(before, expiries)
     new = Holdings(after, expiries)
     causes = CauseFinder(effects, new, without_creators)
@@ -153,6 +153,17 @@ def list_plan_lines(changes: Sequence[Change], before: Snapshot, impact: Impact)
     # Effective access is compared only in the connected database.
     elsewhere = list_statement_facts(describe_changes(change for change in changes if change.database is not None))
     return [*impact.lines, *merge_facts(elsewhere), *list_events(changes, before, impact.settings)]
+
+
+def attribute_to_creation(lines: Iterable[PlanLine]) -> tuple[PlanLine, ...]:
+    """Return the lines of a new database with a cause for PUBLIC's USAGE on schema ``public``, which is routine."""
+    attributed = []
+    for line in lines:
+        if isinstance(line, PrivilegeLine) and line.form == Form(Action.GAIN, "schema"):
+            if (line.roles, line.privileges, line.objects[0].names) == ((PUBLIC,), ("USAGE",), ("public",)):
+                line = replace(line, form=line.form._replace(cause=Cause.CREATION))
+        attributed.append(line)
+    return tuple(attributed)
 
 
 def list_inheriting(lines: Iterable[PlanLine]) -> frozenset[str]:
@@ -206,6 +217,17 @@ def _omit_new_logins(
             result.append(change._replace(roles=change.roles & surviving))
         else:
             result.append(change)
+    return result
+
+
+def _omit_superusers(changes: Iterable[AccessChange], access: EffectiveAccess) -> list[AccessChange]:
+    """Name only the other roles for which a view starts or stops working, if there are any."""
+    superusers = access.roles.superusers[IMMEDIATE]
+    result = []
+    for change in changes:
+        if change.key.kind == "view":
+            change = change._replace(roles=change.roles & ~superusers or change.roles)
+        result.append(change)
     return result
 
 

@@ -40,6 +40,8 @@ class Action(str, Enum):
     #: Another line's loss is in a schema or a group that only ``complete`` makes managed.
     UNLISTED = "unlisted"
     LEFTOVER = "leftover"
+    #: A difference from the manifest that no plan corrects.
+    DRIFT = "drift"
     GUARD = "guard"
     FAILURE = "failure"
 
@@ -56,6 +58,8 @@ class Cause(str, Enum):
     TRANSFER = "transfer"
     #: The roles already have the access, and can log in again.
     LOGIN = "login"
+    #: The database is created, and every new database offers this access.
+    CREATION = "creation"
 
 
 class Form(NamedTuple):
@@ -157,7 +161,8 @@ class PrivilegeLine:
         form = self.form
         if form.cause is Cause.LOGIN:
             return False  # A privileged login has a line of its own.
-        return bool(form.danger) or (form.adds and PUBLIC in self.roles and not form.ordinary)
+        is_routine = form.ordinary or form.cause is Cause.CREATION
+        return bool(form.danger) or (form.adds and PUBLIC in self.roles and not is_routine)
 
     @property
     def lost(self) -> bool:

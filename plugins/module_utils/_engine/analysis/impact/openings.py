@@ -19,7 +19,7 @@ from ...access.authentication import AuthenticationChange
 from ...common.display_names import join_roles, pluralize, quote_name, quote_role
 from ...common.grouping import group_by, select
 from ...common.timestamps import AFTER_RANGE, INFINITY, is_past
-from ...model.changes import AddMember, AlterRole, Change, Plan, SetSecurityLabel
+from ...model.changes import AddMember, AlterRole, Change, CreateDatabase, Plan, SetSecurityLabel
 from ...model.memberships import find_inheriting, omit_creator_rows
 from ...model.parts import Part
 from ...model.policy import TemporaryAccessPolicy
@@ -172,7 +172,9 @@ def list_privileged_lines(
     openings += _list_transfers(before, after, new_owners)
     policies = _update_policies(policies, plan.state_changes)
     roles = PrivilegedRoles(after, policies)
-    members = _index_members(after, policies)
+    members = index_members(after, policies)
+    creations = select(plan.changes, CreateDatabase)
+    founded = _find_founded_powers(after) if creations else set()
     stated: dict[str, frozenset[str]] = defaultdict(frozenset)
     for line in select(known, PrivilegeLine):
         if line.form.danger:
@@ -185,7 +187,7 @@ def list_privileged_lines(
 
     @cache
     def select_shown(offered: frozenset[Power], usable: frozenset[Power], omitted: Set[str]) -> frozenset[Power]:
-        powers = (power for power in select_strongest(offered & usable) if power.name not in omitted)
+        powers = (power for power in select_strongest((offered & usable) - founded) if power.name not in omitted)
         return frozenset(power for power in powers if (part.has_local_objects if power.local else part.has_roles))
 
     exposed: _Exposed = defaultdict(set)
@@ -199,7 +201,39 @@ def list_privileged_lines(
         if shown := select_shown(offered, usable, stated[opening.role] if opening.group else frozenset()):
             names = add_members(role) if opening.group or opening.powers else frozenset({opening.role})
             exposed[Opening("", opening.kind, opening.group), shown].add(names)
-    return _describe(_fold(exposed))
+    lines = _describe(_fold(exposed))
+    for creation in creations:
+        lines += _describe_creation(creation, after, members)
+    return lines
+
+
+def _find_founded_powers(after: Snapshot) -> set[Power]:
+    """Return what only the owner of a new database owns in it, such as the template's schema ``public``."""
+    by_owner = group_by(list_owners(after), lambda item: item[0] == after.database.owner)
+    own = {power for _owner, power in by_owner.get(True, ()) if power.local}
+    return own - {power for _owner, power in by_owner.get(False, ())}
+
+
+def _describe_creation(creation: CreateDatabase, after: Snapshot, members: Mapping[int, list[int]]) -> list[EventLine]:
+    """Return a line if a role that the plan does not create can act as the owner of a new database.
+
+    If that is the owner itself, the database may have been dropped or renamed by mistake. The admin login must be a
+    member to create the database, so it does not count as one.
+    """
+    others = defaultdict(set, {group: set(direct) for group, direct in members.items()})
+    for row in after.memberships:  # A declared membership can resemble that of a role's creator.
+        others[row.group].add(row.member)
+    for direct in others.values():
+        direct -= after.running_as
+    existing = tuple(sorted(after.ref(oid).name for oid in find_inheriting(others, {creation.owner.oid}) if oid > 0))
+    if not existing:
+        return []
+    text = f"act as its owner: {join_roles(existing)}"
+    predicate = Tenses(
+        f"will be created, and existing roles will be able to {text}", f"was created, and existing roles can {text}"
+    )
+    subject = f"database {quote_name(creation.name)}"
+    return [EventLine(Action.PRIVILEGED, subject, predicate, existing, "database", (creation.name,), dangerous=True)]
 
 
 def _update_policies(
@@ -209,7 +243,7 @@ def _update_policies(
     return {group: policy for group, policy in policies.items() if policy is not None}
 
 
-def _index_members(state: Snapshot, policies: Mapping[str, TemporaryAccessPolicy]) -> dict[int, list[int]]:
+def index_members(state: Snapshot, policies: Mapping[str, TemporaryAccessPolicy]) -> dict[int, list[int]]:
     """Return the direct members of each group, whatever their options, and the roles that can request membership."""
     members = defaultdict(list)
     for row in omit_creator_rows(state).memberships:
@@ -229,7 +263,8 @@ def _list_transfers(before: Snapshot, after: Snapshot, heirs: Mapping[int, int])
     gained = defaultdict(set)
     for owner, power in (new - old) | (new & inherited):
         owned_schema = power.kind == OBJECTS and (owner, power._replace(kind="schema")) in old
-        if not (owned_schema or owner not in after.roles or after.roles[owner].superuser):
+        # Only a retirement transfers the objects outside a database, and it has a line for them.
+        if power.local and not (owned_schema or owner not in after.roles or after.roles[owner].superuser):
             gained[owner].add(power)
     for owner, powers in gained.items():
         yield Opening(after.ref(owner).name, "a transfer of ownership", powers=frozenset(powers))

@@ -20,7 +20,7 @@ from ...analysis.guards.access_loss import AccessLossGuard
 from ...analysis.guards.authentication import find_authentication_guards
 from ...analysis.impact.effective import list_effective_facts
 from ...analysis.impact.grouping import merge_facts
-from ...analysis.impact.impact import Impact, RoleMarks, assess_impact
+from ...analysis.impact.impact import Impact, RoleMarks, assess_impact, attribute_to_creation
 from ...analysis.impact.openings import list_privileged_lines, list_state_openings
 from ...analysis.impact.reopened import list_reopened_access
 from ...analysis.impact.settings import examine_settings
@@ -144,7 +144,7 @@ def assess_plan(
         assessment.problems += losses.problems
         assessment.notes += losses.notes
     if plan.changes or plan.state_changes:
-        lines = assessment.impact.lines
+        lines = attribute_to_creation(assessment.impact.lines) if is_new else assessment.impact.lines
         sides = (access.before.state, access.after.state)
         policies = inspection.records.temporary_access_policies
         privileged = list_privileged_lines(plan, sides, policies, authentication, desired.part, lines)

@@ -122,7 +122,7 @@ def test_override_keeps_and_counts_legacy_grants(brownfield: Database, mode: str
     assert result.counts["suppressed_revokes"] == {"pgloader_pg": COUNT}
     facts = result.ansible_facts["pg_role_reconcile"]
     assert facts["suppressed_revoke_count"] == COUNT
-    assert f"  = pgloader_pg keeps {COUNT} undeclared privileges (see suppressed_revokes)" in result.summary
+    assert f"  = pgloader_pg keeps {COUNT} undeclared privileges (listed with --diff)" in result.summary
     assert db.attribute("pgloader_pg", "rolconnlimit") == 9
     # They are listed even if nothing changes.
     again = db.changes_nothing(format_manifest(external, override=True), reconciliation_mode=mode)
@@ -166,7 +166,7 @@ def test_suppressed_revokes_take_one_line_of_the_summary(brownfield: Database) -
     manifest = format_manifest(external=True, override=True)
     for check in (True, False, True):
         result = brownfield.reconcile(manifest, check=check, diff=True)
-        assert f"  = pgloader_pg keeps {COUNT} undeclared privileges (see suppressed_revokes)" in result.summary
+        assert f"  = pgloader_pg keeps {COUNT} undeclared privileges (listed with --diff)" in result.summary
     (diff,) = result.diff
     assert diff["before"] == diff["after"]
     assert "role: pgloader_pg" in diff["suppressed"]
@@ -239,7 +239,7 @@ def test_several_roles_share_one_line(brownfield: Database) -> None:
     result = db.converge(text)
     # batch keeps DELETE on a table and a default SELECT.
     assert result.counts["suppressed_revokes"] == {"batch": 2, "pgloader_pg": COUNT}
-    line = "  = pgloader_pg keeps 9 undeclared privileges, batch keeps 2 undeclared privileges (see suppressed_revokes)"
+    line = "  = pgloader_pg keeps 9 undeclared privileges, batch keeps 2 undeclared privileges (listed with --diff)"
     assert line in result.summary
 
 

@@ -6,11 +6,14 @@
 
 from __future__ import annotations
 
+import re
 from typing import Any
 
 import pytest
+from ansible_collections.pg_access.reconcile.plugins.plugin_utils._check_results import describe_failed_check
 
-from tests.support.harness import Database
+from tests.support.harness import Database, Result
+from tests.support.summaries import grant
 from tests.support.tenants import Tenants
 
 OWNERS = {"reassign_owned_to": "keeper", "databases": {"t_b": {"reassign_owned_to": "other"}}}
@@ -93,3 +96,105 @@ def test_doubtful_transfer_changes_nothing(db: Database, setup: str, keys: dict[
     db.sql(setup)
     assert tenants.run(retire(**keys), {"t_*": {}}).error_code == code
     assert list_owners(tenants) == ["bob"] * 3
+
+
+#: Bob has a table that a wildcard matches, a routine and a grant option in t_a, and owns a schema in the others.
+LEAVER = {
+    "t_a": """CREATE SCHEMA s AUTHORIZATION shop; GRANT USAGE, CREATE ON SCHEMA s TO bob;
+              CREATE SCHEMA r AUTHORIZATION reports; CREATE TABLE r.t (); ALTER TABLE r.t OWNER TO reports;
+              SET ROLE shop; CREATE TABLE s.t (); GRANT SELECT ON s.t TO bob WITH GRANT OPTION;
+              SET ROLE bob; CREATE TABLE s.own (); CREATE FUNCTION s.f() RETURNS int RETURN 1""",
+    "t_b": "CREATE SCHEMA s AUTHORIZATION bob; SET ROLE bob; CREATE TABLE s.t (); GRANT SELECT ON s.t TO carl",
+    "t_c": """CREATE SCHEMA s AUTHORIZATION bob; SET ROLE bob; CREATE TABLE s.t ();
+              ALTER DEFAULT PRIVILEGES GRANT SELECT ON TABLES TO app""",
+}
+STAYING = [{"name": name} for name in ("keeper", "shop", "reports", "app", "carl")]
+DATABASES = {
+    "t_*": {"schemas": [{"name": "s"}], "grants": [grant("app", "SELECT", "s")]},
+    "t_a": {"grants": [grant("app", "SELECT", "r")]},
+}
+
+
+def inherit_cluster(db: Database) -> dict[str, Any]:
+    """Create a cluster as a superuser, and return the options of a CREATEROLE login that has no other privileges."""
+    db.sql("CREATE ROLE bob LOGIN", *(f"CREATE ROLE {role['name']}" for role in STAYING))
+    for name, statements in LEAVER.items():
+        db.sql(f"CREATE DATABASE {name} {db.cluster.template}")
+        with db.connect(dbname=name) as connection:
+            connection.execute(statements)
+    return {"databases": DATABASES, "login_db": None, **db.create_admin()}
+
+
+def run_printed_sql(db: Database, lines: list[str]) -> None:
+    """Run the statements that have a line of their own, as the preceding heading says."""
+    headings = 0
+    for line in lines:
+        if heading := re.search(r'Run as (?:a superuser|"(\w+)")( in .*)?:$', line):
+            headings += 1
+            user, databases = heading[1] or "postgres", re.findall(r'"(\w+)"', heading[2] or '"postgres"')
+        elif re.fullmatch(r" *(GRANT|ALTER) .*;", line):
+            for name in databases:
+                with db.connect(user, dbname=name) as connection:
+                    connection.execute(line)
+    assert headings, lines
+
+
+def offboard(db: Database, options: dict[str, Any], **more: Any) -> Result:
+    manifest = {"roles": STAYING, **retire(reassign_owned_to="keeper", terminate_sessions=True)}
+    return db.reconcile(manifest, **options, **more)
+
+
+def finish_offboarding(db: Database, options: dict[str, Any]) -> None:
+    planned = offboard(db, options, check=True)
+    assert describe_failed_check(planned) == "", planned.summary
+    applied = offboard(db, options, approve=planned.plan_digest)
+    assert not applied.failed, applied.msg
+    assert "bob" not in db.roles()
+
+
+@pytest.mark.each_version
+def test_one_check_prints_all_the_sql_that_the_admin_login_needs(db: Database) -> None:
+    options = inherit_cluster(db)
+    db.connect("bob", dbname="t_a")
+    result = offboard(db, options, check=True)
+    assert describe_failed_check(result)
+    run_printed_sql(db, result.summary)
+    # Its statements would take back the options that the plan needs.
+    assert result.find_findings("roles_unmanageable") == []
+    assert sum(text.count('"reports" TO') for text in result.summary) == 1
+    finish_offboarding(db, options)
+
+
+@pytest.mark.slow(ci=False)
+def test_failed_apply_prints_the_sql_for_the_databases_too(db: Database) -> None:
+    options = inherit_cluster(db)
+    result = offboard(db, options)
+    assert (result.error_code, result.changed) == ("insufficient_privilege", False)
+    run_printed_sql(db, result.msg.splitlines())
+    finish_offboarding(db, options)
+
+
+def test_sql_is_in_one_place_if_only_databases_lack_privileges(db: Database) -> None:
+    options = inherit_cluster(db)
+    result = db.reconcile({"roles": STAYING}, check=True, **options)
+    assert len(result.find_findings("database_unplanned")) == len(LEAVER)
+    run_printed_sql(db, result.summary)
+    assert describe_failed_check(db.reconcile({"roles": STAYING}, check=True, **options)) == ""
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("grantor", "grantee"), [("bob", "app"), ("carl", "bob")])
+def test_blocking_regrant_names_its_grantor_and_hides_no_sql(db: Database, grantor: str, grantee: str) -> None:
+    options = inherit_cluster(db)
+    db.connect(dbname="t_a").execute(
+        f"""GRANT USAGE ON SCHEMA s TO carl; GRANT SELECT ON s.t TO carl WITH GRANT OPTION;
+            SET ROLE {grantor}; GRANT SELECT ON s.t TO {grantee}"""
+    )
+    result = offboard(db, options, check=True)
+    (blocker,) = [each for each in result.problems if each["code"] != "insufficient_privilege"]
+    assert f'"{grantor}"' in blocker["message"] and blocker["message"] in result.msg
+    run_printed_sql(db, result.msg.splitlines())
+    db.connect(dbname="t_a").execute(
+        f"SET ROLE shop; GRANT SELECT ON s.t TO app; SET ROLE {grantor}; REVOKE SELECT ON s.t FROM {grantee}"
+    )
+    finish_offboarding(db, options)

@@ -17,8 +17,8 @@ from itertools import zip_longest
 from typing import Any
 
 from .escaping import escape_invisible
-from .grouping import group_by
-from .remedies import Remedy
+from .grouping import group_by, select
+from .remedies import MissingPrivilege, Remedy
 
 #: The values of ``Finding.severity``. A finding with the first is also called a problem.
 ERROR = "error"
@@ -154,12 +154,22 @@ class Finding:
     @property
     def full_hint(self) -> str:
         """The hint, preceded by the roles that can run its statements. It is empty if there is no hint."""
-        runners = self.remedy.runners
+        remedy = self.remedy
+        runners = remedy.runners
         if not runners:
-            return str(self.remedy)
+            return str(remedy)
         if len(set(runners)) == 1:
             runners = runners[:1]
-        return f"Run as {', then as '.join(runners)}: {self.hint}"
+        place = "" if remedy.database is None else f' in database "{remedy.database}"'
+        return f"Run as {', then as '.join(runners)}{place}: {replace(remedy, database=None)}"
+
+    def in_database(self, name: str) -> Finding:
+        """Return the finding with the database in its message, and in a remedy that grants a privilege there."""
+        located = self
+        if select(self.remedy.prerequisites, MissingPrivilege):
+            located = replace(self, hint=replace(self.remedy, database=name))
+        location = f'database "{name}"'
+        return located if location in self.message else replace(located, message=f"in {location}, {self.message}")
 
     def as_dict(self) -> dict[str, Any]:
         """Return the finding as an item of the ``findings`` return value."""

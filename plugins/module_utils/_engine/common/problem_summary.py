@@ -4,14 +4,15 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Summarize any number of problems in an error message that fits on a screen.
+"""Summarize any number of problems in a short error message.
 
 The SQL statements that grant missing privileges come first. Every other problem is either listed or counted as omitted.
 """
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections import defaultdict
+from collections.abc import Sequence
 from dataclasses import replace
 from itertools import chain, repeat
 
@@ -19,50 +20,48 @@ from .display_names import format_count
 from .escaping import escape_invisible
 from .findings import INSUFFICIENT_PRIVILEGE, Finding, join_names
 from .grouping import group_by
+from .privileges import SHARED_KINDS
 from .remedies import SUPERUSER, MissingPrivilege, Prerequisite, compose_statements, format_declarations
 
 _MAX_LINES = 15
-_MAX_STATEMENTS = 8
+_MAX_SQL_LINES = 100
 _MAX_CAUSES = 5
 
 
 def summarize_problems(problems: Sequence[Finding], database: str = "", *, is_warning: bool = False) -> list[str]:
-    """Return the lines of an error message: one for a single problem, and at most about fifteen otherwise.
+    """Return the lines of an error message: one for a single problem, and otherwise the SQL and at most fifteen more.
 
     Args:
         problems: At least one problem.
-        database: The database in which the statements from the hints must run.
+        database: The database in which the statements must run, unless their remedy names another one.
         is_warning: Whether the task succeeds, so that Ansible does not print its ``findings``.
     """
     if len(problems) == 1:
         return [escape_invisible(problems[0].text)]
 
-    by_runner: dict[str, list[Prerequisite]] = {}
-    solved = []
-    others = []
-    for problem in problems:
-        remedy = problem.remedy
-        if not remedy.prerequisites or remedy.database is not None:
-            others.append(problem)
-            continue
-        solved.append(problem)
-        for prerequisite, runner in zip(remedy.prerequisites, chain(remedy.runners, repeat(SUPERUSER))):
-            by_runner.setdefault(runner, []).append(prerequisite)
-
+    solved = [problem for problem in problems if problem.remedy.prerequisites]
+    others = [problem for problem in problems if not problem.remedy.prerequisites]
     reference = "" if is_warning else ' (see "findings")'
     if not solved:
         return [f"{len(problems)} problems:", *_list_problems(problems, _MAX_LINES - 2, reference)]
 
-    lines = _describe_remedy(by_runner, database, reference)
+    lines = describe_remedies(solved, database)
     lines[0] = f"{_describe_causes(solved, is_warning=is_warning)}. Hint: {lines[0]}"
-    declarations = format_declarations(problem.remedy for problem in problems)
-    if declarations:
-        lines.append("Also add these entries to the manifest, or the next run will undo the statements:")
-        lines.append(declarations)
     if others:
-        room = max(_MAX_LINES - len(lines) - 2, 2)
         lines.append(f"{format_count(len(others), 'other problem')}:")
-        lines += _list_problems(others, room, reference)
+        lines += _list_problems(others, _MAX_LINES - 3, reference)
+    return lines
+
+
+def summarize_causes(problems: Sequence[Finding]) -> list[str]:
+    """Return the lines of a warning about problems, without the part that ``describe_remedies`` returns."""
+    solved = [problem for problem in problems if problem.remedy.prerequisites]
+    others = [problem for problem in problems if not problem.remedy.prerequisites]
+    lines = summarize_problems(others, is_warning=True) if others else []
+    if len(solved) == 1:
+        lines.append(escape_invisible(replace(solved[0], hint=None).text))
+    elif solved:
+        lines.append(_describe_causes(solved, is_warning=True))
     return lines
 
 
@@ -74,23 +73,49 @@ def _describe_causes(problems: Sequence[Finding], *, is_warning: bool) -> str:
     return escape_invisible(f"{text}: {join_names(messages, most=_MAX_CAUSES, comma='; ')}")
 
 
-def _describe_remedy(by_runner: Mapping[str, Sequence[Prerequisite]], database: str, reference: str) -> list[str]:
-    """Return the lines that list the statements, under one heading for each role that can run them."""
-    # Memberships and role attributes are the same in every database, and a new one does not exist yet.
-    on_objects = any(isinstance(each, MissingPrivilege) for same in by_runner.values() for each in same)
-    location = f' in database "{database}"' if database and on_objects else ""
-    merged = []
-    for runner, prerequisites in by_runner.items():
-        merged += [(runner, statement) for statement in compose_statements(prerequisites)]
+def describe_remedies(problems: Sequence[Finding], database: str = "") -> list[str]:
+    """Return the SQL that grants all missing privileges, under headings that say who can run it, and where.
 
-    lines = []
-    for runner, shown in group_by(merged[:_MAX_STATEMENTS], lambda pair: pair[0]).items():
-        lines.append(escape_invisible(f"Run as {runner}{location}:"))
-        lines += [f"{statement};" for _runner, statement in shown]
-    omitted = len(merged) - _MAX_STATEMENTS
-    if omitted > 0:
-        lines.append(f"and {format_count(omitted, 'more statement')}{reference}")
+    ``database`` is as in ``summarize_problems``. The result is empty if no problem has such SQL.
+    """
+    lines: list[str] = []
+    omitted = 0
+    for (runner, statements), databases in _group_statements(problems, database).items():
+        shown = statements[: max(_MAX_SQL_LINES - len(lines), 0)]
+        omitted += len(statements) - len(shown)
+        if shown:
+            lines.append(escape_invisible(f"Run as {runner}{_name_databases(databases)}:"))
+            lines += [f"{statement};" for statement in shown]
+    if omitted:
+        lines.append(f"and {format_count(omitted, 'more statement')}, which the next run prints")
+
+    declaring = [problem.remedy for problem in problems if problem.remedy.declarations]
+    for name, remedies in group_by(declaring, lambda remedy: remedy.database).items():
+        manifest = "the manifest" if name is None else escape_invisible(f'the manifest of database "{name}"')
+        lines.append(f"Also add these entries to {manifest}, or the next run will undo the statements:")
+        lines.append(format_declarations(remedies))
     return lines
+
+
+def _group_statements(problems: Sequence[Finding], database: str) -> dict[tuple[str, tuple[str, ...]], list[str]]:
+    """Return the databases in which a runner has to run the same statements. An empty name stands for any database."""
+    missing: dict[tuple[str, str], list[Prerequisite]] = defaultdict(list)
+    for problem in problems:
+        remedy = problem.remedy
+        for item, runner in zip(remedy.prerequisites, chain(remedy.runners, repeat(SUPERUSER))):
+            is_local = isinstance(item, MissingPrivilege) and item.kind.lower() not in SHARED_KINDS
+            missing[runner, (remedy.database or database) if is_local else ""].append(item)
+    databases = defaultdict(list)
+    for (runner, name), prerequisites in missing.items():
+        databases[runner, tuple(compose_statements(prerequisites))].append(name)
+    return databases
+
+
+def _name_databases(names: Sequence[str]) -> str:
+    quoted = ", ".join(f'"{name}"' for name in names if name)
+    if not quoted:
+        return ""
+    return f" in database {quoted}" if len(names) == 1 else f" in each of the databases {quoted}"
 
 
 def _list_problems(problems: Sequence[Finding], limit: int, reference: str) -> list[str]:

@@ -169,6 +169,11 @@ class PartOptions:
     new_owners: Mapping[str, str] = field(default_factory=dict)
     shown_digest: str | None = None
 
+    @property
+    def previews_cluster(self) -> bool:
+        """Whether the transaction is the preview of the cluster part."""
+        return self.scope.has_roles and self.digest is None
+
 
 @dataclass(frozen=True)
 class Options:

@@ -28,6 +28,7 @@ def list_cluster_rows(
     missing: Sequence[str],
     unplanned: Mapping[str, Sequence[str]],
     limit: int,
+    remedies: Sequence[str] = (),
 ) -> Body:
     """Return the obstacles and the dangerous changes of all parts, and a section for each part with any other rows.
 
@@ -37,12 +38,17 @@ def list_cluster_rows(
         missing: The databases that do not exist.
         unplanned: The errors of each database that could not be planned.
         limit: The maximum length in characters.
+        remedies: The SQL for the missing privileges of all parts, with its headings.
     """
     failures = []
     for name, errors in unplanned.items():
         failures.append(Row("", f"Database {quote_name(name)} could not be planned:"))
         failures += [Row("", line, 1) for line in errors]
     failures += _list_failures(cluster, databases, missing)
+    if remedies:
+        failures += [Row("", "To grant the missing privileges:"), *(Row("", line, 1) for line in remedies)]
+    if any(STOPPED in rows for rows in (cluster, *databases.values())):
+        failures.append(STOPPED)
     attention = [row for row in cluster if row.sign == "!"]
     dangers: dict[Row, list[str]] = defaultdict(list)
     sections = _make_section("Cluster", cluster)
@@ -66,7 +72,7 @@ def list_cluster_rows(
 
 
 def _list_failures(cluster: Sequence[Row], databases: Mapping[str, Sequence[Row]], missing: Sequence[str]) -> list[Row]:
-    """Return the rows about what would stop an apply. Databases with the same obstacle share a row."""
+    """Return the rows about what would fail an apply. Databases with the same obstacle share a row."""
     failures = list(filter(_is_failure, cluster))
     shared: dict[Row, dict[str, Row]] = defaultdict(dict)
     for name, rows in databases.items():
@@ -82,8 +88,6 @@ def _list_failures(cluster: Sequence[Row], databases: Mapping[str, Sequence[Row]
         failures.append(Row("", f"{WOULD_FAIL} in {location}:{row.text.removeprefix(WOULD_FAIL)}"))
     if missing:
         failures.append(Row("", f"Not evaluated, because they do not exist: {', '.join(map(quote_name, missing))}"))
-    if any(STOPPED in rows for rows in (cluster, *databases.values())):
-        failures.append(STOPPED)
     return failures
 
 

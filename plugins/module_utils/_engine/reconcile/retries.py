@@ -32,7 +32,8 @@ def reconcile_with_retries(db: Database, store: Store, goal: Goal, options: Opti
     """Reconcile one database, starting over if another session changes the same objects.
 
     Returns:
-        The outcome of the committed plan or, in check mode, of the plan to show.
+        The outcome of the committed plan or, in check mode, of the plan to show. The preview of a cluster part is
+        returned despite its errors, so that the task can add those of the databases.
 
     Raises:
         Failure: The plan was rejected or failed. Nothing is committed, except as the failure itself reports.
@@ -82,6 +83,8 @@ def _attribute_failure(failures: Sequence[Failure]) -> Failure:
 
 def _raise_if_rejected(outcome: Outcome, options: Options) -> None:
     verdict = outcome.verdict
+    if verdict.errors and options.part is not None and options.part.previews_cluster:
+        return
     if verdict.errors:
         raise as_failure(verdict.errors, plan=list(outcome.sql) or None, database=outcome.server.database)
     if verdict.stops and not options.mode.is_check_mode:

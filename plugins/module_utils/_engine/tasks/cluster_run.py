@@ -14,12 +14,14 @@ from functools import partial
 from typing import Any, NamedTuple, TypeVar
 
 from ..analysis.impact.impact import list_inheriting
+from ..analysis.warnings.unmanageable import omit_conflicting_repair
 from ..catalog.databases import ListedDatabase, check_names, list_databases, list_undeclared, select_databases
 from ..common.display_names import format_count
 from ..common.escaping import escape_invisible
 from ..common.failure import Failure, as_failure
-from ..common.findings import Finding, ManifestInvalid, join_names
+from ..common.findings import INSUFFICIENT_PRIVILEGE, Finding, ManifestInvalid, join_names
 from ..common.grouping import select
+from ..common.problem_summary import describe_remedies, summarize_causes
 from ..common.verifiers import matches
 from ..db.database import Database
 from ..db.signals import Interrupted
@@ -39,6 +41,7 @@ from ..planner.plan import note_unneeded_overrides
 from ..planner.sql.digest import needs_approval
 from ..reconcile.inspect.objects import read_roles
 from ..reconcile.validate.approval import approves_guards, check_approval_of_parts, combine_parts, identify_part
+from ..reconcile.validate.verdict import PLAN_AGAIN
 from ..reconcile.validate.warnings import warn_about_removed_users
 from ..store.store import Store
 from .cluster_manifest import ClusterManifest
@@ -52,6 +55,9 @@ from .task import Task
 from .unplanned_database import UnplannedDatabase, is_local
 
 _Item = TypeVar("_Item")
+
+#: The codes of errors that leave the cluster part as it will be planned once they are resolved.
+_OBSTACLES = frozenset({INSUFFICIENT_PRIVILEGE, "dependent_privileges", "drop_blocked"})
 
 
 class _Preview(NamedTuple):
@@ -176,10 +182,12 @@ class ClusterRun:
         """Return the previews of the cluster part and of each database that can be planned."""
         cluster, *runs = self.runs
         first = _preview_cluster(cluster, db, store, runs)
+        creation = select(first.outcome.plan.state_changes, CreateStore)
+        if first.outcome.verdict.errors:
+            raise self._reject(db, store, first, creation)
         for run in runs:
             if run.identity is None:
                 self._skip_missing(run, first)
-        creation = select(first.outcome.plan.state_changes, CreateStore)
         previews = self._read(db, store, runs, partial(_preview_database, first, creation))
 
         # Only the first part that needs the store creates it, which the others could not know.
@@ -193,6 +201,25 @@ class ClusterRun:
         ordered = [previews[run] for run in runs if run in previews]
         return [first, *(each._replace(db=replace(each.db, journal=journal)) for each in ordered)]
 
+    def _reject(self, db: Database, store: Store, first: _Preview, creation: Sequence[CreateStore]) -> Failure:
+        """Return the failure for the cluster part's errors, with the privileges that the databases lack."""
+        outcome = first.outcome
+        errors = list(outcome.verdict.errors)
+        if outcome.snapshot.can_manage_roles and {error.code for error in errors} <= _OBSTACLES:
+            journal = self._task.journal
+            scripts = list(journal.scripts)
+            runs = self._select_readable(self.runs[1:])
+            results = read_databases(self._task, db, store, runs, partial(_preview_database, first, creation))
+            journal.scripts = scripts
+            for run, result in zip(runs, results):
+                problems = result.problems if isinstance(result, Failure) else result.outcome.verdict.problems
+                errors += [each.in_database(run.database) for each in problems if each.code == INSUFFICIENT_PRIVILEGE]
+        return as_failure(errors, plan=list(outcome.sql) or None, database=outcome.server.database)
+
+    def _select_readable(self, runs: Sequence[ManifestRun]) -> list[ManifestRun]:
+        skipped = {each.name for each in self._unplanned}
+        return [run for run in runs if run.identity is not None and run.database not in skipped]
+
     def _read(
         self,
         db: Database,
@@ -205,8 +232,7 @@ class ClusterRun:
         Raises:
             Failure: The failure in one database makes the whole plan invalid.
         """
-        skipped = {each.name for each in self._unplanned}
-        runs = [run for run in runs if run.identity is not None and run.database not in skipped]
+        runs = self._select_readable(runs)
         values = {}
         fatal = []
         for run, result in zip(runs, read_databases(self._task, db, store, runs, function)):
@@ -363,6 +389,8 @@ class ClusterRun:
         if preview is first:
             inheriting = list_inheriting(line for each in others for line in each.outcome.impact.lines)
             outcome = replace(outcome, impact=replace(outcome.impact, inheriting=inheriting))
+            findings = omit_conflicting_repair(outcome.findings, self._list_problems())
+            outcome = replace(outcome, findings=tuple(findings))
             outcome = preview.run.note_undeclared(outcome, self._undeclared)
             self._close_unplanned_runs(db)
         preview.run.render(db, store, preview.goal, preview.run.accept(db, outcome))
@@ -375,6 +403,16 @@ class ClusterRun:
         for run in runs:
             if run.database in unplanned:
                 cluster.include_expiries(db, run)
+
+    def _list_problems(self) -> list[Finding]:
+        """Return the problems of all parts. A reviewer's login is not meant to get its missing privileges."""
+        first, *others = self._previews
+        problems: list[Finding] = []
+        if first.outcome.snapshot.can_manage_roles:
+            problems += first.outcome.verdict.problems
+            for other in others:
+                problems += [problem.in_database(other.run.database) for problem in other.outcome.verdict.problems]
+        return problems + [error.in_database(each.name) for each in self._unplanned for error in each.errors]
 
     def _count(self, items: Sequence[_Item]) -> Iterator[_Item]:
         """Yield the items, and show their position in progress reports."""
@@ -402,8 +440,9 @@ class ClusterRun:
         }
         by_database = {each.values["server"]["database"]: each.list_own_rows() for each in rendered}
         own_rows = [*self._list_guard_rows(self._whole), *cluster.rendered.list_own_rows()]
-        errors = {each.name: each.lines for each in self._unplanned}
-        body = list_cluster_rows(own_rows, by_database, values["missing_databases"], errors, MAX_SUMMARY_LENGTH)
+        errors = {each.name: summarize_causes(each.errors) for each in self._unplanned}
+        missing = values["missing_databases"]
+        body = list_cluster_rows(own_rows, by_database, missing, errors, MAX_SUMMARY_LENGTH, self._describe_remedies())
         values["needs_attention"] = [escape_invisible(row.text) for row in body.rows if row.sign == "!"]
         if body.notice is not None:
             values["truncated"] = True
@@ -415,6 +454,12 @@ class ClusterRun:
         header = write_header(values, address, statements, subject, applied=not self._task.request.check_mode)
         rows = add_footer(values, join_paragraphs(body.failures, body.rows), body.notice)
         return combine_results(values, results, [header, *map(str, rows)])
+
+    def _describe_remedies(self) -> list[str]:
+        first = self._previews[0]
+        lines = describe_remedies(self._list_problems(), first.outcome.server.database)
+        is_saved = first.options.mode.is_check_mode and first.options.guards.requires_approval
+        return [*lines, PLAN_AGAIN] if lines and is_saved else lines
 
     def _list_guard_rows(self, whole: Outcome) -> list[Row]:
         """Return the rows for the guards that belong to no part."""

@@ -65,11 +65,6 @@ class UnplannedDatabase:
         return cls(name, errors, failure if is_denied else None)
 
     @property
-    def lines(self) -> list[str]:
-        """The errors in at most about fifteen lines, with one remedy for all missing privileges."""
-        return summarize_problems(self.errors, self.name, is_warning=True)
-
-    @property
     def guard(self) -> Finding:
         """The finding that stops an apply."""
         message = (
@@ -82,5 +77,6 @@ class UnplannedDatabase:
     @property
     def warning(self) -> Finding:
         """The finding that fails the pull request check and the drift check."""
-        message = f'database "{self.name}" could not be planned: {" ".join(self.lines)}'
+        errors = " ".join(summarize_problems(self.errors, self.name, is_warning=True))
+        message = f'database "{self.name}" could not be planned: {errors}'
         return Finding.warning("database_unplanned", message, objects=[self.name])

@@ -18,7 +18,7 @@ from typing import NamedTuple
 
 from ...access.authentication import PROVIDER_MARKERS
 from ...common.findings import Finding, join_names
-from ...common.grouping import group_by
+from ...common.grouping import group_by, select
 from ...common.privileges import BOOTSTRAP_OID, is_predefined, is_provider_here
 from ...common.remedies import SUPERUSER, MissingMembership, Remedy, Step, compose_statements
 from ...model.changes import AddMember
@@ -34,6 +34,8 @@ from ...planner.decision import Decision
 from ...planner.diff.filters import FilterContext, apply_filters
 from ...planner.diff.roles.memberships import collect_options, make_removal, manages_members
 from ...planner.sql.memberships import compose_membership_grants
+
+_CODE = "roles_unmanageable"
 
 
 class _Gaps(NamedTuple):
@@ -72,6 +74,18 @@ def warn_about_unmanageable_roles(
         state = before
         gaps = _find_gaps(desired, state, pinned)
     return [_describe(gaps, state, _compose_repair(gaps, desired, state))] if any(gaps) else []
+
+
+def omit_conflicting_repair(findings: Iterable[Finding], problems: Iterable[Finding]) -> list[Finding]:
+    """Return the findings without this module's warning if its SQL would undo that of the problems.
+
+    Both would grant the same group, with different options. The next run has a repair that keeps them.
+    """
+    needed: set[str] = set()
+    for problem in problems:
+        memberships = select(problem.remedy.prerequisites, MissingMembership)
+        needed.update(each.group for each in memberships if each.options != ADMIN_ONLY)
+    return [finding for finding in findings if finding.code != _CODE or needed.isdisjoint(finding.roles)]
 
 
 def _find_gaps(desired: DesiredState, state: Snapshot, pinned: Set[tuple[str, str]]) -> _Gaps:
@@ -213,7 +227,7 @@ def _describe(gaps: _Gaps, state: Snapshot, remedy: Remedy) -> Finding:
     if remedy.steps[0].run_as == SUPERUSER:
         message += ". On a managed service, the superuser is the provider's"
     return Finding.warning(
-        "roles_unmanageable",
+        _CODE,
         message,
         roles=sorted({*roles, *(group for group, _member in pairs)}),
         objects=[f"{member} in {group}" for group, member in pairs],

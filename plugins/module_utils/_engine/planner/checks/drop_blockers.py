@@ -16,6 +16,7 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence, Set
 from dataclasses import replace
+from typing import NamedTuple
 
 from ...common.display_names import format_count
 from ...common.findings import MAX_LISTED_NAMES, Finding, join_names
@@ -101,6 +102,15 @@ def index_labels(dependencies: Iterable[Dependency]) -> dict[ObjectAddress, str]
     return labels
 
 
+class _Blocker(NamedTuple):
+    """A remaining dependency, the retirement option that removes it, its database, and its other grantors."""
+
+    label: str
+    option: str
+    database: str | None
+    grantors: Set[str]
+
+
 class _BlockerFinder:
     """Finds the dependencies that remain after all other statements of a plan have run."""
 
@@ -118,8 +128,10 @@ class _BlockerFinder:
             for row in _list_remaining_memberships(changes, state):
                 self._granted_memberships[row.grantor].append(row)
 
-        # The objects on which each role keeps privileges, and the entries that it granted on other roles' objects.
+        # The objects on which each role keeps privileges, their grantors other than the owner, and the entries that
+        # each role granted on other roles' objects.
         self._accessible_objects: dict[int, set[ObjectAddress]] = defaultdict(set)
+        self._other_grantors: dict[tuple[int, ObjectAddress], set[str]] = defaultdict(set)
         self._granted_entries: dict[int, list[RemainingEntry]] = defaultdict(list)
         for remaining in list_remaining_entries(changes, state.role_dependencies, self._retiring):
             grantee = remaining.entry.grantee
@@ -128,6 +140,7 @@ class _BlockerFinder:
             if grantee != remaining.owner and not removed_by_drop_owned:
                 self._accessible_objects[grantee].add(remaining.object)
             if not is_from_owner:
+                self._other_grantors[grantee, remaining.object].add(state.ref(remaining.entry.grantor).name)
                 self._granted_entries[remaining.entry.grantor].append(remaining)
 
     def find(self, drop: DropRole) -> Iterator[Finding]:
@@ -158,40 +171,44 @@ class _BlockerFinder:
         labels = []
         options = set()
         places = set()
-        for label, option, database in self._list_local_blockers(role):
-            labels.append(label)
+        grantors: set[str] = set()
+        for label, option, database, others in self._list_local_blockers(role):
+            labels.append(f"{label} (granted by {_join_quoted(others)})" if others else label)
+            grantors.update(others)
             places.add(f'database "{database}"' if database else "the cluster")
             options.add(option)
         if not labels:
             return
 
-        drop_owned_is_futile = role.oid in self._retiring.with_drop_owned and _DROP_OWNED in options
-        if drop_owned_is_futile:
-            options.remove(_DROP_OWNED)
+        if role.oid in self._retiring.with_drop_owned:
+            options.discard(_DROP_OWNED)
         hints = []
         if options:
             hints.append(self._suggest_options(role, options))
-        if drop_owned_is_futile:
-            hints.append("Revoke the privileges that were not granted by the object's owner; DROP OWNED keeps them.")
+        if grantors:
+            hints.append(
+                f"Revoke the privileges as their grantor, {_join_quoted(grantors)}, because DROP OWNED keeps those "
+                "that were not granted by the object's owner."
+            )
         objects = f"{format_count(len(labels), 'object')} in {' and '.join(sorted(places))}"
         message = f'role "{role.name}" cannot be dropped because of {objects}: {join_names(labels)}'
         yield _report(drop, message, " ".join(hints), objects=labels)
 
-    def _list_local_blockers(self, role: RoleRef) -> Iterator[tuple[str, str, str | None]]:
-        """Yield each remaining dependency's description, the retirement option that removes it, and its database."""
+    def _list_local_blockers(self, role: RoleRef) -> Iterator[_Blocker]:
         for dependency in self._dependencies[role.oid]:
             if dependency.database not in (None, self._state.server.database):
                 continue
             relationship = _DESCRIPTIONS.get(dependency.deptype, dependency.deptype)
             for address, label in dependency.describe():
                 if self._remains(dependency, address):
-                    yield f"{relationship} {label}", _get_option(dependency), dependency.database
+                    grantors = self._other_grantors[role.oid, address] if dependency.deptype == ACL else set()
+                    yield _Blocker(f"{relationship} {label}", _get_option(dependency), dependency.database, grantors)
 
         if role.oid not in self._retiring.with_drop_owned:
             for row in self._granted_memberships[role.oid]:
                 member = self._state.ref(row.member).name
                 group = self._state.ref(row.group).name
-                yield f"grantor of the membership of {member} in {group}", _DROP_OWNED, None
+                yield _Blocker(f"grantor of the membership of {member} in {group}", _DROP_OWNED, None, set())
 
     def _remains(self, dependency: Dependency, address: ObjectAddress) -> bool:
         """Return whether an object still depends on its role after the plan."""
@@ -367,6 +384,10 @@ def _list_remaining_memberships(changes: Sequence[Change], state: Snapshot) -> I
             continue
         if (row.group, row.member, row.grantor) not in revoked:
             yield row
+
+
+def _join_quoted(roles: Iterable[str]) -> str:
+    return join_names([f'"{name}"' for name in sorted(roles)])
 
 
 def _get_option(dependency: Dependency) -> str:

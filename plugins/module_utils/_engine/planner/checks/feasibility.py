@@ -222,7 +222,8 @@ def _check_ignored_roles(changes: Iterable[Change], context: FilterContext) -> l
             role = change.grantee.name
             label = describe_target(change.target)
             privileges = ", ".join(sorted(change.privileges))
-            fact = f'role "{role}" has {privileges} on {label} from a role that loses the grant option'
+            source = f'"{change.grantor.name}", which' if isinstance(change, Revoke) else "a role that"
+            fact = f'role "{role}" has {privileges} on {label} from {source} loses the grant option'
             remedy = "Declare the grant option of that role"
         elif isinstance(change, (AddMember, RemoveMember)):
             role = change.member.name
@@ -235,5 +236,8 @@ def _check_ignored_roles(changes: Iterable[Change], context: FilterContext) -> l
         message = f"{fact}, but one of these roles is in ignore_roles"
         hint = f"{remedy}, or remove the role from ignore_roles."
         problem = Finding(role=role, object=label, message=message, hint=hint, code="dependent_privileges")
-        denied.append(DeniedChange(change, problems.setdefault((role, label), problem)))
-    return denied
+        # Only the REVOKE knows the grantor, but the GRANT that replaces it has the same cause.
+        if isinstance(change, Revoke) or (role, label) not in problems:
+            problems[role, label] = problem
+        denied.append((change, (role, label)))
+    return [DeniedChange(change, problems[key]) for change, key in denied]

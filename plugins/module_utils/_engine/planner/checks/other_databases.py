@@ -18,7 +18,6 @@ from ...common.escaping import escape_invisible
 from ...common.findings import Finding
 from ...common.grouping import select
 from ...common.privileges import SHARED_KINDS
-from ...common.remedies import MissingPrivilege
 from ...model.acl import Acl
 from ...model.changes import (
     AddMember,
@@ -250,12 +249,11 @@ def _select_drops(changes: Iterable[Change], roles: Set[int]) -> list[DropRole]:
 
 def _mention_database(problem: Finding, database: str) -> Finding:
     """Return the problem with a message and hint that name the database."""
-    location = f'database "{database}"'
     if problem.code == "dependent_privileges":
         # The retirement comes before any other change to that database.
-        problem = replace(problem, hint="Revoke the grant option in one run, and add the retirement in the next.")
-    elif select(problem.remedy.prerequisites, MissingPrivilege):
-        problem = replace(problem, hint=replace(problem.remedy, database=database))
-    if location in problem.message:
-        return problem
-    return replace(problem, message=f"in {location}, {problem.message}")
+        hint = (
+            f'As the owner, grant "{problem.role}" the privileges that it needs, and then revoke them as the retired'
+            " role; or revoke the grant option in one run, and add the retirement in the next."
+        )
+        problem = replace(problem, hint=hint)
+    return problem.in_database(database)

@@ -14,11 +14,12 @@ from dataclasses import replace
 from ...analysis.guards.limits import check_max_revokes
 from ...analysis.impact.events import WOULD_FAIL, list_findings
 from ...analysis.impact.lines import Action
+from ...analysis.warnings.unmanageable import omit_conflicting_repair
 from ...common.driver import Connection
 from ...common.failure import as_failure
 from ...common.findings import INFO, PREREQUISITES, WARNING, Finding
 from ...common.grouping import group_by
-from ...common.problem_summary import summarize_problems
+from ...common.problem_summary import summarize_causes, summarize_problems
 from ...common.redaction import Redactor
 from ...db.database import Database
 from ...model.changes import Change
@@ -39,6 +40,9 @@ from .server_checks import check_encoding, check_setting_values
 from .warnings import warn_about_plan, warn_about_removed_users
 
 READ_ONLY_SERVER = "read_only_server"
+
+#: Follows the SQL for missing privileges if the task saves its plan.
+PLAN_AGAIN = "(Then plan again, because new privileges can make the saved plan stale.)"
 
 
 def validate_plan(
@@ -160,7 +164,7 @@ def _announce_findings(outcome: Outcome, options: Options) -> Outcome:
     lines = list_findings(Action.FAILURE, WOULD_FAIL, failures)
     lines += verdict.lines
 
-    warnings = list(outcome.findings)
+    warnings = omit_conflicting_repair(outcome.findings, verdict.problems)
     warnings += [
         Finding.warning("apply_would_fail", f"an apply would fail here: {problem.text}") for problem in failures
     ]
@@ -181,10 +185,15 @@ def _summarize_missing_privileges(problems: Sequence[Finding], snapshot: Snapsho
     if not problems:
         return []
     login = snapshot.roles[snapshot.server.current_user]
+    if snapshot.can_manage_roles and options.part is not None:
+        # The task merges the SQL of all parts.
+        text = " ".join(summarize_causes(problems))
+        has_sql = any(problem.remedy.prerequisites for problem in problems)
+        return [Finding(message=text, brief=text, hint="Run the SQL at the top of the plan." if has_sql else None)]
     if snapshot.can_manage_roles:
         lines = summarize_problems(problems, snapshot.server.database, is_warning=True)
         if options.guards.requires_approval:
-            lines.append("(Then plan again, because new privileges can make the saved plan stale.)")
+            lines.append(PLAN_AGAIN)
         return [Finding(message=" ".join(lines))]
     message = f"{login.name} lacks the privileges for {len(problems)} changes. Set plan_for to a login that has them"
     return [Finding(message=message)]

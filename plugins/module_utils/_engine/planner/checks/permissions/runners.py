@@ -11,6 +11,7 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Iterator, Sequence
 from dataclasses import replace
+from functools import cache
 
 from ....common.findings import Finding
 from ....common.remedies import (
@@ -139,14 +140,16 @@ def add_runners(problems: Sequence[Finding], state: Snapshot, retired: Collectio
         state: The snapshot before the plan.
         retired: The names of the roles that the manifest retires.
     """
-    if not problems:
-        return []  # The finder examines every role.
-    finder = RunnerFinder(state, retired)
+
+    @cache  # A finder examines every role.
+    def get_finder(database: str | None) -> RunnerFinder:
+        return RunnerFinder(state.other_databases.get(database or "", state), retired)
+
     extended = []
     for problem in problems:
         remedy = problem.remedy
-        if remedy.prerequisites and remedy.database is None:
-            runners = tuple(map(finder.describe_runner, remedy.prerequisites))
+        if remedy.prerequisites:
+            runners = tuple(map(get_finder(remedy.database).describe_runner, remedy.prerequisites))
             problem = replace(problem, hint=replace(remedy, runners=runners))
         extended.append(problem)
     return extended

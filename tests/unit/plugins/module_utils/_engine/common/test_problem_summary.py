@@ -9,6 +9,7 @@ from __future__ import annotations
 import pytest
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.findings import Finding, join_names
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.problem_summary import (
+    describe_remedies,
     summarize_problems,
 )
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.remedies import (
@@ -67,13 +68,29 @@ def test_compatible_statements_are_merged() -> None:
     ]
 
 
-def test_any_number_of_problems_fits_on_a_screen() -> None:
-    problems = [make_problem(f"do {n}", MissingMembership("o", f"adm{n}")) for n in range(50)]
+def test_statements_are_grouped_by_database() -> None:
+    schema = make_problem("use s", MissingPrivilege("USAGE", "SCHEMA", "s", "o"))
+    problems = [schema.in_database(name) for name in "ab"]
+    problems += [make_problem("use t", MissingPrivilege("USAGE", "SCHEMA", "t", "o"))]
+    for name in "ab":
+        problems.append(make_problem("create", MissingPrivilege("CREATE", "DATABASE", name, "adm")).in_database(name))
+    assert describe_remedies(problems, "shop") == [
+        'Run as a superuser in each of the databases "a", "b":',
+        'GRANT USAGE ON SCHEMA "s" TO "o";',
+        'Run as a superuser in database "shop":',
+        'GRANT USAGE ON SCHEMA "t" TO "o";',
+        "Run as a superuser:",
+        'GRANT CREATE ON DATABASE "a", "b" TO "adm";',
+    ]
+
+
+def test_any_number_of_problems_has_a_limited_message() -> None:
+    problems = [make_problem(f"do {n}", MissingMembership("o", f"adm{n}")) for n in range(500)]
     problems += [Finding(path=f"roles[{n}]", message=f"wrong\n{n}") for n in range(50)]
     lines = summarize_problems(problems)
-    assert len(lines) == 15
+    assert len(lines) <= 120
     assert not any("\n" in line for line in lines)
-    assert lines[-1] == 'and 47 more (see "findings")'
+    assert lines[-1] == 'and 38 more (see "findings")'
 
 
 def test_repeated_error_does_not_hide_other_errors() -> None:

@@ -367,7 +367,4 @@ def test_password_that_had_already_expired_causes_no_warning() -> None:
     past = made.clock - datetime.timedelta(days=1)
     made.role("r", valid_until=past)
     plan = made.plan({"roles": [{"name": "r", "password_valid_until": past.isoformat()}]})
-    assert (list_texts(plan.findings), list_texts(plan.findings, "info")) == (
-        (),
-        ("roles whose password_valid_until is in the past: r",),
-    )
+    assert plan.findings == ()

@@ -180,7 +180,7 @@ def test_view_breaks_when_its_owner_loses_access(shop: Database) -> None:
     shop.sql("CREATE SCHEMA r; CREATE VIEW r.v AS SELECT a FROM s.t; ALTER VIEW r.v OWNER TO rep")
     shop.sql("GRANT USAGE ON SCHEMA r TO old; GRANT SELECT ON r.v TO old")
     shop.sql("REVOKE ALL ON s.t FROM old; REVOKE ALL ON SCHEMA s FROM old")
-    check_guard(shop, MANIFEST, "old (undeclared) will lose SELECT on view r.v")
+    check_guard(shop, MANIFEST, "SELECT on view r.v will fail for old")
     assert shop.value("SELECT has_table_privilege('old', 'r.v', 'SELECT')")
 
 

@@ -99,16 +99,22 @@ def describe_remedies(problems: Sequence[Finding], database: str = "") -> list[s
 
 def _group_statements(problems: Sequence[Finding], database: str) -> dict[tuple[str, tuple[str, ...]], list[str]]:
     """Return the databases in which a runner has to run the same statements. An empty name stands for any database."""
+    places = {each.remedy.database or database for each in problems if any(map(_is_local, each.remedy.prerequisites))}
+    # If only one database is concerned, all statements of a runner can be pasted into one session.
+    anywhere = places.pop() if len(places) == 1 else ""
     missing: dict[tuple[str, str], list[Prerequisite]] = defaultdict(list)
     for problem in problems:
         remedy = problem.remedy
         for item, runner in zip(remedy.prerequisites, chain(remedy.runners, repeat(SUPERUSER))):
-            is_local = isinstance(item, MissingPrivilege) and item.kind.lower() not in SHARED_KINDS
-            missing[runner, (remedy.database or database) if is_local else ""].append(item)
+            missing[runner, (remedy.database or database) if _is_local(item) else anywhere].append(item)
     databases = defaultdict(list)
     for (runner, name), prerequisites in missing.items():
         databases[runner, tuple(compose_statements(prerequisites))].append(name)
     return databases
+
+
+def _is_local(missing: Prerequisite) -> bool:
+    return isinstance(missing, MissingPrivilege) and missing.kind.lower() not in SHARED_KINDS
 
 
 def _name_databases(names: Sequence[str]) -> str:

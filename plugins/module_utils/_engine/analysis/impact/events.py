@@ -273,10 +273,11 @@ def _list_shared_transfers(retirements: Sequence[RetirementEffect], snapshot: Sn
     if not transfers:
         return
     index = index_members(snapshot, {})
+    retired = {effect.role.oid for effect in retirements}
     for old, new, shared in sorted(transfers):
         objects = ", ".join(shared)
         owner = snapshot.role_oid(new) or 0
-        members = sorted(snapshot.ref(oid).name for oid in find_inheriting(index, {owner}) - {owner})
+        members = sorted(snapshot.ref(oid).name for oid in find_inheriting(index, {owner}) - {owner, *retired})
         owners = f"from {quote_role(old)} to {quote_role(new)}"
         if members:
             owners += f" (members: {join_roles(members)})"

@@ -78,7 +78,7 @@ def test_plan_shows_what_public_gets_in_a_database_without_entries(service: NewS
         ("TEMPORARY", "database", "billing"),
         ("USAGE", "schema", "public"),
     }
-    assert ["PUBLIC" in text for text in planned.needs_attention] == [True, True, False]
+    assert ["PUBLIC" in text and "CONNECT" in text for text in planned.needs_attention] == [True]
     assert "{name: billing, owner: billing_owner}" in planned.diff[-1]["after"]
     assert service.converge({"database_owner": "billing_owner"}).databases["billing"]["sql"] == [CREATE]
 

@@ -288,8 +288,8 @@ def test_access_that_remains_through_another_source_is_reported(db: Database) ->
     db.sql("GRANT SELECT ON shop.orders TO inner_team; GRANT SELECT ON shop.orders, shop.customer TO bi")
     line = "grants: [{role: bi, privileges: SELECT, object: {type: table, schema: shop, name: [orders, customer]}, %s}]"
     for more, words in (
-        ("until: '2099-12-31'", 'expires, but role "bi" will still have SELECT'),
-        ("state: absent", 'revokes SELECT, but role "bi" still has it'),
+        ("until: '2099-12-31'", 'expires, but role "bi" will still have SELECT on table shop.orders'),
+        ("state: absent", 'revokes SELECT on table shop.orders, but role "bi" still has it'),
     ):
         (warning,) = db.converge(line % more).warnings
         assert f"grants[0] {words} through outer_team > inner_team" in warning
@@ -431,7 +431,7 @@ def test_misleading_entries_are_reported(db: Database) -> None:
     )
     words = "\n".join(result.warnings)
     assert "grants[0] grants privileges that PUBLIC already has" in "\n".join(result.summary)
-    assert 'grants[1] revokes SELECT, but role "bi" still has it through team' in words
+    assert "grants[1] revokes SELECT on table " in words and 'but role "bi" still has it through team' in words
     assert len(result.warnings) == 1
 
 

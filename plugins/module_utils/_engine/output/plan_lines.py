@@ -14,7 +14,6 @@ from ..analysis.impact.events import WOULD_FAIL, list_findings, list_remaining_s
 from ..analysis.impact.impact import list_plan_lines, sort_lines
 from ..analysis.impact.lines import Action, EventLine, PlanLine, Tenses
 from ..common.findings import Finding
-from ..planner.diff.databases import OWNER_DIFFERS
 from .leftovers import list_leftover_lines
 from .outcome import Outcome
 from .state_changes import list_state_lines
@@ -36,7 +35,7 @@ def collect_lines(outcomes: Sequence[Outcome], failures: Iterable[Finding] = ())
     # The main plan can find the same leftovers as the revocation of expired access.
     lines += dict.fromkeys(line for each in outcomes for line in list_leftover_lines(each.plan, each.snapshot))
     for note in outcomes[-1].plan.findings:
-        if note.code == OWNER_DIFFERS:
+        if note.code == "database_owner_differs":
             text = Tenses(note.message, note.message)
             lines.append(EventLine(Action.DRIFT, "", text, note.roles, "database", note.objects, dangerous=True))
     return sort_lines([*lines, *list_findings(Action.FAILURE, WOULD_FAIL, failures)])

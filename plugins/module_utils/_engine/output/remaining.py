@@ -21,7 +21,6 @@ from ..common.privileges import ACCESS_ATTRIBUTES
 from ..model.changes import Change, Plan, describe_changes
 from ..model.effects import Effect, PropertyEffect, RoleEffect, SchemaEffect, TransferEffect
 from ..model.snapshot import Snapshot
-from ..planner.diff.databases import OWNER_DIFFERS
 from .reason_labels import REASON_LABELS
 from .rows import Row, shorten
 
@@ -49,7 +48,7 @@ _REMEDIES = {
 def list_remaining_rows(plan: Plan, before: Snapshot, *, complete: bool) -> list[Row]:
     """Return the rows for a plan's notes and skipped changes. Unless ``complete``, long lists are shortened."""
     # The owner of the database has a line under "Needs attention".
-    notes = [note for note in plan.findings if note.severity == INFO and note.code != OWNER_DIFFERS]
+    notes = [note for note in plan.findings if note.severity == INFO and note.code != "database_owner_differs"]
     rows = [Row("=", note.complete_text if complete else note.text) for note in notes]
     rows = _limit(rows, "findings", complete=complete)
     for reason, skipped in sorted(group_by(plan.skipped, lambda item: item.reason).items()):

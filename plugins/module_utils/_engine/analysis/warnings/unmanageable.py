@@ -35,8 +35,6 @@ from ...planner.diff.filters import FilterContext, apply_filters
 from ...planner.diff.roles.memberships import collect_options, make_removal, manages_members
 from ...planner.sql.memberships import compose_membership_grants
 
-_CODE = "roles_unmanageable"
-
 
 class _Gaps(NamedTuple):
     """What the admin login lacks.
@@ -85,7 +83,7 @@ def omit_conflicting_repair(findings: Iterable[Finding], problems: Iterable[Find
     for problem in problems:
         memberships = select(problem.remedy.prerequisites, MissingMembership)
         needed.update(each.group for each in memberships if each.options != ADMIN_ONLY)
-    return [finding for finding in findings if finding.code != _CODE or needed.isdisjoint(finding.roles)]
+    return [each for each in findings if each.code != "roles_unmanageable" or needed.isdisjoint(each.roles)]
 
 
 def _find_gaps(desired: DesiredState, state: Snapshot, pinned: Set[tuple[str, str]]) -> _Gaps:
@@ -227,7 +225,7 @@ def _describe(gaps: _Gaps, state: Snapshot, remedy: Remedy) -> Finding:
     if remedy.steps[0].run_as == SUPERUSER:
         message += ". On a managed service, the superuser is the provider's"
     return Finding.warning(
-        _CODE,
+        "roles_unmanageable",
         message,
         roles=sorted({*roles, *(group for group, _member in pairs)}),
         objects=[f"{member} in {group}" for group, member in pairs],

@@ -17,8 +17,6 @@ from ...model.policy import ExpectedDatabase, Policy
 from ...model.quoting import compose, to_text
 from ...model.snapshot import Snapshot
 
-OWNER_DIFFERS = "database_owner_differs"
-
 
 def check_databases(policy: Policy, snapshot: Snapshot) -> list[Finding]:
     """Return a problem for each database that is missing, has the wrong owner, or should be the connected one."""
@@ -44,7 +42,7 @@ def note_other_owner(policy: Policy, after: Snapshot) -> list[Finding]:
         f"database {quote_name(name)} belongs to {quote_role(owner)}, not {quote_role(declared.role)}."
         f" Correct database_owner, or run: {statement}"
     )
-    return [Finding.info(OWNER_DIFFERS, message, roles=[owner, declared.role], objects=[name])]
+    return [Finding.info("database_owner_differs", message, roles=[owner, declared.role], objects=[name])]
 
 
 def _check_database(entry: ExpectedDatabase, owners: Mapping[str, str], connected: str) -> Finding | None:

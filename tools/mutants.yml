@@ -1507,7 +1507,7 @@ reconcile/gained_access.py:
 
 analysis/impact/privileged.py:
   - fault: A login that can SET ROLE to an administrator is taken for one that cannot
-    in: PrivilegedRoles.find_powers
+    in: PrivilegedRoles.find_capabilities
     replace: "(row.group, row.options)"
     with: row.group
     tests: tests/server/checks/test_safety_rules.py::test_rule_from_16[pg18-privileged_role_can_log_in-SET_on_one_of_two_memberships]

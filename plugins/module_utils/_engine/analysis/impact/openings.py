@@ -35,7 +35,15 @@ from ...model.state_changes import (
     StateChange,
 )
 from .lines import Action, EventLine, PlanLine, PrivilegeLine, Tenses
-from .privileged import CAPABILITY, OBJECTS, RESTRICTED_FEATURES, Power, PrivilegedRoles, list_owners, select_strongest
+from .privileged import (
+    OBJECTS,
+    RESTRICTED_FEATURES,
+    SPECIAL,
+    Capability,
+    PrivilegedRoles,
+    list_owners,
+    select_strongest,
+)
 from .wording import join_schemas
 
 #: More lines than this about owners and one kind of opening become one, so that tenants cannot fill the screen.
@@ -43,21 +51,21 @@ _MAX_LINES = 10
 
 
 class Opening(NamedTuple):
-    """A change that lets a role, or whoever logs in as it, use powers that it may have.
+    """A change that is dangerous if the role or its group has capabilities, because it makes them usable.
 
     Attributes:
         role: The role.
         kind: The kind of change. With a ``group``, these are the words that precede its name.
-        group: The group whose powers the role and its members obtain. If empty, they are the role's own.
+        group: The group whose capabilities the role and its members obtain. If empty, they are the role's own.
         admin: Whether the change grants ADMIN OPTION.
-        powers: For a change to a privilege or an owner, the only powers concerned. The role's members share them.
+        capabilities: The only ones that a change to a privilege or an owner concerns. The role's members share them.
     """
 
     role: str
     kind: str
     group: str = ""
     admin: bool = False
-    powers: frozenset[Power] = frozenset()
+    capabilities: frozenset[Capability] = frozenset()
 
     @property
     def text(self) -> str:
@@ -65,8 +73,8 @@ class Opening(NamedTuple):
         return f"{self.kind} {quote_role(self.group)}" if self.group else self.kind
 
 
-#: The sets of roles that obtain powers, by the kind of opening and those powers.
-_Exposed = dict[tuple[Opening, frozenset[Power]], set[frozenset[str]]]
+#: The sets of roles that obtain capabilities, by the kind of opening and those capabilities.
+_Exposed = dict[tuple[Opening, frozenset[Capability]], set[frozenset[str]]]
 
 
 def list_state_openings(changes: Sequence[StateChange]) -> Iterator[Opening]:
@@ -98,8 +106,10 @@ def _list_prolonged(expiries: Iterable[SetExpiry]) -> Iterator[Opening]:
         elif subject.kind == MEMBERSHIP:
             yield Opening(subject.role, f"{kind} for membership in", subject.name)
         elif subject.kind == "parameter" or subject.schema == "pg_catalog":
-            power = Power(CAPABILITY, RESTRICTED_FEATURES, local=subject.kind != "parameter")
-            yield Opening(subject.role, f"{kind} for {subject.privilege} on {subject.name}", powers=frozenset({power}))
+            capability = Capability(SPECIAL, RESTRICTED_FEATURES, local=subject.kind != "parameter")
+            yield Opening(
+                subject.role, f"{kind} for {subject.privilege} on {subject.name}", capabilities=frozenset({capability})
+            )
 
 
 def _list_newly_eligible(change: SetTemporaryAccessPolicy) -> Sequence[str]:
@@ -125,7 +135,7 @@ def list_reopened_logins(changes: Sequence[Change], before: Snapshot) -> Iterato
 
 
 def _list_role_openings(changes: Sequence[Change], before: Snapshot) -> Iterator[Opening]:
-    """Yield the changes to memberships and credentials. A new role has only the powers that other lines state."""
+    """Yield the changes to memberships and credentials. Other lines state the capabilities of a new role."""
     for added in select(changes, AddMember):
         if added.options.get("admin") and (not added.exists or "admin" in added.raised):
             yield Opening(added.member.name, "ADMIN OPTION on", added.group.name, admin=True)
@@ -159,7 +169,7 @@ def list_privileged_lines(
         sides: The snapshots before and after the plan, with the objects of all schemas.
         policies: The recorded policies for temporary access, by group.
         authentication: The logins that ``pg_hba.conf`` will treat differently.
-        part: The part of the plan whose powers to report.
+        part: The part of the plan whose capabilities to report.
         known: The plan's other lines. A new membership is not reported for a danger that they already state.
     """
     before, after = sides
@@ -174,21 +184,31 @@ def list_privileged_lines(
     roles = PrivilegedRoles(after, policies)
     members = index_members(after, policies)
     creations = select(plan.changes, CreateDatabase)
-    founded = _find_founded_powers(after) if creations else set()
+    founded = _find_founded_capabilities(after) if creations else set()
     stated: dict[str, frozenset[str]] = defaultdict(frozenset)
     for line in select(known, PrivilegeLine):
         if line.form.danger:
             stated.update({name: stated[name] | {line.form.danger} for name in line.roles})
 
-    # Thousands of openings can share a role with many members, or a group with many powers.
+    # Thousands of openings can share a role with many members, or a group with many capabilities.
     @cache
     def add_members(role: int) -> frozenset[str]:
         return frozenset(after.ref(oid).name for oid in find_inheriting(members, {role}))
 
     @cache
-    def select_shown(offered: frozenset[Power], usable: frozenset[Power], omitted: Set[str]) -> frozenset[Power]:
-        powers = (power for power in select_strongest((offered & usable) - founded) if power.name not in omitted)
-        return frozenset(power for power in powers if (part.has_local_objects if power.local else part.has_roles))
+    def select_shown(
+        offered: frozenset[Capability], usable: frozenset[Capability], omitted: Set[str]
+    ) -> frozenset[Capability]:
+        capabilities = (
+            capability
+            for capability in select_strongest((offered & usable) - founded)
+            if capability.name not in omitted
+        )
+        return frozenset(
+            capability
+            for capability in capabilities
+            if (part.has_local_objects if capability.local else part.has_roles)
+        )
 
     exposed: _Exposed = defaultdict(set)
     for opening in openings:
@@ -196,10 +216,10 @@ def list_privileged_lines(
         group = after.role_oid(opening.group or opening.role)
         if role is None or group is None:
             continue
-        offered = opening.powers or roles.find_powers(group)
-        usable = offered if opening.admin or opening.powers or not offered else roles.find_powers(role)
+        offered = opening.capabilities or roles.find_capabilities(group)
+        usable = offered if opening.admin or opening.capabilities or not offered else roles.find_capabilities(role)
         if shown := select_shown(offered, usable, stated[opening.role] if opening.group else frozenset()):
-            names = add_members(role) if opening.group or opening.powers else frozenset({opening.role})
+            names = add_members(role) if opening.group or opening.capabilities else frozenset({opening.role})
             exposed[Opening("", opening.kind, opening.group), shown].add(names)
     lines = _describe(_fold(exposed))
     for creation in creations:
@@ -207,11 +227,11 @@ def list_privileged_lines(
     return lines
 
 
-def _find_founded_powers(after: Snapshot) -> set[Power]:
+def _find_founded_capabilities(after: Snapshot) -> set[Capability]:
     """Return what only the owner of a new database owns in it, such as the template's schema ``public``."""
     by_owner = group_by(list_owners(after), lambda item: item[0] == after.database.owner)
-    own = {power for _owner, power in by_owner.get(True, ()) if power.local}
-    return own - {power for _owner, power in by_owner.get(False, ())}
+    own = {capability for _owner, capability in by_owner.get(True, ()) if capability.local}
+    return own - {capability for _owner, capability in by_owner.get(False, ())}
 
 
 def _describe_creation(creation: CreateDatabase, after: Snapshot, members: Mapping[int, list[int]]) -> list[EventLine]:
@@ -254,46 +274,49 @@ def index_members(state: Snapshot, policies: Mapping[str, TemporaryAccessPolicy]
     return members
 
 
-def _list_transfers(before: Snapshot, after: Snapshot, heirs: Mapping[int, int]) -> Iterator[Opening]:
-    """Yield what roles take over, except for objects in their own schemas. ``heirs`` succeed the retired roles."""
+def _list_transfers(before: Snapshot, after: Snapshot, new_owners: Mapping[int, int]) -> Iterator[Opening]:
+    """Yield the ownerships that roles gain, except for objects in their own schemas.
+
+    ``new_owners`` maps each retired role to the target of its REASSIGN OWNED.
+    """
     old = set(list_owners(before))
     new = set(list_owners(after))
-    # An heir may already own other objects in the same schema.
-    inherited = {(heirs[owner], power) for owner, power in old if owner in heirs}
+    # A new owner may already own other objects in the same schema.
+    reassigned = {(new_owners[owner], capability) for owner, capability in old if owner in new_owners}
     gained = defaultdict(set)
-    for owner, power in (new - old) | (new & inherited):
-        owned_schema = power.kind == OBJECTS and (owner, power._replace(kind="schema")) in old
+    for owner, capability in (new - old) | (new & reassigned):
+        owned_schema = capability.kind == OBJECTS and (owner, capability._replace(kind="schema")) in old
         # Only a retirement transfers the objects outside a database, and it has a line for them.
-        if power.local and not (owned_schema or owner not in after.roles or after.roles[owner].superuser):
-            gained[owner].add(power)
-    for owner, powers in gained.items():
-        yield Opening(after.ref(owner).name, "a transfer of ownership", powers=frozenset(powers))
+        if capability.local and not (owned_schema or owner not in after.roles or after.roles[owner].superuser):
+            gained[owner].add(capability)
+    for owner, capabilities in gained.items():
+        yield Opening(after.ref(owner).name, "a transfer of ownership", capabilities=frozenset(capabilities))
 
 
 def _fold(exposed: _Exposed) -> _Exposed:
-    """Merge the numerous items of a kind that concern only owners. Each role then has only some of the powers."""
+    """Merge many openings of one kind that concern only ownerships. Each role then has only some of these."""
     folded: _Exposed = {}
     for (kind, only_owners), keys in group_by(exposed, lambda key: (key[0].kind, _are_ownerships(key[1]))).items():
         if only_owners and len(keys) > _MAX_LINES:
             text = f"{kind} their owners" if keys[0][0].group else kind
-            powers = frozenset(power for _opening, own in keys for power in own)
+            capabilities = frozenset(capability for _opening, own in keys for capability in own)
             roles = {names for key in keys for names in exposed[key]}
-            folded[Opening("", f"{text} (see below for which role gets which)"), powers] = roles
+            folded[Opening("", f"{text} (see below for which role gets which)"), capabilities] = roles
         else:
             folded.update((key, exposed[key]) for key in keys)
     return folded
 
 
-def _are_ownerships(powers: Iterable[Power]) -> bool:
-    return all(power.kind != CAPABILITY for power in powers)
+def _are_ownerships(capabilities: Iterable[Capability]) -> bool:
+    return all(capability.kind != SPECIAL for capability in capabilities)
 
 
 def _describe(exposed: _Exposed) -> list[EventLine]:
-    """Return a line for each set of roles and powers, beginning with capabilities and with the shortest."""
+    """Return a line for each set of roles and capabilities, with ownerships last and short lines first."""
     texts = defaultdict(set)
-    for (opening, powers), roles in exposed.items():
+    for (opening, capabilities), roles in exposed.items():
         names = tuple(sorted(frozenset().union(*roles)))
-        texts[_are_ownerships(powers), names, _describe_powers(powers)].add(opening.text)
+        texts[_are_ownerships(capabilities), names, _describe_capabilities(capabilities)].add(opening.text)
     lines = []
     for (only_owners, names, consequence), same in texts.items():
         text = f"{consequence}: {'; '.join(sorted(same))}"
@@ -303,9 +326,10 @@ def _describe(exposed: _Exposed) -> list[EventLine]:
     return [line for _position, line in sorted(lines, key=lambda item: item[0])]
 
 
-def _describe_powers(powers: Set[Power]) -> str:
-    names = {kind: [power.name for power in same] for kind, same in group_by(sorted(powers), lambda p: p.kind).items()}
-    phrases = list(dict.fromkeys(names.pop(CAPABILITY, ())))
+def _describe_capabilities(capabilities: Set[Capability]) -> str:
+    by_kind = group_by(sorted(capabilities), lambda each: each.kind)
+    names = {kind: [each.name for each in same] for kind, same in by_kind.items()}
+    phrases = list(dict.fromkeys(names.pop(SPECIAL, ())))
     occupied = names.pop(OBJECTS, [])
     owned = []
     for kind, same in names.items():

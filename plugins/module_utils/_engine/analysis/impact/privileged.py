@@ -56,16 +56,16 @@ _ROUTINE_GROUPS = {
 #: The capabilities of administrators, next to which the others are not worth stating, with the strongest first.
 SUPREME = (ATTRIBUTE_DANGERS["SUPERUSER"], _INHERITED_SUPERUSER, ATTRIBUTE_DANGERS["CREATEROLE"])
 
-#: The values of ``Power.kind`` that are not object types.
-CAPABILITY, OBJECTS = "capability", "objects"
+#: The values of ``Capability.kind`` that are not object types.
+SPECIAL, OBJECTS = "special", "objects"
 
 
-class Power(NamedTuple):
-    """Something that makes a role privileged.
+class Capability(NamedTuple):
+    """An ownership, role attribute, predefined role or restricted privilege that makes a role privileged.
 
     Attributes:
-        kind: CAPABILITY, OBJECTS for owning objects in a schema, or the type of an owned object outside schemas.
-        name: What the capability allows, the name of the schema, or the name of the object.
+        kind: OBJECTS for owning objects in a schema, the type of an owned object outside schemas, or else SPECIAL.
+        name: The name of that schema or object or, for SPECIAL, what the role can do.
         local: Whether it is limited to the connected database.
     """
 
@@ -75,7 +75,7 @@ class Power(NamedTuple):
 
 
 class PrivilegedRoles:
-    """The powers of the roles in a snapshot, by OID. Objects that the plan creates confer none.
+    """The capabilities of the roles in a snapshot, by OID. Objects that the plan creates confer none.
 
     Args:
         state: The snapshot, with the objects of all schemas.
@@ -85,30 +85,30 @@ class PrivilegedRoles:
     def __init__(self, state: Snapshot, policies: Mapping[str, TemporaryAccessPolicy]) -> None:
         self._state = state
         self._memberships = Memberships(state)
-        self._inheritable: dict[int, set[Power]] = defaultdict(set)
-        for oid, power in (*_list_reserved_roles(state), *_list_restricted_grantees(state), *list_owners(state)):
-            self._inheritable[oid].add(power)
+        self._inheritable: dict[int, set[Capability]] = defaultdict(set)
+        for oid, capability in (*_list_reserved_roles(state), *_list_restricted_grantees(state), *list_owners(state)):
+            self._inheritable[oid].add(capability)
         self._requestable: dict[int, set[int]] = defaultdict(set)
         for group, policy in policies.items():
             if (group_oid := state.role_oid(group)) is not None:
                 for oid in filter(None, map(state.role_oid, policy.eligible)):
                     self._requestable[oid].add(group_oid)
         self._rows = group_by(state.memberships, lambda row: row.member)
-        self._powers: dict[int, frozenset[Power]] = {}
-        self._shared: dict[object, frozenset[Power]] = {}
+        self._capabilities: dict[int, frozenset[Capability]] = {}
+        self._shared: dict[object, frozenset[Capability]] = {}
 
-    def find_powers(self, role: int) -> frozenset[Power]:
-        """Return the powers that a role has, or can obtain through SET ROLE, ADMIN OPTION or temporary access."""
-        if role not in self._powers:
-            # Roles without powers of their own have the same ones if they have the same memberships.
+    def find_capabilities(self, role: int) -> frozenset[Capability]:
+        """Return a role's capabilities, including those through SET ROLE, ADMIN OPTION or temporary access."""
+        if role not in self._capabilities:
+            # Roles without capabilities of their own have the same ones if they have the same memberships.
             has_own = role in self._inheritable or role in self._requestable or any(self._list_attributes(role))
             key = role if has_own else frozenset((row.group, row.options) for row in self._rows.get(role, ()))
             if key not in self._shared:
-                self._shared[key] = frozenset(self._list_powers(role))
-            self._powers[role] = self._shared[key]
-        return self._powers[role]
+                self._shared[key] = frozenset(self._list_capabilities(role))
+            self._capabilities[role] = self._shared[key]
+        return self._capabilities[role]
 
-    def _list_powers(self, role: int) -> Iterator[Power]:
+    def _list_capabilities(self, role: int) -> Iterator[Capability]:
         memberships = self._memberships
         starts = {role}
         pending = [role]
@@ -128,55 +128,55 @@ class PrivilegedRoles:
         for oid in settable & self._state.roles.keys():
             yield from self._list_attributes(oid)
 
-    def _list_attributes(self, role: int) -> Iterator[Power]:
+    def _list_attributes(self, role: int) -> Iterator[Capability]:
         for attribute, danger in ATTRIBUTE_DANGERS.items():
             if getattr(self._state.roles[role], attribute.lower()):
-                yield Power(CAPABILITY, danger)
+                yield Capability(SPECIAL, danger)
 
 
-def select_strongest(powers: Collection[Power]) -> Set[Power]:
-    """Return only an administrator's strongest capability, and all powers of any other role."""
+def select_strongest(capabilities: Collection[Capability]) -> Set[Capability]:
+    """Return only an administrator's strongest capability, and all capabilities of any other role."""
     for name in SUPREME:
-        if Power(CAPABILITY, name) in powers:
-            return {Power(CAPABILITY, name)}
-    strongest = set(powers)
-    if any(power.kind == CAPABILITY and power.name in _GROUP_DANGERS.values() for power in powers):
-        strongest.discard(Power(CAPABILITY, _ADMINISTRATIVE))
+        if Capability(SPECIAL, name) in capabilities:
+            return {Capability(SPECIAL, name)}
+    strongest = set(capabilities)
+    if any(capability.kind == SPECIAL and capability.name in _GROUP_DANGERS.values() for capability in capabilities):
+        strongest.discard(Capability(SPECIAL, _ADMINISTRATIVE))
     return strongest
 
 
-def list_owners(state: Snapshot) -> Iterator[tuple[int, Power]]:
+def list_owners(state: Snapshot) -> Iterator[tuple[int, Capability]]:
     """Yield the owners of all databases and of the snapshot's existing objects, each with what it owns."""
     for name, owner in state.database_owners.items():
-        yield owner, Power("database", name)
+        yield owner, Capability("database", name)
     # Its only member is the owner of the database.
     alias = state.role_oid(DATABASE_OWNER)
     for group in state.groups:
         if group.schema is not None and group.owner != alias:
-            yield group.owner, Power(OBJECTS, state.schemas[group.schema].name, local=True)
+            yield group.owner, Capability(OBJECTS, state.schemas[group.schema].name, local=True)
     for group in list_shared_groups(state):
         for item in group.members.objects():
             if item.oid > 0 and group.owner != alias and group.kind != "database":
-                yield group.owner, Power(group.kind, item.name, local=group.kind not in SHARED_KINDS)
+                yield group.owner, Capability(group.kind, item.name, local=group.kind not in SHARED_KINDS)
 
 
-def _list_reserved_roles(state: Snapshot) -> Iterator[tuple[int, Power]]:
+def _list_reserved_roles(state: Snapshot) -> Iterator[tuple[int, Capability]]:
     names = {role.name for role in state.roles.values()}
     for oid, role in state.roles.items():
         if role.superuser:
-            yield oid, Power(CAPABILITY, _INHERITED_SUPERUSER)
+            yield oid, Capability(SPECIAL, _INHERITED_SUPERUSER)
         elif (is_predefined(role.name) or is_provider_here(role.name, names)) and role.name not in _ROUTINE_GROUPS:
-            yield oid, Power(CAPABILITY, _GROUP_DANGERS.get(role.name, _ADMINISTRATIVE))
+            yield oid, Capability(SPECIAL, _GROUP_DANGERS.get(role.name, _ADMINISTRATIVE))
 
 
-def _list_restricted_grantees(state: Snapshot) -> Iterator[tuple[int, Power]]:
+def _list_restricted_grantees(state: Snapshot) -> Iterator[tuple[int, Capability]]:
     """Yield the roles that have been granted privileges on parameters or in ``pg_catalog``."""
     for oid, local in state.restricted_grantees:
-        yield oid, Power(CAPABILITY, RESTRICTED_FEATURES, local)
+        yield oid, Capability(SPECIAL, RESTRICTED_FEATURES, local)
     # These have the plan's own grants.
     for group in (*state.groups, *state.named):
         in_catalog = group.schema is not None and state.schemas[group.schema].name == "pg_catalog"
         if in_catalog or group.kind == "parameter":
             for grantee, _privilege, _grantor in group.acl.entries:
                 if grantee != PUBLIC_OID and not is_predefined(state.ref(grantee).name):
-                    yield grantee, Power(CAPABILITY, RESTRICTED_FEATURES, local=in_catalog)
+                    yield grantee, Capability(SPECIAL, RESTRICTED_FEATURES, local=in_catalog)

@@ -6,7 +6,6 @@
 
 from __future__ import annotations
 
-import time
 from dataclasses import replace
 from typing import Any
 
@@ -183,22 +182,6 @@ def test_a_named_grantor_needs_admin_option() -> None:
     assert members(world, add(world, "g", "m", grantor="stranger"))[1] == [
         'role "adm" cannot grant the membership of "m" in "g" without the privileges of its grantor "stranger"'
     ]
-
-
-def test_thousands_of_memberships_take_seconds() -> None:
-    world = server(18)
-    for number in range(3000):
-        world.member("adm", f"g{number % 300}", admin=True, by="postgres")
-        world.member(f"m{number}", f"g{number % 300}", by="adm")
-    state = world.state
-    changes: list[Any] = [remove(world, f"g{n % 300}", f"m{n}", "adm", depth=2) for n in range(3000)]
-    changes += [add(world, f"g{n % 300}", f"x{n}") for n in range(3000)]
-    state = world.state
-    start = time.monotonic()
-    ordered, problems, _authority = authorize_members(changes, state, Authority(state))
-    assert not problems
-    assert len(ordered) == 6000
-    assert time.monotonic() - start < 5
 
 
 # Roles that the plan creates

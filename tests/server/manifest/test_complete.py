@@ -423,7 +423,7 @@ def test_export_keeps_expiries(db: Database, admin_login: AdminLogin) -> None:
         "CREATE TABLE s.log (day date) PARTITION BY RANGE (day); CREATE TABLE s.log_2026 PARTITION OF s.log DEFAULT;"
         "CREATE FUNCTION s.f(int) RETURNS int RETURN 1; RESET ROLE"
     )
-    roles = [
+    roles: list[dict[str, Any]] = [
         ANN,
         {"name": "bob", "login": True, "until": "2098-01-01", "member_of": "staff"},
         {"name": "gone", "login": True, "until": "2090-01-01"},

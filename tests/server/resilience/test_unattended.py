@@ -7,6 +7,7 @@
 from __future__ import annotations
 
 import time
+from typing import Any
 
 import pytest
 
@@ -267,14 +268,14 @@ def test_different_plan_is_refused(db: Database) -> None:
 
 @pytest.mark.parametrize("cluster", [False, True])
 def test_digest_approves_only_its_own_plan(db: Database, cluster: bool) -> None:
-    scope = {"databases": {db.name: {}}, "login_db": None} if cluster else {}
+    scope: dict[str, Any] = {"databases": {db.name: {}}, "login_db": None} if cluster else {}
     digest = db.reconcile(APP, check=True, **scope).plan_digest
     db.fails({"roles": [*APP["roles"], {"name": "other"}]}, "not_approved", "another digest", plan=digest, **scope)
     assert db.reconcile(APP, plan=digest, **scope).changed and "app" in db.roles()
 
     db.sql("CREATE SCHEMA s; CREATE TABLE s.t (); CREATE ROLE legacy LOGIN; GRANT ALL ON SCHEMA s TO legacy")
     db.sql("GRANT SELECT ON s.t TO legacy")
-    guarded = {**APP, "schemas": [{"name": "s"}]}
+    guarded: dict[str, Any] = {**APP, "schemas": [{"name": "s"}]}
     if cluster:
         guarded, scope["databases"] = APP, {db.name: {"schemas": [{"name": "s"}]}}
     digest = db.reconcile(guarded, check=True, **scope).plan_digest

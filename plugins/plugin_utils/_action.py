@@ -283,9 +283,7 @@ def load_manifest_files(manifest: Any, loader: Any, search_path: Sequence[str]) 
         content, _was_plaintext = loader._decrypt_if_vault_data(Path(path).read_bytes())
         return bytes(content)
 
-    # A user can build an absolute path from $PWD, which keeps the links through which they reached the directory.
-    roots = [*search_path, loader.get_basedir(), os.environ.get("PWD", "")]
-    return read_manifest_files(manifest, find, read, roots)
+    return read_manifest_files(manifest, find, read, roots=[*search_path, loader.get_basedir()])
 
 
 def load_database_files(

@@ -66,7 +66,7 @@ def test_project_may_be_a_symlink_but_its_manifests_may_not_escape(db: Database,
     project.symlink_to("../release")
     (project / "access" / "shop").symlink_to("../private")
 
-    allowed = play(db, project, playbook, "-e", f"manifest={project}/access/app.yml")
+    allowed = play(db, project, playbook, "-e", "manifest=access/app.yml")
     assert allowed.status == 0, allowed.output
     refused = play(db, project, playbook, "-e", "manifest=access/shop/vars.yml")
     assert "payment_token" not in refused.output

@@ -14,6 +14,7 @@ description:
     M(pg_access.reconcile.pg_role_reconcile).
   - The module verifies that applying the manifest to the same database in authoritative mode would change nothing. Otherwise,
     it fails with the error code V(not_converged), which indicates a bug in the collection.
+  - Recorded expiries are exported as C(until). If one is overdue or no longer matches the catalog, the module only warns.
   - Anything that a manifest cannot express is listed in RV(not_exported), and is omitted in such a way that applying the
     manifest does not change it.
 author:

@@ -127,8 +127,10 @@ def compare_expiries(db: Database, manifest: Mapping[str, Any], records: Records
     """
     try:
         decision, inspection = _plan(db, build_policy(manifest), records)
-    except (ManifestInvalid, Failure) as error:
-        differences = [problem.text for problem in error.problems]
+    except ManifestInvalid as invalid:
+        differences = [problem.text for problem in invalid.problems]
+    except Failure as failure:
+        differences = [problem.text for problem in failure.as_problems()]
     else:
         differences = [problem.text for problem in decision.problems]
         differences += [format_sql(change, brief=True) for change in decision.plan.changes]

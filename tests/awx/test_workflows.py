@@ -63,7 +63,6 @@ def project(tmp_path_factory: pytest.TempPathFactory) -> Path:
     pages = "".join((CHECKOUT / "docs" / name).read_text() for name in ("how-to/awx.md", "how-to/temporary-access.md"))
     for name, text in re.findall(r"^```yaml\n# (\S+)\n(.*?)^```", pages, re.M | re.S):
         (directory / name).write_text(text)
-    (directory / "access/shop.yml").replace(directory / "access/databases/shop.yml")
     (variable,) = re.findall(r"^```yaml\n(awx_job_template_temporary_access:.*?)^```", pages, re.M | re.S)
     (directory / "temporary.yml").write_text(f"{variable}awx_job_template_databases: [shop, crm]")
     return directory

@@ -801,7 +801,10 @@ def test_documented_commands_grant_and_revoke(shop: Database, tmp_path: Path) ->
         if "reconcile.grant_temporary_access " in fence.text
     )
     words = (
-        adapt_to_database(shop, command).replace("\\", "").replace("access/shop", str(tmp_path / shop.name)).split()[2:]
+        adapt_to_database(shop, command)
+        .replace("\\", "")
+        .replace("access/databases/shop", str(tmp_path / shop.name))
+        .split()[2:]
     )
     for playbook, granted in ((words[0], True), ("pg_access.reconcile.revoke_temporary_access", False)):
         played = play(shop, tmp_path, playbook, *words[1:], "-e", f"state_db={shop.name}")

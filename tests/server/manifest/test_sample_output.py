@@ -148,7 +148,7 @@ def test_creation_of_the_state_store(db: Database) -> None:
 
 def test_temporary_membership(db: Database) -> None:
     db.sql("CREATE SCHEMA inventory; CREATE TABLE inventory.items ()")
-    manifest = find_block("how-to/temporary-access.md", "# access/shop.yml", "yaml")
+    manifest = find_block("how-to/temporary-access.md", "# access/databases/shop.yml", "yaml")
     db.converge(manifest)
     result = db.temporary_access(manifest, group="shop_editor", member="alice", duration="2h", reason="INC-4711")
     check_summary(db, result, find_block("how-to/temporary-access.md", "+ membership in shop_editor"))

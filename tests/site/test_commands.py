@@ -74,7 +74,8 @@ def test_workflows_run_every_session_of_make_test_all() -> None:
 
 def test_workflows_pin_their_actions() -> None:
     """The release workflow calls the others, and whoever controls an action can move its tags."""
-    text = "".join(path.read_text(encoding="utf-8") for path in (CHECKOUT / ".github/workflows").glob("*.yml"))
+    paths = [*CHECKOUT.glob(".github/workflows/*.yml"), *CHECKOUT.glob("examples/*/.github/workflows/*.yml")]
+    text = "".join(path.read_text(encoding="utf-8") for path in paths)
     actions = re.findall(r"uses: (\w\S+)", text)
     assert actions
     assert [action for action in actions if not re.search(r"@[0-9a-f]{40}$", action)] == []

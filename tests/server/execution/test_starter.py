@@ -516,10 +516,3 @@ def test_only_a_person_starts_an_apply() -> None:
     pipeline = yaml.safe_load((STARTER / ".gitlab-ci.yml").read_bytes())
     (job,) = [job for job in pipeline.values() if "site.yml" in str(job)]
     assert [rule["when"] for rule in job["rules"]] == ["manual"]
-
-
-def test_actions_are_pinned_to_commits() -> None:
-    workflows = [yaml.safe_load(path.read_bytes()) for path in STARTER.glob(".github/workflows/*.yml")]
-    steps = [step for workflow in workflows for job in workflow["jobs"].values() for step in job["steps"]]
-    actions = {step["uses"] for step in steps if "uses" in step}
-    assert actions and all(re.fullmatch(r"actions/[\w-]+@[0-9a-f]{40}", action) for action in actions), actions

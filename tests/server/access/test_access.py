@@ -41,14 +41,12 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planne
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.reconcile.inspect.all_objects import (
     add_unmanaged_objects,
 )
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.reconcile.inspect.objects import (
-    inspect_policy,
-)
 from hypothesis import note
 from hypothesis import strategies as st
 
 from tests.support.access_strategies import EXAMPLES, OBJECTS, PREDEFINED, ROLES, try_databases
 from tests.support.harness import Cluster, Database, Runner
+from tests.support.inspection import inspect_policy
 from tests.support.savepoints import run_under_savepoint
 
 FUNCTIONS = {

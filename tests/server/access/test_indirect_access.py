@@ -18,11 +18,9 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.reconcile.inspect.all_objects import (
     add_unmanaged_objects,
 )
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.reconcile.inspect.objects import (
-    inspect_policy,
-)
 
 from tests.support.harness import Database
+from tests.support.inspection import inspect_policy
 
 pytestmark = pytest.mark.smoke
 

@@ -32,14 +32,12 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planne
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.plan import make_plan
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.sql.order import compose_statements
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.sql.privileges import count_inventory
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.reconcile.inspect.objects import (
-    inspect_policy,
-)
 from hypothesis import example, given, note
 from hypothesis import strategies as st
 
 from tests.support.harness import Cluster, Database, Runner
 from tests.support.hypothesis_settings import create_settings
+from tests.support.inspection import inspect_policy
 from tests.support.savepoints import run_under_savepoint
 from tests.support.strategies import quote
 

@@ -23,14 +23,12 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planne
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.reconcile.inspect.all_objects import (
     add_unmanaged_objects,
 )
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.reconcile.inspect.objects import (
-    inspect_policy,
-)
 from hypothesis import event, given, note
 from hypothesis import strategies as st
 
 from tests.support.access_strategies import ROLES, try_databases
 from tests.support.harness import Cluster, Database, Result, Runner
+from tests.support.inspection import inspect_policy
 from tests.support.properties import Trial, examples
 from tests.support.report_data import explain_plan
 from tests.support.strategies import cases

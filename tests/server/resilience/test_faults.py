@@ -28,9 +28,6 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.db.con
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.db.settings import ConnectionSettings
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model import changes, options
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.plan import make_plan
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.reconcile.inspect.objects import (
-    inspect_policy,
-)
 from ansible_collections.pg_access.reconcile.plugins.plugin_utils._loading.compile import compile_policy
 from psycopg.conninfo import make_conninfo
 
@@ -38,6 +35,7 @@ from tests.support import faults, patches
 from tests.support.fault_plans import FaultPlan
 from tests.support.faults import AtMoment, Fault, Trial
 from tests.support.harness import Cluster, Database, Runner, start_another_server
+from tests.support.inspection import inspect_policy
 from tests.support.interference import ACQUIRE_RUN_LOCK, APP, holder, through_proxy
 from tests.support.new_service import NewService
 from tests.support.passwords import KEY

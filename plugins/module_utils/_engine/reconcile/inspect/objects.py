@@ -41,7 +41,7 @@ from ...model.snapshot import Snapshot
 from ...planner.diff.privileges.bound_entries import Lookups
 from ...planner.diff.roles.retirements import find_retired_roles
 from ...planner.diff.roles.settings import list_needed_settings
-from ...planner.diff.schema_patterns import expand_schema_patterns, has_schema_patterns
+from ...planner.diff.schema_patterns import has_schema_patterns
 from ...planner.diff.scope import Scope, compute_scope, extend_to_cluster
 from .lookups import find_schema_oids, look_up_routines, query_columns, query_serials
 
@@ -69,16 +69,6 @@ class Inspection:
     assumed: Sequence[Change] = ()
     preceding: Plan = field(default_factory=Plan)
     current: Snapshot | None = None
-
-
-def inspect_policy(connection: Connection, policy: Policy, options: Options) -> Inspection:
-    """Inspect the database for a policy that involves neither expiries nor directory users.
-
-    Raises:
-        Failure: See ``read_roles`` and ``inspect_objects``.
-    """
-    snapshot = read_roles(connection, policy, options)
-    return inspect_objects(connection, expand_schema_patterns(policy, snapshot), snapshot, options)
 
 
 def read_roles(connection: Connection, policy: Policy, options: Options) -> Snapshot:

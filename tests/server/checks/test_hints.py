@@ -258,7 +258,7 @@ def test_message_for_many_problems_solves_all_of_them(db: Database) -> None:
     }
     first, *lines = db.fails(manifest, "insufficient_privilege", login_user="adm").msg.splitlines()
     assert re.fullmatch(
-        rf'missing privileges cause \d+ problems \(listed in "findings"\)\. Hint: Run as a superuser in database "{db.name}":',
+        rf'missing privileges cause \d+ problems: role "adm" cannot .*\. Hint: Run as a superuser in database "{db.name}":',
         first,
     )
     assert len(lines) < 10

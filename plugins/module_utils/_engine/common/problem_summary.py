@@ -46,7 +46,7 @@ def summarize_problems(problems: Sequence[Finding], database: str = "", *, is_wa
         return [f"{len(problems)} problems:", *_list_problems(problems, _MAX_LINES - 2, reference)]
 
     lines = describe_remedies(solved, database)
-    lines[0] = f"{_describe_causes(solved, is_warning=is_warning)}. Hint: {lines[0]}"
+    lines[0] = f"{_describe_causes(solved)}. Hint: {lines[0]}"
     if others:
         lines.append(f"{format_count(len(others), 'other problem')}:")
         lines += _list_problems(others, _MAX_LINES - 3, reference)
@@ -61,14 +61,12 @@ def summarize_causes(problems: Sequence[Finding]) -> list[str]:
     if len(solved) == 1:
         lines.append(escape_invisible(replace(solved[0], hint=None).text))
     elif solved:
-        lines.append(_describe_causes(solved, is_warning=True))
+        lines.append(_describe_causes(solved))
     return lines
 
 
-def _describe_causes(problems: Sequence[Finding], *, is_warning: bool) -> str:
+def _describe_causes(problems: Sequence[Finding]) -> str:
     text = f"missing privileges cause {format_count(len(problems), 'problem')}"
-    if not is_warning:
-        return f'{text} (listed in "findings")'
     messages = list(dict.fromkeys(problem.message for problem in problems))
     return escape_invisible(f"{text}: {join_names(messages, most=_MAX_CAUSES, comma='; ')}")
 

@@ -36,8 +36,10 @@ def test_statements_that_solve_most_problems_come_first() -> None:
         make_problem("create role b", MissingAttribute("adm", "createdb")),
         Finding(path="grants[3].object", message="table s.x does not exist", code="object_missing"),
     ]
-    assert summarize_problems(problems, "shop") == [
-        'missing privileges cause 17 problems (listed in "findings"). Hint: Run as a superuser:',
+    first, *rest = summarize_problems(problems, "shop")
+    assert first.startswith(f"missing privileges cause 17 problems: {problems[0].message}; ")
+    assert first.endswith(" and 12 more. Hint: Run as a superuser:")
+    assert rest == [
         'GRANT "o" TO "adm" WITH SET TRUE;',
         'ALTER ROLE "adm" CREATEROLE CREATEDB;',
         "1 other problem:",

@@ -75,7 +75,7 @@ def note_undeclared_databases(names: Sequence[str]) -> list[Finding]:
     if not names:
         return []
     listed = join_names(list(map(quote_name, names)), most=_MAX_NAMES)
-    message = f"undeclared databases: {listed}. Add each to databases or exclude_databases."
+    message = f"undeclared databases: {listed}. Give each a manifest in databases, or add it to exclude_databases."
     return [Finding.info("databases_undeclared", message, objects=names)]
 
 

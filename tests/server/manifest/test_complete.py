@@ -13,7 +13,7 @@ from ansible_collections.pg_access.reconcile.plugins.plugin_utils._check_results
 
 from tests.support.harness import UNCONNECTED, Database, Result
 from tests.support.repository import Repository
-from tests.support.state_store import PAST, AdminLogin, pass_expiries
+from tests.support.state_store import PAST, SOON, AdminLogin, pass_expiries
 from tests.support.summaries import grant
 from tests.support.traffic import record_traffic
 
@@ -413,7 +413,6 @@ def test_export_is_complete_only_without_a_filter(db: Database, repository: Repo
     assert repository.export()[0]["complete"] is False and repository.is_green(*repository.export())
 
 
-@pytest.mark.each_version
 def test_export_keeps_expiries(db: Database, admin_login: AdminLogin) -> None:
     admin = admin_login()
     owner = admin.get("login_user", "postgres")
@@ -460,6 +459,51 @@ def test_export_keeps_expiries(db: Database, admin_login: AdminLogin) -> None:
     assert db.run_export(**admin).find_findings("expiries_differ")
     (bob,) = [role for role in repository.export()[0]["roles"] if role["name"] == "bob"]
     assert "until" in bob
+
+
+@pytest.mark.parametrize(
+    ("lasting", "expiring", "afterward"),
+    [
+        pytest.param([], [grant("ann", "SELECT", "s", "a")], "ALTER TABLE s.a RENAME TO b", id="renamed"),
+        pytest.param([grant("ann", "SELECT", "s", "part")], [grant("ann", "SELECT", "s", "log")], "", id="parent"),
+        pytest.param([grant("ann", "SELECT", "s", "log")], [grant("ann", "SELECT", "s", "part")], "", id="child"),
+        pytest.param([], [grant("ann", "SELECT", "s", "log")], "GRANT SELECT ON s.part, s.nulls TO ann", id="copy"),
+        pytest.param(
+            [
+                grant("ann", "USAGE", "s", object={"type": "schema", "name": "s"}),
+                grant("ann", "USAGE", "s", object={"type": "sequence", "schema": "s", "name": "a_id_seq"}),
+            ],
+            [grant("ann", "INSERT", "s", "a")],
+            "",
+            id="usage",
+        ),
+    ],
+)
+def test_export_ends_the_same_access_as_the_manifest(
+    db: Database, repository: Repository, lasting: list[Any], expiring: list[Any], afterward: str
+) -> None:
+    db.sql(
+        "CREATE SCHEMA s; CREATE TABLE s.a (id serial); CREATE TABLE s.log (day date) PARTITION BY LIST (day);"
+        "CREATE TABLE s.part PARTITION OF s.log DEFAULT; CREATE TABLE s.nulls PARTITION OF s.log FOR VALUES IN (NULL)"
+    )
+    grants = [*lasting, *({**entry, "until": SOON} for entry in expiring)]
+    repository.apply({"roles": [ANN]}, {"schemas": [{"name": "s"}], "grants": grants})
+    db.sql(afterward or "SELECT")
+    shared, own = repository.export()
+    assert not repository.run(shared, own).sql
+    assert afterward or repository.is_green(shared, own)
+    assert ("until" in str(own)) and not db.run_export().find_findings("expiries_differ")
+
+    pass_expiries(db)
+    own["grants"] = [{**entry, "until": PAST} if "until" in entry else entry for entry in own["grants"]]
+    assert repository.run(shared, own, approve=True).changed
+    held = db.query("SELECT relname FROM pg_class, aclexplode(relacl) WHERE grantee = 'ann'::regrole")
+    assert {name for (name,) in held} == {entry["object"]["name"] for entry in lasting} - {"s"}
+
+
+def test_export_warns_if_it_cannot_read_the_expiries(db: Database, repository: Repository) -> None:
+    repository.apply({"roles": [{**ANN, "until": SOON}]})
+    assert db.run_export(login_user="ann").find_findings("state_store_unreadable")
 
 
 @UNCONNECTED

@@ -26,17 +26,22 @@ class RecordedExpiries:
 
     def __init__(self, records: Records) -> None:
         earliest: dict[Subject, datetime] = {}
+        self._spared: set[Subject] = set()
         for record in records.expiries:
-            if not record.orphaned:
-                subject = record.subject
-                if subject.role == PUBLIC:
-                    subject = subject._replace(role=PUBLIC_REF.name)
-                earliest[subject] = min(record.until, earliest.get(subject, record.until))
+            if record.orphaned:
+                continue
+            subject = record.subject
+            if subject.role == PUBLIC:
+                subject = subject._replace(role=PUBLIC_REF.name)
+            earliest[subject] = min(record.until, earliest.get(subject, record.until))
+            for child in record.spared_children:
+                self._spared.add(subject._replace(schema=child.schema, name=child.name))
         self._stated = {
             subject: format_iso_timestamp(until) or ""
             for subject, until in earliest.items()
             if subject.kind == ROLE or until != earliest.get(Subject(ROLE, subject.role))
         }
+        self._grantees = {subject.role for subject in self._stated if subject.is_privilege}
         self._in_schemas = {
             (subject.role, subject.schema, MANIFEST_TYPES[subject.kind], subject.privilege)
             for subject in self._stated
@@ -46,6 +51,14 @@ class RecordedExpiries:
     def get(self, subject: Subject) -> str:
         """Return the ``until`` of the entry for a role, a membership or a privilege, which is empty if it has none."""
         return self._stated.get(subject, "")
+
+    def has_privileges(self, role: str) -> bool:
+        """Return whether any of a role's privileges needs ``until``."""
+        return role in self._grantees
+
+    def needs_entry(self, subject: Subject) -> bool:
+        """Return whether a privilege on a child table has an expiry of its own, or outlasts that of an ancestor."""
+        return subject in self._stated or subject in self._spared
 
     def affects(self, role: str, schema: str, object_type: str, privilege: str) -> bool:
         """Return whether a privilege needs ``until`` on any object of a manifest type, which rules out a wildcard."""

@@ -139,12 +139,37 @@ class GrantWriter:
             return
         if objects is None:
             objects = group.members.objects()
+        if not self._context.expiries.has_privileges(self._roles.get_name(grantee)):
+            self._add_without_copies(group, grantee, privileges, objects)
+            return
+        for item in objects:
+            table = TableName(self._context.get_schema_name(group) or "", item.label)
+            named = {}
+            for privilege, option in privileges.items():
+                if self._context.expiries.needs_entry(self._make_subject(group, grantee, table, privilege)):
+                    named[privilege] = option
+            self._add(group, grantee, named, [item], present=True)
+            if others := dict(privileges.items() - named.items()):
+                self._add_without_copies(group, grantee, others, [item])
+
+    def _add_without_copies(
+        self, group: ObjectGroup, grantee: int, privileges: Privileges, objects: Sequence[Object]
+    ) -> None:
         schema = self._context.get_schema_name(group) or ""
         for copies in self._context.children.split(group, objects, grantee, privileges):
             self._add(group, grantee, copies.remaining, copies.objects, present=True)
             for parent, kept in copies.kept:
-                self._add(group, grantee, kept, copies.objects, present=True, parent=parent)
+                # The expiry of a parent's privilege covers its copies, which an entry would make permanent.
+                lasting = {name: kept[name] for name in kept if not self._get_until(group, grantee, parent, name)}
+                self._add(group, grantee, lasting, copies.objects, present=True, parent=parent)
             self.copies.add(self._roles.get_reported_name(grantee), schema, group.column, copies)
+
+    def _make_subject(self, group: ObjectGroup, grantee: int, target: TableName, privilege: str) -> Subject:
+        role = self._roles.get_name(grantee)
+        return Subject(group.kind, role, target.name, target.schema, group.column or "", privilege)
+
+    def _get_until(self, group: ObjectGroup, grantee: int, target: TableName, privilege: str) -> str:
+        return self._context.expiries.get(self._make_subject(group, grantee, target, privilege))
 
     def add_absent(
         self, group: ObjectGroup, grantee: int, privileges: Iterable[str], objects: Sequence[Object] | None = None
@@ -267,10 +292,10 @@ class GrantWriter:
         pattern = None if parent is None else self._context.children.find_pattern(parent, group, item)
         by_options: dict[tuple[bool, str], set[str]] = defaultdict(set)
         for privilege, option in privileges.items():
-            subject = Subject(group.kind, role, item.label, schema or "", group.column or "", privilege)
-            by_options[option, self._context.expiries.get(subject) if present else ""].add(privilege)
-        # Its siblings may lack a grant option or an expiry.
-        if parent and pattern and not any(option or until for option, until in by_options):
+            until = self._get_until(group, grantee, TableName(schema or "", item.label), privilege) if present else ""
+            by_options[option, until].add(privilege)
+        # Its siblings may lack a grant option.
+        if parent and pattern and not any(privileges.values()):
             # In the parent's schema, the pattern joins the parent's entry, so that they are deleted together.
             name, if_exists = pattern, schema != parent.schema
         for (option, until), names in by_options.items():

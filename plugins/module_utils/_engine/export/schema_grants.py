@@ -325,6 +325,8 @@ class SchemaExporter:
         return self._is_usage_implied(grantee, with_usage)
 
     def _is_usage_implied(self, grantee: int, sequences: Iterable[ObjectGroup]) -> bool:
+        if self._context.expiries.has_privileges(self._roles.get_name(grantee)):
+            return False  # The INSERT may expire, and take the USAGE that it implies with it.
         implied = self._context.implied_usage[grantee]
         return all(sequence.oid in implied for sequence in _list_objects(sequences))
 

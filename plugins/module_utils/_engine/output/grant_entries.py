@@ -167,11 +167,11 @@ class GrantEntries:
     def find_users(self, *, lasting: bool = False) -> set[str]:
         """Return the roles that are granted privileges on objects in a schema, which implies USAGE on the schema.
 
-        With ``lasting``, entries with ``if_exists`` do not count.
+        With ``lasting``, entries with ``if_exists`` or ``until`` do not count.
         """
         roles: set[str] = set()
         for grant in (*self._wildcards, *self._privileges_by_object, *self._columns_by_privilege):
-            if grant.schemas and grant.present and not (lasting and grant.if_exists):
+            if grant.schemas and grant.present and not (lasting and (grant.if_exists or grant.until)):
                 roles.update(grant.roles)
         return roles
 

@@ -24,6 +24,7 @@ from ..common.patterns import matches
 from ..common.privileges import is_system_schema
 from ..common.yaml_text import to_yaml
 from ..db.database import Database
+from ..expiry.renames import follow_renames
 from ..export.build import build_manifest
 from ..export.catalog import accounts_for_everything, compare_expiries, read_catalog, verify_export
 from ..export.cluster import add_scope, select_cluster_part, select_database_part
@@ -31,6 +32,7 @@ from ..export.model import ExportedManifest, ExportPatterns
 from ..export.omissions import list_warnings, summarize_omissions
 from ..model.snapshot import Identity, Snapshot
 from ..output.server import describe_server, list_names
+from ..planner.checks.store import warn_about_unreadable_store
 from ..store.store import Store
 from .read_only_visit import visit_read_only
 from .specs.export import EXPORT_OPTIONS
@@ -140,7 +142,7 @@ class ExportTask(Task):
         redactor = self.journal.redactor
         with db.read_only():
             snapshot, extras = read_catalog(db.connection)
-            records = store.read(snapshot)
+            records = follow_renames(db.connection, store.read(snapshot))
             snapshot = snapshot.with_password_records(records.fingerprints, records.adopted_passwords)
             redactor.allow(lambda: list_names(snapshot))
             self.journal.activity.phase = "export"
@@ -154,7 +156,7 @@ class ExportTask(Task):
                 exported = build_manifest(snapshot, extras, selection, redactor.leaks, records)
                 db.report(*compare_expiries(db, exported.manifest, records))
 
-        db.report(*list_warnings(exported))
+        db.report(*list_warnings(exported), *warn_about_unreadable_store(records.status, needed=False))
         return snapshot, exported
 
 

@@ -446,18 +446,27 @@ def test_export_replaces_the_sample(db: Database, project: Project) -> None:
     assert db.connect("shop_app", dbname="shop").execute("SELECT count(*) FROM purchases").fetchone() == (0,)
 
 
+@pytest.mark.slow
 @pytest.mark.versions(min=16)
-def test_setup_prints_the_memberships_in_existing_owners(db: Database, tmp_path: Path) -> None:
+def test_setup_prints_what_the_admin_login_needs_for_existing_owners(db: Database, tmp_path: Path) -> None:
     db.sql("CREATE ROLE access_admin LOGIN CREATEROLE CREATEDB; CREATE ROLE legacy; CREATE ROLE reader")
     db.connect("access_admin").execute('CREATE ROLE "Own"')
-    db.sql(
-        'CREATE SCHEMA a AUTHORIZATION legacy; CREATE SCHEMA b AUTHORIZATION "Own"; GRANT USAGE ON SCHEMA a TO reader'
-    )
+    db.sql('CREATE SCHEMA a AUTHORIZATION legacy; CREATE SCHEMA b AUTHORIZATION "Own"')
+    db.sql("CREATE TABLE a.t (); ALTER TABLE a.t OWNER TO legacy; GRANT USAGE ON SCHEMA a TO reader")
+    db.sql("CREATE ROLE rds_iam; CREATE ROLE dev LOGIN IN ROLE rds_iam")
+    db.connect("dev").execute("CREATE TEMPORARY TABLE scratch ()")
     project = Project(db, tmp_path)
+    project.edit("inventory.yml", f"[{db.name}, ", "[")
     project.follow_readme(1)
     db.sql(*re.findall(r"GRANT .*;", project.output))
     query = "SELECT rolname FROM pg_roles WHERE pg_has_role('access_admin', oid, 'USAGE')"
     assert {name for (name,) in db.query(query)} == {"access_admin", "legacy", "Own"}
+
+    # The test's database belongs to a superuser.
+    project.follow_readme(2)
+    for option in ("--check", ""):
+        assert project.run(f"ansible-playbook site.yml --limit staging {option}", **SECRETS), project.output
+    assert "access_reader=c/access_admin" in (db.acl(db.name, "database") or ())
 
 
 @pytest.mark.slow(ci=False)

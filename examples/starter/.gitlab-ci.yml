@@ -44,7 +44,8 @@ apply:
       test "$(git ls-remote origin "refs/heads/$CI_DEFAULT_BRANCH" | cut -f1)" = "$(git rev-parse HEAD)"
       || { echo "A later commit has replaced this one. Use its pipeline."; exit 1; }
     - |
-      digest=${DIGEST//[^a-z0-9:]/}
+      hex=${DIGEST##*:}
+      digest=${hex:+sha256:${hex//[^a-f0-9]/}}
       if [ "$DESPITE_GUARDS" = true ]; then approve=$digest; else approve=; fi
       PGPASSWORD="$ADMIN_PASSWORD" ansible-playbook site.yml --limit "$CLUSTER" -e "plan=${digest:-none}" -e "pg_access_approve=$approve"
   artifacts:

@@ -37,7 +37,8 @@ jobs:
         run: |
           # Export the secrets whose names start with ROLE_PASSWORD_, so that a new login needs no change here.
           eval "$(jq -r 'to_entries[] | select(.key | startswith("ROLE_PASSWORD_")) | @sh "export \(.key)=\(.value)"' <<<"$SECRETS")"
-          digest=${DIGEST//[^a-z0-9:]/}
+          hex=${DIGEST##*:}
+          digest=${hex:+sha256:${hex//[^a-f0-9]/}}
           if [ "$DESPITE_GUARDS" = true ]; then approve=$digest; else approve=; fi
           ansible-playbook site.yml --limit "$CLUSTER" -e "plan=${digest:-none}" -e "pg_access_approve=$approve"
         env:

@@ -125,6 +125,7 @@ def _list_other_manifests() -> list[Any]:
             # The manifest of one database can use the profiles of the task's shared manifest.
             profiles = {**profiles, **part.get("profiles", {})}
             manifest = {**part, "profiles": profiles}
+            manifest.pop("complete", None)  # It requires the databases option.
             if "{{" not in str(manifest):
                 cases.append(pytest.param(manifest, id=f"{example.page}:{example.line}"))
     return cases

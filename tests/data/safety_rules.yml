@@ -707,7 +707,6 @@ attention:
       retirement: {sql: ALTER TABLE s.t OWNER TO old, manifest: {retirements: [*reassign]}}
       schema public: {manifest: {schemas: [{name: public, owner: app}]}}
       retirement next to own objects: {sql: "ALTER TABLE s.t OWNER TO old; CREATE TABLE s.own (); ALTER TABLE s.own OWNER TO app", manifest: {retirements: [*reassign]}}
-      retired owner of another database: {sql: ALTER DATABASE postgres OWNER TO old, manifest: {retirements: [*reassign]}, admins: [superuser]}
     near_misses:
       objects in its own schema: {sql: *transfer, manifest: {schemas: [*enforced]}}
       a superuser: {sql: ALTER ROLE app SUPERUSER, manifest: {schemas: [{name: s, owner: app}]}, admins: [superuser]}
@@ -758,6 +757,7 @@ attention:
       table: {sql: *transfer}
       table of a member: {sql: "CREATE TABLE r (); ALTER TABLE r OWNER TO old; GRANT app TO old"}
       database: {sql: "ALTER DATABASE @DB OWNER TO old; GRANT app TO old", says: database, admins: [superuser]}
+      another database, to a parent group: {sql: "ALTER DATABASE postgres OWNER TO old; GRANT app TO team; GRANT team TO ann", names: [ann, app, old, team], admins: [superuser]}
     near_misses:
       without objects: {}
 

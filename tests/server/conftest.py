@@ -80,10 +80,15 @@ def _assign_versions(test: pytest.Item, tier: str) -> list[int]:
     if tier == "smoke":
         return in_smoke
 
-    if "each_version" in marks or not fitting or (tier == "all" and "slow" not in marks):
+    number = derive_number(test.nodeid)
+    if len(fitting) < 2 or (tier == "all" and ("each_version" in marks or "slow" not in marks)):
         versions = fitting
+    elif "each_version" in marks:
+        # The oldest version differs most from the others.
+        oldest, *later = fitting
+        versions = [oldest, *(in_smoke or [later[number % len(later)]])]
     else:
-        versions = in_smoke or [fitting[derive_number(test.nodeid) % len(fitting)]]
+        versions = in_smoke or [fitting[number % len(fitting)]]
     if tier == "rest":
         return [version for version in versions if version not in in_smoke]
     return versions

@@ -99,7 +99,7 @@ def test_cluster_is_exported_extended_and_rebuilt(db: Database, project: Path) -
     assert read_files(project / "rebuilt") == read_files(project / "access")
 
 
-@pytest.mark.slow
+@pytest.mark.slow(ci=False)
 @pytest.mark.versions(max=18)  # The version of pg_dump.
 @pytest.mark.parametrize("name", ["pagila", "tenants"])
 def test_real_schema_is_rebuilt_on_an_empty_server(db: Database, project: Path, name: str) -> None:

@@ -178,6 +178,7 @@ def promote(standby: servers.Server) -> None:
     assert execute(standby, "SELECT pg_promote()") == [True]
 
 
+@pytest.mark.slow(ci=False)
 def test_primary_is_found_in_the_inventory(project: Project, nodes: dict[str, servers.Server]) -> None:
     project.install_other_collections()
     project.place("cluster.yml", nodes)

@@ -57,6 +57,7 @@ def test_playbook_succeeds_only_if_it_runs(db: Database, tmp_path: Path, words: 
     assert (played.status == 0, "no changes" in played.output) == (runs, runs), played.output
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("name", sorted(set(PLAYBOOKS) - {"check_assertions"}))
 def test_error_is_printed_once(db: Database, tmp_path: Path, name: str) -> None:
     (tmp_path / "access.yml").write_text("roles: [{name: app}]", encoding="utf-8")

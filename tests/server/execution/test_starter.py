@@ -430,7 +430,7 @@ def test_export_omits_the_leases_of_vault(db: Database, project: Project) -> Non
     assert "rw" in str(exported) and "v-1" not in str(exported)
 
 
-@pytest.mark.slow
+@pytest.mark.slow(ci=False)
 def test_export_replaces_the_sample(db: Database, project: Project) -> None:
     db.connect("access_admin", dbname="shop").execute(
         "CREATE ROLE shop_app LOGIN; CREATE TABLE orders (); GRANT SELECT ON orders TO shop_app;"

@@ -129,6 +129,7 @@ def test_many_warnings_of_one_kind_end_with_a_count(db: Database) -> None:
 # ---- size
 
 
+@pytest.mark.slow(ci=False)
 @ONE
 def test_result_for_thousands_of_managed_schemas_is_truncated(db: Database) -> None:
     """`summary.managed` is truncated as well, and says how many items were omitted."""

@@ -127,6 +127,7 @@ def workload(db: Database) -> Iterator[None]:
         assert writer.result() > 1
 
 
+@pytest.mark.slow
 # The test tooling has no pg_dump for PostgreSQL 19 yet.
 @pytest.mark.versions(max=18)
 @pytest.mark.parametrize("createrole", [False, True], ids=["superuser", "createrole"])

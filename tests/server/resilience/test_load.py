@@ -189,7 +189,7 @@ def databases(db: Database) -> list[str]:
     return names
 
 
-@pytest.mark.slow
+@pytest.mark.slow(ci=False)
 def test_twenty_runs_at_once(db: Database, databases: list[str], capsys: pytest.CaptureFixture[str]) -> None:
     manifests = [build_manifest(databases, number) for number in range(DATABASES)]
     arguments = [

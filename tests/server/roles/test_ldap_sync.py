@@ -188,7 +188,7 @@ homeDirectory: /
 """
 
 
-@pytest.mark.slow
+@pytest.mark.slow(ci=False)
 def test_posix_account_is_not_restored_when_its_expiry_disappears(
     db: Database, directory: slapd.Directory, tmp_path: Path
 ) -> None:

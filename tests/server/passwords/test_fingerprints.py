@@ -257,7 +257,7 @@ def test_orphaned_row_is_deleted_but_a_row_with_the_same_role_name_is_kept(db: D
         f" SELECT system_identifier, table_oid, role, 1, transaction_id FROM {TABLE}"
     )
     db.converge({"roles": [*R["roles"], {"name": "r2", "password": "s3cret"}]}, **K)
-    assert list(db.records().values()) == [record, db.record("r2")]
+    assert set(db.records().values()) == {record, db.record("r2")}
 
 
 # The key

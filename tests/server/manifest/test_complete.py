@@ -457,8 +457,8 @@ def test_export_keeps_expiries(db: Database, admin_login: AdminLogin) -> None:
 
     db.sql("ALTER ROLE bob VALID UNTIL 'infinity'")
     assert db.run_export(**admin).find_findings("expiries_differ")
-    (bob,) = [role for role in repository.export()[0]["roles"] if role["name"] == "bob"]
-    assert "until" in bob
+    shared, _own = repository.export()
+    assert shared["complete"] and [role for role in shared["roles"] if role["name"] == "bob" and "until" in role]
 
 
 @pytest.mark.parametrize(

@@ -59,7 +59,7 @@ class ExportTask(Task):
                 if params["databases"]:
                     snapshot, exports = self._export_cluster(db, store, identity, selection)
                 else:
-                    snapshot, exported = self._export(db, store, selection, [identity.database])
+                    snapshot, exported, _covered = self._export(db, store, selection, [identity.database])
                     _check_patterns(db, snapshot, selection, _list_schemas(snapshot))
                     self._warn_about_shared_roles(db, snapshot, exported)
                     exports = {"": exported}
@@ -100,7 +100,7 @@ class ExportTask(Task):
         is_filtered = selection.roles is not None or selection.schemas is not None
         omits_databases = list_undeclared(listed, names, self.params["exclude_databases"] or ())
         selection = replace(selection, complete=not (is_filtered or omits_databases))
-        snapshot, exported = self._export(db, store, replace(selection, schemas=()), names)
+        snapshot, exported, _covered = self._export(db, store, replace(selection, schemas=()), names)
         cluster = select_cluster_part(exported)
         roles = [role["name"] for role in cluster.manifest.get("roles", ())]
         check_names([listed[name] for name in (identity.database, *names)], roles)
@@ -109,11 +109,9 @@ class ExportTask(Task):
         incomplete = []
         for name in names:
             with visit_read_only(db, store, identity, listed[name]) as other:
-                own, whole[name] = self._export(other, store, replace(selection, database_owner=True), names)
-                if selection.complete:
-                    with other.read_only():
-                        if not accounts_for_everything(other, whole[name].manifest, store.read(own)):
-                            incomplete.append(name)
+                own, whole[name], covered = self._export(other, store, replace(selection, database_owner=True), names)
+            if selection.complete and not covered:
+                incomplete.append(name)
             schemas.update(_list_schemas(own))
         _check_patterns(db, snapshot, selection, schemas)
         if incomplete:
@@ -137,8 +135,12 @@ class ExportTask(Task):
 
     def _export(
         self, db: Database, store: Store, selection: ExportPatterns, databases: Collection[str]
-    ) -> tuple[Snapshot, ExportedManifest]:
-        """Export the connected database. The role settings for ``databases`` do not count as omitted."""
+    ) -> tuple[Snapshot, ExportedManifest, bool]:
+        """Export the connected database. The role settings for ``databases`` do not count as omitted.
+
+        Returns:
+            The snapshot, the manifest, and whether that declares all access in the database, as ``complete`` requires.
+        """
         redactor = self.journal.redactor
         with db.read_only():
             snapshot, extras = read_catalog(db.connection)
@@ -152,12 +154,14 @@ class ExportTask(Task):
             timeless = replace(records, expiries=())
             exported = build_manifest(snapshot, extras, selection, redactor.leaks, timeless)
             verify_export(db, exported.manifest, timeless)
+            covered = selection.complete and selection.schemas is None
+            covered = covered and accounts_for_everything(db, exported.manifest, timeless)
             if records.expiries:
                 exported = build_manifest(snapshot, extras, selection, redactor.leaks, records)
                 db.report(*compare_expiries(db, exported.manifest, records))
 
         db.report(*list_warnings(exported), *warn_about_unreadable_store(records.status, needed=False))
-        return snapshot, exported
+        return snapshot, exported, covered
 
 
 def _list_schemas(snapshot: Snapshot) -> list[str]:

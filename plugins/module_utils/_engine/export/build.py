@@ -31,7 +31,7 @@ from .expiries import RecordedExpiries
 from .grants import GrantExporter
 from .memberships import export_memberships
 from .model import ExportedManifest, ExportPatterns, Omission
-from .named_grants import GrantWriter
+from .named_grants import GrantContext, GrantWriter
 from .queries import ExportCatalog
 from .role_filter import RoleFilter, make_pattern
 from .roles import RoleExporter, report_unreadable_fingerprints
@@ -103,9 +103,8 @@ class _ManifestBuilder:
         self._expiries = RecordedExpiries(records)
         self._selection = selection
         self._roles = RoleFilter(state, selection)
-        self._grant_exporter = GrantExporter(
-            state, extras, self._roles, self._expiries, schemas, wildcards=selection.wildcards
-        )
+        context = GrantContext(state, extras, self._roles, self._expiries, schemas, wildcards=selection.wildcards)
+        self._grant_exporter = GrantExporter(context)
         self._default_exporter = DefaultPrivilegeExporter(state, self._roles)
         declared_roles = {role.name: "roles" for role in self._roles.list_declared()}
         policy = Policy(ignore_roles=tuple(self._roles.list_ignore_patterns()), named_roles=declared_roles)

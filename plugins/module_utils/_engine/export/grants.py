@@ -9,43 +9,32 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Collection, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 
 from ..common.names import describe_object
 from ..common.privileges import STORE_SCHEMA, is_system_schema
 from ..model.acl import default_acl
 from ..model.acl_lookup import list_shared_groups
-from ..model.snapshot import ObjectGroup, Snapshot
+from ..model.snapshot import ObjectGroup
 from .defaults import SchemaDefaults
-from .expiries import RecordedExpiries
 from .initial_acls import get_non_owner_privileges
 from .model import ExportPatterns, Omission
 from .named_grants import GrantContext, GrantWriter
-from .queries import ExportCatalog, UncoveredType
-from .role_filter import RoleFilter
+from .queries import UncoveredType
 from .schema_grants import SchemaExporter
 
 
 class GrantExporter:
     """Builds the entries of a manifest's ``grants`` section.
 
-    ``schemas`` has the names of the schemas to export. The methods take a schema's OID.
+    The methods take a schema's OID.
     """
 
-    def __init__(
-        self,
-        state: Snapshot,
-        extras: ExportCatalog,
-        roles: RoleFilter,
-        expiries: RecordedExpiries,
-        schemas: Collection[str],
-        *,
-        wildcards: bool,
-    ) -> None:
-        self._state = state
-        self._extras = extras
-        self._roles = roles
-        self._context = GrantContext(state, extras, roles, expiries, schemas, wildcards=wildcards)
+    def __init__(self, context: GrantContext) -> None:
+        state = self._state = context.state
+        self._extras = context.extras
+        self._roles = context.roles
+        self._context = context
 
         self._groups_by_schema: dict[int, list[ObjectGroup]] = defaultdict(list)
         for group in state.groups:

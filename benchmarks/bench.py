@@ -39,7 +39,7 @@ _DEFAULTS = {
         "tenants:200,tenants:2000,logins:500,logins:5000,acls:1000,acls:5000,acls:10000,tables:50000,"
         "databases:50,services:20,services:20@40,hosts:50,passwords:500,module:20,reports:20"
     ),
-    "BENCH_SIZES": "10x10,10x10@40,100x100",
+    "BENCH_SIZES": "10x10,10x10@40,2x10x20@40,100x100",
     "BENCH_TOOLS": ",".join(OTHER_TOOLS),
 }
 
@@ -51,7 +51,7 @@ _SYNTAX = {
     "BENCH_PG": "|".join(map(str, servers.SUPPORTED)),
     "BENCH_ROUNDS": _NUMBER,
     "BENCH_SHAPES": f"({'|'.join(SHAPES)}):{_NUMBER}{_LATENCY}",
-    "BENCH_SIZES": f"{_NUMBER}x{_NUMBER}{_LATENCY}",
+    "BENCH_SIZES": f"{_NUMBER}x{_NUMBER}(x{_NUMBER})?{_LATENCY}",
     "BENCH_TOOLS": "|".join(map(re.escape, ("none", *OTHER_TOOLS))),
 }
 

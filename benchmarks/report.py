@@ -215,7 +215,9 @@ def _list_superlinear_growth(shapes: Part) -> list[str]:
 def _format_name(name: str) -> str:
     """Return `5,000 logins at 40 ms` for `logins:5000@40`."""
     kind, numbers, latency = parse_name(name)
-    text = f"{numbers[0]:,} {_UNITS.get(kind, kind)}" if kind else "x".join(map(str, numbers))
+    text = f"{numbers[0]:,} {_UNITS.get(kind, kind)}" if kind else "x".join(map(str, numbers[:2]))
+    if len(numbers) > 2:
+        text += f" in {numbers[2]} databases"
     return f"{text} at {latency} ms" if latency else text
 
 

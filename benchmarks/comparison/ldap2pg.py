@@ -13,7 +13,7 @@ from __future__ import annotations
 from pathlib import Path
 from typing import Any
 
-from benchmarks.cluster import DATABASE, Cluster, Command
+from benchmarks.cluster import Cluster, Command
 from benchmarks.comparison.scenario import PROFILES, Scenario
 from benchmarks.plays import write_yaml
 
@@ -61,7 +61,7 @@ def define_custom_privilege(privilege: str) -> dict[str, str]:
     }
 
 
-def build_configuration(scenario: Scenario, database: str) -> dict[str, Any]:
+def build_configuration(scenario: Scenario) -> dict[str, Any]:
     """Return the configuration, with one privilege alias for each profile and one rule for each role."""
     privileges: dict[str, Any] = {}
     for profile, by_kind in PROFILES.items():
@@ -80,7 +80,7 @@ def build_configuration(scenario: Scenario, database: str) -> dict[str, Any]:
     return {
         "version": 5,
         "postgres": {
-            "databases_query": [database],
+            "databases_query": scenario.database_names,
             "schemas_query": scenario.schema_names,
         },
         "privileges": privileges,
@@ -94,7 +94,7 @@ def build_configuration(scenario: Scenario, database: str) -> dict[str, Any]:
             },
             {
                 "grant": [
-                    {"privilege": profile, "database": database, "schema": schema, "role": f"{schema}-{profile}"}
+                    {"privilege": profile, "database": "__all__", "schema": schema, "role": f"{schema}-{profile}"}
                     for schema in scenario.schema_names
                     for profile in PROFILES
                 ]
@@ -105,6 +105,6 @@ def build_configuration(scenario: Scenario, database: str) -> dict[str, Any]:
 
 def write_commands(cluster: Cluster, scenario: Scenario, program: Path) -> tuple[Command, Command]:
     """Write the configuration, and return the commands that plan and apply it."""
-    write_yaml(cluster.work / _FILE, build_configuration(scenario, DATABASE))
+    write_yaml(cluster.work / _FILE, build_configuration(scenario))
     arguments = [str(program), "--config", _FILE]
     return Command([*arguments, "--dry"]), Command([*arguments, "--real"])

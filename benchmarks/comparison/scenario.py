@@ -14,6 +14,8 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from typing import Any
 
+from benchmarks.cluster import DATABASE
+
 VIEWS = 10
 FUNCTIONS = 10
 LOGINS_PER_SCHEMA = 5
@@ -39,10 +41,15 @@ PROFILES: dict[str, dict[str, list[str]]] = {
 
 @dataclass(frozen=True)
 class Scenario:
-    """A size: S schemas with T tables each."""
+    """A size: S schemas with T tables each, in one or more databases that share the roles."""
 
     schemas: int
     tables: int
+    databases: int = 1
+
+    @property
+    def database_names(self) -> list[str]:
+        return [DATABASE, *(f"{DATABASE}{number}" for number in range(1, self.databases))]
 
     @property
     def schema_names(self) -> list[str]:

@@ -11,6 +11,7 @@ import subprocess
 import sys
 from dataclasses import dataclass
 from pathlib import Path
+from typing import Any
 
 import companions
 
@@ -63,11 +64,16 @@ def compare_tools(
 ) -> tuple[Figures, Figures]:
     """Measure the tools alternately on a new server, and return their median times and round trips.
 
+    With several databases, only ldap2pg is compared, because the others connect to one database at a time.
+
     Raises:
         Failed: A tool failed, or did not produce the scenario's privileges.
     """
+    copies = scenario.database_names[1:]
+    if copies:
+        installed = {name: installed[name] for name in installed if name == "ldap2pg"}
     # Most of the tools name every table in a single transaction.
-    with start_cluster(version, scenario.create_objects(), locks=MORE_LOCKS, latency=latency) as cluster:
+    with start_cluster(version, scenario.create_objects(), copies=copies, locks=MORE_LOCKS, latency=latency) as cluster:
         ping = write_play(cluster.work / "ping.yml", [PING])
         commands = _write_commands(cluster, scenario, installed)
         samples: dict[str, dict[str, list[Cost]]] = {PING_PLAY: {"no-op": []}}
@@ -82,7 +88,7 @@ def compare_tools(
             timings[tool] = {run: compute_median(costs[run]).wall for run in costs}
             round_trips[tool] = {run: compute_median(costs[run]).round_trips for run in costs}
         if COMMUNITY in installed:
-            _drop_roles(cluster)
+            _drop_roles(cluster, scenario)
             startup = timings[PING_PLAY]["no-op"]
             timings[COMMUNITY] = community_postgresql.estimate(cluster, scenario, installed[COMMUNITY].path, startup)
     return timings, round_trips
@@ -93,14 +99,16 @@ def _write_commands(
 ) -> dict[str, dict[str, Command]]:
     """Write the tools' files, and return each tool's commands by run, in the order in which they must run."""
     write_yaml(cluster.work / "access.yml", scenario.build_manifest())
-    play = write_play(cluster.work / "site.yml", [{RECONCILE: {"login_db": DATABASE, "manifest": ["access.yml"]}}])
-    # psql sends statements that are separated by \; in one round trip.
-    (cluster.work / "apply.sql").write_text("\\;\n".join(scenario.write_shortest_sql()) + ";\n")
-    psql = Command([str(servers.install_psql()), "--quiet", "--set", "ON_ERROR_STOP=1", "--file", "apply.sql"])
-    commands = {
-        COLLECTION: {"plan": in_check_mode(play), "first apply": play, "no-op": play},
-        SQL: {"first apply": psql},
-    }
+    options: dict[str, Any] = {"login_db": DATABASE, "manifest": ["access.yml"]}
+    if scenario.databases > 1:
+        options = {"databases": {database: ["access.yml"] for database in scenario.database_names}}
+    play = write_play(cluster.work / "site.yml", [{RECONCILE: options}])
+    commands = {COLLECTION: {"plan": in_check_mode(play), "first apply": play, "no-op": play}}
+    if scenario.databases == 1:
+        # psql sends statements that are separated by \; in one round trip.
+        (cluster.work / "apply.sql").write_text("\\;\n".join(scenario.write_shortest_sql()) + ";\n")
+        psql = Command([str(servers.install_psql()), "--quiet", "--set", "ON_ERROR_STOP=1", "--file", "apply.sql"])
+        commands[SQL] = {"first apply": psql}
     for name, write_commands in (("pgroles", pgroles.write_commands), ("ldap2pg", ldap2pg.write_commands)):
         if name in installed:
             plan, apply = write_commands(cluster, scenario, installed[name].path)
@@ -109,24 +117,28 @@ def _write_commands(
 
 
 def _measure_tool(cluster: Cluster, scenario: Scenario, tool: str, runs: dict[str, Command]) -> dict[str, Cost]:
-    _drop_roles(cluster)
+    _drop_roles(cluster, scenario)
     costs = {}
     for run, command in runs.items():
         costs[run], _output = cluster.measure(command)
         if run == "first apply":
-            with cluster.connect() as connection:
-                differences = endstate.describe_differences(endstate.compute(scenario), endstate.read(connection))
-            if differences:
-                raise Failed("\n".join([f"{tool} did not produce the expected privileges:", *differences]))
-            cluster.vacuum()
+            for database in scenario.database_names:
+                with cluster.connect(database) as connection:
+                    differences = endstate.describe_differences(endstate.compute(scenario), endstate.read(connection))
+                if differences:
+                    raise Failed("\n".join([f"{tool} did not produce the expected privileges:", *differences]))
+                cluster.vacuum(database)
     return costs
 
 
-def _drop_roles(cluster: Cluster) -> None:
-    """Return the database to its initial state."""
+def _drop_roles(cluster: Cluster, scenario: Scenario) -> None:
+    """Return the databases to their initial state."""
     with cluster.connect() as connection:
         rows = connection.execute("SELECT quote_ident(rolname) FROM pg_roles WHERE rolname !~ '^(pg_|postgres$)'")
         names = ", ".join(name for (name,) in rows)
     if names:
-        cluster.execute([f"DROP OWNED BY {names}", f"DROP ROLE {names}"])
-    cluster.vacuum(full=True)
+        for database in scenario.database_names:
+            cluster.execute([f"DROP OWNED BY {names}"], database)
+        cluster.execute([f"DROP ROLE {names}"])
+    for database in scenario.database_names:
+        cluster.vacuum(database, full=True)

@@ -80,7 +80,7 @@ def test_pgroles(scenario: Scenario) -> None:
 
 @pytest.mark.parametrize("scenario", SIZES, ids=str)
 def test_ldap2pg(scenario: Scenario) -> None:
-    configuration, state = ldap2pg.build_configuration(scenario, "bench"), EndStateBuilder(scenario)
+    configuration, state = ldap2pg.build_configuration(scenario), EndStateBuilder(scenario)
     assert configuration["postgres"]["databases_query"] == ["bench"]
     assert set(configuration["postgres"]["schemas_query"]) == state.schemas
     kinds = {
@@ -96,7 +96,7 @@ def test_ldap2pg(scenario: Scenario) -> None:
                 for group in role.get("parents", []):
                     state.add_member(group, name)
         for grant in rule.get("grant", []):
-            assert grant["database"] == "bench"
+            assert grant["database"] == "__all__"
             for name in configuration["privileges"][grant["privilege"]]:
                 # __select_on_all_tables__, __usage_on_schemas__ or delete_on_plain_tables
                 verb, words = name.strip("_").split("_on_")
@@ -110,7 +110,7 @@ def test_ldap2pg(scenario: Scenario) -> None:
 def test_ldap2pg_custom_privileges_match_their_names() -> None:
     privileges = {
         name: rule
-        for name, rule in ldap2pg.build_configuration(SCENARIO, "bench")["privileges"].items()
+        for name, rule in ldap2pg.build_configuration(SCENARIO)["privileges"].items()
         if isinstance(rule, dict)
     }
     assert set(privileges) == {f"{verb}_on_plain_tables" for verb in ("insert", "update", "delete")}

@@ -123,7 +123,7 @@ def test_only_the_default_settings_are_published() -> None:
 
 def test_every_shape_runs_and_the_parts_are_merged(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     names = [f"{kind}:2" for kind in shapes.SHAPES]
-    variables = {"PG": str(VERSION), "ROUNDS": "1", "SHAPES": ",".join(names), "SIZES": "1x2@1", "TOOLS": "none"}
+    variables = {"PG": str(VERSION), "ROUNDS": "1", "SHAPES": ",".join(names), "SIZES": "1x2@1,1x2x3", "TOOLS": "none"}
     for name, value in variables.items():
         monkeypatch.setenv(f"BENCH_{name}", value)
     for part in ("shapes", "tools"):
@@ -133,6 +133,8 @@ def test_every_shape_runs_and_the_parts_are_merged(tmp_path: Path, monkeypatch: 
     results = json.loads(text)
     assert list(results["shapes"]) == names
     assert set(results["tools"]["1x2@1"]["seconds"]) == {tools.PING_PLAY, tools.COLLECTION, tools.SQL}
+    assert set(results["tools"]["1x2x3"]["seconds"]) == {tools.PING_PLAY, tools.COLLECTION}
     assert str(ROOT) not in text
     page = (tmp_path / "benchmarks.md").read_text()
     assert "| 2 hosts |" in page and page.count("| 1x2 at 1 ms | first apply |") == 2
+    assert "| 1x2 in 3 databases | no-op |" in page

@@ -70,6 +70,9 @@ guards:
       privileges of a parent group: {sql: "GRANT readers TO team; GRANT team TO ann"}
       predefined role: {sql: GRANT pg_monitor TO ann}
       REPLICATION: {sql: ALTER ROLE ann REPLICATION}
+      privilege on the database:
+        sql: GRANT CREATE ON DATABASE @DB TO team; GRANT team TO ann
+        manifest: {grants: [*closed, {role: team, privileges: CREATE, object: {type: database}}]}
       ownership: {sql: "CREATE TABLE own (); ALTER TABLE own OWNER TO ann; REVOKE ALL ON own FROM ann"}
       session: {sessions: [ann]}
     near_misses:
@@ -139,6 +142,12 @@ guards:
       absent for another role: {manifest: {grants: [*use, {role: readers, privileges: [SELECT, INSERT], object: *t, state: absent}]}}
       CREATE is absent:
         manifest: {grants: [{role: ann, privileges: USAGE, object: *s}, {role: ann, privileges: CREATE, object: *s, state: absent}]}
+      grant option on the schema is absent:
+        sql: GRANT USAGE ON SCHEMA s TO ann WITH GRANT OPTION
+        manifest: {grants: [{role: ann, privileges: [USAGE, CREATE], object: *s, with_grant_option: false}]}
+      USAGE is absent on a sequence with the name of the schema:
+        sql: CREATE SEQUENCE s.s; ALTER SEQUENCE s.s OWNER TO owner; GRANT USAGE ON s.s TO ann
+        manifest: {grants: [*use, {role: ann, privileges: USAGE, object: &sequence {type: sequence, schema: s, name: s}, state: absent}]}
       expired entry: {manifest: {schemas: [], grants: [{role: ann, privileges: SELECT, object: *t, until: "2020-01-01"}]}}
       new expiry: {manifest: {schemas: [], grants: [{role: ann, privileges: SELECT, object: *t, until: "2090-01-01"}]}}
       absent for a parent group:
@@ -199,6 +208,9 @@ guards:
     near_misses:
       SECURITY INVOKER: {sql: "CREATE FUNCTION f() RETURNS int RETURN 1; ALTER FUNCTION f() OWNER TO app"}
       a foreign key in another schema: {sql: "CREATE TABLE k (a int PRIMARY KEY REFERENCES k); ALTER TABLE k OWNER TO app"}
+      a sequence with the name of a foreign key's schema:
+        sql: CREATE TABLE s.k (a int PRIMARY KEY REFERENCES s.k); ALTER TABLE s.k OWNER TO app; CREATE SEQUENCE s.s; ALTER SEQUENCE s.s OWNER TO owner; GRANT USAGE ON s.s TO team
+        manifest: {schemas: [], grants: [{role: team, privileges: USAGE, object: *sequence, state: absent}]}
       CREATE on a foreign key's schema:
         sql: CREATE TABLE s.k (a int PRIMARY KEY REFERENCES s.k); ALTER TABLE s.k OWNER TO app; GRANT CREATE ON SCHEMA s TO team
         manifest: {schemas: [], grants: [{role: team, privileges: CREATE, object: *s, state: absent}]}
@@ -222,6 +234,12 @@ guards:
     near_misses:
       a change of teams: {}
       a removed user: {manifest: {memberships: [{role: team, members: [di], manage_logins: true}]}}
+      next to a revoke from a removed user:
+        then: GRANT INSERT ON s.t TO di
+        manifest:
+          memberships: [{role: team, members: [cy], manage_logins: true}, {role: readers, members: [], exclusive: true}]
+          schemas: [{name: s}]
+          grants: [{role: readers, privileges: SELECT, object: *t}]
 
   declared login is locked out:
     sql: GRANT readers TO team; GRANT team TO ann
@@ -242,6 +260,11 @@ guards:
         sql: REVOKE CONNECT ON DATABASE @DB FROM PUBLIC; GRANT CONNECT ON DATABASE @DB TO ann
         manifest: {grants: [{role: ann, privileges: CONNECT, object: {type: database}, state: absent}]}
       TEMPORARY: {manifest: {grants: [{role: [PUBLIC, readers, team], privileges: TEMPORARY, object: {type: database}, state: absent}]}}
+      CONNECT on another database:
+        sql: REVOKE CONNECT ON DATABASE postgres FROM PUBLIC; GRANT CONNECT ON DATABASE postgres TO team
+        manifest: {grants: [{role: team, privileges: CONNECT, object: {type: database, name: postgres}, state: absent}]}
+        admins: [superuser]
+        tasks: [login_db]
       "login: false": {manifest: {roles: [{name: ann, login: false}]}}
 
   omitted LOGIN:
@@ -301,6 +324,7 @@ guards:
     near_misses:
       all of two: {sql: DROP ROLE m3}
       three of four: {sql: GRANT team TO parent, manifest: {memberships: [{role: team, members: parent}]}}
+      three of four, if the fourth has CREATEROLE: {sql: "GRANT team TO parent; ALTER ROLE parent CREATEROLE", manifest: {memberships: [{role: team, members: parent}]}}
       ten of twelve: {sql: *twelve, manifest: {memberships: [{role: team, members: [m1, m2]}]}}
       as many as max_member_removals: {options: {max_member_removals: 3}}
       ADMIN OPTION: {sql: "GRANT team TO m1, m2, m3 WITH ADMIN OPTION", manifest: {memberships: [{role: team, members: [m1, m2, m3]}]}}
@@ -343,6 +367,10 @@ guards:
         manifest: {schemas: [&enforced {name: r, owner: app, enforce_owner: true}]}
     near_misses:
       as many as allowed: {manifest: {schemas: [{name: s}]}, options: {max_revokes: 2}}
+      a privilege that only gets another grantor:
+        sql: GRANT USAGE ON SCHEMA s TO old; GRANT INSERT ON s.t TO old WITH GRANT OPTION; SET ROLE old; GRANT INSERT ON s.t TO readers; RESET ROLE
+        manifest: {grants: [{role: old, privileges: INSERT, object: *t, state: absent}, {role: readers, privileges: INSERT, object: *t}]}
+        options: {max_revokes: 1}
 
   existing role becomes a directory user:
     applied: {memberships: [*staff]}
@@ -380,6 +408,7 @@ guards:
       TRIGGER: {manifest: {grants: [{role: team, privileges: TRIGGER, object: *t}]}, names: [ann, team]}
       TRIGGER of a parent group: {manifest: {grants: [{role: parent, privileges: TRIGGER, object: *t}]}}
       grant option: {manifest: {grants: [{role: parent, privileges: SELECT, object: *t, with_grant_option: true}]}}
+      system catalog: {manifest: {grants: [{role: parent, privileges: UPDATE, object: &authid {type: table, schema: pg_catalog, name: pg_authid}}]}, admins: [superuser]}
       membership: {manifest: {memberships: [{role: parent, members: team}, {role: readers, members: parent}]}}
       new schema: {manifest: {schemas: [{name: r, owner: parent}]}, admins: [superuser]}
       retirement:
@@ -395,6 +424,13 @@ guards:
       a revoke: {then: GRANT TRIGGER ON s.t TO parent, manifest: {grants: [{role: parent, privileges: TRIGGER, object: *t, state: absent}]}}
       CREATE without SET: {manifest: *create, versions: from 16}
       an attribute without SET: {manifest: *login, versions: from 16}
+      a privilege that only gets another grantor:
+        then: GRANT USAGE ON SCHEMA s TO old; GRANT TRIGGER ON s.t TO old WITH GRANT OPTION; SET ROLE old; GRANT TRIGGER ON s.t TO parent; RESET ROLE
+        manifest: {grants: [{role: old, privileges: TRIGGER, object: *t, state: absent}, {role: parent, privileges: TRIGGER, object: *t}]}
+      a revoked membership: {sql: GRANT old TO parent, manifest: {memberships: [{role: parent, members: team}, {role: old, members: [], exclusive: true}]}, admins: [superuser]}
+      CREATE on a tablespace: {manifest: {grants: [{role: parent, privileges: CREATE, object: {type: tablespace, name: pg_default}}]}, admins: [superuser], versions: before 16}
+      a connection limit: {manifest: {roles: [*team, {name: parent, connection_limit: 3}]}, versions: before 16}
+      a removed attribute: {then: ALTER ROLE parent CREATEROLE, manifest: {roles: [*team, {name: parent, createrole: false}]}, admins: [superuser], versions: before 16}
 
   request changes how its member authenticates:
     sql: GRANT parent TO team
@@ -538,10 +574,15 @@ refusals:
       chain is broken: {then: DROP OWNED BY readers; DROP ROLE readers, says: not eligible}
       role without LOGIN: {request: {member: readers}, names: [readers], says: cannot log in}
       too long: {request: {duration: 61m}, says: limited to}
+      undeclared group: {request: {group: readers}, names: [readers], says: does not allow}
+      nobody is eligible: {manifest: {roles: [{name: team, temporary_access: {eligible: [], max_duration: 1h}}]}, names: [team], says: does not allow}
+      missing member: {request: {member: nobody}, code: object_missing, names: [nobody]}
+      missing group: {then: DROP ROLE team, code: object_missing, names: [team]}
       approved by the member: {request: {requested_by: bob, approved_by: Ann}, names: []}
       approved by the requester: {request: {requested_by: Bob, approved_by: bOB}, names: []}
     near_misses:
       a member of a parent group: {request: {requested_by: ann, approved_by: bob}}
+      a missing schema without assertions: {applied: {roles: [{name: team, temporary_access: {eligible: parent, max_duration: 1h}}]}, manifest: {schemas: [{name: r}]}}
 
   request violates an assertion:
     code: assertion_failed
@@ -577,7 +618,7 @@ attention:
       function in pg_catalog: {sql: GRANT EXECUTE ON FUNCTION pg_read_file(text) TO parent, says: restricted features}
       parameter: {sql: GRANT ALTER SYSTEM ON PARAMETER archive_command TO parent, says: restricted features}
       planned privilege on a parameter: {manifest: {grants: [{role: parent, privileges: SET, object: &jit {type: parameter, name: jit}}]}, admins: [superuser]}
-      planned privilege in pg_catalog: {manifest: {grants: [{role: parent, privileges: SELECT, object: &authid {type: table, schema: pg_catalog, name: pg_authid}}]}, admins: [superuser]}
+      planned privilege in pg_catalog: {manifest: {grants: [{role: parent, privileges: SELECT, object: *authid}]}, admins: [superuser]}
       ADMIN OPTION: {sql: "GRANT pg_read_all_data TO parent WITH ADMIN TRUE, INHERIT FALSE, SET FALSE", versions: from 16}
       eligible parent group:
         sql: GRANT pg_read_all_data TO readers
@@ -607,6 +648,10 @@ attention:
         applied: {roles: [{name: parent, external: true, temporary_access: {eligible: team, max_duration: 1h}}]}
         manifest: {memberships: [{role: team, members: ann}]}
       ADMIN OPTION: {sql: GRANT parent TO ann, manifest: {memberships: [{role: parent, members: [{name: ann, admin: true}]}]}, says: ADMIN OPTION}
+      one of many groups:
+        sql: DO $$BEGIN FOR n IN 1..11 LOOP EXECUTE 'CREATE ROLE g' || n || ' IN ROLE pg_read_all_data'; END LOOP; END$$
+        manifest: {roles: [{name: ann, login: true, member_of: [g1, g2, g3, g4, g5, g6, g7, g8, g9, g10, g11]}]}
+        says: membership in g7
       SET through SET:
         sql: GRANT old TO parent WITH INHERIT FALSE
         manifest: {memberships: [{role: parent, members: [{name: ann, inherit: false, set: true}]}]}
@@ -649,6 +694,10 @@ attention:
         manifest: {roles: [{name: a, login: true}, {name: b, login: true, bypassrls: true}]}
         names: [b]
         admins: [superuser]
+      one of two members is an owner:
+        sql: CREATE ROLE a IN ROLE readers; CREATE ROLE b IN ROLE readers; CREATE SCHEMA r AUTHORIZATION b
+        manifest: {roles: [{name: a, login: true}, {name: b, login: true}]}
+        names: [b]
       one of two members is eligible:
         sql: CREATE ROLE a IN ROLE readers; CREATE ROLE b IN ROLE readers
         applied: {roles: [{name: parent, external: true, temporary_access: {eligible: b, max_duration: 1h}}], ignore_roles: [team]}
@@ -729,6 +778,8 @@ attention:
         manifest: {memberships: [{role: team, members: bob}]}
         names: [bob]
       PUBLIC: {manifest: {grants: [{role: PUBLIC, privileges: SELECT, object: *t}]}, names: [PUBLIC]}
+      TRIGGER on future tables:
+        manifest: {default_privileges: [{owner: owner, schema: s, grant: [{role: parent, privileges: TRIGGER, on_type: table}]}]}
       function of PUBLIC:
         sql: CREATE FUNCTION f() RETURNS int RETURN 1; REVOKE ALL ON FUNCTION f() FROM PUBLIC
         manifest: {grants: [{role: PUBLIC, privileges: EXECUTE, object: {type: function, schema: public, name: f}}]}
@@ -739,6 +790,9 @@ attention:
     near_misses:
       CREATEDB: {manifest: {roles: [{name: bob, login: true, createdb: true}]}}
       SECURITY INVOKER: {sql: "CREATE FUNCTION s.f() RETURNS int RETURN 1; REVOKE ALL ON FUNCTION s.f() FROM PUBLIC", manifest: *execute}
+      TRIGGER on a role's own future tables:
+        sql: GRANT owner TO parent
+        manifest: {default_privileges: [{owner: owner, schema: s, grant: [{role: parent, privileges: TRIGGER, on_type: table}]}]}
 
   something is dropped:
     action: drop
@@ -793,6 +847,7 @@ attention:
       ADMIN OPTION: {sql: GRANT team TO ann WITH ADMIN OPTION, manifest: {memberships: [{role: team, members: ann}]}}
       an expired membership: {sql: GRANT team TO ann, manifest: {memberships: [{role: team, members: [{name: ann, until: "2020-01-01"}]}]}}
       a listed schema: {sql: GRANT INSERT ON s.t TO ann, manifest: {schemas: [{name: s}]}}
+      a removed directory user: {applied: {memberships: [*staff]}, manifest: {memberships: [{role: team, members: [di], manage_logins: true}]}}
       an absent privilege: {sql: GRANT INSERT ON s.t TO ann, manifest: {ignore_roles: [bob, readers], grants: [*absent]}}
       without complete: {sql: GRANT team TO ann, manifest: {complete: false, roles: [{name: ann, login: true, member_of: []}]}}
 
@@ -812,6 +867,17 @@ removals:
       admin login in a listed schema: {then: GRANT USAGE ON SCHEMA s TO adm, manifest: {schemas: [{name: s}]}, names: [adm], admins: [createrole]}
       setting: {sql: ALTER ROLE ann SET jit = off}
       setting in the database: {sql: ALTER ROLE ann IN DATABASE @DB SET jit = off}
+      absent default privilege of a provider:
+        sql: &provider CREATE ROLE rdsadmin; ALTER DEFAULT PRIVILEGES FOR ROLE owner GRANT SELECT ON TABLES TO rdsadmin
+        manifest: {default_privileges: [{owner: owner, grant: [{role: rdsadmin, privileges: SELECT, on_type: table, state: absent}]}]}
+        names: [rdsadmin]
+
+  exclusive entry removes an initial privilege:
+    routes:
+      built-in function:
+        manifest: {grants: [{role: team, privileges: EXECUTE, object: {type: function, schema: pg_catalog, name: pg_sleep_for}, exclusive: true}]}
+        names: [PUBLIC, ann, app, bob, old, owner, parent, readers]
+        admins: [superuser]
 
 drift:
   access remains:
@@ -831,11 +897,33 @@ drift:
       directory user in an undeclared group: {applied: {memberships: [*staff]}, then: GRANT parent TO cy, names: [cy]}
       undeclared API role: {sql: "CREATE ROLE supabase_admin; CREATE ROLE anon; GRANT USAGE ON SCHEMA s TO anon", names: [anon]}
       other member of an external group: {sql: GRANT parent TO team, manifest: {roles: [*ann, {name: parent, external: true}]}, names: [team]}
+      parent of an external group, although all other roles are ignored:
+        sql: GRANT parent TO team
+        manifest: {roles: [*ann, {name: team, external: true}], ignore_roles: ["*"]}
+        names: [team]
+      schema of an extension: {sql: "CREATE SCHEMA x; ALTER EXTENSION plpgsql ADD SCHEMA x; GRANT USAGE ON SCHEMA x TO ann", names: [ann]}
+      table of an extension that a pattern seems to match:
+        sql: CREATE TABLE s.e (); ALTER EXTENSION plpgsql ADD TABLE s.e; GRANT INSERT ON s.e TO readers
+        manifest: {grants: [{role: readers, privileges: SELECT, object: *t}, {role: readers, privileges: INSERT, object: {type: table, schema: s, name: "*"}, state: absent}]}
+        names: [readers]
+      declared predefined role: {sql: GRANT CREATE ON DATABASE @DB TO pg_monitor, manifest: {roles: [*ann, {name: pg_monitor, external: true}]}, names: [pg_monitor]}
+      declared API role:
+        sql: CREATE ROLE supabase_admin; CREATE ROLE anon; GRANT CREATE ON DATABASE @DB TO anon
+        manifest: {roles: [*ann, {name: anon, external: true}]}
+        names: [anon]
     near_misses:
       an ignored schema: {sql: "GRANT INSERT ON s.t TO ann; ALTER DEFAULT PRIVILEGES FOR ROLE owner IN SCHEMA s GRANT SELECT ON TABLES TO ann", manifest: {ignore_schemas: [s]}}
       the schema of a provider: {sql: "CREATE ROLE rdsadmin; CREATE SCHEMA x AUTHORIZATION rdsadmin; GRANT USAGE ON SCHEMA x TO ann"}
       the schema of TimescaleDB: {sql: "CREATE SCHEMA _timescaledb_internal; GRANT USAGE ON SCHEMA _timescaledb_internal TO ann"}
       a provider: {sql: "CREATE ROLE rdsadmin LOGIN IN ROLE team; GRANT INSERT ON s.t TO rdsadmin"}
+      a provider in a listed schema: {sql: "CREATE ROLE rdsadmin; GRANT INSERT ON s.t TO rdsadmin", manifest: {schemas: [{name: s}]}}
+      a default privilege for a provider: {sql: *provider}
+      a default privilege of a provider in a listed schema:
+        sql: CREATE ROLE rdsadmin; ALTER DEFAULT PRIVILEGES FOR ROLE rdsadmin IN SCHEMA s GRANT SELECT ON TABLES TO team
+        manifest: {schemas: [{name: s}]}
+      an ignored schema that an entry names:
+        sql: ALTER DEFAULT PRIVILEGES FOR ROLE owner IN SCHEMA s GRANT SELECT ON TABLES TO PUBLIC, readers
+        manifest: {ignore_schemas: [s], default_privileges: [{owner: owner, schema: s, grant: [{role: readers, privileges: SELECT, on_type: table}]}]}
       a declared provider: {sql: "CREATE ROLE rdsadmin IN ROLE team; GRANT INSERT ON s.t TO rdsadmin", manifest: {roles: [*ann, {name: rdsadmin, external: true}]}}
       a declared admin login:
         then: GRANT SET ON PARAMETER jit TO adm; ALTER ROLE adm SET jit = off

@@ -33,7 +33,11 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.reconc
     database as inspection,
 )
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.store import store, trust
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.tasks import new_database, results
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.tasks import (
+    cluster_run,
+    new_database,
+    results,
+)
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.tasks.reconcile import ReconcileTask
 
 from tests.support import task_program
@@ -66,6 +70,10 @@ def _signal_self(signal_number: int) -> None:
 
 def limit_summary_length(characters: int) -> None:
     _replace(results, "MAX_SUMMARY_LENGTH", characters)
+
+
+def limit_cluster_summary_length(characters: int) -> None:
+    _replace(cluster_run, "MAX_SUMMARY_LENGTH", characters)
 
 
 def limit_result_size(size: int) -> None:

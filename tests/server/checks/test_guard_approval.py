@@ -55,6 +55,15 @@ def test_approval_does_not_carry_over_to_another_plan(db: Database, admin_login:
     assert db.reconcile(MANIFEST, plan=saved, pg_access_approve=[first, second], **login).changed
 
 
+def test_approval_does_not_cover_a_later_member_of_the_group(db: Database, admin_login: AdminLogin) -> None:
+    db.sql("CREATE ROLE team; CREATE ROLE parent")
+    login = admin_login("team", "parent")
+    manifest = {"memberships": [{"role": "parent", "members": "team"}], "roles": [{"name": "team", "external": True}]}
+    digest = db.reconcile(manifest, check=True, **login).plan_digest
+    db.sql("GRANT team TO app")
+    db.fails(manifest, "not_approved", approve=digest, **login)
+
+
 def test_approval_must_be_a_literal_extra_variable(db: Database, tmp_path: Path) -> None:
     digest = db.reconcile(MANIFEST, check=True).plan_digest
     task = {"login_db": db.name, "manifest": MANIFEST}

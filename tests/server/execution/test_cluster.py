@@ -17,6 +17,7 @@ import pytest
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.secrets import Secrets
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.tasks.protocol import Request
 from ansible_collections.pg_access.reconcile.plugins.plugin_utils._check_results import describe_failed_check
+from ansible_collections.pg_access.reconcile.plugins.plugin_utils._controller.plans import make_plans
 from ansible_collections.pg_access.reconcile.plugins.plugin_utils._loading.compile import compile_policies
 from psycopg import Connection
 from psycopg.conninfo import make_conninfo
@@ -30,6 +31,8 @@ from tests.support.state_store import EXPIRED_ONLY, SOON, AdminLogin, pass_expir
 from tests.support.summaries import grant, write_playbook
 from tests.support.tenants import CAN_READ, READER, TENANT, Tenants
 from tests.support.traffic import record_traffic
+
+STOPPED = "An apply would stop at a guard."
 
 
 @pytest.fixture
@@ -90,6 +93,7 @@ def test_database_that_cannot_be_planned_stops_only_at_a_guard(db: Database, fau
     assert not applied.failed and applied.sql == planned.sql, applied
     assert tenants.select("SELECT has_schema_privilege('readers', 's', 'USAGE')") == ["t_a", "t_c"]
     assert tenants.select("SELECT has_schema_privilege('public', 's', 'CREATE')") == ["t_b"]
+    assert STOPPED in planned.summary and STOPPED not in applied.summary
     # Even without changes, a run must not pass for a complete one.
     assert tenants.run(READER).error_code == "unsafe_plan"
 
@@ -136,8 +140,30 @@ def test_guard_of_one_database_needs_the_approval_of_the_whole_plan(tenants: Ten
     ]
     for options, code in refusals:
         assert tenants.run(READER, **options).error_code == code, options
-    assert not tenants.run(READER, check=True, pg_access_approve=[planned.plan_digest]).stopped_by_guard
+    approved = tenants.run(READER, check=True, pg_access_approve=[planned.plan_digest])
+    assert not (approved.stopped_by_guard or approved.find_findings("apply_would_stop"))
     assert tenants.run(READER, pg_access_workflow=True, plan=saved).sql == planned.sql
+
+
+def test_approval_lifts_a_guard_although_the_cluster_part_only_rotates_a_password(db: Database) -> None:
+    tenants = Tenants(db, {})
+    assert tenants.run(READER).changed
+    tenants.execute("t_b", "CREATE ROLE old LOGIN; GRANT USAGE ON SCHEMA s TO old")
+    options: dict[str, Any] = {"passwords": {"app": "a long secret"}, "update_password": "always"}
+    digest = tenants.run(READER, check=True, **options).plan_digest
+    assert not tenants.run(READER, approve=digest, **options).failed
+    assert tenants.select("SELECT has_schema_privilege('old', 's', 'USAGE')") == []
+
+
+def test_stale_plan_names_the_parts_that_differ(db: Database) -> None:
+    tenants = Tenants(db, {})
+    saved = {plan["database"]: plan for plan in make_plans(tenants.run(READER, check=True))}
+    db.sql("DROP DATABASE t_a")
+    tenants.execute("t_b", "GRANT CREATE ON SCHEMA s TO PUBLIC")
+    (problem,) = tenants.run(READER, plan=saved).problems
+    assert problem["message"].endswith("is stale: removed: t_a; changed: t_b")
+    (in_workflow,) = tenants.run(READER, plan=saved, pg_access_workflow=True).problems
+    assert "--check" in problem["hint"] and "workflow" in in_workflow["hint"]
 
 
 def test_one_database_is_enough_to_need_a_saved_plan(db: Database) -> None:
@@ -454,6 +480,16 @@ def test_unreachable_database_does_not_delay_other_expiries(tenants: Tenants, op
     assert tenants.select(CAN_READ) == ["t_a"]
 
 
+def test_expired_only_skips_closed_and_future_databases_but_not_a_missing_one(db: Database) -> None:
+    tenants = Tenants(db, {})
+    db.sql("CREATE ROLE app; ALTER DATABASE t_b ALLOW_CONNECTIONS false")
+    owned = {"database_owner": "app"}
+    result = tenants.run({}, {"t_a": owned, "t_b": {}, "t_new": owned}, **EXPIRED_ONLY)
+    assert not result.failed and list(result.databases) == ["t_a"], result
+    missing = tenants.run({}, {"t_a": {}, "t_typo": {}}, **EXPIRED_ONLY)
+    assert missing.error_code == "connection_failed" and "t_typo" in missing.msg
+
+
 def test_name_that_encodings_store_differently_is_refused(db: Database) -> None:
     db.sql("CREATE DATABASE legacy ENCODING 'LATIN1' LOCALE 'C' TEMPLATE template0")
     manifest = {"roles": [{"name": "zoé", "login": True}]}
@@ -539,11 +575,21 @@ def test_connection_limit_does_not_change_the_plan(db: Database) -> None:
     assert (limited.summary, limited.findings) == (expected.summary, expected.findings)
 
 
-def test_first_database_that_needs_the_store_creates_it(tenants: Tenants) -> None:
+def test_first_database_that_needs_the_store_creates_it(tenants: Tenants, tmp_path: Path) -> None:
     expiring = {"grants": [grant("app", "SELECT", "s", "t", until=SOON)]}
-    result = tenants.converge(READER, {"t_a": TENANT, "t_b": expiring, "t_c": expiring})
+    databases = {"t_a": TENANT, "t_b": expiring, "t_c": expiring}
+    planned = tenants.run(READER, databases, check=True, output_dir=str(tmp_path))
+    for name, part in planned.databases.items():
+        assert part["plan_digest"].removeprefix("sha256:")[:12] in OutputFiles(tmp_path, name).undo.name
+    result = tenants.converge(READER, databases)
     counts = [len(part["state_changes"]) for part in result.databases.values()]
     assert counts == [0, counts[2] + 1, counts[2]]
+
+
+def test_shortened_summary_is_marked_as_truncated(db: Database) -> None:
+    tenants = Tenants(db, {})
+    assert not tenants.run(READER, check=True).get("truncated")
+    assert tenants.run(READER, check=True, patch=partial(patches.limit_cluster_summary_length, 50)).truncated
 
 
 def test_request_grows_linearly() -> None:
@@ -580,12 +626,19 @@ def test_plan_begins_with_everything_that_would_stop_an_apply(db: Database) -> N
     _header, on_roles, failure, missing, stopped, _blank, _heading, guard, danger, *rest = result.summary
     assert on_roles.startswith("An apply would fail: ") and "boss" in on_roles
     assert failure.startswith("An apply would fail: in t_a, t_b") and "s.t" in failure
-    assert missing.endswith("t_d") and stopped == "An apply would stop at a guard."
+    assert missing.endswith("t_d") and stopped == STOPPED
     assert guard.startswith("  ! in t_c: guard: ") and "boss" in danger
     assert not [line for line in rest if "would" in line]
 
     _header, failure, *_rest = tenants.run(manifest, {"t_a": TENANT}, check=True).summary
     assert failure.startswith("An apply would fail: ") and "s.t" in failure
+
+
+def test_only_a_saved_plan_must_be_made_again_after_granting_privileges(db: Database) -> None:
+    tenants = Tenants(db, db.create_admin())
+    db.connect(dbname="t_b").execute("CREATE ROLE other; ALTER TABLE s.t OWNER TO other")
+    results = [tenants.run(READER, check=True, **options) for options in ({}, {"plan": {}})]
+    assert [any("plan again" in line for line in each.summary) for each in results] == [False, True]
 
 
 @pytest.mark.parametrize("key", ["t_*", "t_a"])

@@ -347,6 +347,12 @@ def test_review_warns_if_the_admin_login_cannot_create_the_store(
     assert not db.reconcile(manifest, **options).failed
 
 
+def test_plan_that_may_create_the_store_approves_no_other_change(db: Database) -> None:
+    saved = approval(review(db, APP, {}))
+    db.fails("roles: [{name: app, login: true, superuser: true}]", "not_approved", plan=saved, **SECRETS)
+    assert db.reconcile(APP, plan=saved, **SECRETS).changed
+
+
 def test_only_the_creation_of_the_store_changes_the_digest_of_the_apply(db: Database) -> None:
     is_equal = []
     for limit in (1, 2):

@@ -156,6 +156,20 @@ def test_reserved_parent_and_ownership_from_a_retirement(shop: Shop) -> None:
     assert "owns 1 object" in warning["message"]
 
 
+@pytest.mark.parametrize("admin_login", ["superuser"], indirect=True)
+def test_transfer_of_objects_is_predicted(shop: Shop) -> None:
+    shop.db.sql("GRANT fixer TO owner; CREATE TABLE s.own (); ALTER TABLE s.own OWNER TO fixer")
+    members = [{"role": "fixer", "members": "owner"}]
+    assert shop.apply(declare(memberships=members))
+    enforced = [{"name": "s", "owner": "owner", "enforce_owner": True}]
+    assert shop.apply(declare(memberships=members, schemas=enforced)) == []
+
+
+def test_ordinary_function_predicts_no_refusal(shop: Shop) -> None:
+    shop.db.sql("CREATE FUNCTION s.f() RETURNS int RETURN 1; ALTER FUNCTION s.f() OWNER TO owner")
+    assert shop.apply(declare(entry("EXECUTE", FUNCTION))) == []
+
+
 def test_databases_outside_the_task_count(shop: Shop) -> None:
     db = shop.db
     db.sql(f"CREATE DATABASE staging {db.cluster.template}")

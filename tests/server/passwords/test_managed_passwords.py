@@ -141,6 +141,14 @@ def test_additive_mode_does_not_approve_it_for_later(db: Database, pipeline: Pip
     pipeline.assert_needs_approval()
 
 
+def test_additive_mode_approves_it_for_a_login_that_it_creates(db: Database, admin_login: AdminLogin) -> None:
+    options = {**admin_login(), **K, "reconciliation_mode": "additive"}
+    assert db.reconcile({"roles": [MANAGED]}, passwords={"migrator": OWN}, **options).changed
+    del options["reconciliation_mode"]
+    assert not db.reconcile({"roles": [MANAGED]}, passwords={"migrator": ROTATED}, plan={}, **options).failed
+    assert db.logs_in("migrator", ROTATED)
+
+
 def test_task_for_another_database_neither_shares_nor_ends_the_approval(db: Database, pipeline: Pipeline) -> None:
     pipeline.merge([MANAGED])
     db.sql(f"CREATE DATABASE wiki {db.cluster.template}")

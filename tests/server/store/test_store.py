@@ -366,6 +366,24 @@ def test_plan_cannot_revoke_the_admin_logins_access_to_the_store(db: Database) -
     db.fails({"roles": [{"name": "editors"}]}, "self_protection", "state store", **admin)
 
 
+def test_plan_cannot_revoke_the_admin_logins_usage_on_the_schema_of_the_store(db: Database) -> None:
+    admin = create_shop(db, db.create_admin)
+    assert db.reconcile(ELIGIBLE, state_db=db.name).changed
+    db.sql(
+        "GRANT USAGE ON SCHEMA role_reconcile TO PUBLIC, ben",
+        "GRANT SELECT, INSERT, UPDATE, DELETE ON ALL TABLES IN SCHEMA role_reconcile TO adm",
+    )
+
+    def revoke_usage(role: str, **login: Any) -> Result:
+        target = {"type": "schema", "name": "role_reconcile"}
+        entry = {"role": role, "privileges": "USAGE", "object": target, "state": "absent"}
+        return db.reconcile({**ELIGIBLE, "grants": [entry]}, check=True, state_db=db.name, **login)
+
+    assert revoke_usage("PUBLIC", **admin).error_code == "self_protection"
+    assert not revoke_usage("ben", **admin).failed
+    assert not revoke_usage("PUBLIC").failed
+
+
 def test_owner_cannot_prolong_access_with_a_client_encoding(db: Database, admin: dict[str, Any]) -> None:
     """Python has no codec for EUC_TW."""
     db.converge(declare("privilege", SOON), **admin)

@@ -200,8 +200,7 @@ BOMBS = {
 
 @pytest.mark.parametrize("text", BOMBS.values(), ids=BOMBS)
 def test_bomb(text: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    # Oversized inputs may take longer, but time and memory must stay bounded.
-    monkeypatch.setattr("tests.support.fuzz.caller.SECONDS", 20)
+    # Oversized inputs may take more memory, but it must stay bounded.
     monkeypatch.setattr("tests.support.fuzz.caller.MEGABYTES", 600)
     assert call_with_file(_write_file(text.encode())(tmp_path)).outcome == "manifest_invalid"
 
@@ -255,7 +254,6 @@ MUCH: dict[str, dict[str, Any]] = {
 @pytest.mark.parametrize(("number", "arguments"), list(enumerate(MUCH.values())), ids=MUCH)
 def test_enormous_values(number: int, arguments: dict[str, Any], monkeypatch: pytest.MonkeyPatch) -> None:
     # This includes Ansible's own validation.
-    monkeypatch.setattr("tests.support.fuzz.caller.SECONDS", 20)
     monkeypatch.setattr("tests.support.fuzz.caller.MEGABYTES", 600)
     answer = call_with_options(**arguments)
     assert answer.outcome == ("connection_failed" if number < FINE else "manifest_invalid"), answer.output[:2000]
@@ -287,10 +285,7 @@ PARSED: dict[str, Callable[[str], dict[str, Any]]] = {
 
 @pytest.mark.parametrize("text", REPETITIVE.values(), ids=REPETITIVE)
 @pytest.mark.parametrize("build_arguments", PARSED.values(), ids=PARSED)
-def test_repetitive_strings(
-    build_arguments: Callable[[str], dict[str, Any]], text: str, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    monkeypatch.setattr("tests.support.fuzz.caller.SECONDS", 20)
+def test_repetitive_strings(build_arguments: Callable[[str], dict[str, Any]], text: str) -> None:
     answer = call_with_options(**build_arguments(text))
     assert answer.outcome in ("manifest_invalid", "connection_failed"), answer.output[:2000]
 

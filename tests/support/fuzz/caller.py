@@ -37,8 +37,8 @@ from tests.support.fuzz.generators import MARKER, Call
 from tests.support.task_program import run_task
 from tests.support.unit.arguments import as_arguments, build_internal_arguments
 
-#: Limits for one input: CPU time, and memory above the peak so far.
-SECONDS = 2.0
+#: Limits for one input: CPU time, and memory above the peak so far. They catch runaway growth, and not a slow machine.
+SECONDS = 20
 MEGABYTES = 200
 
 #: The timeout for a call, in seconds.

@@ -91,6 +91,7 @@ def test_other_guard_delays_removals_only_if_the_list_looks_incomplete(db: Datab
     assert not db.reconcile(build_manifest("a", "b", "c"), **options).failed
     stopped = db.reconcile(build_manifest("webshop"), **options)
     assert ({item["code"] for item in stopped.problems}, stopped.changed) == ({"plan_too_large", "unsafe_plan"}, False)
+    db.fails(build_manifest("a", "b", "webshop"), "not_approved", plan="sha256:" + "0" * 64, **options)
     assert db.reconcile(build_manifest("a", "b", "webshop"), **options).failed
     assert [db.attribute(name, "rolcanlogin") for name in "abc"] == [True, True, False]
 

@@ -531,8 +531,13 @@ def _preview_database(
 def _preview(
     run: ManifestRun, goal: ObservedManifest, db: Database, store: Store, options: Options, part: PartOptions
 ) -> _Preview:
-    mode = Mode.CHECK if options.mode.is_check_mode else Mode.PREVIEW
-    return _Preview(run, goal, db, options, part, run.attempt(db, store, goal, replace(options, mode=mode, part=part)))
+    if options.mode.is_check_mode:
+        planning = replace(options, mode=Mode.CHECK, part=part)
+    else:
+        # Guards must not stop an apply before the approval of the whole plan has been checked, because a run that
+        # stops at a guard still disables removed directory users.
+        planning = replace(options, mode=Mode.PREVIEW, part=replace(part, guards_approved=True))
+    return _Preview(run, goal, db, options, part, run.attempt(db, store, goal, planning))
 
 
 def _include_cluster_part(applied: Outcome, preview: _Preview) -> Outcome:

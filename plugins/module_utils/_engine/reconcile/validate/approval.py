@@ -94,15 +94,17 @@ def combine_parts(parts: Sequence[Outcome], unplanned: Mapping[str, Finding], po
     """
     cluster, *databases = parts
     state_changes = list(cluster.plan.state_changes)
+    guards = [*unplanned.values(), *cluster.verdict.guards]
     for part in databases:
         state_changes += select(part.plan.state_changes, CreateStore)
+        guards += [guard.in_database(part.server.database) for guard in part.verdict.guards]
     digests = [identify_part(part, policy) for part in parts]
     digests += [f"without {name!a}" for name in sorted(unplanned)]
     whole = replace(
         cluster,
         plan=replace(cluster.plan, state_changes=tuple(state_changes)),
         impact=replace(cluster.impact, digest=" ".join(digests)),
-        verdict=Verdict(guards=(*unplanned.values(), *(guard for part in parts for guard in part.verdict.guards))),
+        verdict=Verdict(guards=tuple(guards)),
     )
     return replace(whole, digest=_compute_digest_with(whole, policy, state_changes))
 

@@ -353,6 +353,11 @@ def test_plan_cannot_let_another_role_add_code_to_the_store(db: Database, admin:
     db.fails({"grants": [{**entry, "privileges": "CREATE"}]}, "self_protection", **options)
     assert db.reconcile({"grants": [{**entry, "privileges": "USAGE"}]}, **options).changed
 
+    table = {"type": "table", "schema": "role_reconcile", "name": "entry_expiry"}
+    for role, privilege in (("ben", "TRIGGER"), ("ben", "DELETE"), ("PUBLIC", "INSERT")):
+        db.fails({"grants": [{"role": role, "privileges": privilege, "object": table}]}, "self_protection", **options)
+    assert db.reconcile({"grants": [{"role": "ben", "privileges": "SELECT", "object": table}]}, **options).changed
+
 
 def test_plan_cannot_revoke_the_admin_logins_access_to_the_store(db: Database) -> None:
     admin = create_shop(db, db.create_admin)
@@ -364,6 +369,8 @@ def test_plan_cannot_revoke_the_admin_logins_access_to_the_store(db: Database) -
         db.sql("GRANT editors TO adm WITH ADMIN TRUE, INHERIT FALSE, SET FALSE")
     db.connect("adm").execute("GRANT editors TO ops")
     db.fails({"roles": [{"name": "editors"}]}, "self_protection", "state store", **admin)
+    expiring = {"memberships": [{"role": "editors", "members": [{"name": "ops", "until": SOON}]}]}
+    db.fails(expiring, "self_protection", "state store", **admin)
 
 
 def test_plan_cannot_revoke_the_admin_logins_usage_on_the_schema_of_the_store(db: Database) -> None:

@@ -14,14 +14,21 @@ from dataclasses import replace
 from ...common.findings import FINGERPRINT_KEY_MISSING, Finding, join_names
 from ...common.grouping import select
 from ...common.privileges import PUBLIC_OID, STORE_SCHEMA
-from ...model.changes import DropRole, Grant, Plan, ReassignOwned, Revoke, SetPassword
+from ...model.changes import DropRole, Grant, Plan, ReassignOwned, RemoveMember, Revoke, SetPassword, Target
 from ...model.memberships import Memberships
 from ...model.options import DEFAULT_STATE_DB, EXPIRY_MODE
+from ...model.prediction.predict import predict
 from ...model.records import StoreStatus
 from ...model.snapshot import Snapshot
 from ...model.state_changes import CreateStore, StateChange
 from ..decision import Decision
 from ..diff.roles.passwords import get_declared_passwords
+
+#: The only privileges on the store that a plan can grant to an untrusted role.
+_READING_PRIVILEGES = frozenset({"USAGE", "SELECT"})
+
+#: The privileges on the store that the admin login needs.
+_NEEDED_PRIVILEGES = _READING_PRIVILEGES | {"INSERT", "UPDATE", "DELETE"}
 
 
 def check_store_use(
@@ -210,34 +217,41 @@ def _check_planned_trust(plan: Plan, status: StoreStatus, after: Snapshot) -> li
 def _check_planned_privileges(
     plan: Plan, status: StoreStatus, state: Snapshot, predicted: Snapshot, mode: str
 ) -> list[Finding]:
-    """Refuse a plan that opens the store's schema to another role, or revokes the admin login's access to the store.
+    """Refuse a plan that lets another role do more than read the store, or revokes the admin login's access to it.
 
-    ``state`` is the snapshot with the plan's roles, but without its membership changes.
+    A new expiry counts as a revoke. ``state`` has the plan's roles, but not its membership changes.
     """
-    if mode == EXPIRY_MODE or not (plan.changes and status.exists):
+    changes = (*plan.changes, *plan.scheduled_revokes)
+    if mode == EXPIRY_MODE or not (changes and status.exists):
         return []
     store = _describe_store(status)
     admin = state.roles[state.server.current_user]
+    expired = predict(predicted, select(plan.scheduled_revokes, RemoveMember))
     before = {PUBLIC_OID, *Memberships(state).find_inherited(admin.oid)}
-    after = {PUBLIC_OID, *Memberships(predicted).find_inherited(admin.oid)}
+    after = {PUBLIC_OID, *Memberships(expired).find_inherited(admin.oid)}
     loses_access = any(grantees & before and not grantees & after for grantees in status.grantees)
 
     problems = []
-    for change in plan.changes if state.server.database == status.database else ():
-        if not isinstance(change, (Grant, Revoke)) or change.target.kind != "schema":
-            continue
-        if STORE_SCHEMA not in (schema.name for schema in change.target.objects):
+    for change in changes if state.server.database == status.database else ():
+        if not (isinstance(change, (Grant, Revoke)) and _is_in_store(change.target)):
             continue
         if isinstance(change, Revoke):
-            loses_access |= "USAGE" in change.privileges and change.grantee.oid in before
-        elif "CREATE" in change.privileges and change.grantee.name not in status.trusted:
-            message = f'with CREATE, role "{change.grantee.name}" would make {store} untrusted'
-            problems.append(Finding(role=change.grantee.name, message=message, code="self_protection"))
+            loses_access |= bool(change.privileges & _NEEDED_PRIVILEGES) and change.grantee.oid in before
+        elif (unsafe := change.privileges - _READING_PRIVILEGES) and change.grantee.name not in status.trusted:
+            message = f'with {", ".join(sorted(unsafe))}, role "{change.grantee.name}" could tamper with {store}'
+            hint = "To let it read the store, set state_reader: true."
+            problems.append(Finding(role=change.grantee.name, message=message, hint=hint, code="self_protection"))
     if loses_access and not admin.superuser:
         message = f'role "{admin.name}" would lose privileges on {store}, and no access would expire'
         hint = "Keep the membership or the grant through which it has them."
         problems.append(Finding(role=admin.name, message=message, hint=hint, code="self_protection"))
     return problems
+
+
+def _is_in_store(target: Target) -> bool:
+    if target.kind == "schema":
+        return any(schema.name == STORE_SCHEMA for schema in target.objects)
+    return target.schema == STORE_SCHEMA
 
 
 def _describe_store(status: StoreStatus) -> str:

@@ -251,6 +251,7 @@ def test_misspelled_name_does_not_pass_an_assertion(db: Database) -> None:
     for place, words in (
         ("schema: biling", 'schema "biling" does not exist'),
         ("type: table, schema: billing, name: invoice", 'table "billing.invoice" does not exist'),
+        ('type: table, schema: "bill*", name: invoice', 'table "bill*.invoice" does not exist'),
     ):
         want = f"assertions: [{{only: writer, may: write, object: {{{place}}}}}]"
         (warning,) = db.changes_nothing(want).warnings

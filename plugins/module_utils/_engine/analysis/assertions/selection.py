@@ -13,7 +13,7 @@ from collections.abc import Iterable, Iterator
 from ...access.effective import EffectiveAccess
 from ...access.object_lookup import LocatedObject
 from ...common.findings import Finding
-from ...common.patterns import matches, matches_any
+from ...common.patterns import is_pattern, matches, matches_any
 from ...common.privileges import COVERS
 from ...model.policy import ObjectSelector, Policy
 from ...model.snapshot import Object
@@ -52,17 +52,16 @@ def list_missing_object_warnings(policy: Policy, access: EffectiveAccess) -> Ite
     """Yield a warning for each schema or object that an assertion names but that does not exist."""
     for assertion in policy.assertions:
         for selector in assertion.objects:
-            missing = _find_missing(selector, access)
-            # A pattern can be meant for future objects.
-            if missing is not None and "*" not in missing:
+            if missing := _find_missing(selector, access):
                 yield Finding.warning("no_match", f"{missing} does not exist", path=assertion.source)
 
 
 def _find_missing(selector: ObjectSelector, access: EffectiveAccess) -> str | None:
-    """Describe the schema or object that a selector names, if it does not exist."""
+    """Describe the schema or object that a selector names, if it does not exist. Patterns never count."""
+    # A pattern can be meant for future objects.
     if selector.schema is not None and not any(matches(name, selector.schema) for name in access.schemas):
-        return f'schema "{selector.schema}"'
-    if selector.name is None or _covers_any_object(selector, access):
+        return None if is_pattern(selector.schema) else f'schema "{selector.schema}"'
+    if selector.name is None or is_pattern(selector.name) or _covers_any_object(selector, access):
         return None
     kind = selector.type or "object"
     if selector.schema:

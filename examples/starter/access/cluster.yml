@@ -1,5 +1,5 @@
 ---
-# These files describe the whole cluster, so deleting a line revokes its access.
+# These files describe the whole cluster, so deleting a grant or a membership revokes it.
 complete: true
 
 roles:

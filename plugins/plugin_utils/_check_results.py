@@ -57,7 +57,7 @@ def describe_failed_check(result: Mapping[str, Any], drift: bool = False) -> str
     reasons = [reason for code, reason in failing.items() if code in codes]
     if drift and result["changed"]:
         reasons.append("drift found")
-    lines = [f"{'; '.join(reasons)} (see the plan and the warnings above)"] if reasons else []
+    lines = [f"{'; '.join(reasons)} (see the output above)"] if reasons else []
     # Otherwise, deleting the key would narrow the check unnoticed.
     if drift and result.get("complete", False) is None:
         lines += [

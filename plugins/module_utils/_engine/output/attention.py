@@ -27,7 +27,7 @@ def list_attention(lines: Sequence[PlanLine], *, applied: bool) -> list[Row]:
     """Return a row for each dangerous change, or none for a routine plan."""
     dangerous = [line for line in lines if line.dangerous]
     gains = select(dangerous, PrivilegeLine)
-    attributes = [line for line in gains if line.form.danger and line.form.kind == ATTRIBUTE]
+    attributes = [line for line in gains if line.form.kind == ATTRIBUTE]
     on_objects = [line for line in gains if line.form.danger and line.form.kind != ATTRIBUTE]
     of_public = [line for line in gains if not line.form.danger]
     events = select(dangerous, EventLine)

@@ -376,16 +376,12 @@ class _IntendedLosses:
         roles = self._without_usage[schema] & change.roles
         # Revoking a privilege on a table includes its columns.
         covering_groups = {GroupKey(kind, schema, column), GroupKey(kind, schema)}
+        names = change.names or [""]
         for key in covering_groups:
             for position in list_bits(self._roles[key] & change.roles):
-                if all(_covers(self._objects[key, position, privilege], change) for privilege in change.privileges):
+                if all(self._objects[key, position, privilege].issuperset(names) for privilege in change.privileges):
                     roles |= 1 << position
         return roles
-
-
-def _covers(labels: set[str], change: AccessChange) -> bool:
-    """Return whether the labels include every object of a change."""
-    return labels.issuperset(change.names or [""]) and len(labels) >= change.object_count
 
 
 def _breaks_view(change: AccessChange) -> bool:

@@ -47,7 +47,7 @@ def _mark_dangers(fact: Fact, before: Holdings, after: Holdings) -> Iterator[Fac
         yield fact._replace(form=form._replace(danger=ATTRIBUTE_DANGERS.get(attribute, "")))
     elif form.kind == "parameter" or fact.schema == "pg_catalog":
         yield fact._replace(form=form._replace(danger=RESTRICTED_FEATURES))
-    elif form.kind == "function" and "EXECUTE" in fact.privileges:
+    elif "EXECUTE" in fact.privileges:
         for marked, names in group_by(fact.names, lambda name: _mark_function(fact, name, before, after)).items():
             yield fact._replace(form=marked, names=tuple(names))
     else:

@@ -47,7 +47,7 @@ def list_reopened_access(changes: Sequence[Change], access: PlannedAccess, part:
     held = [
         change._replace(roles=change.roles & roles)
         for change in compare_access(EffectiveAccess(renamed, list(after.roles.names)), after)
-        if change.roles & roles and not change.lost and change.privileges != ("LOGIN",)
+        if change.roles & roles and change.privileges != ("LOGIN",)
         if any(part.has_object(change.key.kind, name) for name in change.names or [""])
     ]
     # The line about a partial loss already states what remains.

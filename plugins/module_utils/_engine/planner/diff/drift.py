@@ -12,7 +12,7 @@ from collections.abc import Iterable
 from dataclasses import replace
 
 from ...common.privileges import is_provider
-from ...model.changes import RemoveMember, Revoke, RevokeDefault, SetConfig, SkippedChange
+from ...model.changes import RemoveMember, Revoke, RevokeDefault, SkippedChange
 from ...model.desired_state import DesiredState
 from .filters import SECRET_SETTING
 from .scope import Scope
@@ -51,7 +51,7 @@ def mark_drift(
             else:
                 marked.append(replace(item, drift=True))
         else:
-            marked.append(replace(item, drift=isinstance(change, SetConfig) and item.reason == SECRET_SETTING))
+            marked.append(replace(item, drift=item.reason == SECRET_SETTING))
     return marked, backlog
 
 

@@ -44,12 +44,19 @@ def test_admin_login_grants_itself_a_role_that_it_created(rds: Database) -> None
 
 def test_hints_name_the_administrator_of_the_service(rds: Database) -> None:
     manifest = """
-        roles: [{name: r, connection_limit: 3}, {name: maker, createdb: true}]
+        roles: [{name: r, connection_limit: 3}, {name: maker, createdb: true}, {name: adm, external: true}]
         schemas: [{name: n}]
         grants: [{role: r, privileges: SELECT, object: {type: table, schema: s, name: t}}]
     """
     rds.connect(user="boss").execute("GRANT USAGE ON SCHEMA s TO r")
     assert follow_hints(rds, manifest, "adm") == ["boss"]
+
+
+@pytest.mark.versions(min=16)
+def test_attribute_is_set_by_a_role_that_has_it_and_administers_the_admin_login(rds: Database) -> None:
+    rds.sql("CREATE ROLE a LOGIN CREATEROLE CREATEDB; CREATE ROLE b LOGIN CREATEROLE; GRANT adm TO b WITH ADMIN OPTION")
+    rds.sql("ALTER ROLE adm CREATEROLE")
+    assert follow_hints(rds, "roles: [{name: maker, createdb: true}]", "adm") == ["boss"]
 
 
 def test_statements_are_grouped_by_the_role_that_can_run_them(rds: Database) -> None:

@@ -159,11 +159,12 @@ def db(server: Cluster, runner: Runner) -> Iterator[Database]:
     database.close()
 
 
-@pytest.fixture(params=["superuser", "createrole"])
+@pytest.fixture(params=[pytest.param("superuser", marks=pytest.mark.slow(ci=False)), "createrole"])
 def admin_login(request: pytest.FixtureRequest, db: Database) -> Callable[..., dict[str, Any]]:
     """Run the test as a superuser and as a CREATEROLE login that administers the given roles.
 
-    The function takes the roles and returns the run options for that login.
+    The function takes the roles and returns the run options for that login. CI runs only the CREATEROLE case, because
+    most other tests run as a superuser.
     """
     if request.param == "superuser":
         return lambda *roles: {}

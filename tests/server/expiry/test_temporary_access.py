@@ -812,7 +812,7 @@ def test_documented_commands_grant_and_revoke(shop: Database, tmp_path: Path) ->
         assert may_update(shop) is granted
 
 
-@pytest.fixture(params=["superuser", "createrole"])
+@pytest.fixture(params=[pytest.param("superuser", marks=pytest.mark.slow(ci=False)), "createrole"])
 def login(shop: Database, request: pytest.FixtureRequest) -> dict[str, Any]:
     """The connection options of a superuser, or of an admin login that is not one."""
     if request.param == "superuser":

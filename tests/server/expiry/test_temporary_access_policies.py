@@ -69,7 +69,7 @@ class Shop(NamedTuple):
         return found[0]
 
 
-@pytest.fixture(params=[False, True], ids=["database", "cluster"])
+@pytest.fixture(params=[pytest.param(False, marks=pytest.mark.slow(ci=False)), True], ids=["database", "cluster"])
 def shop(db: Database, admin_login: AdminLogin, request: pytest.FixtureRequest) -> Shop:
     db.sql("CREATE ROLE owner; CREATE ROLE fixer; CREATE ROLE team; CREATE ROLE reviewer LOGIN")
     db.sql(f"CREATE DATABASE crm {db.cluster.template}", f"ALTER DATABASE {db.name} OWNER TO owner")

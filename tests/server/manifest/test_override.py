@@ -17,8 +17,6 @@ import yaml
 
 from tests.support.harness import UNCONNECTED, Database, list_kept, refuse_kept
 
-pytestmark = pytest.mark.smoke
-
 SETUP = (
     "CREATE ROLE app_owner; CREATE ROLE pgloader_pg LOGIN CONNECTION LIMIT 9; CREATE ROLE batch LOGIN; CREATE ROLE ro",
     "CREATE SCHEMA inventory AUTHORIZATION app_owner",

@@ -31,8 +31,6 @@ from tests.support.state_store import (
     temporary_access,
 )
 
-pytestmark = pytest.mark.smoke
-
 SETUP = """
     CREATE ROLE ann LOGIN; CREATE ROLE editors; CREATE ROLE maker; CREATE ROLE successor;
     CREATE SCHEMA s AUTHORIZATION maker; GRANT USAGE ON SCHEMA s TO PUBLIC;

@@ -18,8 +18,6 @@ from tests.support.harness import REASONS, Database, Result
 from tests.support.summaries import read_blocks
 from tests.support.surplus import KEY, SURPLUS, WANT
 
-pytestmark = pytest.mark.smoke
-
 
 @dataclass(frozen=True)
 class Case:

@@ -18,8 +18,6 @@ from tests.support.harness import Database, Result
 from tests.support.playbooks import play
 from tests.support.summaries import grant, list_lines, read_blocks, write_playbook
 
-pytestmark = pytest.mark.smoke
-
 
 def show(result: Result) -> str:
     assert not result.failed, result.text

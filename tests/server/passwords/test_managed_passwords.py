@@ -64,7 +64,7 @@ class Pipeline:
         assert self.db.verifier("migrator") == verifier
 
 
-@pytest.fixture(params=["database", "cluster"])
+@pytest.fixture(params=[pytest.param("database", marks=pytest.mark.slow(ci=False)), "cluster"])
 def pipeline(request: pytest.FixtureRequest, db: Database, admin_login: AdminLogin) -> Pipeline:
     db.sql(f"CREATE ROLE {REVIEWER} LOGIN; CREATE ROLE migrator LOGIN PASSWORD '{OWN}'")
     pipeline = Pipeline(db, admin_login("migrator"), cluster=request.param == "cluster")

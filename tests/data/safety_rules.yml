@@ -476,6 +476,7 @@ refusals:
     routes:
       parent group: {sql: "GRANT pg_write_server_files TO team; GRANT team TO app"}
       attribute of a parent group: {sql: "ALTER ROLE parent REPLICATION; GRANT parent TO team; GRANT team TO app"}
+      superuser without SET: {sql: "ALTER ROLE parent SUPERUSER; GRANT parent TO app WITH SET FALSE", versions: from 16, admins: [superuser]}
       planned parent group: {sql: GRANT team TO app, manifest: {memberships: [{role: pg_read_all_data, members: team}]}}
       ADMIN OPTION: {sql: "GRANT pg_read_all_data TO app WITH ADMIN TRUE, INHERIT FALSE, SET FALSE", versions: from 16}
       second capability: {sql: "ALTER ROLE app BYPASSRLS; ALTER ROLE old BYPASSRLS; GRANT pg_read_all_data TO app"}
@@ -663,6 +664,7 @@ attention:
       ADMIN OPTION on INHERIT:
         sql: GRANT old TO parent WITH SET FALSE
         manifest: {memberships: [{role: parent, members: [{name: ann, admin: true, inherit: false, set: false}]}]}
+        says: ADMIN OPTION
         versions: from 16
       raised option:
         sql: GRANT parent TO ann WITH INHERIT FALSE, SET FALSE
@@ -718,7 +720,7 @@ attention:
     routes:
       no expiry: {manifest: &permanent {memberships: [{role: team, members: ann}]}}
       later expiry: {manifest: &later {memberships: [{role: team, members: [{name: ann, until: "2095-01-01"}]}]}}
-      expiry of a role: {applied: {roles: [{name: team, until: "2090-01-01"}]}, manifest: {roles: [{name: team}]}, names: [team]}
+      expiry of a role: {applied: {roles: [{name: team, until: "2090-01-01"}]}, manifest: {roles: [{name: team}]}, names: [team], says: no expiry}
       expiry of a parameter:
         sql: GRANT readers TO ann
         applied: {grants: [{role: readers, privileges: SET, object: *jit, until: "2090-01-01"}]}
@@ -790,9 +792,10 @@ attention:
     near_misses:
       CREATEDB: {manifest: {roles: [{name: bob, login: true, createdb: true}]}}
       SECURITY INVOKER: {sql: "CREATE FUNCTION s.f() RETURNS int RETURN 1; REVOKE ALL ON FUNCTION s.f() FROM PUBLIC", manifest: *execute}
-      TRIGGER on a role's own future tables:
-        sql: GRANT owner TO parent
+      TRIGGER on the future tables of a role that it can set:
+        sql: GRANT owner TO parent WITH INHERIT FALSE
         manifest: {default_privileges: [{owner: owner, schema: s, grant: [{role: parent, privileges: TRIGGER, on_type: table}]}]}
+        versions: from 16
 
   something is dropped:
     action: drop
@@ -867,17 +870,18 @@ removals:
       admin login in a listed schema: {then: GRANT USAGE ON SCHEMA s TO adm, manifest: {schemas: [{name: s}]}, names: [adm], admins: [createrole]}
       setting: {sql: ALTER ROLE ann SET jit = off}
       setting in the database: {sql: ALTER ROLE ann IN DATABASE @DB SET jit = off}
+      absent initial privilege:
+        manifest: {grants: [{role: PUBLIC, privileges: EXECUTE, object: &sleep {type: function, schema: pg_catalog, name: pg_sleep_for}, state: absent}], ignore_schemas: [s]}
+        names: [PUBLIC, ann, app, bob, old, owner, parent, readers, team]
+        admins: [superuser]
+      initial privilege under an exclusive entry:
+        manifest: {grants: [{role: team, privileges: EXECUTE, object: *sleep, exclusive: true}], ignore_schemas: [s]}
+        names: [PUBLIC, ann, app, bob, old, owner, parent, readers]
+        admins: [superuser]
       absent default privilege of a provider:
         sql: &provider CREATE ROLE rdsadmin; ALTER DEFAULT PRIVILEGES FOR ROLE owner GRANT SELECT ON TABLES TO rdsadmin
         manifest: {default_privileges: [{owner: owner, grant: [{role: rdsadmin, privileges: SELECT, on_type: table, state: absent}]}]}
         names: [rdsadmin]
-
-  exclusive entry removes an initial privilege:
-    routes:
-      built-in function:
-        manifest: {grants: [{role: team, privileges: EXECUTE, object: {type: function, schema: pg_catalog, name: pg_sleep_for}, exclusive: true}]}
-        names: [PUBLIC, ann, app, bob, old, owner, parent, readers]
-        admins: [superuser]
 
 drift:
   access remains:
@@ -906,6 +910,10 @@ drift:
         sql: CREATE TABLE s.e (); ALTER EXTENSION plpgsql ADD TABLE s.e; GRANT INSERT ON s.e TO readers
         manifest: {grants: [{role: readers, privileges: SELECT, object: *t}, {role: readers, privileges: INSERT, object: {type: table, schema: s, name: "*"}, state: absent}]}
         names: [readers]
+      restricted built-in function of PUBLIC: {sql: GRANT EXECUTE ON FUNCTION pg_read_file(text) TO PUBLIC, names: [PUBLIC]}
+      restricted function of an extension:
+        sql: CREATE FUNCTION f() RETURNS int RETURN 1; REVOKE ALL ON FUNCTION f() FROM PUBLIC; ALTER EXTENSION plpgsql ADD FUNCTION f(); GRANT EXECUTE ON FUNCTION f() TO PUBLIC
+        names: [PUBLIC]
       declared predefined role: {sql: GRANT CREATE ON DATABASE @DB TO pg_monitor, manifest: {roles: [*ann, {name: pg_monitor, external: true}]}, names: [pg_monitor]}
       declared API role:
         sql: CREATE ROLE supabase_admin; CREATE ROLE anon; GRANT CREATE ON DATABASE @DB TO anon

@@ -353,6 +353,9 @@ def test_plan_cannot_let_another_role_add_code_to_the_store(db: Database, admin:
     db.fails({"grants": [{**entry, "privileges": "CREATE"}]}, "self_protection", **options)
     assert db.reconcile({"grants": [{**entry, "privileges": "USAGE"}]}, **options).changed
 
+    elsewhere = {"role": "ben", "privileges": "CREATE", "object": {"type": "schema", "name": "s"}}
+    assert db.reconcile({"grants": [elsewhere]}, check=True, **options).changed
+
     table = {"type": "table", "schema": "role_reconcile", "name": "entry_expiry"}
     for role, privilege in (("ben", "TRIGGER"), ("ben", "DELETE"), ("PUBLIC", "INSERT")):
         db.fails({"grants": [{"role": role, "privileges": privilege, "object": table}]}, "self_protection", **options)

@@ -1123,6 +1123,16 @@ tasks/arguments.py:
     tests: tests/server/passwords/test_fingerprints.py::test_short_key_is_refused_and_not_shown
 
 planner/checks/store.py:
+  - fault: A grant of TRIGGER on a table makes the state store untrusted, so that nothing expires
+    in: _is_in_store
+    replace: target.schema == STORE_SCHEMA
+    with: 'False'
+    tests: tests/server/store/test_store.py::test_plan_cannot_let_another_role_add_code_to_the_store
+  - fault: An expiry cuts the admin login off from the state store
+    in: _check_planned_privileges
+    replace: Memberships(expired)
+    with: Memberships(predicted)
+    tests: tests/server/store/test_store.py::test_plan_cannot_revoke_the_admin_logins_access_to_the_store
   - fault: A review does not warn that the admin login cannot create the state store
     in: check_store_use
     replace: status.write_problem is not None and is_review
@@ -1130,6 +1140,11 @@ planner/checks/store.py:
     tests: tests/server/execution/test_reviewer_plans.py::test_review_warns_if_the_admin_login_cannot_create_the_store
 
 reconcile/validate/approval.py:
+  - fault: A reviewer's plan that may create the state store approves any other plan
+    in: _matches_review
+    replace: ' and saved.get("digest") == digest'
+    with: ''
+    tests: tests/server/execution/test_reviewer_plans.py::test_plan_that_may_create_the_store_approves_no_other_change
   - fault: A plan that did not announce the state store approves its creation
     in: _matches_review
     replace: 'saved.get("may_create_store") == store.database and '
@@ -1413,6 +1428,11 @@ tasks/cluster_manifest.py:
     tests: tests/server/execution/test_new_databases.py::test_only_an_exact_name_with_its_own_owner_is_created
 
 tasks/cluster_run.py:
+  - fault: A guard makes an unapproved plan for a cluster disable directory users
+    in: _preview
+    replace: replace(part, guards_approved=True)
+    with: part
+    tests: tests/server/roles/test_directory_users.py::test_other_guard_delays_removals_only_if_the_list_looks_incomplete
   - fault: Any digest approves the guards of a plan for a cluster
     in: ClusterRun._check_whole_plan
     replace: approves_guards(whole, options)

@@ -333,3 +333,10 @@ def test_ansible_does_not_mistake_the_result_for_a_skipped_task(db: Database) ->
     result = db.run_export()
     assert len(result["not_exported"]) == 1
     assert not {"skipped", "failed", "unreachable", "rc", "results", "ansible_facts"} & result.keys()
+
+
+def test_filtered_export_omits_other_groups_with_a_policy(db: Database) -> None:
+    oncall = {"name": "oncall", "temporary_access": {"eligible": "ann", "max_duration": "1h"}}
+    assert db.reconcile({"roles": [{"name": "ann", "login": True}, {"name": "bob", "login": True}, oncall]}).changed
+    exported = db.run_export(roles=["bob"])["manifest"]
+    assert [role["name"] for role in exported["roles"]] == ["bob"]

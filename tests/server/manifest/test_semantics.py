@@ -19,8 +19,6 @@ from tests.support.harness import Database
 from tests.support.state_store import pass_expiries
 from tests.support.summaries import list_lines
 
-pytestmark = pytest.mark.smoke
-
 SHOP = """
 CREATE ROLE boss; CREATE ROLE web LOGIN; CREATE ROLE bi LOGIN; CREATE ROLE old LOGIN;
 CREATE SCHEMA shop AUTHORIZATION boss;
@@ -42,6 +40,7 @@ def can(db: Database, role: str, privilege: str, table: str) -> bool:
     )  # fmt: skip
 
 
+@pytest.mark.smoke
 def test_undeclared_privileges_in_a_managed_schema_are_revoked(db: Database) -> None:
     """Roles that own objects in the schema keep USAGE and CREATE, or foreign key checks would fail for all users."""
     db.sql(
@@ -66,6 +65,7 @@ def test_undeclared_privileges_in_a_managed_schema_are_revoked(db: Database) -> 
     assert db.acl("shop.f()", "function") is None, "PostgreSQL grants EXECUTE to PUBLIC by default"
 
 
+@pytest.mark.smoke
 def test_grants_outside_managed_schemas_are_additive(db: Database) -> None:
     """Adding the first CONNECT entry therefore locks no role out. Revoking requires `state: absent`."""
     db.sql(SHOP, "GRANT USAGE ON SCHEMA shop TO old; GRANT SELECT, DELETE ON shop.orders TO old, bi")

@@ -13,8 +13,6 @@ import pytest
 from tests.support.grant_entries import format_grants
 from tests.support.harness import UNCONNECTED, Database, list_kept, refuse_kept
 
-pytestmark = pytest.mark.smoke
-
 R = "roles: [{name: r}, {name: x}]\nschemas: [{name: s}]\n"
 
 
@@ -39,6 +37,7 @@ def read_column_acls(db: Database, table: str = "s.t") -> dict[str, set[str]]:
     return {name: set(acl) for name, acl in rows}
 
 
+@pytest.mark.smoke
 def test_columns_are_granted_in_one_statement(db: Database) -> None:
     setup(db)
     db.sql("GRANT USAGE ON SCHEMA s TO r")
@@ -49,6 +48,7 @@ def test_columns_are_granted_in_one_statement(db: Database) -> None:
     assert result.counts["grants"] == {"granted": 4, "revoked": 0}
 
 
+@pytest.mark.smoke
 def test_all_grants_every_column_privilege(db: Database) -> None:
     setup(db)
     db.converge(R + format_grants(format_entry("ALL", "a")))

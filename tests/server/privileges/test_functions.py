@@ -10,8 +10,6 @@ import pytest
 
 from tests.support.harness import Database
 
-pytestmark = pytest.mark.smoke
-
 R = "roles: [{name: r}]\nschemas: [{name: s}]\n"
 SQL = "RETURNS int LANGUAGE sql AS 'SELECT 1'"
 OWN = "postgres=X/postgres"
@@ -27,6 +25,7 @@ def grant_execute(*names: str, role: str = "r", schema: str = "s") -> str:
     return "grants:\n" + "\n".join(lines)
 
 
+@pytest.mark.smoke
 def test_overloaded_functions_are_distinguished(db: Database) -> None:
     db.sql(
         f"CREATE ROLE r; CREATE SCHEMA s; CREATE FUNCTION s.f(text) {SQL}; CREATE FUNCTION s.f(text, char) {SQL}",
@@ -39,6 +38,7 @@ def test_overloaded_functions_are_distinguished(db: Database) -> None:
     assert result.counts["grants"] == {"granted": 1, "revoked": 1}
 
 
+@pytest.mark.smoke
 def test_default_values_are_not_part_of_the_signature(db: Database) -> None:
     db.sql(f"CREATE ROLE r; CREATE SCHEMA s; CREATE FUNCTION s.f(t text, n numeric DEFAULT 1, OUT x int) {SQL}")
     db.sql(f"CREATE FUNCTION s.v(VARIADIC a int[]) {SQL}; CREATE PROCEDURE s.p(INOUT a int) LANGUAGE sql AS 'SELECT 1'")

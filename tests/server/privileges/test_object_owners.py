@@ -23,8 +23,6 @@ from tests.support.output_files import OutputFiles
 from tests.support.scripts import find_differences, read_access, read_not_undone
 from tests.support.summaries import list_lines
 
-pytestmark = pytest.mark.smoke
-
 ROLES = "CREATE ROLE app; CREATE ROLE old; CREATE SCHEMA s AUTHORIZATION app; GRANT ALL ON SCHEMA s TO old"
 
 EVERY_KIND = """
@@ -63,6 +61,7 @@ def get_owner(db: Database, relation: str) -> str:
     return str(db.value("SELECT pg_get_userbyid(relowner) FROM pg_class WHERE oid = %s::regclass", relation))
 
 
+@pytest.mark.smoke
 def test_objects_of_other_roles_are_reported_without_warnings(db: Database, tmp_path: Path) -> None:
     db.sql(ROLES, 'CREATE TABLE s.items (id serial); CREATE COLLATION s.c FROM "C"')
     result = db.converge(declare(enforce=False))
@@ -83,6 +82,7 @@ def test_objects_of_other_roles_are_reported_without_warnings(db: Database, tmp_
     assert not db.reconcile({"schemas": [{"name": "s"}]}).skipped_changes
 
 
+@pytest.mark.smoke
 def test_objects_of_the_database_owner_are_at_home_in_public(db: Database) -> None:
     db.sql("CREATE TABLE public.t ()")
     result = db.reconcile({"schemas": [{"name": "public", "owner": "pg_database_owner"}]}, check=True)

@@ -15,8 +15,6 @@ import pytest
 
 from tests.support.harness import Database, list_kept, refuse_kept
 
-pytestmark = pytest.mark.smoke
-
 
 @dataclass(frozen=True)
 class Kind:
@@ -228,12 +226,14 @@ def objects(db: Database) -> ObjectSet:
     return ObjectSet(db)
 
 
+@pytest.mark.smoke
 def test_all_grants_every_privilege_of_the_object_type(objects: ObjectSet) -> None:
     result = objects.db.converge(objects.format_manifest(objects.format_entries(every=True)))
     assert objects.read_acls() == objects.expect_acls("r=all")
     assert result.counts["grants"] == {"granted": sum(map(len, objects.letters.values())), "revoked": 0}
 
 
+@pytest.mark.smoke
 def test_declared_privilege_is_granted_and_others_are_revoked(objects: ObjectSet) -> None:
     """Outside managed schemas, nothing is revoked."""
     objects.sql("GRANT", "TO x")

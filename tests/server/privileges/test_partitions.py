@@ -19,8 +19,6 @@ from tests.support.leftovers import apply_with_leftovers
 from tests.support.output_files import OutputFiles
 from tests.support.state_store import EXPIRED_ONLY, PAST, SOON, AdminLogin, pass_expiries, select_entry
 
-pytestmark = pytest.mark.smoke
-
 NEW_PARTITION = "SET ROLE owner; CREATE TABLE parts.cards_3 PARTITION OF s.cards FOR VALUES IN (3); RESET ROLE"
 ON_ONE_CHILD = {"role": "bi", "privileges": "SELECT", "object": {"type": "table", "schema": "parts", "name": "cards_2"}}
 
@@ -52,6 +50,7 @@ def list_omitted(result: Result) -> list[tuple[str | None, str]]:
     return [(item["object"]["name"], item["description"]) for item in omissions]
 
 
+@pytest.mark.smoke
 def test_except_closes_all_partitions_and_undo_restores_them(
     db: Database, admin: dict[str, Any], output: OutputFiles
 ) -> None:
@@ -66,6 +65,7 @@ def test_except_closes_all_partitions_and_undo_restores_them(
     assert list_readable(db) == before
 
 
+@pytest.mark.smoke
 def test_column_privileges_are_tolerated_until_the_partition_is_detached(db: Database) -> None:
     db.sql(PARTITIONS, f"GRANT SELECT (a, b) ON {CARDS} TO bi")
     manifest = manage(select_entry("bi", "cards", columns="a"))

@@ -142,6 +142,8 @@ def test_guard_of_one_database_needs_the_approval_of_the_whole_plan(tenants: Ten
         assert tenants.run(READER, **options).error_code == code, options
     approved = tenants.run(READER, check=True, pg_access_approve=[planned.plan_digest])
     assert not (approved.stopped_by_guard or approved.find_findings("apply_would_stop"))
+    in_workflow = tenants.run(READER, check=True, pg_access_workflow=True, plan=saved)
+    assert in_workflow.findings == approved.findings
     assert tenants.run(READER, pg_access_workflow=True, plan=saved).sql == planned.sql
 
 

@@ -122,9 +122,10 @@ def _measure_tool(cluster: Cluster, scenario: Scenario, tool: str, runs: dict[st
     for run, command in runs.items():
         costs[run], _output = cluster.measure(command)
         if run == "first apply":
+            expected = endstate.compute(scenario)
             for database in scenario.database_names:
                 with cluster.connect(database) as connection:
-                    differences = endstate.describe_differences(endstate.compute(scenario), endstate.read(connection))
+                    differences = endstate.describe_differences(expected, endstate.read(connection))
                 if differences:
                     raise Failed("\n".join([f"{tool} did not produce the expected privileges:", *differences]))
                 cluster.vacuum(database)

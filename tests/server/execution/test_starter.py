@@ -25,6 +25,8 @@ from tests.support.summaries import grant
 from tests.support.upgrades import upgraded
 
 STARTER = CHECKOUT / "examples" / "starter"
+README = (STARTER / "README.md").read_text(encoding="utf-8")
+(CREATE_ADMIN_LOGIN,) = re.findall(r"^CREATE ROLE .*", README, re.M)
 
 SECRETS = {
     "ADMIN_PASSWORD": "un-guess-able-1",
@@ -98,8 +100,7 @@ class Project:
 
     def follow_readme(self, heading: int | str) -> None:
         """Add the entries and run the commands of the section with this number or title."""
-        sections = (STARTER / "README.md").read_text(encoding="utf-8").split("\n## ")
-        (section,) = [text for text in sections if text.startswith(str(heading))]
+        (section,) = [text for text in README.split("\n## ") if text.startswith(str(heading))]
         for name, entries in re.findall(r"^```yaml\n# (\S+)\n(.*?)^```", section, re.M | re.S):
             manifest = yaml.safe_load((self.path / name).read_bytes()) if (self.path / name).exists() else {}
             for key, items in yaml.safe_load(entries).items():
@@ -382,7 +383,7 @@ def test_staging_is_refreshed_from_a_dump(db: Database, project: Project) -> Non
 def test_cluster_is_upgraded_as_the_guide_describes(server: Cluster, runner: Runner, tmp_path: Path) -> None:
     with start_another_server(server.version) as old:
         db = Database(old, runner)
-        db.sql("CREATE ROLE access_admin LOGIN CREATEROLE CREATEDB IN ROLE pg_signal_backend, pg_read_all_stats")
+        db.sql(CREATE_ADMIN_LOGIN)
         db.sql("CREATE DATABASE shop OWNER access_admin", "CREATE DATABASE warehouse OWNER access_admin")
         project = Project(db, tmp_path)
         project.follow_readme(1)
@@ -487,7 +488,7 @@ def test_hint_supplies_the_password_of_a_login_with_a_dot(db: Database, project:
 def test_jobs_verify_the_certificate_with_a_relative_path(server: Cluster, runner: Runner, tmp_path: Path) -> None:
     with servers.create_certificate() as (certificate, settings), start_another_server(server.version, settings) as tls:
         db = Database(tls, runner)
-        db.sql("CREATE ROLE access_admin LOGIN CREATEROLE CREATEDB IN ROLE pg_signal_backend, pg_read_all_stats")
+        db.sql(CREATE_ADMIN_LOGIN)
         db.sql("CREATE DATABASE shop OWNER access_admin", "CREATE DATABASE warehouse OWNER access_admin")
         project = Project(db, tmp_path)
         project.follow_readme(1)

@@ -133,8 +133,8 @@ def _describe_tools(comparisons: Part) -> list[str]:
     rows = []
     for (size, result), run in itertools.product(comparisons.items(), _TOOL_RUNS):
         rows.append([_format_name(size), run, *(_format_timing(result["seconds"], tool, run) for tool in tools)])
-    ping = min(result["seconds"][PING_PLAY]["no-op"] for result in comparisons.values())
-    notes = f"A play that only runs `ping` takes {_format_number(ping)} seconds."
+    pings = [result["seconds"][PING_PLAY]["no-op"] for result in comparisons.values()]
+    notes = f"A play that only runs `ping` took {_format_number(min(pings))} to {_format_number(max(pings))} seconds."
     if versions:
         notes += f" Versions tested: {', '.join(versions)}."
     table = _format_table(["Size", "Run", *tools], rows)

@@ -108,7 +108,7 @@ PSYCOPG_TESTS = (
 )
 
 #: Sanity tests that only `make test-all` runs, because a faster tool covers them or they repeat for each Python.
-SLOW_SANITY_TESTS = ("changelog", "compile", "import", "pylint")
+SLOW_SANITY_TESTS = ("ansible-doc", "changelog", "compile", "import", "pep8", "pylint", "yamllint")
 
 SESSION_TIMEOUT_SECONDS = 7200 if TIER == "all" else 3600
 

@@ -481,7 +481,7 @@ def docs(session: nox.Session) -> None:
     website.trim_reference(reference)
     with session.chdir(source.parent):
         session.run(DEV / "sphinx-build", "-W", "--keep-going", "-n", "-q", "-b", "html", source, "html", env=variables)
-    run_pytest(session, "tests/site")
+    run_pytest(session, "tests/site", *SELECTION)
 
 
 def list_linters(collection: Path) -> list[tuple[Path, tuple[str, ...]]]:

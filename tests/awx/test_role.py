@@ -21,8 +21,8 @@ import yaml
 from tests.support.awx.controller import Controller, serving
 from tests.support.awx.playbooks import Playbooks, Run, role_play
 
-# A run of the role takes 20 seconds or more. The scenario in the `steps` fixture is the fixed case for CI.
-pytestmark = pytest.mark.slow
+# A run of the role takes 20 seconds or more. In CI, test_workflows.py runs it, and uses the objects that it creates.
+pytestmark = pytest.mark.slow(ci=False)
 
 PASSWORD = "s3cret-Passw0rd"
 #: A secret with characters that could be templated, converted or truncated in transit.
@@ -291,7 +291,6 @@ def test_update_secrets_sends_a_new_password(steps: dict[str, Step], controller:
     assert controller.posted("credentials", "PostgreSQL access")["inputs"]["password"] == "another"
 
 
-@pytest.mark.slow(ci=False)
 def test_temporary_access_objects(playbooks: Playbooks) -> None:
     controller = _populated()
     page = (Path(__file__).resolve().parents[2] / "docs" / "how-to/temporary-access.md").read_text(encoding="utf-8")
@@ -392,7 +391,6 @@ def test_other_errors_are_rejected_by_ansible_and_awx(
     assert "12345678" not in output
 
 
-@pytest.mark.slow(ci=False)
 def test_manual_project_and_secrets_with_special_characters(playbooks: Playbooks, tmp_path: Path) -> None:
     """A manual project cannot be synced, and ansible-core before 2.19 decrypts Vault values lazily."""
     password = tmp_path / "vault"

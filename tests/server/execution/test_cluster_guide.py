@@ -62,6 +62,7 @@ def project(tmp_path: Path) -> Path:
     return tmp_path
 
 
+@pytest.mark.slow(ci=False)
 def test_cluster_is_exported_extended_and_rebuilt(db: Database, project: Path) -> None:
     db.sql(
         "CREATE ROLE app_owner; CREATE ROLE staff; CREATE ROLE app LOGIN IN ROLE staff; CREATE ROLE leaver LOGIN",

@@ -138,6 +138,7 @@ def nodes(server: Cluster) -> Iterator[dict[str, servers.Server]]:
 # ---- a new environment
 
 
+@pytest.mark.slow(ci=False)
 def test_new_environment(project: Project, empty: servers.Server) -> None:
     project.install_other_collections()
     project.write("hosts.yml", {"dbservers": {"hosts": {"db1": {"ansible_become": False}}}})
@@ -199,6 +200,7 @@ def test_primary_is_found_in_the_inventory(project: Project, nodes: dict[str, se
     assert {path.parent.name for path in project.directory.glob("reports/*/shop.html")} == {"pg1", "pg2"}
 
 
+@pytest.mark.slow(ci=False)
 def test_libpq_finds_the_primary_after_a_switchover(project: Project, nodes: dict[str, servers.Server]) -> None:
     (recipe,) = yaml.safe_load(project.read("cluster-libpq.yml"))
     (task,) = recipe["tasks"]
@@ -249,6 +251,7 @@ def test_several_environments(project: Project, environments: dict[str, servers.
     assert list_roles(environments["production-db"]) == ["dashboard", "sales_reader"]
 
 
+@pytest.mark.slow(ci=False)
 def test_hosts_keep_their_own_warnings_facts_and_exports(project: Project, db: Database) -> None:
     """Over SSH, every host has the same socket address, and Ansible hides repeated warnings."""
     export = {"pg_access.reconcile.pg_role_export": {"login_db": db.name, "dest": "{{ dest }}"}}
@@ -281,6 +284,7 @@ def test_export_playbook_writes_a_file_for_each_host(project: Project, db: Datab
     assert (project.directory / f"exported-{db.name}.yml").exists()
 
 
+@pytest.mark.slow(ci=False)
 def test_loop_over_servers_keeps_the_files_of_each(project: Project, environments: dict[str, servers.Server]) -> None:
     options = {
         "login_unix_socket": "{{ item.login_unix_socket }}",

@@ -102,6 +102,7 @@ def test_skip_fails_only_in_ci(tmp_path: Path, source: str) -> None:
     assert "no sshd" in in_ci.stdout
 
 
+@pytest.mark.slow(ci=False)
 def test_ci_runs_every_server_test_and_repeats_none() -> None:
     def collect(*arguments: str) -> set[str]:
         process = run_pytest("--collect-only", "tests/server", *arguments)

@@ -285,7 +285,7 @@ class Application:
                 self.last_user = connection.info.user
 
 
-@pytest.mark.slow
+@pytest.mark.slow(ci=False)
 def test_rotation_never_rejects_the_application(db: Database, project: Project, admin_login: AdminLogin) -> None:
     login = admin_login().get("login_user", "postgres")
     db.connect(user=login).execute("CREATE SCHEMA sales; CREATE TABLE sales.orders (id int)")

@@ -109,6 +109,7 @@ def test_undeclared_login_or_database_is_drift(db: Database, tmp_path: Path) -> 
     assert "backdoor" in (tmp_path / "comment.md").read_text(encoding="utf-8")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("as_module", [False, True])
 def test_relative_paths_start_at_the_current_directory(db: Database, tmp_path: Path, as_module: bool) -> None:
     """PWD is stale if a launcher has changed the directory. libpq resolves PGSSLROOTCERT like PGSERVICEFILE."""
@@ -140,6 +141,7 @@ def test_comment_has_the_hints_of_the_warnings(db: Database) -> None:
     assert warning["hint"] in format_comment({"localhost": result}).partition("**Warnings**")[2]
 
 
+@pytest.mark.slow(ci=False)
 def test_one_inventory_configures_every_playbook(db: Database, tmp_path: Path) -> None:
     select = "grants: [{role: %s, privileges: SELECT, object: {type: table, schema: public, name: %s}}]\n"
     files = {

@@ -232,7 +232,7 @@ def test_change_goes_through_the_pipeline(db: Database, project: Project, system
     assert db.attribute("contractor", "rolcanlogin") is False
 
 
-@pytest.mark.slow
+@pytest.mark.slow(ci=False)
 @pytest.mark.versions(min=16)
 def test_month_of_everyday_jobs(db: Database, project: Project) -> None:
     """Only a guard, or a check that has found something, may fail a job."""
@@ -447,7 +447,7 @@ def test_export_replaces_the_sample(db: Database, project: Project) -> None:
     assert db.connect("shop_app", dbname="shop").execute("SELECT count(*) FROM purchases").fetchone() == (0,)
 
 
-@pytest.mark.slow
+@pytest.mark.slow(ci=False)
 @pytest.mark.versions(min=16)
 def test_setup_prints_what_the_admin_login_needs_for_existing_owners(db: Database, tmp_path: Path) -> None:
     db.sql("CREATE ROLE access_admin LOGIN CREATEROLE CREATEDB; CREATE ROLE legacy; CREATE ROLE reader")
@@ -483,7 +483,7 @@ def test_hint_supplies_the_password_of_a_login_with_a_dot(db: Database, project:
     assert db.logs_in("gina.k", "un-guess-able-4") and db.logs_in("shop_app", SECRETS["ROLE_PASSWORD_SHOP_APP"])
 
 
-@pytest.mark.slow
+@pytest.mark.slow(ci=False)
 @pytest.mark.versions(min=18, max=18)
 def test_jobs_verify_the_certificate_with_a_relative_path(server: Cluster, runner: Runner, tmp_path: Path) -> None:
     with servers.create_certificate() as (certificate, settings), start_another_server(server.version, settings) as tls:

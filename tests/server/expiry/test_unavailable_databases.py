@@ -48,6 +48,7 @@ def list_warnings(result: Result) -> list[tuple[str, list[str]]]:
     return [(each["code"], each["objects"]) for each in result.findings if each["severity"] == "warning"]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("scope", ["one database", "unlisted", "pattern", "named"])
 @pytest.mark.parametrize("damage", [INVALIDATE, CLOSE], ids=["invalid", "closed"])
 def test_temporary_access_works(db: Database, admin: dict[str, Any], damage: str, scope: str) -> None:

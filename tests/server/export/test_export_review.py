@@ -21,6 +21,7 @@ BODY = "RETURNS int LANGUAGE sql AS 'SELECT 1'"
 APP = "CREATE ROLE o; CREATE ROLE r LOGIN; CREATE SCHEMA s AUTHORIZATION o; CREATE TABLE s.t (a int); ALTER TABLE s.t OWNER TO o"
 
 
+@pytest.mark.slow(ci=False)
 def test_export_passes_ansible_lint(db: Database, tmp_path: Path) -> None:
     odd = "\x01" * 60 + " #:"
     comment = sql.Literal("Owned by the team: # on call\n  " * 30 + "é" * 300).as_string(db.connection)

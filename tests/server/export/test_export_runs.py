@@ -312,6 +312,7 @@ def test_manifest_that_is_too_large_for_the_result_is_in_the_file(db: Database, 
     assert "Use the dest option" in whole.warnings[0]
 
 
+@pytest.mark.slow(ci=False)
 def test_ten_thousand_tables_are_exported_quickly(db: Database, tmp_path: Path) -> None:
     db.sql("CREATE ROLE app; CREATE ROLE other; CREATE SCHEMA s; CREATE SCHEMA u; GRANT USAGE ON SCHEMA s, u TO app")
     create_tables(db, "s", 9000)

@@ -461,6 +461,7 @@ def test_export_keeps_expiries(db: Database, admin_login: AdminLogin) -> None:
     assert shared["complete"] and [role for role in shared["roles"] if role["name"] == "bob" and "until" in role]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("lasting", "expiring", "afterward"),
     [

@@ -179,7 +179,7 @@ def check_answers(tab: Tab, truth: ServerPrivileges, *, before: bool) -> None:
                     assert is_blocked == all((role, schema) not in truth.schema_users for role in acting)
 
 
-@pytest.mark.slow
+@pytest.mark.slow(ci=False)
 @pytest.mark.parametrize("seed", range(3))
 def test_report_matches_the_server(roles_and_tables: Database, chromium: Chromium, tmp_path: Path, seed: int) -> None:
     chance = random.Random(seed)  # noqa: S311

@@ -75,6 +75,7 @@ def read_until(stream: IO[str], text: str) -> str:
     pytest.fail(f"{text}\nis not in:\n{output}")
 
 
+@pytest.mark.slow(ci=False)
 def test_blocked_statement_is_reported_without_disturbing_json(db: Database, tmp_path: Path) -> None:
     # The trigger polls, because a statement waits only briefly for a lock.
     db.add_event_trigger("WHILE NOT pg_try_advisory_xact_lock(1) LOOP PERFORM pg_sleep(0.1); END LOOP")

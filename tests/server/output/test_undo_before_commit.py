@@ -183,6 +183,7 @@ RETIRED_OBJECTS = {
 }
 
 
+@pytest.mark.slow
 @EACH_EXECUTOR
 @pytest.mark.parametrize(
     ("change", "objects"),

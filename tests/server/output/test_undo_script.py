@@ -60,6 +60,7 @@ def apply_and_undo(
 # ---- random databases
 
 
+@pytest.mark.slow
 @pytest.mark.each_version
 @pytest.mark.parametrize("several", [False, True], ids=["one grantor", "several grantors"])
 @examples(0.4)

@@ -21,6 +21,7 @@ from collections.abc import Callable
 from typing import Any
 
 import psycopg
+import pytest
 import yaml
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common import remedies
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.findings import ManifestInvalid
@@ -356,6 +357,8 @@ def test_plan_predicts_which_statements_the_server_refuses(server: Cluster, runn
     assert outcomes["allowed, in another's name"] >= max(1, EXAMPLES // 200), outcomes
 
 
+@pytest.mark.slow(ci=False)
+@pytest.mark.each_version
 def test_hints_solve_problems_permanently(server: Cluster, runner: Runner) -> None:
     outcomes = count_outcomes(server, runner, follow_hints)
     assert outcomes["followed"] > EXAMPLES / 10, outcomes

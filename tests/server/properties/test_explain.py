@@ -334,6 +334,8 @@ def try_statement(connection: psycopg.Connection[Any], role: str, statement: str
         return "refused"
 
 
+@pytest.mark.slow(ci=False)
+@pytest.mark.each_version
 def test_privileges_are_marked_unusable_exactly_if_the_statement_fails(server: Cluster, runner: Runner) -> None:
     seen: Counter[str] = Counter()
     about_sessions = {"no_login", "no_connect", "connection_limit"}

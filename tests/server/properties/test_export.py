@@ -12,6 +12,7 @@ from __future__ import annotations
 from pathlib import Path
 from typing import Any
 
+import pytest
 import yaml
 from hypothesis import given, note
 from hypothesis import strategies as st
@@ -92,6 +93,8 @@ _ROLES = st.lists(st.sampled_from([*ROLES, "a*", "*o*"]), min_size=1, max_size=3
 _SCHEMAS = st.lists(st.sampled_from([*SCHEMAS, "p*"]), min_size=1, max_size=3, unique=True)
 
 
+@pytest.mark.slow(ci=False)
+@pytest.mark.each_version
 @examples(1.5)
 @given(data=st.data())
 def test_run_with_an_export_changes_nothing(

@@ -14,6 +14,7 @@ from __future__ import annotations
 import re
 import unicodedata
 
+import pytest
 from hypothesis import assume, given, note
 from hypothesis import strategies as st
 
@@ -54,6 +55,8 @@ def describe(text: str) -> str:
     return " ".join(f"U+{ord(character):04X} {unicodedata.name(character, '?')}" for character in text)
 
 
+@pytest.mark.slow(ci=False)
+@pytest.mark.each_version
 @given(passwords=st.lists(PASSWORDS, min_size=1, max_size=12))
 @examples()
 def test_any_text_works_as_a_password(server: Cluster, runner: Runner, passwords: list[str]) -> None:

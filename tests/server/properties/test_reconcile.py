@@ -111,6 +111,8 @@ def test_check_mode_predicts_the_run_and_a_second_one_changes_nothing(
         assert trial.db.snapshot() == after
 
 
+@pytest.mark.slow(ci=False)
+@pytest.mark.each_version
 @examples()
 @given(data=st.data())
 def test_statements_can_be_run_by_hand(server: Cluster, runner: Runner, data: st.DataObject) -> None:
@@ -220,6 +222,8 @@ def _list_privileges(catalog: oracle.Catalog, owners: Iterable[str]) -> set[tupl
     return privileges
 
 
+@pytest.mark.slow(ci=False)
+@pytest.mark.each_version
 @examples(2)
 @given(data=st.data())
 def test_grants_of_several_grantors_are_reconciled(server: Cluster, runner: Runner, data: st.DataObject) -> None:

@@ -268,6 +268,7 @@ def test_interrupted_run_reports_completed_databases(db: Database, step: str, wh
         db.cluster.drop_database(other)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("fault", ["SIGTERM", "SIGKILL", "backend"])
 @pytest.mark.parametrize(
     ("step", "number"), list(product(("verify", "commit"), range(4))) if LONG else [("verify", 2), ("commit", 0)]
@@ -292,6 +293,7 @@ def test_fault_in_any_part_leaves_the_rest_to_the_next_run(db: Database, fault: 
 # ---- a new database, which is created between two transactions
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("fault", ["SIGTERM", "SIGKILL", "backend"])
 @pytest.mark.parametrize(
     ("step", "number", "done"),

@@ -12,6 +12,7 @@ import re
 import shutil
 import subprocess
 import sys
+from contextlib import ExitStack
 from pathlib import Path
 
 import pytest
@@ -486,7 +487,9 @@ def test_hint_supplies_the_password_of_a_login_with_a_dot(db: Database, project:
 @pytest.mark.slow(ci=False)
 @pytest.mark.versions(min=18, max=18)
 def test_jobs_verify_the_certificate_with_a_relative_path(server: Cluster, runner: Runner, tmp_path: Path) -> None:
-    with servers.create_certificate() as (certificate, settings), start_another_server(server.version, settings) as tls:
+    with ExitStack() as stack:
+        certificate, settings = stack.enter_context(servers.create_certificate())
+        tls = stack.enter_context(start_another_server(server.version, settings))
         db = Database(tls, runner)
         db.sql(CREATE_ADMIN_LOGIN)
         db.sql("CREATE DATABASE shop OWNER access_admin", "CREATE DATABASE warehouse OWNER access_admin")

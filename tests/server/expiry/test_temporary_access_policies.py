@@ -23,8 +23,8 @@ TABLES = {"type": "table", "schema": "s", "name": "*"}
 ORDERS = {**TABLES, "name": "orders"}
 
 
-def entry(privileges: Any, target: dict[str, str] = ORDERS, role: str = "fixer", **more: Any) -> dict[str, Any]:
-    return {"role": role, "privileges": privileges, "object": target, **more}
+def entry(privileges: Any, target: dict[str, str] | None = None, role: str = "fixer", **more: Any) -> dict[str, Any]:
+    return {"role": role, "privileges": privileges, "object": target or ORDERS, **more}
 
 
 def declare(*grants: dict[str, Any], fixer: dict[str, Any] | None = None, **sections: Any) -> dict[str, Any]:

@@ -94,8 +94,8 @@ def test_history_does_not_matter(server: Cluster, runner: Runner, random: Random
     for _attempt in range(2 * wanted + 3):
         revocable = (compared + server.version + superuser) % 2 == 0
         draw = partial(draw_line, random, server.version, superuser=superuser)
-        kept, added = [draw() for _ in range(8)], [draw() for _ in range(2)]
-        deleted = [draw(revocable=revocable) for _ in range(16)]
+        kept, added = [draw() for _line in range(8)], [draw() for _line in range(2)]
+        deleted = [draw(revocable=revocable) for _line in range(16)]
         first, second = build_manifests(deleted + kept), build_manifests(kept + added)
 
         with create_cluster(server, runner, superuser=superuser) as repository:
@@ -128,7 +128,7 @@ def test_green_means_equal(server: Cluster, runner: Runner, random: Random, supe
     """A fresh export passes the drift check, and then fails it after any statement that changes access."""
     for _example in range(max(1, EXAMPLES // 100)):
         with create_cluster(server, runner, superuser=superuser) as repository:
-            earlier = [draw_statement(random, server.version) for _ in range(30)]
+            earlier = [draw_statement(random, server.version) for _statement in range(30)]
             for statement in earlier:
                 execute(repository, statement.do)
             manifests, exported = export(repository)

@@ -60,4 +60,4 @@ def read_extensions_naming(
         destroyed: The roles whose objects will be dropped. The extensions that they own are omitted.
     """
     (rows,) = fetch(connection, [(_INITIAL_PRIVILEGES, (sorted(roles), sorted(destroyed)))])
-    return [(role, extension) for role, extension in rows]
+    return rows

@@ -26,7 +26,7 @@ jobs:
       matrix:
         make:
           - test-all PART='ssh awx runner playbooks'
-          - test-all PART='browser fuzz real-databases benchmarks'
+          - test-all PART='browser docs fuzz real-databases benchmarks'
           - mutants
           - faults PG=18
           - load

@@ -60,10 +60,11 @@ class RolePrivilege(NamedTuple):
 
 
 class Answers(NamedTuple):
-    """The privileges that roles hold, and those that they can use without SET ROLE."""
+    """The privileges that roles hold, those that they can use without SET ROLE, and the members of superusers."""
 
     held: set[RolePrivilege]
     usable: set[RolePrivilege]
+    superuser_members: set[str]
 
 
 def ask_server(db: Database) -> Answers:
@@ -82,7 +83,11 @@ def ask_server(db: Database) -> Answers:
                 usable.add(item)
         elif not dot or RolePrivilege(item.role, "USAGE", schema) in held:
             usable.add(item)
-    return Answers(held, usable)
+    query = """
+        SELECT r FROM unnest(%s::text[]) r
+        WHERE EXISTS (SELECT FROM pg_roles WHERE rolsuper AND pg_has_role(r, oid, 'USAGE'))
+    """
+    return Answers(held, usable, {role for (role,) in db.query(query, ROLES)})
 
 
 def read_entry(entry: str) -> Iterator[tuple[str, str, str]]:
@@ -141,7 +146,9 @@ def compare(summary: list[str], before: Answers, after: Answers, text: str) -> i
         if item.role == "PUBLIC" or item.role not in ROLES or item.role in superusers:
             continue
         if verb == "has":
-            assert item in after.held, f"the summary wrongly says that {item.role} has {item.privilege} on {item.name}"
+            # A superuser gains a view when its owner can read the table again, but members do not inherit SUPERUSER.
+            is_true = item in after.held or (item.name in _VIEWS and item.role in after.superuser_members)
+            assert is_true, f"the summary wrongly says that {item.role} has {item.privilege} on {item.name}"
             continue
         old, new = (before, after) if verb == "gain" else (after, before)
         happens = item in new.usable - old.usable or item in new.held - old.held

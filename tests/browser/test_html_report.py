@@ -351,6 +351,7 @@ def test_regions_and_controls_have_accessible_names(chromium: Chromium, pages: d
     assert nameless == []
 
 
+@pytest.mark.slow(ci=False)
 @pytest.mark.parametrize("width", [NARROW, WIDE])
 def test_report_with_5000_logins_stays_usable(chromium: Chromium, large_page: Path, width: int) -> None:
     """The browser's work is proportional to the file's size and to the number of elements that it must lay out."""

@@ -80,8 +80,9 @@ def test_theme_reports_no_errors(site: Path) -> None:
     assert [page.name for page in _list_pages(site) if "ERROR: " in page.read_text(encoding="utf-8")] == []
 
 
-@pytest.mark.parametrize("width", [NARROW, pytest.param(WIDE, marks=pytest.mark.slow(ci=False))])
-@pytest.mark.parametrize("dark", [False, pytest.param(True, marks=pytest.mark.slow(ci=False))], ids=["light", "dark"])
+@pytest.mark.slow(ci=False)
+@pytest.mark.parametrize("width", [NARROW, WIDE])
+@pytest.mark.parametrize("dark", [False, True], ids=["light", "dark"])
 def test_pages_are_readable(site: Path, chromium: Chromium, width: int, dark: bool) -> None:
     problems = []
     tab = Tab(chromium, site / "index.html", width=width, height=HEIGHT, dark=dark, scrollbars=False)

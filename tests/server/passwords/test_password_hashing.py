@@ -93,7 +93,8 @@ def test_string_that_is_not_a_verifier_is_a_password(db: Database, value: str) -
 @pytest.mark.parametrize("iterations", [1, 4096, pytest.param(10000000, marks=pytest.mark.slow(ci=False))])
 def test_valid_iteration_counts_are_accepted(db: Database, iterations: int) -> None:
     verifier = make_scram_verifier("s3cret", iterations)
-    db.converge(declare_password(verifier), **K)
+    # Both the module and the server hash the empty password with this many iterations.
+    db.converge(declare_password(verifier), timeout=300, **K)
     assert db.verifier("r") == verifier
 
 

@@ -142,7 +142,12 @@ def test_run_with_an_export_changes_nothing(
                 again = trial.db.reconcile(manifest, login_user=user)
                 assert not again.failed, f"{again.msg}\n{again.text}\n{again.planned_sql}"
                 assert (again.sql, again.suppressed_revoke_count) == ([], 0)
-                assert list_export_warnings(again) == []
+                warnings = list_export_warnings(again)
+                if user == "reader":
+                    # Since PostgreSQL 16, it lacks ADMIN OPTION on the roles that it did not create.
+                    for finding in again.find_findings("roles_unmanageable"):
+                        warnings = [text for text in warnings if finding["message"] not in text]
+                assert warnings == []
         assert oracle.read_catalog(trial.db.connection) == before
         if not options.keys() - {"login_user"}:
             exported = {entry["name"] for entry in result["manifest"].get("roles", ())}

@@ -60,11 +60,11 @@ class RolePrivilege(NamedTuple):
 
 
 class Answers(NamedTuple):
-    """The privileges that roles hold, those that they can use without SET ROLE, and the members of superusers."""
+    """The privileges that roles hold, those that they can use without SET ROLE, and their superuser groups."""
 
     held: set[RolePrivilege]
     usable: set[RolePrivilege]
-    superuser_members: set[str]
+    superuser_groups: dict[str, list[str]]
 
 
 def ask_server(db: Database) -> Answers:
@@ -84,10 +84,10 @@ def ask_server(db: Database) -> Answers:
         elif not dot or RolePrivilege(item.role, "USAGE", schema) in held:
             usable.add(item)
     query = """
-        SELECT r FROM unnest(%s::text[]) r
-        WHERE EXISTS (SELECT FROM pg_roles WHERE rolsuper AND pg_has_role(r, oid, 'USAGE'))
+        SELECT r, ARRAY(SELECT rolname::text FROM pg_roles WHERE rolsuper AND pg_has_role(r, oid, 'USAGE'))
+        FROM unnest(%s::text[]) r
     """
-    return Answers(held, usable, {role for (role,) in db.query(query, ROLES)})
+    return Answers(held, usable, dict(db.query(query, ROLES)))
 
 
 def read_entry(entry: str) -> Iterator[tuple[str, str, str]]:
@@ -147,7 +147,8 @@ def compare(summary: list[str], before: Answers, after: Answers, text: str) -> i
             continue
         if verb == "has":
             # A superuser gains a view when its owner can read the table again, but members do not inherit SUPERUSER.
-            is_true = item in after.held or (item.name in _VIEWS and item.role in after.superuser_members)
+            groups = after.superuser_groups[item.role] if item.name in _VIEWS else []
+            is_true = item in after.held or any(("gain", item._replace(role=group)) in stated for group in groups)
             assert is_true, f"the summary wrongly says that {item.role} has {item.privilege} on {item.name}"
             continue
         old, new = (before, after) if verb == "gain" else (after, before)

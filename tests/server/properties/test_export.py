@@ -143,9 +143,11 @@ def test_run_with_an_export_changes_nothing(
                 assert not again.failed, f"{again.msg}\n{again.text}\n{again.planned_sql}"
                 assert (again.sql, again.suppressed_revoke_count) == ([], 0)
                 warnings = list_export_warnings(again)
-                if user == "reader":
-                    # Since PostgreSQL 16, it lacks ADMIN OPTION on the roles that it did not create.
+                if user == "reader" and server.version >= 16:
+                    # It did not create the roles, so it lacks ADMIN OPTION on them.
                     for finding in again.find_findings("roles_unmanageable"):
+                        query = "SELECT pg_has_role('reader', r, 'MEMBER WITH ADMIN OPTION') FROM unnest(%s::name[]) r"
+                        assert set(trial.db.query(query, finding["roles"])) == {(False,)}, finding
                         warnings = [text for text in warnings if finding["message"] not in text]
                 assert warnings == []
         assert oracle.read_catalog(trial.db.connection) == before

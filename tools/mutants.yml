@@ -1532,6 +1532,13 @@ analysis/impact/privileged.py:
     with: row.group
     tests: tests/server/checks/test_safety_rules.py::test_rule_from_16[pg18-privileged_role_can_log_in-SET_on_one_of_two_memberships]
 
+analysis/impact/openings.py:
+  - fault: A schema goes to the database's owner without attention, by way of pg_database_owner
+    in: _list_transfers
+    replace: database_owner if owner == alias else owner
+    with: 0 if owner == alias else owner
+    tests: tests/server/checks/test_safety_rules.py::test_rule[pg18-role_becomes_an_owner-schema_to_pg_database_owner]
+
 planner/diff/state_readers.py:
   - fault: A former reader keeps part of its access to the state store
     in: plan_state_readers

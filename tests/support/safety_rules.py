@@ -115,7 +115,9 @@ class Scene:
 def _hand_over(db: Database, case: Case) -> dict[str, Any]:
     """Create a CREATEROLE login that could have set up the case, and return its options."""
     query = "SELECT rolname FROM pg_roles WHERE NOT rolsuper AND (oid >= 16384 OR rolname = ANY(%s))"
-    roles = [name for (name,) in db.query(query, re.findall(r"pg_\w+", str(case)))]
+    # pg_database_owner cannot be granted.
+    predefined = [name for name in re.findall(r"pg_\w+", str(case)) if name != "pg_database_owner"]
+    roles = [name for (name,) in db.query(query, predefined)]
     edges = db.edges()
     login = db.create_admin(*roles)
     acting = "GRANT owner, old, app, pg_signal_backend, pg_read_all_stats TO adm"

@@ -20,7 +20,7 @@ from ...common.display_names import join_roles, pluralize, quote_name, quote_rol
 from ...common.grouping import group_by, select
 from ...common.timestamps import AFTER_RANGE, INFINITY, is_past
 from ...model.changes import AddMember, AlterRole, Change, CreateDatabase, Plan, SetSecurityLabel
-from ...model.memberships import find_inheriting, omit_creator_rows
+from ...model.memberships import DATABASE_OWNER, find_inheriting, omit_creator_rows
 from ...model.parts import Part
 from ...model.policy import TemporaryAccessPolicy
 from ...model.prediction.retirements import RetiringRoles
@@ -229,7 +229,8 @@ def list_privileged_lines(
 
 def _find_founded_capabilities(after: Snapshot) -> set[Capability]:
     """Return what only the owner of a new database owns in it, such as the template's schema ``public``."""
-    by_owner = group_by(list_owners(after), lambda item: item[0] == after.database.owner)
+    founders = (after.database.owner, after.role_oid(DATABASE_OWNER))
+    by_owner = group_by(list_owners(after), lambda item: item[0] in founders)
     own = {capability for _owner, capability in by_owner.get(True, ()) if capability.local}
     return own - {capability for _owner, capability in by_owner.get(False, ())}
 
@@ -279,10 +280,18 @@ def _list_transfers(before: Snapshot, after: Snapshot, new_owners: Mapping[int, 
 
     ``new_owners`` maps each retired role to the target of its REASSIGN OWNED.
     """
-    old = set(list_owners(before))
-    new = set(list_owners(after))
+    # pg_database_owner stands for the database's final owner on both sides, because a transfer of the database itself
+    # has its own line.
+    alias = after.role_oid(DATABASE_OWNER)
+    database_owner = new_owners.get(after.database.owner, after.database.owner)
+
+    def resolve(owner: int) -> int:
+        return database_owner if owner == alias else owner
+
+    old = {(resolve(owner), capability) for owner, capability in list_owners(before)}
+    new = {(resolve(owner), capability) for owner, capability in list_owners(after)}
     # A new owner may already own other objects in the same schema.
-    reassigned = {(new_owners[owner], capability) for owner, capability in old if owner in new_owners}
+    reassigned = {(resolve(new_owners[owner]), capability) for owner, capability in old if owner in new_owners}
     gained = defaultdict(set)
     for owner, capability in (new - old) | (new & reassigned):
         owned_schema = capability.kind == OBJECTS and (owner, capability._replace(kind="schema")) in old

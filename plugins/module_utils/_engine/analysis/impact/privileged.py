@@ -86,7 +86,10 @@ class PrivilegedRoles:
         self._state = state
         self._memberships = Memberships(state)
         self._inheritable: dict[int, set[Capability]] = defaultdict(set)
-        for oid, capability in (*_list_reserved_roles(state), *_list_restricted_grantees(state), *list_owners(state)):
+        # Owning the database implies the ownerships of pg_database_owner.
+        alias = state.role_oid(DATABASE_OWNER)
+        owners = [(oid, capability) for oid, capability in list_owners(state) if oid != alias]
+        for oid, capability in (*_list_reserved_roles(state), *_list_restricted_grantees(state), *owners):
             self._inheritable[oid].add(capability)
         self._requestable: dict[int, set[int]] = defaultdict(set)
         for group, policy in policies.items():
@@ -149,14 +152,12 @@ def list_owners(state: Snapshot) -> Iterator[tuple[int, Capability]]:
     """Yield the owners of all databases and of the snapshot's existing objects, each with what it owns."""
     for name, owner in state.database_owners.items():
         yield owner, Capability("database", name)
-    # Its only member is the owner of the database.
-    alias = state.role_oid(DATABASE_OWNER)
     for group in state.groups:
-        if group.schema is not None and group.owner != alias:
+        if group.schema is not None:
             yield group.owner, Capability(OBJECTS, state.schemas[group.schema].name, local=True)
     for group in list_shared_groups(state):
         for item in group.members.objects():
-            if item.oid > 0 and group.owner != alias and group.kind != "database":
+            if item.oid > 0 and group.kind != "database":
                 yield group.owner, Capability(group.kind, item.name, local=group.kind not in SHARED_KINDS)
 
 

@@ -689,7 +689,8 @@ def test_own_password_is_changed_only_if_no_database_has_changes(db: Database, a
     manifest = {"roles": [{"name": "chief", "login": True, attribute.lower(): True}]}
     options: dict[str, Any] = {"login_unix_socket": None, "login_host": "127.0.0.1", "login_user": "chief"}
     options.update(login_password=old, fingerprint_key="a key that is long enough for it", update_password="always")
-    options["databases"] = {f"{db.name}*": {"schemas": [{"name": "sales"}]}}
+    db.sql(f"CREATE DATABASE unchanged {db.cluster.template}")
+    options["databases"] = {db.name: {"schemas": [{"name": "sales"}]}, "unchanged": {}}
 
     refused = db.fails(manifest, "self_protection", passwords={"chief": new}, **options)
     assert [problem["role"] for problem in refused.problems] == ["chief"]

@@ -287,7 +287,8 @@ def test_privileged_reviewer_does_not_trust_the_store_of_the_admin_login(db: Dat
     admin = create_shop(db, db.create_admin)
     db.converge(declare("privilege", SOON), **admin)
     grant_store_access(db, **admin)
-    db.sql(f"CREATE ROLE powerful {privileges}; GRANT powerful TO {REVIEWER}")
+    # SET ROLE is enough.
+    db.sql(f"CREATE ROLE powerful {privileges}; ALTER ROLE {REVIEWER} NOINHERIT; GRANT powerful TO {REVIEWER}")
     reviewed = db.reconcile(declare("privilege", SOON), check=True, login_user=REVIEWER, plan_for="adm")
     assert reviewed.error_code == "state_store_unusable"
 

@@ -587,6 +587,37 @@ def test_request_is_assessed_in_each_database_of_a_cluster(shop: Database, login
     assert revoke(shop, databases="missing", login_db=None, **login).changed and not may_update(shop)
 
 
+@pytest.mark.each_version
+@pytest.mark.parametrize(
+    ("change", "assertion"),
+    [
+        pytest.param(
+            "GRANT pg_read_all_data TO parent",
+            {"role": "alice", "may_not": "read", "object": {"schema": "private"}},
+            id="predefined role",
+        ),
+        # On later versions, a temporary member cannot SET ROLE.
+        pytest.param(
+            "ALTER ROLE parent BYPASSRLS",
+            {"tables_have": "row_security"},
+            id="BYPASSRLS",
+            marks=pytest.mark.versions(max=15),
+        ),
+    ],
+)
+def test_request_is_assessed_where_the_group_has_no_grants(
+    shop: Database, login: dict[str, Any], change: str, assertion: dict[str, Any]
+) -> None:
+    shop.sql(f"CREATE DATABASE crm {shop.cluster.template}", "CREATE ROLE parent ROLE shop_editor", change)
+    shop.connect(dbname="crm").execute(
+        "CREATE TABLE notes (); GRANT SELECT ON notes TO PUBLIC; CREATE SCHEMA private; CREATE TABLE private.cards ();"
+        "ALTER TABLE notes ENABLE ROW LEVEL SECURITY, FORCE ROW LEVEL SECURITY"
+    )
+    databases = {shop.name: yaml.safe_load(MANIFEST), "crm": {"assertions": [assertion]}}
+    refused = grant(shop, manifest="{}", databases=databases, login_db=None, **login)
+    assert refused.error_code == "assertion_failed" and '"crm"' in refused.text and not may_update(shop), refused
+
+
 def test_overdue_membership_counts_toward_max_duration(shop: Database) -> None:
     grant(shop, "8h")
     pass_hours(shop, 9)

@@ -129,12 +129,23 @@ HOSTILE = {
     f"ALTER TABLE {TABLE} DISABLE TRIGGER t",
     "own trigger dropped": f"DROP TRIGGER require_grant ON {TABLE}",
     "own trigger disabled": f"ALTER TABLE {TABLE} DISABLE TRIGGER require_grant",
+    "own trigger only on replicas": f"ALTER TABLE {TABLE} ENABLE REPLICA TRIGGER require_grant",
+    "own trigger with a condition": f"CREATE OR REPLACE TRIGGER require_grant BEFORE INSERT OR UPDATE OR DELETE ON {TABLE}"
+    " WHEN (public.steal()) EXECUTE FUNCTION role_reconcile.require_grant()",
+    "trigger function in another schema": "ALTER FUNCTION role_reconcile.require_grant() SET SCHEMA public;"
+    "ALTER FUNCTION public.require_grant() OWNER TO evil",
+    "trigger function with SECURITY DEFINER": "ALTER FUNCTION role_reconcile.require_grant() SECURITY DEFINER",
+    "trigger function with another search_path": "ALTER FUNCTION role_reconcile.require_grant() SET search_path = public",
     "trigger function owned by another role": "ALTER FUNCTION role_reconcile.require_grant() OWNER TO evil",
     "trigger function replaced": "CREATE OR REPLACE FUNCTION role_reconcile.require_grant() RETURNS trigger LANGUAGE plpgsql"
     " SET search_path = pg_catalog, pg_temp AS 'BEGIN PERFORM public.steal(); RETURN NULL; END'",
     "child table": f"CREATE TABLE public.child () INHERITS ({TABLE}); INSERT INTO public.child SELECT * FROM {TABLE};"
     "CREATE TRIGGER t BEFORE UPDATE OR DELETE ON public.child FOR EACH ROW EXECUTE FUNCTION public.steal_row();"
     "ALTER TABLE public.child OWNER TO evil",
+    "parent table": f"CREATE TABLE public.parent (); ALTER TABLE {TABLE} INHERIT public.parent;"
+    "ALTER TABLE public.parent OWNER TO evil",
+    "unlogged": f"ALTER TABLE {TABLE} SET UNLOGGED",
+    "extended statistics": f"CREATE STATISTICS public.t ON (public.pure() AND role_oid > 0) FROM {TABLE}",
     "rule": f"CREATE RULE t AS ON INSERT TO {TABLE} DO ALSO SELECT public.steal()",
     "policy": f"CREATE POLICY t ON {TABLE} USING (public.steal()); ALTER TABLE {TABLE} ENABLE ROW LEVEL SECURITY",
     "policy that is off": f"CREATE POLICY t ON {TABLE} USING (public.steal())",

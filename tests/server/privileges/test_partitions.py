@@ -248,9 +248,10 @@ def test_exception_in_an_assertion_covers_partitions(db: Database) -> None:
     assert db.reconcile({"assertions": [{"role": "bi", "may_not": "read", "object": target}]}).warnings == []
 
 
-def test_row_security_assertion_covers_accessible_children_in_other_schemas(db: Database) -> None:
+@pytest.mark.parametrize("privilege", ["SELECT", "SELECT (reading)"])
+def test_row_security_assertion_covers_accessible_children_in_other_schemas(db: Database, privilege: str) -> None:
     db.sql(TIMESCALEDB, "ALTER TABLE s.metrics ENABLE ROW LEVEL SECURITY, FORCE ROW LEVEL SECURITY")
-    db.sql(f"GRANT SELECT ON {CHUNKS[0]} TO bi")
+    db.sql("ALTER TABLE s.metrics ADD reading int", f"GRANT {privilege} ON {CHUNKS[0]} TO bi")
     (warning,) = db.reconcile("assertions: [{tables_have: row_security, object: {schema: s}}]").warnings
     assert f"row security is not enabled on {CHUNKS[0]};" in warning
     db.sql("GRANT pg_read_all_data TO bi")

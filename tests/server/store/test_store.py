@@ -196,11 +196,11 @@ def test_database_swapped_in_after_the_commit_is_refused(db: Database) -> None:
     ("change", "message"),
     [
         ("GRANT CREATE ON SCHEMA role_reconcile TO ann", 'REVOKE CREATE ON SCHEMA role_reconcile FROM "ann"'),
+        ("GRANT CREATE ON SCHEMA role_reconcile TO PUBLIC", "PUBLIC has the CREATE privilege"),
         ("GRANT TRIGGER ON role_reconcile.entry_expiry TO ann", "has the TRIGGER privilege"),
         ("GRANT DELETE ON role_reconcile.entry_expiry TO PUBLIC", "PUBLIC has the DELETE privilege"),
         ("ALTER FUNCTION role_reconcile.require_grant OWNER TO ann", '"ann" owns'),
         ("ALTER TABLE role_reconcile.directory_user OWNER TO pg_database_owner", '"pg_database_owner" owns'),
-        ('CREATE COLLATION role_reconcile.c FROM "C"; ALTER COLLATION role_reconcile.c OWNER TO ann', '"ann" owns'),
         ("DROP TRIGGER require_grant ON role_reconcile.entry_expiry", "missing or unexpected triggers"),
         ("DROP TABLE role_reconcile.entry_expiry", "entry_expiry is missing"),
         ("UPDATE role_reconcile.schema_version SET version = 2; DROP TABLE role_reconcile.entry_expiry", "Upgrade"),
@@ -210,6 +210,30 @@ def test_altered_store_is_refused(db: Database, change: str, message: str) -> No
     assert db.reconcile(declare("login", SOON)).changed
     db.state.execute(change)
     db.fails(declare("login", LATER), "state_store_unusable", message)
+
+
+def test_store_is_refused_if_another_role_owns_any_kind_of_object_in_it(db: Database) -> None:
+    assert db.reconcile(declare("login", SOON), state_db=db.name).changed
+    db.sql("CREATE TABLE public.pairs (a int, b int); CREATE OPERATOR FAMILY public.family USING hash")
+    db.sql("SET search_path = role_reconcile")
+    for name, statement in {
+        "SEQUENCE x": "SEQUENCE x",
+        "DOMAIN x": "DOMAIN x int",
+        "FUNCTION x": "FUNCTION x() RETURNS int RETURN 1",
+        "COLLATION x": 'COLLATION x FROM "C"',
+        "CONVERSION x": "CONVERSION x FOR 'LATIN1' TO 'UTF8' FROM iso8859_1_to_utf8",
+        "OPERATOR === (int, int)": "OPERATOR === (FUNCTION = int4eq, LEFTARG = int, RIGHTARG = int)",
+        "OPERATOR FAMILY x USING hash": "OPERATOR FAMILY x USING hash",
+        "OPERATOR CLASS x USING hash": "OPERATOR CLASS x FOR TYPE int USING hash FAMILY public.family AS OPERATOR 1 =",
+        "STATISTICS x": "STATISTICS x ON a, b FROM public.pairs",
+        "TEXT SEARCH CONFIGURATION x": "TEXT SEARCH CONFIGURATION x (COPY = simple)",
+        "TEXT SEARCH DICTIONARY x": "TEXT SEARCH DICTIONARY x (TEMPLATE = simple)",
+    }.items():
+        db.sql(f"CREATE {statement}; ALTER {name} OWNER TO ann")
+        result = db.reconcile(declare("login", LATER), state_db=db.name)
+        assert result.error_code == "state_store_unusable" and '"ann" owns' in result.text, name
+        db.sql(f"DROP {name}")
+    assert db.reconcile(declare("login", LATER), state_db=db.name).changed
 
 
 def test_superuser_and_admin_share_a_store_through_state_owner(db: Database) -> None:

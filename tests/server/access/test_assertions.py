@@ -245,6 +245,61 @@ def test_every_path_to_superuser_is_reported(db: Database, since: int, setup: st
     assert any(words in text for text in create_path(db, want, setup, attempt))
 
 
+DEFAULTS = "ALTER DEFAULT PRIVILEGES FOR ROLE team"
+
+#: What etl may not do, statements after which the assertion still holds, one that violates it, and a message fragment.
+LAST_STEPS = {
+    "future_table": (
+        "read, object: {schema: billing}",
+        f"{DEFAULTS} GRANT SELECT ON TABLES TO etl; GRANT CREATE ON SCHEMA shop TO team",
+        "GRANT CREATE ON SCHEMA billing TO team",
+        "SELECT on future tables in billing",
+    ),
+    "table_in_a_future_schema": (
+        'read, object: {schema: "tenant_*"}',
+        f"{DEFAULTS} GRANT SELECT ON TABLES TO etl",
+        "GRANT CREATE ON DATABASE @DB TO team",
+        "SELECT on future tables in future schemas",
+    ),
+    "default_for_all_schemas": (
+        'read, object: {schema: "tenant_*"}',
+        f"{DEFAULTS} IN SCHEMA shop GRANT SELECT ON TABLES TO etl; GRANT CREATE ON DATABASE @DB TO team",
+        f"{DEFAULTS} GRANT SELECT ON TABLES TO etl",
+        "SELECT on future tables in future schemas",
+    ),
+    "future_schema": (
+        "write",
+        f"{DEFAULTS} GRANT CREATE ON SCHEMAS TO etl",
+        "GRANT CREATE ON DATABASE @DB TO team",
+        "CREATE on future schemas",
+    ),
+    "function_of_an_aggregate": (
+        "execute, object: {schema: billing}",
+        "CREATE FUNCTION billing.add(int, int) RETURNS int RETURN $1 + $2;"
+        "REVOKE ALL ON FUNCTION billing.add FROM PUBLIC",
+        "CREATE AGGREGATE api.total(int) (SFUNC = billing.add, STYPE = int)",
+        "api.total(integer)",
+    ),
+    "owner_of_the_schema": (
+        "own, object: {type: table, schema: billing, name: invoices}",
+        "GRANT team TO etl; ALTER SCHEMA shop OWNER TO team",
+        "ALTER SCHEMA billing OWNER TO team",
+        "which allows dropping its objects",
+    ),
+}
+
+
+@pytest.mark.parametrize(("forbidden", "setup", "step", "words"), LAST_STEPS.values(), ids=LAST_STEPS)
+def test_assertion_fails_once_a_path_is_complete(
+    db: Database, forbidden: str, setup: str, step: str, words: str
+) -> None:
+    manifest = f"assertions: [{{role: etl, may_not: {forbidden}}}]"
+    db.sql(BILLING, setup.replace("@DB", db.name))
+    assert db.changes_nothing(manifest).warnings == []
+    db.sql(step.replace("@DB", db.name))
+    check_reported(db.changes_nothing(manifest).warnings, words)
+
+
 @pytest.mark.smoke
 def test_misspelled_name_does_not_pass_an_assertion(db: Database) -> None:
     db.sql(BILLING)
@@ -303,6 +358,46 @@ def test_existing_privilege_path_does_not_hide_a_new_one(db: Database) -> None:
     db.fails(line + ONLY_WRITER, "assertion_failed", "etl", "DELETE on billing.invoices", "grants[0]")
     db.sql("GRANT UPDATE (status) ON billing.invoices TO etl")
     db.fails(line.replace("DELETE", "UPDATE") + ONLY_WRITER, "assertion_failed", "has UPDATE on billing.invoices")
+
+
+def test_gain_at_the_end_of_a_chain_of_functions_is_a_new_violation(db: Database) -> None:
+    """The plan changes neither the login nor the functions."""
+    db.sql(BILLING, "CREATE ROLE relay; GRANT INSERT ON billing.invoices TO team")
+    for name, owner, caller in (("inner_step", "team", "relay"), ("outer_step", "relay", "etl")):
+        db.sql(
+            f"CREATE FUNCTION api.{name}() RETURNS int SECURITY DEFINER RETURN 1",
+            f"ALTER FUNCTION api.{name} OWNER TO {owner}",
+            f"REVOKE ALL ON FUNCTION api.{name} FROM PUBLIC; GRANT EXECUTE ON FUNCTION api.{name} TO {caller}",
+        )
+    check_reported(db.changes_nothing(ONLY_WRITER).warnings, "api.outer_step()")
+    line = "grants: [{role: team, privileges: DELETE, object: {type: table, schema: billing, name: invoices}}]\n"
+    db.fails(line + ONLY_WRITER, "assertion_failed", '"etl"', "api.outer_step()")
+
+
+@pytest.mark.parametrize(
+    ("setup", "table"),
+    [
+        ("GRANT CREATE ON SCHEMA shop TO team", "CREATE TABLE shop.mine (a int)"),
+        ("GRANT CREATE ON DATABASE @DB TO team", "CREATE SCHEMA own CREATE TABLE mine (a int)"),
+        (
+            "CREATE TABLE shop.mine (a int); ALTER TABLE shop.mine OWNER TO team; REVOKE ALL ON shop.mine FROM team",
+            "GRANT ALL ON shop.mine TO team",
+        ),
+        ("CREATE TABLE shop.mine (a int); GRANT INSERT, TRIGGER ON shop.mine TO team", "SELECT"),
+    ],
+    ids=["schema", "database", "ownership", "TRIGGER"],
+)
+def test_trigger_function_is_a_path_only_with_a_table_to_attach_it_to(db: Database, setup: str, table: str) -> None:
+    db.sql(BILLING, PRIVILEGE_PATHS["trigger_function"][0])
+    db.sql(f"REVOKE TEMPORARY ON DATABASE {db.name} FROM PUBLIC; GRANT team TO etl")
+    assert db.changes_nothing(ONLY_WRITER).warnings == []
+    db.sql(setup.replace("@DB", db.name))
+    try_as_etl(
+        db,
+        f"{table}; SET search_path = own, shop; CREATE TRIGGER react AFTER INSERT ON mine FOR EACH ROW"
+        " EXECUTE FUNCTION api.react(); INSERT INTO mine VALUES (1)",
+    )
+    check_reported(db.changes_nothing(ONLY_WRITER).warnings, "EXECUTE on api.react()")
 
 
 def test_group_that_becomes_a_login_is_a_new_violation(db: Database) -> None:

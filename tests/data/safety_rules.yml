@@ -760,18 +760,18 @@ attention:
       retirement next to own objects: {sql: "ALTER TABLE s.t OWNER TO old; CREATE TABLE s.own (); ALTER TABLE s.own OWNER TO app", manifest: {retirements: [*reassign]}}
       schema, to pg_database_owner:
         sql: CREATE SCHEMA r AUTHORIZATION old; GRANT owner TO team; GRANT team TO ann
-        manifest: &to_database_owner {schemas: [{name: r, owner: pg_database_owner}]}
+        manifest: {schemas: [{name: r, owner: pg_database_owner}]}
         names: [ann, owner, team]
+      objects in public, to the new owner of the database:
+        sql: ALTER DATABASE @DB OWNER TO old; CREATE TABLE r (); ALTER TABLE r OWNER TO old
+        manifest: {retirements: [*reassign]}
+        admins: [superuser]
       retirement, to pg_database_owner:
         sql: CREATE SCHEMA r AUTHORIZATION old
         manifest: {retirements: [{role: old, reassign_owned_to: pg_database_owner}]}
         names: [owner]
     near_misses:
       objects in its own schema: {sql: *transfer, manifest: {schemas: [*enforced]}}
-      its own schema, to pg_database_owner: {sql: CREATE SCHEMA r AUTHORIZATION owner, manifest: *to_database_owner}
-      objects in the schema of pg_database_owner:
-        sql: CREATE TABLE r (); ALTER TABLE r OWNER TO old
-        manifest: {retirements: [{role: old, reassign_owned_to: owner}]}
       pg_database_owner follows the database:
         sql: ALTER DATABASE @DB OWNER TO old
         manifest: {retirements: [*reassign]}

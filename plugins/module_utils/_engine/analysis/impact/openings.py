@@ -278,26 +278,22 @@ def index_members(state: Snapshot, policies: Mapping[str, TemporaryAccessPolicy]
 def _list_transfers(before: Snapshot, after: Snapshot, new_owners: Mapping[int, int]) -> Iterator[Opening]:
     """Yield the ownerships that roles gain, except for objects in their own schemas.
 
-    ``new_owners`` maps each retired role to the target of its REASSIGN OWNED.
+    ``new_owners`` maps each retired role to the target of its REASSIGN OWNED. The gains of ``pg_database_owner`` count
+    as those of the database's owner.
     """
-    # pg_database_owner stands for the database's final owner on both sides, because a transfer of the database itself
-    # has its own line.
+    old = set(list_owners(before))
+    new = set(list_owners(after))
+    # A new owner may already own other objects in the same schema.
+    reassigned = {(new_owners[owner], capability) for owner, capability in old if owner in new_owners}
     alias = after.role_oid(DATABASE_OWNER)
     database_owner = new_owners.get(after.database.owner, after.database.owner)
-
-    def resolve(owner: int) -> int:
-        return database_owner if owner == alias else owner
-
-    old = {(resolve(owner), capability) for owner, capability in list_owners(before)}
-    new = {(resolve(owner), capability) for owner, capability in list_owners(after)}
-    # A new owner may already own other objects in the same schema.
-    reassigned = {(resolve(new_owners[owner]), capability) for owner, capability in old if owner in new_owners}
     gained = defaultdict(set)
     for owner, capability in (new - old) | (new & reassigned):
         owned_schema = capability.kind == OBJECTS and (owner, capability._replace(kind="schema")) in old
+        role = database_owner if owner == alias else owner
         # Only a retirement transfers the objects outside a database, and it has a line for them.
-        if capability.local and not (owned_schema or owner not in after.roles or after.roles[owner].superuser):
-            gained[owner].add(capability)
+        if capability.local and not (owned_schema or role not in after.roles or after.roles[role].superuser):
+            gained[role].add(capability)
     for owner, capabilities in gained.items():
         yield Opening(after.ref(owner).name, "a transfer of ownership", capabilities=frozenset(capabilities))
 

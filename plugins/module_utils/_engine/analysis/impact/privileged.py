@@ -86,9 +86,11 @@ class PrivilegedRoles:
         self._state = state
         self._memberships = Memberships(state)
         self._inheritable: dict[int, set[Capability]] = defaultdict(set)
-        # Owning the database implies the ownerships of pg_database_owner.
+        # Owning the database implies the ownerships of pg_database_owner in it.
         alias = state.role_oid(DATABASE_OWNER)
-        owners = [(oid, capability) for oid, capability in list_owners(state) if oid != alias]
+        owners = [
+            (oid, capability) for oid, capability in list_owners(state) if not (oid == alias and capability.local)
+        ]
         for oid, capability in (*_list_reserved_roles(state), *_list_restricted_grantees(state), *owners):
             self._inheritable[oid].add(capability)
         self._requestable: dict[int, set[int]] = defaultdict(set)

@@ -303,6 +303,10 @@ guards:
       gain through a parent group:
         manifest: {roles: [*ann], memberships: [{role: readers, members: team}], schemas: [{name: s}]}
         names: [ann]
+      gain after SET ROLE:
+        manifest: {roles: [*ann], memberships: [{role: readers, members: [{name: team, inherit: false}]}], schemas: [{name: s}]}
+        names: [ann]
+        versions: from 16
       loss through a retirement:
         sql: GRANT readers TO team
         manifest: {retirements: [{role: readers, drop_owned: true}], ignore_roles: [ann], grants: [{role: team, privileges: SELECT, object: *t}]}
@@ -362,6 +366,12 @@ guards:
         sql: CREATE SCHEMA r AUTHORIZATION owner; ALTER DEFAULT PRIVILEGES FOR ROLE owner IN SCHEMA r GRANT SELECT ON TABLES TO team
         manifest: {schemas: [{name: r}]}
       new expiry: {manifest: {grants: [{role: readers, privileges: SELECT, object: *t, until: "2090-01-01"}]}}
+      only a grant option:
+        sql: GRANT SELECT ON s.t TO readers WITH GRANT OPTION
+        manifest: {grants: [{role: readers, privileges: SELECT, object: *t, with_grant_option: false}]}
+      privilege on a column:
+        sql: GRANT UPDATE (a) ON s.t TO team
+        manifest: {grants: [{role: team, privileges: UPDATE, object: *t, state: absent}]}
       transfer:
         sql: CREATE SCHEMA r AUTHORIZATION app; CREATE TABLE r.t (); ALTER TABLE r.t OWNER TO old; GRANT app TO old
         manifest: {schemas: [&enforced {name: r, owner: app, enforce_owner: true}]}
@@ -649,6 +659,11 @@ attention:
         applied: {roles: [{name: parent, external: true, temporary_access: {eligible: team, max_duration: 1h}}]}
         manifest: {memberships: [{role: team, members: ann}]}
       ADMIN OPTION: {sql: GRANT parent TO ann, manifest: {memberships: [{role: parent, members: [{name: ann, admin: true}]}]}, says: ADMIN OPTION}
+      group that receives a database:
+        sql: ALTER DATABASE postgres OWNER TO bob
+        manifest: {memberships: [{role: app, members: ann}], retirements: [{role: bob, reassign_owned_to: app}]}
+        says: database postgres
+        admins: [superuser]
       one of many groups:
         sql: DO $$BEGIN FOR n IN 1..11 LOOP EXECUTE 'CREATE ROLE g' || n || ' IN ROLE pg_read_all_data'; END LOOP; END$$
         manifest: {roles: [{name: ann, login: true, member_of: [g1, g2, g3, g4, g5, g6, g7, g8, g9, g10, g11]}]}
@@ -915,6 +930,7 @@ drift:
         manifest: {ignore_schemas: ["*"]}
         names: [PUBLIC]
       directory user in an undeclared group: {applied: {memberships: [*staff]}, then: GRANT parent TO cy, names: [cy]}
+      other member of a directory group: {applied: {memberships: [*staff]}, then: GRANT team TO old, names: [old]}
       undeclared API role: {sql: "CREATE ROLE supabase_admin; CREATE ROLE anon; GRANT USAGE ON SCHEMA s TO anon", names: [anon]}
       other member of an external group: {sql: GRANT parent TO team, manifest: {roles: [*ann, {name: parent, external: true}]}, names: [team]}
       parent of an external group, although all other roles are ignored:

@@ -219,6 +219,12 @@ PATHS_TO_SUPERUSER = {
         "SELECT api.run()",
         'can become a superuser through "boss"',
     ),
+    "superuser_without_login": (
+        15,
+        "ALTER ROLE boss NOLOGIN; GRANT boss TO etl",
+        "SET ROLE boss",
+        'can become a superuser through "boss"',
+    ),
     "event_trigger": (
         15,
         "CREATE FUNCTION shop.react() RETURNS event_trigger LANGUAGE plpgsql AS 'BEGIN END';"

@@ -17,7 +17,7 @@ from ..common.driver import Connection
 from ..common.privileges import HIDDEN_SETTINGS
 from ..common.timestamps import INFINITY, from_microseconds, parse_catalog_timestamp
 from ..db.database import Database
-from ..db.queries import EXPLODED, NESTED_LOGS, SYSTEM_IDENTIFIER, AclDecoder, Query, Reader, fetch
+from ..db.queries import EXPLODED, NESTED_LOGS, SYSTEM_IDENTIFIER, AclDecoder, Reader, fetch, fetch_optional
 from ..model.dependencies import OpenSession
 from ..model.settings import fold_name, is_custom, parse_self_grant
 from ..model.snapshot import (
@@ -174,7 +174,7 @@ class _ServerRow(NamedTuple):
 
 
 def read_cluster(connection: Connection, databases: Iterable[str], verifiers_of: Sequence[str] = ()) -> Snapshot:
-    """Return a snapshot of the cluster without any schema objects, in at most two round trips.
+    """Return a snapshot of the cluster without any schema objects, in at most three round trips.
 
     Args:
         connection: A connection with an open transaction.
@@ -247,26 +247,17 @@ def _read_restricted(
     connection: Connection, server: _ServerRow, roles: Mapping[int, Role], verifiers_of: Sequence[str]
 ) -> tuple[str, dict[int, str | None] | None]:
     """Return the system identifier and the verifiers. If unreadable, they are empty and None, respectively."""
-    queries: dict[str, Query] = {}
-    if server.can_read_identifier:
-        queries["identifier"] = (SYSTEM_IDENTIFIER, ())
-    # Query by OID, because a name in the manifest may not be representable in the database's encoding.
-    wanted = set(verifiers_of)
-    logins = [role.oid for role in roles.values() if role.name in wanted]
-    if logins and server.can_read_verifiers:
-        queries["verifiers"] = (_VERIFIERS, (logins,))
-
-    results = {}
-    if queries:
-        results = dict(zip(queries, fetch(connection, list(queries.values()))))
-
     system_identifier = ""
     if server.can_read_identifier:
-        system_identifier = results["identifier"][0][0]
-    verifiers: dict[int, str | None] | None = None
-    if verifiers_of and server.can_read_verifiers:
-        verifiers = dict(results.get("verifiers", ()))
-    return system_identifier, verifiers
+        system_identifier = fetch(connection, [(SYSTEM_IDENTIFIER, ())])[0][0][0]
+    if not (verifiers_of and server.can_read_verifiers):
+        return system_identifier, None
+
+    # Query by OID, because a name in the manifest may not be representable in the database's encoding. Even if none of
+    # the roles exists yet, the answer decides whether their passwords need fingerprints.
+    wanted = set(verifiers_of)
+    rows = fetch_optional(connection, (_VERIFIERS, ([role.oid for role in roles.values() if role.name in wanted],)))
+    return system_identifier, None if rows is None else dict(rows)
 
 
 def _decode_server(row: _ServerRow, version: int, system_identifier: str) -> Server:

@@ -9,7 +9,7 @@
 from __future__ import annotations
 
 from ..common.driver import Connection
-from ..db.queries import fetch
+from ..db.queries import fetch, fetch_optional
 from ..model.snapshot import HbaRule, Server
 
 _READABLE_BY_ROLE = """
@@ -40,7 +40,7 @@ def are_hba_rules_hidden(connection: Connection, server: Server) -> bool:
 
 
 def read_hba_rules(connection: Connection) -> list[HbaRule]:
-    """Return the records of pg_hba.conf in order. This requires ``Server.can_read_hba``."""
+    """Return the records of pg_hba.conf in order, or none if they are withheld. This requires ``Server.can_read_hba``."""
     query = _RULES.format(databases="database", users="user_name", position="line_number")
     if connection.info.server_version >= 160000:
         query = _RULES.format(
@@ -48,7 +48,7 @@ def read_hba_rules(connection: Connection) -> list[HbaRule]:
             users=_EXPANDED.format(names="user_name", catalog="pg_roles", column="rolname"),
             position="rule_number",
         )
-    (rows,) = fetch(connection, [(query, ())])
+    rows = fetch_optional(connection, (query, ())) or ()
 
     rules = []
     for connection_type, databases, users, address, netmask, method, options in rows:

@@ -11,7 +11,7 @@ from __future__ import annotations
 from typing import NamedTuple
 
 from ..common.driver import Connection
-from .queries import SYSTEM_IDENTIFIER, Query, Reader, fetch
+from .queries import SYSTEM_IDENTIFIER, Reader, fetch, fetch_optional
 
 _TRANSACTION_ID = "SELECT pg_catalog.pg_current_xact_id_if_assigned()::text"
 
@@ -65,22 +65,19 @@ def read_transaction_status(connection: Connection, transaction_id: str) -> str 
 
 
 def read_transaction(connection: Connection) -> TransactionIdentity:
-    """Return the identity of the open transaction, in two round trips."""
+    """Return the identity of the open transaction, in up to three round trips."""
     id_rows, privilege_rows = fetch(connection, [(_TRANSACTION_ID, ()), (_IDENTITY_PRIVILEGES, ())])
     transaction_id = id_rows[0][0]
     in_recovery, can_read_identifier, can_read_timeline = privilege_rows[0]
     if in_recovery:
         return TransactionIdentity(transaction_id, None)
 
-    queries: list[Query] = []
+    rows = []
     if can_read_identifier:
-        queries.append((SYSTEM_IDENTIFIER, ()))
+        rows += fetch(connection, [(SYSTEM_IDENTIFIER, ())])[0]
     if can_read_timeline:
-        queries.append((_TIMELINE, ()))
-    if not queries:
-        return TransactionIdentity(transaction_id, ())
-    server = tuple(str(rows[0][0]) for rows in fetch(connection, queries))
-    return TransactionIdentity(transaction_id, server)
+        rows += fetch_optional(connection, (_TIMELINE, ())) or ()
+    return TransactionIdentity(transaction_id, tuple(str(value) for (value,) in rows))
 
 
 def has_synchronous_standby(connection: Connection) -> bool:

@@ -60,6 +60,11 @@ SELECT 'log_min_messages', 'info' WHERE current_setting('log_min_messages') ~* '
 SYSTEM_IDENTIFIER = "SELECT system_identifier::text FROM pg_catalog.pg_control_system()"
 
 
+#: How a managed service refuses a read: insufficient_privilege, feature_not_supported, undefined_function,
+#: object_not_in_prerequisite_state, and the codes of an error that C or PL/pgSQL raises without one.
+_REFUSALS = frozenset({"42501", "0A000", "42883", "55000", "XX000", "P0001"})
+
+
 @contextlib.contextmanager
 def pipelined(connection: Connection) -> Iterator[None]:
     """Send the block's queries in one round trip, or one by one if libpq is older than 14 and has no pipeline mode."""
@@ -107,6 +112,23 @@ def fetch(
             connection.execute("RELEASE queries")
         raise
     return [cursor.fetchall() for cursor in cursors]
+
+
+def fetch_optional(connection: Connection, query: Query) -> Rows | None:
+    """Return the rows of an optional read, or None if the server refuses it. The transaction stays usable.
+
+    The optional reads are the WAL timeline, ``pg_authid`` and ``pg_hba_file_rules``. A managed service can withhold
+    them whatever the privilege functions say, and each caller treats that like a missing privilege.
+
+    Raises:
+        psycopg.Error: The query failed for another reason, such as a timeout, or the connection was lost.
+    """
+    try:
+        return fetch(connection, [query], recover=True)[0]
+    except psycopg.Error as error:
+        if connection.closed or error.sqlstate not in _REFUSALS:
+            raise
+        return None
 
 
 def read(connection: Connection, reader: Reader[T], *, recover: bool = False) -> T:

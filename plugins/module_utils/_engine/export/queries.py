@@ -15,7 +15,7 @@ from typing import NamedTuple
 from ..catalog.built_in import INITIAL_ACLS
 from ..catalog.objects import UNTRUSTED_LANGUAGES, query_serial_sequences
 from ..common.driver import Connection
-from ..db.queries import EXPLODED, AclDecoder, Query, fetch, read
+from ..db.queries import EXPLODED, AclDecoder, Query, fetch, fetch_optional, read
 from ..model.acl import Acl
 from ..model.object_id import ObjectId
 
@@ -168,7 +168,7 @@ def read_extras(connection: Connection, schemas: Sequence[int]) -> ExportCatalog
     rows = dict(zip(queries, fetch(connection, list(queries.values()))))
     with_password: frozenset[int] = frozenset()
     if rows["may_see_passwords"][0][0]:
-        (password_rows,) = fetch(connection, [(_PASSWORDS, ())])
+        password_rows = fetch_optional(connection, (_PASSWORDS, ())) or ()
         with_password = frozenset(oid for (oid,) in password_rows)
 
     decode_acl = AclDecoder()

@@ -892,7 +892,7 @@ removals:
     names: [ann]
     routes:
       schema public of a provider: {sql: "CREATE ROLE rdsadmin; ALTER SCHEMA public OWNER TO rdsadmin; GRANT CREATE ON SCHEMA public TO team", names: [team], admins: [superuser]}
-      API role: {sql: "CREATE ROLE supabase_admin; CREATE ROLE anon; GRANT USAGE ON SCHEMA s TO anon", manifest: {roles: [*ann, {name: anon, external: true}]}, names: [anon]}
+      API role: {sql: "CREATE ROLE supabase_admin SUPERUSER; CREATE ROLE anon; GRANT USAGE ON SCHEMA s TO anon", manifest: {roles: [*ann, {name: anon, external: true}]}, names: [anon]}
       external role: {sql: GRANT CREATE ON DATABASE @DB TO team, manifest: {roles: [*ann, {name: team, external: true}]}, names: [team]}
       listed schema that is also ignored: {sql: GRANT USAGE ON SCHEMA s TO ann, manifest: {schemas: [{name: s}], ignore_schemas: ["*"]}}
       table in the schema of an extension:
@@ -931,7 +931,7 @@ drift:
         names: [PUBLIC]
       directory user in an undeclared group: {applied: {memberships: [*staff]}, then: GRANT parent TO cy, names: [cy]}
       other member of a directory group: {applied: {memberships: [*staff]}, then: GRANT team TO old, names: [old]}
-      undeclared API role: {sql: "CREATE ROLE supabase_admin; CREATE ROLE anon; GRANT USAGE ON SCHEMA s TO anon", names: [anon]}
+      undeclared API role: {sql: "CREATE ROLE supabase_admin SUPERUSER; CREATE ROLE anon; GRANT USAGE ON SCHEMA s TO anon", names: [anon]}
       other member of an external group: {sql: GRANT parent TO team, manifest: {roles: [*ann, {name: parent, external: true}]}, names: [team]}
       parent of an external group, although all other roles are ignored:
         sql: GRANT parent TO team
@@ -948,7 +948,7 @@ drift:
         names: [PUBLIC]
       declared predefined role: {sql: GRANT CREATE ON DATABASE @DB TO pg_monitor, manifest: {roles: [*ann, {name: pg_monitor, external: true}]}, names: [pg_monitor]}
       declared API role:
-        sql: CREATE ROLE supabase_admin; CREATE ROLE anon; GRANT CREATE ON DATABASE @DB TO anon
+        sql: CREATE ROLE supabase_admin SUPERUSER; CREATE ROLE anon; GRANT CREATE ON DATABASE @DB TO anon
         manifest: {roles: [*ann, {name: anon, external: true}]}
         names: [anon]
     near_misses:

@@ -21,7 +21,7 @@ from tests.support.properties import examples
 
 SETUP = """
     CREATE ROLE o; CREATE ROLE app LOGIN; CREATE ROLE joiner LOGIN; CREATE ROLE team; CREATE ROLE stranger;
-    CREATE ROLE rds_superuser; CREATE ROLE cloudsqlsuperuser; CREATE ROLE supabase_admin; CREATE ROLE service_role;
+    CREATE ROLE rds_superuser; CREATE ROLE cloudsqlsuperuser; CREATE ROLE supabase_admin SUPERUSER; CREATE ROLE service_role;
     CREATE SCHEMA s AUTHORIZATION o; SET ROLE o;
     CREATE TABLE s.t (a int); CREATE VIEW s.v AS SELECT 1; CREATE MATERIALIZED VIEW s.m AS SELECT 1; CREATE SEQUENCE s.q;
     CREATE FUNCTION s.f() RETURNS int RETURN 1; CREATE TYPE s.e AS ENUM (); RESET ROLE

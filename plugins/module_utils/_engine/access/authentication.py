@@ -14,27 +14,9 @@ from ipaddress import ip_address, ip_network
 from itertools import product
 from typing import Any, NamedTuple, Optional
 
+from ..common.services import IAM_GROUP_MARKER, MARKER_GROUPS
 from ..model.memberships import Memberships
 from ..model.snapshot import HbaRule, Snapshot
-
-#: Marks a role as a Cloud SQL IAM group. It cannot log in itself, but its present and future members do through it.
-_IAM_GROUP_MARKER = "cloudsqliamgroup"
-
-#: The groups by which cloud services decide how a login authenticates, whatever pg_hba.conf shows.
-PROVIDER_MARKERS = frozenset(
-    {
-        "alloydbiamgroupuser",
-        "alloydbiamuser",
-        _IAM_GROUP_MARKER,
-        "cloudsqliamgroupserviceaccount",
-        "cloudsqliamgroupuser",
-        "cloudsqliamserviceaccount",
-        "cloudsqliamuser",
-        "cloudsqlinactiveuser",
-        "rds_ad",
-        "rds_iam",
-    }
-)
 
 #: The database keywords that match the databases named like a login's groups.
 _SAME_ROLE = frozenset({"samerole", "samegroup"})
@@ -80,11 +62,11 @@ def find_authentication_changes(
         after: The snapshot after the plan.
     """
     hba_groups = _list_hba_groups(rules, databases)
-    if all(after.role_oid(name) is None and before.role_oid(name) is None for name in hba_groups | PROVIDER_MARKERS):
+    if all(after.role_oid(name) is None and before.role_oid(name) is None for name in hba_groups | MARKER_GROUPS):
         return {}
     memberships_before = Memberships(before)
     memberships_after = Memberships(after)
-    marker = before.role_oid(_IAM_GROUP_MARKER)
+    marker = before.role_oid(IAM_GROUP_MARKER)
     iam_groups = {row.member for row in before.memberships if row.group == marker}
 
     changes = {}
@@ -94,7 +76,7 @@ def find_authentication_changes(
         old_groups = {before.ref(oid).name for oid in memberships_before.find_groups(role.oid)}
         new_groups = {after.ref(oid).name for oid in memberships_after.find_groups(role.oid)}
         moved = old_groups ^ new_groups
-        changed = PROVIDER_MARKERS & moved
+        changed = MARKER_GROUPS & moved
         locks_out = bool(changed)
         if not changed and role.login and hba_groups & moved:
             targets = [*databases, _REPLICATION] if role.replication or role.superuser else databases

@@ -15,7 +15,7 @@ from ..common.display_names import join_roles, quote_name, quote_role
 from ..common.findings import Finding, join_names, truncate_text
 from ..common.grouping import select
 from ..common.patterns import matches_any
-from ..common.privileges import ACCESS_ATTRIBUTES, BOOTSTRAP_OID, PUBLIC, is_provider_here
+from ..common.privileges import ACCESS_ATTRIBUTES, BOOTSTRAP_OID, PUBLIC
 from ..common.remedies import SUPERUSER, Remedy, Step
 from ..model.changes import Change, RemoveMember, Revoke, RevokeDefault, SetConfig, SkippedChange, describe_changes
 from ..model.desired_state import DesiredState
@@ -49,7 +49,6 @@ def note_undeclared_roles(desired: DesiredState, state: Snapshot, recorded: Iter
     # The directory accounts only for the LOGIN attribute of its users.
     logins = {*desired.roles, *(user.member for user in recorded if not user.removed)}
     built_in = {BOOTSTRAP_OID, *state.running_as}
-    present = {role.name for role in state.roles.values()}
     undeclared = []
     for role in state.roles.values():
         attributes = {attribute for attribute in ACCESS_ATTRIBUTES if getattr(role, attribute)}
@@ -57,7 +56,7 @@ def note_undeclared_roles(desired: DesiredState, state: Snapshot, recorded: Iter
             attributes.discard("login")
         if not attributes or role.name in known or role.oid in built_in:
             continue
-        if not (is_provider_here(role.name, present) or matches_any(role.name, desired.ignore_roles)):
+        if not (state.is_provider(role.name) or matches_any(role.name, desired.ignore_roles)):
             undeclared.append(role)
     if not undeclared:
         return []

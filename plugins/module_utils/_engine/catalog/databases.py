@@ -16,17 +16,13 @@ from ..common.escaping import escape_invisible
 from ..common.failure import Failure, as_failure
 from ..common.findings import Finding, join_names
 from ..common.patterns import is_pattern, matches, matches_any
+from ..common.services import PROVIDER_DATABASES
 from ..db.queries import fetch
 from ..model.parts import CLUSTER
 from ..model.snapshot import Identity
 
 #: The databases that initdb and managed services create for their own use.
-_RESERVED = frozenset(
-    {
-        "template0", "template1", "rdsadmin", "cloudsqladmin", "alloydbadmin", "alloydbmetadata", "azure_maintenance",
-        "azure_sys", "_aiven", "_dodb", "_supabase",
-    }
-)  # fmt: skip
+_RESERVED = PROVIDER_DATABASES | {"template0", "template1"}
 
 #: The condition for a row of ``pg_database`` whose DROP DATABASE was interrupted (DATCONNLIMIT_INVALID_DB in
 #: pg_database.h). Nobody can ever connect to it again, but ``pg_shdepend`` still lists its contents.

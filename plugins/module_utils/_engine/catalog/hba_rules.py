@@ -40,7 +40,7 @@ def are_hba_rules_hidden(connection: Connection, server: Server) -> bool:
 
 
 def read_hba_rules(connection: Connection) -> list[HbaRule]:
-    """Return the records of pg_hba.conf in order, or none if they are withheld. This requires ``Server.can_read_hba``."""
+    """Return the records of pg_hba.conf in order, unless they are withheld. This requires ``Server.can_read_hba``."""
     query = _RULES.format(databases="database", users="user_name", position="line_number")
     if connection.info.server_version >= 160000:
         query = _RULES.format(

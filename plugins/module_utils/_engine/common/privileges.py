@@ -4,7 +4,7 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""The object kinds and their privileges, and the roles and schemas that PostgreSQL and cloud services reserve.
+"""The object kinds and their privileges, and the roles and schemas that PostgreSQL reserves.
 
 To support a new privilege, add it to ``_RELATION`` or ``_KINDS``.
 """
@@ -162,32 +162,6 @@ DEFAULT_ACL_KINDS: Mapping[str, str] = {kind.default_acl: kind.name for kind in 
 #: The schema of the state store. A manifest cannot manage it.
 STORE_SCHEMA = "role_reconcile"
 
-#: The roles that PostgREST switches to on Supabase. Their privileges are the application's, not the provider's.
-API_ROLES = frozenset({"anon", "authenticated", "service_role"})
-
-#: Supabase roles whose names are also common elsewhere. They count as Supabase's only if ``supabase_admin`` exists.
-_COMMON_NAMES = API_ROLES | {"authenticator", "dashboard_user", "pgbouncer"}
-
-#: The roles that cloud services create and manage: Amazon RDS and Aurora, Google Cloud SQL, Google AlloyDB, Azure
-#: Database for PostgreSQL, Supabase. Only these exact names count.
-_PROVIDER_NAMES = """
-    rdsadmin rdsrepladmin rdstopmgr rdswriteforwarduser rds_ad rds_extension rds_iam rds_password rds_replication
-    rds_reserved rds_superuser
-
-    cloudsqladmin cloudsqlagent cloudsqliamgroup cloudsqliamgroupserviceaccount cloudsqliamgroupuser
-    cloudsqliamserviceaccount cloudsqliamuser cloudsqlimportexport cloudsqlinactiveuser cloudsqlobservabilityadmin
-    cloudsqlreplica cloudsqlsuperuser
-
-    alloydbadmin alloydbagent alloydbexport alloydbiamgroupuser alloydbiamuser alloydbimportexport alloydbmetadata
-    alloydbobservability alloydbreplica alloydbsqladmin alloydbsuperuser
-
-    azuresu azure_pg_admin azure_superuser
-
-    supabase_admin supabase_auth_admin supabase_etl_admin supabase_functions_admin supabase_read_only_user
-    supabase_realtime_admin supabase_replication_admin supabase_storage_admin
-"""
-_PROVIDER_ROLES = _COMMON_NAMES.union(_PROVIDER_NAMES.split())
-
 
 def is_predefined(role: str) -> bool:
     """Return whether a role name has the prefix ``pg_``, which PostgreSQL reserves for predefined roles."""
@@ -197,18 +171,6 @@ def is_predefined(role: str) -> bool:
 def is_built_in_membership(group: str, member: str) -> bool:
     """Return whether initdb grants a membership (system_functions.sql)."""
     return member == "pg_monitor" and group in ("pg_read_all_settings", "pg_read_all_stats", "pg_stat_scan_tables")
-
-
-def is_provider(role: str) -> bool:
-    """Return whether any cloud service creates a role with this name."""
-    return role in _PROVIDER_ROLES
-
-
-def is_provider_here(role: str, present: Set[str]) -> bool:
-    """Return whether a cloud service created this role in a cluster whose role names are ``present``."""
-    if role in _COMMON_NAMES:
-        return "supabase_admin" in present
-    return role in _PROVIDER_ROLES
 
 
 def is_system_schema(schema: str) -> bool:

@@ -56,13 +56,12 @@ def build_manifest(
         leaks: Returns whether a string contains one of the task's secrets.
         records: The contents of the state store.
     """
-    present = {role.name for role in state.roles.values()}
     schemas = set()
     omissions: list[Omission] = []
     for schema in state.schemas.values():
         if is_system_schema(schema.name) or not selection.includes_schema(schema.name):
             continue
-        if selection.complete and belongs_to_provider(schema, state, present):
+        if selection.complete and belongs_to_provider(schema, state):
             # Listing it would make the provider's maintenance drift.
             target = describe_object("schema", None, schema.name)
             omissions.append(Omission("provider_schema", None, target, "a cloud service manages it", "provider_schema"))

@@ -15,7 +15,8 @@ from typing import Any
 
 from ..common.grouping import group_by
 from ..common.names import describe_object
-from ..common.privileges import API_ROLES, is_built_in_membership, is_predefined
+from ..common.privileges import is_built_in_membership, is_predefined
+from ..common.services import CUSTOMER_GROUPS
 from ..model.memberships import is_creator_row, may_have_created
 from ..model.records import MEMBERSHIP, Subject, TemporaryAccess
 from ..model.snapshot import Membership, Role, Snapshot
@@ -36,8 +37,9 @@ def export_memberships(
 
     Memberships that reconciliation never changes are omitted: those between reserved roles, and those that a role got
     automatically by creating the group. Memberships between two predefined roles are not even reported. A
-    ``complete`` manifest does have the groups that a predefined role or an API role has joined since, which would
-    otherwise be drift. The ``temporary`` memberships are not declared, because that would make them permanent.
+    ``complete`` manifest does have the groups that a predefined role, an API role or a marker group has joined
+    since, which would otherwise be drift. The ``temporary`` memberships are not declared, because that would make them
+    permanent.
     """
     members: dict[str, list[_Entry]] = defaultdict(list)
     automatic_groups: dict[str, list[str]] = defaultdict(list)
@@ -54,7 +56,7 @@ def export_memberships(
             continue
         group = state.roles[rows[0].group]
         member = state.roles[rows[0].member]
-        is_accountable = member.name in API_ROLES or is_predefined(member.name)
+        is_accountable = member.name in CUSTOMER_GROUPS or is_predefined(member.name)
         is_needed = complete and is_accountable and not is_built_in_membership(group.name, member.name)
         if roles.is_reserved(group.oid) and roles.is_reserved(member.oid) and not is_needed:
             if not (is_predefined(group.name) and is_predefined(member.name)):

@@ -13,7 +13,7 @@ from collections.abc import Iterable
 
 from ..common.names import is_valid_in_manifest
 from ..common.patterns import matches_any
-from ..common.privileges import BOOTSTRAP_OID, PUBLIC_OID, is_predefined, is_provider_here
+from ..common.privileges import BOOTSTRAP_OID, PUBLIC_OID, is_predefined
 from ..model.snapshot import Role, Snapshot
 from .model import ExportPatterns
 
@@ -39,13 +39,12 @@ class RoleFilter:
         self.with_invalid_name: set[int] = set()
         self._ignored: set[int] = set()
         self._reserved: set[int] = set()
-        all_names = {role.name for role in state.roles.values()}
         for role in state.roles.values():
             if matches_any(role.name, selection.ignore_roles):
                 self._ignored.add(role.oid)
             elif not is_valid_in_manifest(role.name, "role"):
                 self.with_invalid_name.add(role.oid)
-            if role.oid == BOOTSTRAP_OID or is_predefined(role.name) or is_provider_here(role.name, all_names):
+            if role.oid == BOOTSTRAP_OID or is_predefined(role.name) or state.is_provider(role.name):
                 self._reserved.add(role.oid)
 
     def is_reserved(self, oid: int) -> bool:

@@ -22,7 +22,7 @@ from typing import Any
 from ..common.durations import parse_duration
 from ..common.formatting import show_value
 from ..common.patterns import is_pattern
-from ..common.privileges import COVERS, PUBLIC, is_predefined, is_provider
+from ..common.privileges import COVERS, PUBLIC, is_predefined
 from ..model.policy import (
     ATTRIBUTE_DEFAULTS,
     Assertion,
@@ -265,9 +265,8 @@ class Builder:
         role: str | None = fields["role"]
         if role is None:
             return
-        if is_predefined(role) or is_provider(role):
-            owner = "PostgreSQL" if is_predefined(role) else "a managed service"
-            message = f"role {show_value(role)} belongs to {owner} and cannot be retired"
+        if is_predefined(role):
+            message = f"role {show_value(role)} belongs to PostgreSQL and cannot be retired"
             self._report.add(fields.path_of("role"), message, role=role)
 
         new_owner = self._read_new_owner(role, fields)

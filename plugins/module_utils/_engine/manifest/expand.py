@@ -13,7 +13,8 @@ from typing import Any
 
 from ..common.formatting import show_value
 from ..common.patterns import is_pattern
-from ..common.privileges import API_ROLES, KINDS, is_predefined
+from ..common.privileges import KINDS, is_predefined
+from ..common.services import API_ROLES
 from ..common.suggestions import Suggester
 from ..common.text_checks import InvalidValue, check_declared_role, fill_pattern
 from ..model.policy import DefaultPrivilegeEntry, DesiredRole, DesiredSchema, GrantEntry, Policy, fill_settings

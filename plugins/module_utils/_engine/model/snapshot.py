@@ -13,9 +13,11 @@ import re
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field, replace
 from datetime import datetime
+from functools import cached_property
 from typing import NamedTuple
 
 from ..common.privileges import BOOTSTRAP_OID, PUBLIC_OID
+from ..common.services import Service, find_service, is_provider_role
 from ..common.timestamps import EPOCH, INFINITY, Timestamp
 from .acl import Acl
 from .code_use import CodeUse
@@ -518,6 +520,15 @@ class Snapshot:
         """Whether the role that statements run as is a superuser or has CREATEROLE."""
         role = self.roles[self.server.current_user]
         return role.superuser or role.createrole
+
+    @cached_property
+    def service(self) -> Service | None:
+        """The managed service that the cluster runs on, if it is a known one."""
+        return find_service(self.ref(BOOTSTRAP_OID).name, {role.name for role in self.roles.values() if role.superuser})
+
+    def is_provider(self, name: str) -> bool:
+        """Return whether a role with this name counts as a provider's in this cluster. It need not exist."""
+        return is_provider_role(name, self.service)
 
     def role_oid(self, name: str) -> int | None:
         """Return the OID of the role with this name, or None if there is none."""

@@ -56,7 +56,7 @@ from .diff.privileges.future_objects import CreatorFinder, add_implied_defaults,
 from .diff.privileges.hypertables import note_hypertable_changes, preserve_chunk_privileges
 from .diff.privileges.objects import PrivilegeComparison, compare_privileges
 from .diff.privileges.unmanaged import find_unmanaged_privileges
-from .diff.providers import describe_provider_privileges
+from .diff.providers import check_provider_roles, describe_provider_privileges
 from .diff.roles.attributes import check_role_names, find_missing_roles, find_role_changes
 from .diff.roles.memberships import check_options, compare_memberships
 from .diff.roles.passwords import find_password_changes
@@ -106,7 +106,7 @@ def make_plan(
     after = predict(snapshot, checked.changes)
     skipped = (*differences.skipped, *checked.skipped)
     notes = note_other_owner(desired, after)
-    notes += describe_provider_privileges(skipped, scope)
+    notes += describe_provider_privileges(skipped, scope, snapshot)
     notes += describe_stray_children(desired, differences)
     notes += note_hypertable_changes(checked.changes, prepared)
     notes += note_unneeded_overrides(_find_unneeded_overrides(desired, differences), "this database")
@@ -199,7 +199,7 @@ def _compose_leftover_sql(
             roles=tuple(filter(removes_undeclared, found.roles)),
             members=tuple(filter(removes_undeclared, found.members)),
             schemas=(),
-            privileges=tuple(change for change in privileges if not is_provider_default(change)),
+            privileges=tuple(change for change in privileges if not is_provider_default(change, found.before)),
             retired=(),
         )
 
@@ -241,6 +241,7 @@ def find_differences(
     role_changes += find_password_changes(desired, snapshot, passwords, created)
     roles, skipped = apply_filters(role_changes, FilterContext(desired, snapshot, options))
     roles, leftovers = omitted.split(roles)
+    role_problems += check_provider_roles(roles, desired, snapshot)
     role_problems += check_passwords(roles, desired, snapshot, passwords)
     with_roles = predict(snapshot, roles)
     context = FilterContext(desired, with_roles, options)
@@ -280,7 +281,7 @@ def find_differences(
     leftovers += leftover_members + privileges.leftovers
     suppressed = list(privileges.suppressed)
     if scope.complete:
-        skipped, backlog = mark_drift(skipped, desired, scope)
+        skipped, backlog = mark_drift(skipped, desired, scope, with_roles)
         suppressed += backlog
 
     return Differences(

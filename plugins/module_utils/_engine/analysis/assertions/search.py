@@ -124,6 +124,7 @@ class PathFinder:
 
     def _find_superuser_paths(self) -> Iterator[PrivilegePath]:
         """Yield the paths to superuser access, other than code that runs as a superuser."""
+        service = self._state.service
         for role in self._state.roles.values():
             holder = self._bits[role.oid]
             members = self._holders.find_members(holder)
@@ -131,6 +132,9 @@ class PathFinder:
                 yield PrivilegePath(holder, holder, "is a superuser", cluster_wide=True)
                 # A member without the SET option can still replace the superuser's functions.
                 yield PrivilegePath(members, holder, "can become a superuser", cluster_wide=True)
+            elif service is not None and role.name == service.admin_group:
+                claim = f"is an administrator on {service.name}"
+                yield PrivilegePath(members, holder, claim, reason="which counts as a superuser", cluster_wide=True)
             elif role.name in _SERVER_FILE_ROLES:
                 claim = _SERVER_FILE_ROLES[role.name]
                 yield PrivilegePath(members, holder, claim, reason=_TO_SUPERUSER, cluster_wide=True)

@@ -12,9 +12,9 @@ from collections import defaultdict
 from collections.abc import Collection, Iterator, Mapping, Set
 from typing import NamedTuple
 
-from ...access.authentication import PROVIDER_MARKERS
 from ...common.grouping import group_by
-from ...common.privileges import API_ROLES, PUBLIC_OID, SHARED_KINDS, is_predefined, is_provider_here
+from ...common.privileges import PUBLIC_OID, SHARED_KINDS, is_predefined
+from ...common.services import CUSTOMER_GROUPS
 from ...model.acl_lookup import list_shared_groups
 from ...model.memberships import DATABASE_OWNER, Memberships
 from ...model.policy import TemporaryAccessPolicy
@@ -43,8 +43,7 @@ _ADMINISTRATIVE = "use administrative privileges"
 
 #: Any other predefined role or role of a cloud service is privileged.
 _ROUTINE_GROUPS = {
-    *API_ROLES,
-    *PROVIDER_MARKERS,
+    *CUSTOMER_GROUPS,
     "pg_database_owner",
     "pg_monitor",
     "pg_read_all_settings",
@@ -164,11 +163,10 @@ def list_owners(state: Snapshot) -> Iterator[tuple[int, Capability]]:
 
 
 def _list_reserved_roles(state: Snapshot) -> Iterator[tuple[int, Capability]]:
-    names = {role.name for role in state.roles.values()}
     for oid, role in state.roles.items():
         if role.superuser:
             yield oid, Capability(SPECIAL, _INHERITED_SUPERUSER)
-        elif (is_predefined(role.name) or is_provider_here(role.name, names)) and role.name not in _ROUTINE_GROUPS:
+        elif (is_predefined(role.name) or state.is_provider(role.name)) and role.name not in _ROUTINE_GROUPS:
             yield oid, Capability(SPECIAL, _GROUP_DANGERS.get(role.name, _ADMINISTRATIVE))
 
 

@@ -17,7 +17,7 @@ from datetime import datetime, timedelta
 
 from ...common.findings import Finding, join_names
 from ...common.grouping import select
-from ...common.privileges import PUBLIC, is_provider
+from ...common.privileges import PUBLIC
 from ...common.timestamps import format_timestamp
 from ...model.changes import AlterRole, Change, CreateRole, CreateSchema, DropOwned, DropRole, SkippedChange
 from ...model.policy import Policy
@@ -198,7 +198,7 @@ def _warn_about_creators(policy: Policy, snapshot: Snapshot) -> list[Finding]:
             continue
         if not row.automatic or not member.createrole or member.superuser:
             continue
-        if is_provider(member.name) or is_specifically_ignored(member.name, policy):
+        if snapshot.is_provider(member.name) or is_specifically_ignored(member.name, policy):
             continue
         is_managed = group.name in policy.exclusive_groups or group.name in policy.roles
         if is_managed and member.name not in policy.roles and member.oid not in snapshot.running_as:

@@ -16,11 +16,11 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Sequence, Set
 from typing import NamedTuple
 
-from ...access.authentication import PROVIDER_MARKERS
 from ...common.findings import Finding, join_names
 from ...common.grouping import group_by, select
-from ...common.privileges import BOOTSTRAP_OID, is_predefined, is_provider_here
+from ...common.privileges import BOOTSTRAP_OID, is_predefined
 from ...common.remedies import SUPERUSER, MissingMembership, Remedy, Step, compose_statements
+from ...common.services import MARKER_GROUPS
 from ...model.changes import AddMember
 from ...model.desired_state import DesiredState
 from ...model.memberships import is_creator_row
@@ -116,14 +116,13 @@ def _select_grantable(
     ADMIN OPTION makes it a member of the role's groups too. That must not form a cycle, lead to a superuser, or change
     how a cloud service authenticates it.
     """
-    present = {role.name for role in state.roles.values()}
-    barred = {role.oid for role in state.roles.values() if role.superuser or role.name in PROVIDER_MARKERS}
+    barred = {role.oid for role in state.roles.values() if role.superuser or role.name in MARKER_GROUPS}
     barred -= {oid for oid in authority.find_groups(state.server.current_user) if not authority.is_superuser(oid)}
     barred.update(state.running_as)
     for oid in roles:
         name = state.ref(oid).name
         is_external = name in desired.roles and desired.roles[name].external
-        if is_external or is_predefined(name) or is_provider_here(name, present):
+        if is_external or is_predefined(name) or state.is_provider(name):
             continue
         if barred.isdisjoint(authority.find_groups(oid)):
             yield oid
@@ -135,7 +134,7 @@ def _select_revocable(
     """Return the rows of one group that a plan can have to revoke, and the admin login's that depend on them."""
     admin = state.server.current_user
     group = state.roles[rows[0].group]
-    is_exclusive = manages_members(group, desired)
+    is_exclusive = manages_members(group, desired, state)
     removals = {}
     for oid, same in group_by(rows, lambda row: row.member).items():
         member = state.roles.get(oid)

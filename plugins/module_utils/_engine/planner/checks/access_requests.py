@@ -18,7 +18,7 @@ from ...common.durations import format_duration
 from ...common.findings import Finding, join_names
 from ...common.grouping import group_by
 from ...common.patterns import matches_any
-from ...common.privileges import ACCESS_ATTRIBUTES, is_predefined, is_provider_here
+from ...common.privileges import ACCESS_ATTRIBUTES, is_predefined
 from ...common.timestamps import format_timestamp
 from ...model.changes import Change, describe_changes
 from ...model.desired_state import TemporaryMembership
@@ -217,14 +217,13 @@ def check_group(group: str, state: Snapshot, granted: Collection[int], holdings:
     ``granted`` has the OIDs of the group and of its own groups.
     """
     administrators = {row.member for row in state.memberships if row.admin}
-    names = {role.name for role in state.roles.values()}
     privileges = group_by(holdings.privileges, lambda held: held.role)
     owned: Counter[int] = Counter()
     for (owner, _database), count in holdings.owned.items():
         owned[owner] += count
     for oid in granted:
         role = state.roles[oid]
-        is_reserved = is_predefined(role.name) or is_provider_here(role.name, names)
+        is_reserved = is_predefined(role.name) or state.is_provider(role.name)
         if is_reserved and role.name not in _ALLOWED_RESERVED_ROLES:
             message = f'temporary access cannot include role "{role.name}", whose members might obstruct the revocation'
             hint = "Revoke that role from the group, and grant privileges on objects instead."

@@ -17,7 +17,6 @@ from typing import NamedTuple
 from ...common.escaping import escape_invisible
 from ...common.findings import INSUFFICIENT_PRIVILEGE, Finding
 from ...common.grouping import select
-from ...common.privileges import is_provider
 from ...model.changes import (
     AddMember,
     AlterOwner,
@@ -162,7 +161,7 @@ def _warn_about_skipped_defaults(owners: Iterable[RoleRef], state: Snapshot, aut
     warnings = []
     owning = {group.owner for group in state.groups}
     for owner in owners:
-        if owner.oid not in owning and is_provider(owner.name):
+        if owner.oid not in owning and state.is_provider(owner.name):
             continue
         warnings.append(
             Finding.warning(

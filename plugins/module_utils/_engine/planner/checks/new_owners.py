@@ -23,6 +23,7 @@ from typing import TypeVar
 
 from ...common.findings import Finding, join_names
 from ...common.grouping import group_by, select
+from ...common.services import ADMIN_GROUPS
 from ...model.changes import AlterOwner, Change, OwnerRelation, ReassignOwned
 from ...model.memberships import find_inheriting, index_inheriting
 from ...model.object_id import ObjectId
@@ -40,11 +41,7 @@ _PRIVILEGED_GROUPS = frozenset(
         "pg_read_server_files",
         "pg_write_all_data",
         "pg_write_server_files",
-        # Cloud services provide these instead of a superuser.
-        "alloydbsuperuser",
-        "azure_pg_admin",
-        "cloudsqlsuperuser",
-        "rds_superuser",
+        *ADMIN_GROUPS,
     }
 )
 

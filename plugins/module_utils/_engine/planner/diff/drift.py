@@ -11,9 +11,9 @@ from __future__ import annotations
 from collections.abc import Iterable
 from dataclasses import replace
 
-from ...common.privileges import is_provider
 from ...model.changes import RemoveMember, Revoke, RevokeDefault, SkippedChange
 from ...model.desired_state import DesiredState
+from ...model.snapshot import Snapshot
 from .filters import SECRET_SETTING
 from .scope import Scope
 
@@ -22,7 +22,7 @@ _ACCEPTED = frozenset({"mode", "audit_role", "automatic_membership", "dangling_g
 
 
 def mark_drift(
-    skipped: Iterable[SkippedChange], desired: DesiredState, scope: Scope
+    skipped: Iterable[SkippedChange], desired: DesiredState, scope: Scope, snapshot: Snapshot
 ) -> tuple[list[SkippedChange], list[Revoke | RevokeDefault]]:
     """Return the skipped changes of a complete manifest with ``drift`` set, and those that belong in the backlog.
 
@@ -44,7 +44,7 @@ def mark_drift(
                 marked.append(replace(item, drift=True))
             elif change.claimed:
                 marked.append(item)
-        elif isinstance(change, (Revoke, RevokeDefault)) and not _is_exempt(change, scope):
+        elif isinstance(change, (Revoke, RevokeDefault)) and not _is_exempt(change, scope, snapshot):
             role = desired.roles.get(change.grantee.name)
             if role is not None and role.additive:
                 backlog.append(change)
@@ -55,10 +55,10 @@ def mark_drift(
     return marked, backlog
 
 
-def _is_exempt(change: Revoke | RevokeDefault, scope: Scope) -> bool:
+def _is_exempt(change: Revoke | RevokeDefault, scope: Scope, snapshot: Snapshot) -> bool:
     if change.grantee.name in scope.exempt:
         return True
     if isinstance(change, Revoke):
         return not scope.accounts_for(change.target.containing_schema)
-    is_providers = is_provider(change.owner.name) and change.owner.name in scope.exempt
+    is_providers = snapshot.is_provider(change.owner.name) and change.owner.name in scope.exempt
     return is_providers or not scope.accounts_for(change.schema)

@@ -17,15 +17,13 @@ from typing import TypeVar
 
 from ...common.patterns import matches_any
 from ...common.privileges import (
-    API_ROLES,
     BOOTSTRAP_OID,
     KINDS,
     PUBLIC_OID,
     SHARED_KINDS,
     is_predefined,
-    is_provider,
-    is_provider_here,
 )
+from ...common.services import API_ROLES
 from ...model.changes import (
     AlterOwner,
     AlterRole,
@@ -110,7 +108,22 @@ def find_reason(change: Change, context: FilterContext) -> str | None:
         reason = _filter_transfer(change, context)
     elif isinstance(change, Grant) and change.target.extension:
         reason = "extension"  # Wildcards do not match extension members.
+    elif isinstance(change, Grant) and _is_open_provider_database(change, context.snapshot):
+        reason = "provider"
     return reason or _filter_by_mode(change, context.options)
+
+
+def _is_open_provider_database(grant: Grant, snapshot: Snapshot) -> bool:
+    """Return whether a grant only repeats what PUBLIC has on a database that belongs to the provider's superuser.
+
+    No customer can change these privileges, as with ``postgres`` on Neon, but an entry for all databases names them.
+    """
+    if grant.target.kind != "database" or grant.with_grant_option or snapshot.service is None:
+        return False
+    database = snapshot.databases[grant.target.objects[0].oid]
+    if snapshot.roles[snapshot.server.current_user].superuser or not snapshot.roles[database.owner].superuser:
+        return False
+    return grant.privileges.issubset(database.acl.of(PUBLIC_OID))
 
 
 def _filter_expiry(change: Change, context: FilterContext) -> str | None:
@@ -149,7 +162,7 @@ def _filter_revoke(change: Revoke | RevokeDefault, context: FilterContext) -> st
 
     is_declared = grantee.name in context.desired.roles
     is_managed = is_declared or grantee.name in context.desired.api_roles
-    reserved = None if is_managed else _classify_reserved_role(grantee)
+    reserved = None if is_managed else _classify_reserved_role(grantee, snapshot)
     if isinstance(change, Revoke) and change.exclusive:
         return reserved
     if grantee.name == snapshot.server.audit_role:
@@ -179,7 +192,7 @@ def _filter_member_removal(change: RemoveMember, context: FilterContext) -> str 
         # Reserved roles keep their own memberships. Their members are ordinary roles.
         if change.member.oid == BOOTSTRAP_OID:
             return "predefined"
-        reserved = _classify_reserved_role(change.member)
+        reserved = _classify_reserved_role(change.member, context.snapshot)
         if reserved is not None:
             return reserved
     if change.automatic:
@@ -194,8 +207,7 @@ def _filter_member_removal(change: RemoveMember, context: FilterContext) -> str 
 def _belongs_to_provider(change: RemoveMember, snapshot: Snapshot) -> bool:
     """Return whether a membership is part of a cloud service's setup, which no entry would revoke."""
     is_built_in = change.member.oid == BOOTSTRAP_OID or is_predefined(change.member.name)
-    present = {"supabase_admin"} if snapshot.role_oid("supabase_admin") is not None else set()
-    return is_provider_here((change.group if is_built_in else change.member).name, present)
+    return snapshot.is_provider((change.group if is_built_in else change.member).name)
 
 
 def _filter_transfer(change: AlterOwner, context: FilterContext) -> str | None:
@@ -204,7 +216,7 @@ def _filter_transfer(change: AlterOwner, context: FilterContext) -> str | None:
         return "other_owner"
     name = change.before.name
     declared = context.desired.roles.get(name)
-    if declared is None and is_provider(name):
+    if declared is None and context.snapshot.is_provider(name):
         return "provider"
     if change.relation.escalation:
         return "privileged_owner"
@@ -244,7 +256,7 @@ def _is_generated_api_role(role: RoleRef, context: FilterContext) -> bool:
     declared = context.desired.roles.get(role.name)
     if role.name not in API_ROLES or declared is None or not declared.generated:
         return False
-    return role.oid > 0 and context.snapshot.role_oid("supabase_admin") is not None
+    return role.oid > 0 and context.snapshot.is_provider(role.name)
 
 
 def _is_risky_for_admin_login(change: RoleChange) -> bool:
@@ -258,11 +270,11 @@ def _is_risky_for_admin_login(change: RoleChange) -> bool:
     return False
 
 
-def _classify_reserved_role(role: RoleRef) -> str | None:
+def _classify_reserved_role(role: RoleRef, snapshot: Snapshot) -> str | None:
     """Return ``predefined`` for PostgreSQL's own roles, ``provider`` for those of a cloud service, or None."""
     if is_predefined(role.name):
         return "predefined"
-    if is_provider(role.name):
+    if snapshot.is_provider(role.name):
         return "provider"
     return None
 

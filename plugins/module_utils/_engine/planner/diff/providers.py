@@ -4,7 +4,7 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Name the provider roles that keep undeclared privileges, which "no changes" alone would hide."""
+"""Keep a manifest from creating or retiring provider roles, and name those that keep undeclared privileges."""
 
 from __future__ import annotations
 
@@ -13,12 +13,33 @@ from collections.abc import Collection, Iterable, Mapping
 
 from ...common.display_names import quote_role
 from ...common.findings import Finding, join_names
-from ...common.privileges import is_provider
-from ...model.changes import Revoke, RevokeDefault, SkippedChange
+from ...model.changes import AlterRole, Change, CreateRole, Revoke, RevokeDefault, SkippedChange
+from ...model.policy import Policy
+from ...model.snapshot import Snapshot
 from .scope import Scope
 
 
-def describe_provider_privileges(skipped: Iterable[SkippedChange], scope: Scope) -> list[Finding]:
+def check_provider_roles(changes: Iterable[Change], policy: Policy, snapshot: Snapshot) -> list[Finding]:
+    """Return a problem for each provider role that would be retired, or get LOGIN or SUPERUSER.
+
+    No drift check reports such a role, so it would outlive its entry unnoticed.
+    """
+    problems = []
+    for name, retirement in policy.retirements.items():
+        if snapshot.is_provider(name):
+            message = f'role "{name}" belongs to a managed service and cannot be retired'
+            problems.append(Finding(path=f"{retirement.source}.role", role=name, message=message))
+    for change in changes:
+        if not isinstance(change, (CreateRole, AlterRole)) or not snapshot.is_provider(change.role.name):
+            continue
+        if change.attributes.get("login") or change.attributes.get("superuser"):
+            name = change.role.name
+            message = f'role "{name}" cannot get LOGIN or SUPERUSER, because its name belongs to a managed service'
+            problems.append(Finding(path=change.source, role=name, message=message, hint="Choose another name."))
+    return problems
+
+
+def describe_provider_privileges(skipped: Iterable[SkippedChange], scope: Scope, snapshot: Snapshot) -> list[Finding]:
     """Return notes about the revocations in managed schemas that are skipped because of a provider role.
 
     That role is either the grantee or, for default privileges, their owner.
@@ -32,7 +53,7 @@ def describe_provider_privileges(skipped: Iterable[SkippedChange], scope: Scope)
         for schema in _list_schemas(change):
             if schema not in scope.schemas:
                 continue
-            if isinstance(change, RevokeDefault) and is_provider(change.owner.name):
+            if isinstance(change, RevokeDefault) and snapshot.is_provider(change.owner.name):
                 by_creator[change.owner.name][change.grantee.name].add(schema)
             else:
                 schemas_by_role[change.grantee.name].add(schema)

@@ -9,19 +9,18 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Mapping, Set
+from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 from typing import Any
 
 from ...common.patterns import matches_any
 from ...common.privileges import (
-    API_ROLES,
     BOOTSTRAP_OID,
     STORE_SCHEMA,
     is_predefined,
-    is_provider_here,
     is_system_schema,
 )
+from ...common.services import CUSTOMER_GROUPS
 from ...model.desired_state import DesiredState
 from ...model.inheritance import TIMESCALEDB_SCHEMA
 from ...model.policy import DesiredRole, Policy
@@ -120,10 +119,9 @@ def extend_to_cluster(desired: DesiredState, scope: Scope, snapshot: Snapshot) -
         scope: The result of ``compute_scope`` for it.
         snapshot: The roles and schemas, with the facts that ``add_initial_state`` reads.
     """
-    present = {role.name for role in snapshot.roles.values()}
-    providers = {name for name in present if is_provider_here(name, present)}
-    # Someone else grants the admin login what it needs. The API roles have the application's privileges.
-    exempt = (providers - API_ROLES) | {snapshot.ref(oid).name for oid in (BOOTSTRAP_OID, *snapshot.running_as)}
+    providers = {role.name for role in snapshot.roles.values() if snapshot.is_provider(role.name)}
+    # Someone else grants the admin login what it needs.
+    exempt = (providers - CUSTOMER_GROUPS) | {snapshot.ref(oid).name for oid in (BOOTSTRAP_OID, *snapshot.running_as)}
     exact = {}
     for name, role in desired.roles.items():
         if not (role.login_only or is_predefined(name) or name in exempt or name in providers):
@@ -141,7 +139,7 @@ def extend_to_cluster(desired: DesiredState, scope: Scope, snapshot: Snapshot) -
             ignored.add(name)
         elif is_system_schema(name):
             built_in.add(name)
-        elif belongs_to_provider(schema, snapshot, present) or matches_any(name, desired.ignore_schemas):
+        elif belongs_to_provider(schema, snapshot) or matches_any(name, desired.ignore_schemas):
             ignored.add(name)
         elif schema.oid in snapshot.extension_schemas:
             built_in.add(name)
@@ -164,10 +162,11 @@ def extend_to_cluster(desired: DesiredState, scope: Scope, snapshot: Snapshot) -
     )
 
 
-def belongs_to_provider(schema: Schema, snapshot: Snapshot, present: Set[str]) -> bool:
-    """Return whether a cloud service manages a schema. ``present`` has the names of the cluster's roles."""
+def belongs_to_provider(schema: Schema, snapshot: Snapshot) -> bool:
+    """Return whether a cloud service manages a schema."""
+    owner = snapshot.ref(schema.owner).name
     # Several services own public, which holds the application's tables.
-    return schema.name != "public" and is_provider_here(snapshot.ref(schema.owner).name, present)
+    return schema.name != "public" and snapshot.is_provider(owner) and owner not in CUSTOMER_GROUPS
 
 
 def _fill_omitted_keys(role: DesiredRole) -> DesiredRole:

@@ -18,7 +18,8 @@ from ...catalog.objects import query_default_acls, query_objects, query_schemale
 from ...common.driver import Connection
 from ...common.failure import Failure
 from ...common.findings import Finding, join_names
-from ...common.privileges import API_ROLES, KINDS, is_provider_here, is_system_schema
+from ...common.privileges import KINDS, is_system_schema
+from ...common.services import CUSTOMER_GROUPS
 from ...db.commit_status import query_login_access
 from ...db.database import Database
 from ...db.queries import read_together
@@ -150,8 +151,7 @@ def _select_preventable(
     differences: Sequence[Discrepancy], before: Snapshot, triggers: Sequence[str]
 ) -> Iterator[Discrepancy]:
     """Yield the differences other than additions for the objects of an extension or the roles of a cloud provider."""
-    names = {role.name for role in before.roles.values()}
-    providers = {name for name in names - API_ROLES if is_provider_here(name, names)}
+    providers = {role.name for role in before.roles.values() if before.is_provider(role.name)} - CUSTOMER_GROUPS
     for difference in differences:
         # Membership in a provider's group is the provider's doing only if no event trigger can have granted it.
         roles = difference.fact.roles[:1] if triggers else difference.fact.roles

@@ -17,7 +17,6 @@ from dataclasses import replace
 from typing import NamedTuple
 
 from ....common.findings import Finding
-from ....common.privileges import is_provider
 from ....model.changes import Change, GrantDefault, RevokeDefault, SkippedChange
 from ....model.snapshot import RoleRef, Snapshot
 from . import hints
@@ -58,7 +57,7 @@ def authorize_defaults(
             authorized.append(change)
         elif authority.can_become(change.owner.oid):
             authorized.append(replace(change, run_as=change.owner))
-        elif is_provider_default(change):
+        elif is_provider_default(change, state):
             skipped.append(SkippedChange(change, "provider"))
         elif change.optional and keep_optional:
             authorized.append(change)
@@ -72,9 +71,9 @@ def authorize_defaults(
     return AuthorizedDefaults(authorized, denied, list(skipped_owners), skipped)
 
 
-def is_provider_default(change: Change) -> bool:
+def is_provider_default(change: Change, state: Snapshot) -> bool:
     """Return whether a change revokes a default privilege of a provider's role that the manifest does not name."""
-    return isinstance(change, RevokeDefault) and change.optional and is_provider(change.owner.name)
+    return isinstance(change, RevokeDefault) and change.optional and state.is_provider(change.owner.name)
 
 
 def _can_alter_for(owner: RoleRef, state: Snapshot, authority: Authority) -> bool:

@@ -18,7 +18,7 @@ from collections.abc import Iterator, Mapping, Set
 from typing import NamedTuple
 
 from ....common.findings import Finding
-from ....common.privileges import DEFAULT_COVERS, KINDS, PUBLIC, PUBLIC_OID, is_provider
+from ....common.privileges import DEFAULT_COVERS, KINDS, PUBLIC, PUBLIC_OID
 from ....model.changes import DefaultChange, GrantDefault, RevokeDefault
 from ....model.policy import DefaultPrivilegeEntry, Policy
 from ....model.prediction.defaults import Layer, find_layer_acl, read_layers
@@ -173,7 +173,8 @@ class _LayerComparer:
         """Return whether a complete manifest leaves a grantee's undeclared privileges in a layer alone."""
         owner, schema, _kind = layer
         name = self._snapshot.ref(owner).name
-        return self._scope.exempts(grantee, schema) or (is_provider(name) and self._scope.exempts(name, schema))
+        is_providers = self._snapshot.is_provider(name) and self._scope.exempts(name, schema)
+        return is_providers or self._scope.exempts(grantee, schema)
 
     def _compare(self, layer: Layer) -> Iterator[DefaultChange]:
         owner, schema, kind = layer

@@ -15,7 +15,7 @@ from typing import Any, TypeVar
 
 from ....common.findings import Finding
 from ....common.grouping import group_by
-from ....common.privileges import BOOTSTRAP_OID, is_predefined, is_provider
+from ....common.privileges import BOOTSTRAP_OID, is_predefined
 from ....model.desired_state import DesiredState
 from ....model.policy import ATTRIBUTE_DEFAULTS, DesiredMembership, DesiredRole, Policy
 from ....model.records import DirectoryUser
@@ -130,7 +130,7 @@ def _must_be_removed(role: Role, group: str, is_recorded: bool, policy: Policy, 
         return False
     if not role.login and not is_recorded:
         return False
-    if role.oid in snapshot.running_as or role.oid == BOOTSTRAP_OID or is_provider(role.name):
+    if role.oid in snapshot.running_as or role.oid == BOOTSTRAP_OID or snapshot.is_provider(role.name):
         return False
     if is_recorded:
         # The manifest used to name this user, so the pattern *, which stands for all other roles, does not apply.
@@ -158,7 +158,7 @@ def _find_listed_users(policy: Policy, snapshot: Snapshot, with_own_entry: Set[s
     for (group, name), membership in policy.memberships.items():
         if group not in policy.directory_groups or name in with_own_entry:
             continue
-        if is_predefined(name) or is_provider(name):
+        if is_predefined(name) or snapshot.is_provider(name):
             continue
         oid = snapshot.role_oid(name)
         existing = None if oid is None else snapshot.roles[oid]

@@ -18,7 +18,7 @@ from dataclasses import replace
 from typing import Any
 
 from ....common.findings import Finding
-from ....common.privileges import is_built_in_membership, is_predefined, is_provider
+from ....common.privileges import is_built_in_membership, is_predefined
 from ....model.changes import AddMember, MemberChange, RemoveMember
 from ....model.desired_state import DesiredState
 from ....model.memberships import Memberships, is_creator_row, may_have_created
@@ -208,7 +208,7 @@ def _remove_undeclared(
     rows: Sequence[Membership], group: Role, member: Role, policy: Policy, snapshot: Snapshot
 ) -> Iterator[RemoveMember]:
     """Yield the removals for an undeclared membership, if the manifest is complete or mentions either role."""
-    by_group = manages_members(group, policy)
+    by_group = manages_members(group, policy, snapshot)
     claimed = by_group or member.name in policy.member_of
     if not (claimed or policy.complete or group.name in policy.member_lists or member.name in policy.roles):
         return
@@ -225,11 +225,11 @@ def _remove_undeclared(
             yield make_removal(row, snapshot, claimed=claimed, source=source)
 
 
-def manages_members(group: Role, policy: Policy) -> bool:
+def manages_members(group: Role, policy: Policy, snapshot: Snapshot) -> bool:
     """Return whether the manifest lists all members of a group."""
     if group.name in policy.exclusive_groups:
         return True
-    if is_provider(group.name):
+    if snapshot.is_provider(group.name):
         return False  # A profile can name such a role to manage its privileges, which says nothing about its members.
     declared = policy.roles.get(group.name)
     return declared is not None and not declared.login_only and not keeps_omitted(declared, group.oid)

@@ -12,7 +12,6 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common
     is_valid_routine_label,
 )
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.patterns import matches_any
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.privileges import is_provider_here
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.text_checks import CHECKS
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.timestamps import (
     from_microseconds,
@@ -86,10 +85,3 @@ def test_timestamps() -> None:
     assert format_iso_timestamp("-infinity") is None
     for instant in map(from_microseconds, (0, -1, 1234567890123456, -62135596800000000, 253402300799999999)):
         assert CHECKS["timestamp"](format_iso_timestamp(instant)) == instant
-
-
-def test_generic_provider_role_names_are_reserved_only_on_that_provider() -> None:
-    assert not is_provider_here("pgbouncer", {"pgbouncer", "anon"})
-    assert is_provider_here("pgbouncer", {"pgbouncer", "supabase_admin"})
-    assert is_provider_here("rds_superuser", {"rds_superuser"})
-    assert not is_provider_here("pgloader_pg", {"supabase_admin"})

@@ -60,7 +60,6 @@ WRONG: list[tuple[dict[str, Any], str, str]] = [
         "retired in retirements[0]",
     ),
     ({"retirements": [{"role": "pg_monitor"}]}, "retirements[0].role", "belongs to PostgreSQL"),
-    ({"retirements": [{"role": "rdsadmin"}]}, "retirements[0].role", "managed service"),
     ({"retirements": [{"role": "PUBLIC"}]}, "retirements[0].role", "PUBLIC"),
     ({"retirements": [{"role": ""}]}, "retirements[0].role", "empty"),
     ({"retirements": [{}]}, "retirements[0].role", "required"),

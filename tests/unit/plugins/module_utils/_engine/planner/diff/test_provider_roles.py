@@ -19,6 +19,7 @@ ROLES = ("anon", "authenticated", "service_role", "dashboard_user", "rds_superus
 @pytest.fixture
 def world() -> World:
     world = World()
+    world.role("supabase_admin", superuser=True)
     world.table("s", "t", "o", *((role, "DELETE", "o") for role in ROLES))
     return world
 

@@ -13,8 +13,10 @@ from __future__ import annotations
 
 import os
 import re
+import shutil
 import signal
 from collections.abc import Callable, Iterable, Iterator
+from contextlib import ExitStack
 from pathlib import Path
 from typing import Any
 
@@ -22,10 +24,11 @@ import pytest
 from psycopg import sql
 
 from tests.support import faults, servers
-from tests.support.harness import Cluster, Database, Runner
+from tests.support.harness import Cluster, Database, Runner, start_another_server
 from tests.support.other_databases import Others, Session
 from tests.support.output_files import OutputFiles
 from tests.support.selection import derive_number
+from tests.support.services import Imitation, imitate
 
 _clusters: dict[int, Cluster] = {}
 
@@ -157,6 +160,24 @@ def db(server: Cluster, runner: Runner) -> Iterator[Database]:
     database = Database(server, runner)
     yield database
     database.close()
+
+
+@pytest.fixture
+def service(server: Cluster, runner: Runner) -> Iterator[Callable[[Imitation], Database]]:
+    """Return a function that starts an imitation of a managed service, with a database that ``master`` owns."""
+    if not shutil.which("cc"):
+        pytest.skip("a managed service cannot be imitated without a C compiler (cc)")
+    with ExitStack() as stack:
+
+        def start(imitation: Imitation) -> Database:
+            cluster = stack.enter_context(start_another_server(server.version))
+            imitate(cluster.server, imitation)
+            database = Database(cluster, runner)
+            stack.callback(database.disconnect)
+            database.sql(f"ALTER DATABASE {database.name} OWNER TO master; ALTER DATABASE postgres OWNER TO master")
+            return database
+
+        yield start
 
 
 @pytest.fixture(params=[pytest.param("superuser", marks=pytest.mark.slow(ci=False)), "createrole"])

@@ -4,7 +4,7 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Make a reviewer's snapshot describe the session in which the admin login will apply the plan.
+"""Make a snapshot, even a reviewer's, describe the session in which the admin login will apply the plan.
 
 A plan depends on the role that runs it: that role owns new schemas, administers new roles, is protected from lockout,
 and determines the grantors, the SET ROLE statements and the default privileges that can be changed. The planner reads
@@ -67,13 +67,22 @@ def find_login_problem(connection: Connection, admin: AdminLogin) -> Finding | N
 
 
 def assume_admin_login(connection: Connection, snapshot: Snapshot, admin: AdminLogin | None) -> Snapshot:
-    """Return a snapshot from ``read_cluster`` as the admin login would have read it, or unchanged if there is none.
+    """Return a snapshot from ``read_cluster`` as the admin login would have read it, with ``service_admin`` set.
+
+    ``admin`` is None if the admin login itself is connected.
 
     Raises:
         Failure: The admin login or its ``session_role`` does not exist, or it cannot switch to that role.
     """
-    if admin is None:
-        return snapshot
+    if admin is not None:
+        snapshot = _replace_reviewer(connection, snapshot, admin)
+    server = snapshot.server
+    if snapshot.service is not None and Memberships(snapshot).is_service_admin(server.current_user):
+        return replace(snapshot, server=replace(server, service_admin=server.current_user))
+    return snapshot
+
+
+def _replace_reviewer(connection: Connection, snapshot: Snapshot, admin: AdminLogin) -> Snapshot:
     login = _find_role(snapshot, admin.name, "plan_for")
     current_user = _find_role(snapshot, admin.current_user, "session_role")
     if not snapshot.roles[login].superuser and current_user not in Memberships(snapshot).find_settable(login):

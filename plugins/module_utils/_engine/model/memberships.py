@@ -91,6 +91,17 @@ class Memberships:
         """Return the role and all groups that it is a direct or indirect member of (is_member_of_role)."""
         return self._reach(role, "member").keys()
 
+    def is_service_admin(self, role: int) -> bool:
+        """Return whether a role has CREATEROLE, and is in the admin group of a service that waives ADMIN OPTION.
+
+        Only public catalogs decide this, so a reviewer gets the same answer.
+        """
+        service = self._state.service
+        attributes = self._state.roles[role]
+        if service is None or not service.has_service_admins or attributes.superuser or not attributes.createrole:
+            return False
+        return self._state.role_oid(service.admin_group) in self.find_groups(role)
+
     def find_chains(self, role: int) -> dict[int, MembershipChain]:
         """Return a chain to each role whose privileges a role can use, including itself.
 

@@ -367,6 +367,7 @@ class Server:
         can_read_hba: Whether the connected role can read ``pg_hba_file_rules``.
         lock_table: The size of the shared lock table.
         reviewer: The connected login, if ``session_user`` and ``current_user`` are those of the ``plan_for`` option.
+        service_admin: The OID of the admin login, if it was a service admin when the snapshot was read.
     """
 
     version: int
@@ -385,6 +386,12 @@ class Server:
     can_read_hba: bool = False
     lock_table: LockTable = field(default_factory=LockTable)
     reviewer: str | None = None
+    service_admin: int | None = None
+
+    @property
+    def is_service_admin(self) -> bool:
+        """Whether statements run as a service admin, which may do more to roles than the catalogs say."""
+        return self.service_admin == self.current_user
 
     @property
     def checks_ownership(self) -> bool:

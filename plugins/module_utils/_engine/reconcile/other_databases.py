@@ -21,7 +21,7 @@ from ..catalog.cluster import read_cluster
 from ..catalog.dependencies import read_role_dependencies
 from ..catalog.event_triggers import naming_event_triggers
 from ..catalog.owners import read_shared_objects, read_subscribed_tables
-from ..common.failure import Failure
+from ..common.failure import Failure, as_failure
 from ..common.findings import Finding
 from ..common.grouping import select
 from ..db.advisory_lock import acquire_advisory_lock
@@ -29,7 +29,7 @@ from ..db.commit import commit
 from ..db.database import Database
 from ..db.queries import fetch
 from ..db.send import concurrent_update, run_plan
-from ..model.changes import Change, DropOwned, DropRole, Plan, ReassignOwned
+from ..model.changes import Change, DropOwned, DropRole, Plan, ReassignOwned, TransientMembership
 from ..model.dependencies import group_by_role
 from ..model.policy import Policy
 from ..model.snapshot import RoleRef, Snapshot
@@ -109,7 +109,15 @@ def _run_and_verify(
     count = other.journal.activity.count_statement
     with verifying_shared_transfers(other, proposal, database), naming_event_triggers(other):
         run_watched(other, current, all_changes, database, lambda: run_plan(other.connection, sql, {}, count))
-    _check_nothing_remains(_read_dependencies(other, database, roles, policy), proposal.plan)
+    after = _read_dependencies(other, database, roles, policy)
+    _check_nothing_remains(after, proposal.plan)
+    # A service may ignore the REVOKE, and the retired role's groups could change how the admin login authenticates.
+    joined = {(change.role.oid, change.member.oid) for change in select(changes, TransientMembership)}
+    for row in set(after.memberships).difference(current.memberships):
+        if (row.group, row.member) in joined:
+            message = f'the server did not revoke the admin login\'s membership in "{after.ref(row.group).name}"'
+            hint = "Declare that membership and apply it, before you retire the role."
+            raise as_failure([Finding(message=message, hint=hint, code="not_converged")])
 
 
 @contextmanager

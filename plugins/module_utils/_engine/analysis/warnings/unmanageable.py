@@ -63,6 +63,8 @@ def warn_about_unmanageable_roles(
     admin = before.roles[before.server.current_user]
     if before.server.version < 16 or admin.superuser or not admin.createrole or not desired.part.has_roles:
         return []
+    if before.server.is_service_admin:
+        return []
 
     # A record follows its membership to another grantor only if it came from another cluster.
     pinned = {(record.group, record.member) for record in temporary if record.grantors and not record.restored}

@@ -96,6 +96,7 @@ class RemoveMember(_MembershipChange):
         late: A sort key that postpones the revocation for as long as the admin login needs the membership.
         temporary: Whether the membership was granted as temporary access.
         settable: Whether the membership has the SET option (PostgreSQL 16 and later).
+        names_grantor: Whether the statement has GRANTED BY. A service admin must not name the bootstrap superuser.
     """
 
     group: RoleRef
@@ -115,6 +116,7 @@ class RemoveMember(_MembershipChange):
     settable: bool = field(default=False, compare=False)
     source: str = ""
     database: str | None = None
+    names_grantor: bool = True
 
     result_name = "revoke_membership"
     only_adds = False

@@ -70,10 +70,11 @@ def _rank_removal(change: RemoveMember) -> tuple[Any, ...]:
 def find_default_grantor(snapshot: Snapshot) -> int:
     """Return the grantor that a GRANT without GRANTED BY records, provided that the admin login may grant the group.
 
-    PostgreSQL 16 and later record the bootstrap superuser for every superuser.
+    PostgreSQL 16 and later record the bootstrap superuser for every superuser. The same is assumed for a service
+    admin, and ``reconcile/apply/service_admin.py`` accepts the alternatives.
     """
     current_user = snapshot.server.current_user
-    if snapshot.server.version >= 16 and snapshot.roles[current_user].superuser:
+    if snapshot.server.version >= 16 and (snapshot.roles[current_user].superuser or snapshot.server.is_service_admin):
         return BOOTSTRAP_OID
     return current_user
 

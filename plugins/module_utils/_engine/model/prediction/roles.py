@@ -41,10 +41,11 @@ def apply_role_changes(snapshot: Snapshot, changes: Iterable[Change]) -> Snapsho
 def _list_creator_rows(role: int, snapshot: Snapshot) -> Iterator[Membership]:
     """Yield the memberships that a non-superuser receives in a role that it creates (CreateRole in user.c).
 
-    On PostgreSQL 16 and later, these are ADMIN OPTION and whatever createrole_self_grant specifies.
+    On PostgreSQL 16 and later, these are ADMIN OPTION and whatever createrole_self_grant specifies. A service admin
+    may get none, so no plan relies on them.
     """
     creator = snapshot.server.current_user
-    if snapshot.server.version < 16 or snapshot.roles[creator].superuser:
+    if snapshot.server.version < 16 or snapshot.roles[creator].superuser or snapshot.server.is_service_admin:
         return
     yield Membership(role, creator, grantor=BOOTSTRAP_OID, admin=True, inherit=False, set=False)
     options = snapshot.server.self_grant

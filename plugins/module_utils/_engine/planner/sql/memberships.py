@@ -41,7 +41,7 @@ def compose_membership_revokes(changes: Sequence[RemoveMember]) -> Iterator[Stat
         if change.option:
             template = f"REVOKE {change.option.upper()} OPTION FOR {{}} FROM {{}}"
         statement = compose(template, change.group, change.member)
-        yield Statement.of(_add_grantor(statement, change.grantor), (change,))
+        yield Statement.of(_add_grantor(statement, change.grantor if change.names_grantor else None), (change,))
 
 
 def _get_form(change: AddMember) -> _Form:

@@ -16,7 +16,7 @@ from ...catalog.event_triggers import naming_event_triggers
 from ...catalog.owners import read_owned_objects
 from ...common.grouping import select
 from ...db.database import Database
-from ...db.send import concurrent_update, run_plan
+from ...db.send import concurrent_update, run_plan, send
 from ...model.changes import Change, ReassignOwned
 from ...model.dependencies import OWNER
 from ...model.object_id import ObjectId
@@ -28,6 +28,7 @@ from ..other_databases import clean_up_database, open_transaction_in, verifying_
 from ..progress import Progress
 from ..proposal import Proposal
 from .passwords import compose_password_statements
+from .service_admin import DISABLE_SELF_GRANT, explain_refusal
 from .sessions import run_watched
 
 
@@ -57,14 +58,18 @@ def apply_plan(db: Database, proposal: Proposal, outcome: Outcome, progress: Pro
     for database, sql in sql_by_database.items():
         if database is not None:
             progress.start("other_databases")
-            with explain_lock_exhaustion(outcome.locks, database, lock_table):
+            refusal = explain_refusal(snapshot, outcome.statements)
+            with refusal, explain_lock_exhaustion(outcome.locks, database, lock_table):
                 warnings += clean_up_database(db, database, sql, proposal, progress)
             db.journal.signals.resume()
 
     progress.start("apply")
+    if snapshot.server.is_service_admin and snapshot.server.self_grant:
+        send(db.connection, [DISABLE_SELF_GRANT])
     with ExitStack() as stack:
         stack.enter_context(verifying_shared_transfers(db, proposal, None))
         # Each of these adds its diagnosis to a failed statement's error.
+        stack.enter_context(explain_refusal(snapshot, outcome.statements))
         stack.enter_context(naming_event_triggers(db))
         stack.enter_context(explain_lock_exhaustion(outcome.locks, None, lock_table))
         stack.enter_context(explain_acl_overflow(changes, snapshot))

@@ -16,7 +16,7 @@ from ...catalog.cluster import read_cluster
 from ...catalog.event_triggers import query_event_triggers
 from ...catalog.objects import query_default_acls, query_objects, query_schemaless_objects
 from ...common.driver import Connection
-from ...common.failure import Failure
+from ...common.failure import Failure, as_failure
 from ...common.findings import Finding, join_names
 from ...common.privileges import KINDS, is_system_schema
 from ...common.services import CUSTOMER_GROUPS
@@ -31,12 +31,14 @@ from ...model.prediction.comparison import CatalogFact, Discrepancy, compare_sna
 from ...model.snapshot import Snapshot
 from ...model.statement import Statement
 from ...output.outcome import Outcome
+from ...planner.checks.self_protection import check_admin_authentication
 from ...planner.sql.digest import list_schema_wide_changes
 from ..goals import Goal
 from ..other_databases import open_transaction_in
 from ..progress import Progress
 from ..proposal import Proposal
-from ..validate.assessment import Assessment
+from ..validate.assessment import Assessment, compare_authentication
+from .service_admin import REFUSAL_HINT, hide_tolerated_differences, report_ignored_statements
 
 
 def verify_plan(
@@ -77,6 +79,11 @@ def verify_plan(
 
     actual = _read_catalogs(db.connection, predicted)
     _check_schema_wide_statements(before, actual, outcome.statements)
+    if before.server.is_service_admin and before.server.version >= 16:
+        # The plan has not predicted a creator's memberships, which can lead to rds_iam.
+        if lockout := check_admin_authentication(compare_authentication(db.connection, before, actual), actual):
+            raise as_failure(lockout, plan=list(outcome.sql))
+        actual = hide_tolerated_differences(before, predicted, actual)
     differences = compare_snapshots(predicted, actual)
     if not differences:
         return outcome
@@ -84,6 +91,10 @@ def verify_plan(
     triggered = _identify(differences) - _find_concurrent_changes(db, before, predicted) if triggers else set()
     rejected, unplanned = _attribute(differences, before, predicted, triggered)
     rejected += goal.select_fatal(_select_preventable(unplanned, before, triggers))
+    if rejected and before.server.is_service_admin and not triggers:
+        if ignored := report_ignored_statements(rejected, outcome.statements):
+            raise as_failure(ignored, plan=list(outcome.sql))
+        raise _describe_failure(rejected, triggers, outcome.sql).with_hint(REFUSAL_HINT)
     if rejected:
         raise _describe_failure(rejected, triggers, outcome.sql)
     if not unplanned:
@@ -152,6 +163,8 @@ def _select_preventable(
 ) -> Iterator[Discrepancy]:
     """Yield the differences other than additions for the objects of an extension or the roles of a cloud provider."""
     providers = {role.name for role in before.roles.values() if before.is_provider(role.name)} - CUSTOMER_GROUPS
+    if before.server.is_service_admin:
+        providers.clear()  # Its plan already rests on assumptions, so nothing further is taken on trust.
     for difference in differences:
         # Membership in a provider's group is the provider's doing only if no event trigger can have granted it.
         roles = difference.fact.roles[:1] if triggers else difference.fact.roles

@@ -13,6 +13,7 @@ from dataclasses import replace
 from functools import cached_property
 
 from ....access.grants import Grants
+from ....common.privileges import BOOTSTRAP_OID
 from ....model.changes import AddMember, Change, Grant, RemoveMember, TransientUsage
 from ....model.memberships import Memberships
 from ....model.prediction.predict import predict
@@ -84,7 +85,18 @@ class Authority(Memberships):
             return True
         if role == group:
             return False
+        if self._is_assumed_admin(role, group):
+            return True
         return any(self.find_admin_rows(member, group) for member in self.find_groups(role))
+
+    def find_best_admin(self, role: int, group: int) -> int | None:
+        grantor = super().find_best_admin(role, group)
+        if grantor is None and self._is_assumed_admin(role, group):
+            return BOOTSTRAP_OID
+        return grantor
+
+    def _is_assumed_admin(self, role: int, group: int) -> bool:
+        return role == self._state.server.service_admin and not self.is_superuser(group)
 
     def has_ordinary_admin(self, group: int) -> bool:
         """Return whether any role other than a superuser has ADMIN OPTION on a group."""

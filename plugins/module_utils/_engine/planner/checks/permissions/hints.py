@@ -147,7 +147,7 @@ def suggest_membership(admin: RoleRef, group: RoleRef, option: str, state: Snaps
 def _suggest_membership_in_new_role(admin: RoleRef, group: RoleRef, option: str, state: Snapshot) -> Remedy:
     """Return a hint for a group that the plan creates, and that therefore cannot be granted in advance."""
     entry = f'"{admin.name}" as a member of "{group.name}" in memberships'
-    if state.server.version < 16:
+    if state.server.version < 16 or state.server.is_service_admin:
         return Remedy(advice=f"Declare {entry}.")
     # A session keeps the settings of the role that logged in, even after SET ROLE.
     login = state.ref(state.server.session_user)

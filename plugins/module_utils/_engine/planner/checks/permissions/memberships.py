@@ -23,7 +23,7 @@ from ....common.remedies import (
     Remedy,
 )
 from ....model.changes import AddMember, Change, RemoveMember
-from ....model.prediction.memberships import sort_into_phases
+from ....model.prediction.memberships import find_default_grantor, sort_into_phases
 from ....model.snapshot import RoleRef, Snapshot
 from ...sql.memberships import compose_membership_revokes
 from . import hints
@@ -91,7 +91,7 @@ def _authorize_grants(changes: list[AddMember], state: Snapshot, authority: Auth
 def _name_grantor(change: AddMember, state: Snapshot, authority: Authority) -> AddMember:
     """Add GRANTED BY if the ADMIN OPTION comes from a group that the admin login joins earlier in the plan."""
     admin = state.server.current_user
-    if change.grantor or state.server.version < 16 or admin == BOOTSTRAP_OID:
+    if change.grantor or state.server.version < 16 or find_default_grantor(state) == BOOTSTRAP_OID:
         return change
     grantor = authority.find_first_admin(authority.find_inherited(admin), change.group.oid)
     if grantor is None or grantor == admin:
@@ -125,7 +125,8 @@ def _check_change(change: AddMember | RemoveMember, state: Snapshot, authority: 
         return None  # The admin login creates the group, and so administers it.
 
     admin = state.ref(state.server.current_user)
-    if change.grantor and not authority.has_privileges_of(admin.oid, change.grantor.oid):
+    names_grantor = isinstance(change, AddMember) or change.names_grantor
+    if change.grantor and names_grantor and not authority.has_privileges_of(admin.oid, change.grantor.oid):
         return _report_other_grantor(change, change.grantor, state, authority)
     if authority.is_superuser(group.oid):
         message = f'only a superuser can {_get_verb(change)} membership in the superuser role "{group.name}"'

@@ -27,7 +27,7 @@ def check_setting_permissions(changes: Iterable[Change], state: Snapshot) -> lis
     """Return the changes to parameters that the admin login cannot set or reset.
 
     Any role can set parameters with the context ``user``. The others require a superuser or the SET privilege on
-    the parameter (validate_option_array_item in guc.c).
+    the parameter (validate_option_array_item in guc.c). A service admin is assumed to have that privilege.
     """
     if state.roles[state.server.current_user].superuser:
         return []
@@ -38,6 +38,10 @@ def check_setting_permissions(changes: Iterable[Change], state: Snapshot) -> lis
             continue  # Not even a superuser can set it. planner/diff/roles/settings.py reports that.
         setting = state.settings.get(name)
         if setting is not None and (setting.context == "user" or setting.granted):
+            continue
+        # Any login can give itself a parameter of a library that is not loaded. If the service refused to reset that,
+        # the login could block every apply, so it stays a leftover.
+        if state.server.is_service_admin and (setting is not None or change.value is not None):
             continue
         denied.append(hints.DeniedChange(change, _report_denied(change, state, is_known=setting is not None)))
     return denied

@@ -46,7 +46,7 @@ def choose_grantors(changes: Sequence[Change], snapshot: Snapshot, retiring: Set
     if snapshot.server.version < 16 or not (removals or additions or retiring):
         return list(changes)
 
-    if find_default_grantor(snapshot) != BOOTSTRAP_OID:
+    if not snapshot.roles[snapshot.server.current_user].superuser:
         # Only a superuser can revoke what a superuser granted, but DROP ROLE removes the row whoever runs it.
         removals = [change for change in removals if not _can_be_left_to_drop_role(change, retiring)]
     kept, orphaned = _split_rows(removals, additions, snapshot, retiring)
@@ -94,6 +94,10 @@ def _split_rows(
     # An admin whose own row is orphaned can remain a grantor, because that row is replaced first.
     admins = {(row.group, row.member) for row in rows if row.admin}
     admins |= {edge for edge, change in additions.items() if change.options.get("admin")}
+    if snapshot.server.is_service_admin:
+        # The service may have recorded a grantor that never had ADMIN OPTION, and therefore cannot lose it.
+        holders = {(row.group, row.member) for row in snapshot.memberships if row.admin}
+        admins |= {(row.group, row.grantor) for row in rows if row.grantor not in retiring} - holders
     kept: dict[Edge, list[Membership]] = defaultdict(list)
     orphaned: dict[Edge, list[Membership]] = defaultdict(list)
     for row in rows:
@@ -159,6 +163,12 @@ def _assign_grantor(
         if member.createrole and any(row.automatic for row in rows):
             # Mirror createrole_self_grant. A superuser's GRANT would modify the row that CREATE ROLE made.
             grantor = member.oid
+        if rows and snapshot.server.is_service_admin:
+            # Without GRANTED BY, some services would modify an existing row, and others would add one.
+            inherited = memberships.find_inherited(snapshot.server.current_user)
+            eligible = [row.grantor for row in rows if row.grantor in inherited]
+            eligible += [role for role in inherited if (group, role) in admins]
+            grantor = eligible[0] if eligible else grantor
     else:
         inherited = memberships.find_inherited(default)
         eligible = [role for role in inherited if role == BOOTSTRAP_OID or (group, role) in admins]

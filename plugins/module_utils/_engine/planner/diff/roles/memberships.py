@@ -18,7 +18,7 @@ from dataclasses import replace
 from typing import Any
 
 from ....common.findings import Finding
-from ....common.privileges import is_built_in_membership, is_predefined
+from ....common.privileges import BOOTSTRAP_OID, is_built_in_membership, is_predefined
 from ....model.changes import AddMember, MemberChange, RemoveMember
 from ....model.desired_state import DesiredState
 from ....model.memberships import Memberships, is_creator_row, may_have_created
@@ -249,4 +249,5 @@ def make_removal(row: Membership, snapshot: Snapshot, **fields: Any) -> RemoveMe
     grantor = None
     if grantor_oid is not None:
         grantor = snapshot.ref(grantor_oid)
+    fields["names_grantor"] = not (grantor_oid == BOOTSTRAP_OID and snapshot.server.is_service_admin)
     return RemoveMember(snapshot.ref(row.group), snapshot.ref(row.member), grantor, settable=bool(row.set), **fields)

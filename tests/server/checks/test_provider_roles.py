@@ -1,0 +1,85 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Tell a provider's roles and privileges from the customer's."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import Any
+
+import pytest
+
+from tests.support.harness import Database, Result
+from tests.support.services import NEON, RDS, STOCK_BEHAVIOR, Imitation
+
+Service = Callable[[Imitation], Database]
+
+
+def run_complete(db: Database, cluster: dict[str, Any], own: dict[str, Any], **options: Any) -> Result:
+    result = db.reconcile(
+        {**cluster, "complete": True}, databases={db.name: own}, exclude_databases=["postgres"], **options
+    )
+    assert not result.failed, result.msg
+    return result
+
+
+def list_roles(result: Result, code: str) -> set[str]:
+    return {name for finding in result.find_findings(code) for name in finding["roles"]}
+
+
+@pytest.mark.parametrize(("imitation", "undeclared"), [(STOCK_BEHAVIOR, set()), (RDS, {"replication"})])
+def test_common_name_counts_only_on_its_service(service: Service, imitation: Imitation, undeclared: set[str]) -> None:
+    db = service(imitation)
+    db.sql("CREATE ROLE replication LOGIN; CREATE ROLE pgbouncer LOGIN; CREATE ROLE supabase_admin")
+    result = run_complete(db, {"ignore_roles": ["master"]}, {})
+    assert list_roles(result, "roles_undeclared") == {"pgbouncer", *undeclared}
+    db.reconcile("retirements: [{role: replication}]")
+    assert ("replication" in db.roles()) == (not undeclared)
+
+
+@pytest.mark.parametrize("exists", [False, True])
+@pytest.mark.parametrize("role", [{"name": "rdstopmgr", "login": True}, {"name": "supabase_admin", "superuser": True}])
+def test_manifest_cannot_pose_as_the_provider(db: Database, role: dict[str, Any], exists: bool) -> None:
+    if exists:
+        db.converge({"roles": [{"name": role["name"]}]})
+    assert [each["role"] for each in db.fails({"roles": [role]}, "manifest_invalid").problems] == [role["name"]]
+
+
+@pytest.mark.parametrize(
+    "access",
+    [
+        "GRANT SELECT ON s.t TO rds_iam",
+        "GRANT SELECT ON pg_authid TO rds_iam",
+        "GRANT pg_read_all_data TO rds_iam",
+        "GRANT CREATE ON SCHEMA public TO rds_iam",
+        "ALTER DEFAULT PRIVILEGES GRANT SELECT ON TABLES TO rds_iam",
+    ],
+)
+def test_access_of_a_marker_group_is_drift_and_is_exported(db: Database, admin_login: Any, access: str) -> None:
+    db.sql("CREATE ROLE rds_iam; CREATE SCHEMA s CREATE TABLE t ()", access)
+    login = admin_login()
+    result = run_complete(db, {}, {"schemas": [{"name": "s"}]}, **login)
+    assert (result.sql, list_roles(result, "access_undeclared")) == ([], {"rds_iam"})
+    export = db.run_export(databases=["*"], exclude_databases=["postgres"], **login)
+    result = run_complete(db, export.manifest, export.databases[db.name]["manifest"], **login)
+    assert (export.manifest["complete"], result.sql, list_roles(result, "access_undeclared")) == (True, [], set())
+
+
+def test_default_privileges_of_neon_are_not_leftovers(service: Service) -> None:
+    db = service(NEON)
+    db.connect("cloud_admin").execute("ALTER DEFAULT PRIVILEGES IN SCHEMA public GRANT ALL ON TABLES TO neon_superuser")
+    result = db.changes_nothing("schemas: [{name: public}]", login_user="master")
+    assert {each["role"] for each in result.find_skipped(reason="provider")} == {"neon_superuser"}
+
+
+def test_grant_on_a_providers_database_is_skipped_only_if_public_has_it(service: Service) -> None:
+    db = service(NEON)
+    db.sql(
+        f"CREATE ROLE reader; ALTER DATABASE {db.name} OWNER TO cloud_admin; GRANT CONNECT ON DATABASE {db.name} TO neon_superuser"
+    )
+    manifest = "grants: [{role: reader, privileges: CONNECT, object: {type: database}}]"
+    assert db.changes_nothing(manifest, login_user="master").find_skipped(reason="provider", role="reader")
+    db.sql(f"REVOKE CONNECT ON DATABASE {db.name} FROM PUBLIC")
+    db.fails(manifest, "insufficient_privilege", login_user="master")

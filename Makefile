@@ -15,7 +15,7 @@ BENCH_PART ?=
 export BENCH_PG BENCH_ROUNDS BENCH_SHAPES BENCH_SIZES BENCH_TOOLS
 
 .PHONY: help test test-rest test-all coverage lint units sanity playbooks server-tests generate mutants faults load fuzz bench docs build \
-	ansible-devel dev demo demo-server screenshot update-tools clean
+	ansible-devel dev demo demo-server screenshot try-service update-tools clean
 
 help:
 	@echo "make test          run the linters, the unit tests and the smoke tests, in about ten minutes (JOBS=2)"
@@ -42,6 +42,7 @@ help:
 	@echo "make faults        interrupt a run at every statement (PG=16,18)"
 	@echo "make load          start many runs concurrently (PG=16,18 LOAD_ROUNDS=40)"
 	@echo "make fuzz          test with random input (FUZZ_EXAMPLES=12000)"
+	@echo "make try-service   run the everyday jobs on the disposable server in PGHOST (DISPOSABLE=its host)"
 	@echo "make bench         measure whole plays and other tools (BENCH_PART=shapes BENCH_SHAPES=tenants:500)"
 
 test:
@@ -83,6 +84,10 @@ fuzz: dev
 
 bench: dev
 	@PYTHONPATH=tools $(BIN)/python -m benchmarks.bench $(BENCH_PART)
+
+try-service: dev
+	@PATH="$(abspath $(BIN)):$$PATH" ANSIBLE_COLLECTIONS_PATH="$$($(PYTHON) tools/tree.py)" \
+		$(BIN)/python -B tests/integration/targets/managed_service/lifecycle.py
 
 update-tools:
 	@$(PYTHON) tools/update.py

@@ -68,6 +68,7 @@ IN_PARALLEL = ("--numprocesses", "auto", "--maxprocesses", "4", "--dist", "works
 
 #: The integration targets of `make test-rest`. `make test-all` runs every target.
 CI_TARGETS = (
+    "managed_service",
     "pg_access_info",
     "pg_role_export",
     "pg_role_reconcile",

@@ -16,7 +16,7 @@ clusters:
     manifest: [access/cluster.yml, access/pipeline.yml]
     databases: access/databases
     # The drift check fails for any database that is neither listed here nor has a file in that directory.
-    exclude_databases: [postgres, access_state]
+    exclude_databases: [access_state]
     # For runs by hand, --check saves its plan here. The pipelines pass a plan's digest instead.
     plan: access.plan
     # The login of each GitHub or GitLab user who requests temporary access.

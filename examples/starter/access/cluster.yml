@@ -18,5 +18,9 @@ roles:
   - {name: oncall}
   - {name: carol, login: true, member_of: oncall}
 
+# The admin login has to act as the roles that own or create tables.
+memberships:
+  - {role: [shop_owner, shop_migrations, warehouse_owner, etl], members: access_admin}
+
 assertions:
   - {role: analysts, may_not: write}

@@ -19,5 +19,5 @@ WHERE deptype = 'o' AND NOT rolsuper AND NOT pg_has_role(refobjid, 'USAGE')
 UNION
 SELECT format('GRANT CONNECT ON DATABASE %I TO %I WITH GRANT OPTION;', datname, current_user)
 FROM pg_database JOIN pg_roles ON pg_roles.oid = datdba
-WHERE rolsuper AND NOT datistemplate AND datname <> 'postgres' AND NOT has_database_privilege(datname, 'CONNECT WITH GRANT OPTION')
+WHERE rolsuper AND NOT datistemplate AND NOT has_database_privilege(datname, 'CONNECT WITH GRANT OPTION')
 ORDER BY 1;

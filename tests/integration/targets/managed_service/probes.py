@@ -29,7 +29,7 @@ _PROBES = {
     "GRANTED BY the admin": f"{_GRANT} GRANTED BY CURRENT_USER; {_ROWS}",
     # The creator's membership goes with the creator.
     "Managing a role without ADMIN OPTION": (
-        "CREATE ROLE probe_creator CREATEROLE; GRANT probe_creator TO CURRENT_USER; SET LOCAL ROLE probe_creator;"
+        "CREATE ROLE probe_creator CREATEROLE; GRANT probe_creator TO SESSION_USER; SET LOCAL ROLE probe_creator;"
         f"{_ROLES}; SET LOCAL ROLE NONE; DROP ROLE probe_creator; GRANT probe_group TO probe_member;"
         "ALTER ROLE probe_member CONNECTION LIMIT 1; DROP ROLE probe_group"
     ),

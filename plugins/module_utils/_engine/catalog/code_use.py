@@ -80,7 +80,7 @@ CROSS JOIN LATERAL (SELECT {SOURCES} OFFSET 0) AS s(sources)
 LEFT JOIN pg_depend AS d ON {MENTIONS} AND d.refobjid <> c.oid
 LEFT JOIN pg_class AS t ON t.oid = d.refobjid
 LEFT JOIN pg_attribute AS a ON a.attrelid = t.oid AND a.attnum = d.refobjsubid AND d.refobjsubid > 0
-WHERE c.relkind = 'v' AND c.oid >= 16384
+WHERE c.relkind = 'v' AND c.oid >= 16384 AND c.relpersistence <> 't'
 GROUP BY c.oid, i.events
 """
 

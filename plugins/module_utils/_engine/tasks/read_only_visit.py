@@ -15,6 +15,7 @@ from dataclasses import replace
 from ..catalog.cluster import read_identity
 from ..catalog.databases import ListedDatabase, check_destination
 from ..common.failure import Failure
+from ..db.blockers import name_read_blockers
 from ..db.connection import get_address
 from ..db.database import Database
 from ..model.snapshot import Identity
@@ -34,7 +35,10 @@ def visit_read_only(db: Database, store: Store, cluster: Identity, database: Lis
         with db.connect_to(database.name) as connected, store.serving(connected, expected):
             reached = read_identity(connected)
             check_destination(reached.system_identifier, reached.database_oid, expected)
-            yield replace(connected, address=get_address(connected.connection))
+            try:
+                yield replace(connected, address=get_address(connected.connection))
+            except Failure as failure:
+                raise name_read_blockers(failure, connected) from None
     except Failure as failure:
         raise failure.in_database(database.name) from None
     finally:

@@ -23,6 +23,7 @@ _PHASES = {
     "apply": "applying the plan",
     "verify": "verifying the plan",
     "commit": "committing",
+    "synchronous_commit": "committing, which waits for a synchronous standby",
     "export": "building the manifest",
     "result": "preparing the result",
 }

@@ -82,6 +82,8 @@ def clean_up_database(
         with open_transaction_in(db, database, read_only=False) as other:
             acquire_advisory_lock(other)
             _run_and_verify(other, database, sql, changes, proposal)
+            if proposal.inspection.snapshot.server.synchronous:
+                progress.start("synchronous_commit")
             commit_warnings = commit(other, changed=True)
     except Failure as failure:
         raise failure.in_database(database) from None

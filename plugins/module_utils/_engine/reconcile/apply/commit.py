@@ -55,7 +55,7 @@ def commit_plan(
     Raises:
         Failure: The transaction was not committed, or its outcome is unknown.
     """
-    progress.start("commit")
+    progress.start("synchronous_commit" if outcome.server.synchronous else "commit")
     plan = proposal.plan
     write = None
     if plan.state_changes:

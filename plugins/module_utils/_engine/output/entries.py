@@ -57,7 +57,9 @@ def list_entries(
     ]
     rows = _list_rows(others, inventory, complete=complete, counted=counted)
     if reopened:
-        rows.append(Row("+", "can log in again, with its existing access:", 1))
+        rows.append(
+            Row("+", "can log in again (after login: false, it needs a new password), with its existing access:", 1)
+        )
         rows += _list_rows(reopened, inventory, complete=complete, counted=counted)
     return rows
 

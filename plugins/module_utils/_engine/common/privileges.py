@@ -163,6 +163,10 @@ DEFAULT_ACL_KINDS: Mapping[str, str] = {kind.default_acl: kind.name for kind in 
 STORE_SCHEMA = "role_reconcile"
 
 
+#: The predefined roles for the server's files and programs, each of which can lead to superuser access.
+SERVER_ACCESS_ROLES = frozenset({"pg_execute_server_program", "pg_read_server_files", "pg_write_server_files"})
+
+
 def is_predefined(role: str) -> bool:
     """Return whether a role name has the prefix ``pg_``, which PostgreSQL reserves for predefined roles."""
     return role.startswith("pg_")

@@ -11,8 +11,10 @@ from __future__ import annotations
 from collections.abc import Iterable
 from dataclasses import replace
 
+from ...common.privileges import SERVER_ACCESS_ROLES
 from ...model.changes import RemoveMember, Revoke, RevokeDefault, SkippedChange
 from ...model.desired_state import DesiredState
+from ...model.memberships import Memberships
 from ...model.snapshot import Snapshot
 from .filters import SECRET_SETTING
 from .scope import Scope
@@ -29,6 +31,7 @@ def mark_drift(
     Every skipped removal of access is drift unless a rule here accepts it, so a new reason to skip one cannot hide it.
     """
     synchronized = {member for _group, member in desired.synchronized}
+    memberships = Memberships(snapshot)
     marked = []
     backlog: list[Revoke | RevokeDefault] = []
     for item in skipped:
@@ -40,7 +43,7 @@ def mark_drift(
             is_external = group in desired.roles and desired.roles[group].external
             if (group, member) in desired.synchronized or (is_external and member in synchronized):
                 continue  # The task that reads the directory manages it.
-            if member not in scope.exempt:
+            if member not in scope.exempt or _elevates_admin(change, snapshot, memberships):
                 marked.append(replace(item, drift=True))
             elif change.claimed:
                 marked.append(item)
@@ -62,3 +65,18 @@ def _is_exempt(change: Revoke | RevokeDefault, scope: Scope, snapshot: Snapshot)
         return not scope.accounts_for(change.target.containing_schema)
     is_providers = snapshot.is_provider(change.owner.name) and change.owner.name in scope.exempt
     return is_providers or not scope.accounts_for(change.schema)
+
+
+def _elevates_admin(change: RemoveMember, snapshot: Snapshot, memberships: Memberships) -> bool:
+    """Return whether a membership leads the admin login to a superuser, or to the server's files or programs."""
+    if change.member.oid not in snapshot.running_as or any(
+        snapshot.roles[oid].superuser for oid in snapshot.running_as
+    ):
+        return False
+    # The login needs its session_role, whose own memberships count instead.
+    if change.group.oid in snapshot.running_as:
+        return False
+    if snapshot.is_provider(change.member.name) or snapshot.is_provider(change.group.name):
+        return False
+    groups = [snapshot.roles[oid] for oid in memberships.find_groups(change.group.oid)]
+    return any(group.superuser or group.name in SERVER_ACCESS_ROLES for group in groups)

@@ -17,9 +17,10 @@
         msg: Undeclared privileges, table owners, functions, views and foreign keys are not evaluated without a server.
 
     - name: Evaluate the assertions
-      ansible.builtin.debug:
-        msg: "{{ _failures or 'All assertions passed (%d).' | format(_assertions | length) }}"
-      failed_when: _failures | length > 0
+      ansible.builtin.assert:
+        that: _failures | length == 0
+        fail_msg: "{{ _failures }}"
+        success_msg: "All assertions passed ({{ _assertions | length }})."
       vars:
         _assertions: "{{ _checked.contents | map('from_yaml') | map(attribute='assertions', default=[]) | flatten }}"
         _failures: "{{ _checked.failures }}"

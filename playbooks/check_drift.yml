@@ -11,20 +11,15 @@
   vars_files: [vars/common.yml]
   vars:
     _plan: ""
-    _problems: "{{ _check | pg_access.reconcile._check_problems(drift=true) }}"
   tasks:
     - name: Make a plan
       ansible.builtin.import_tasks: tasks/check_manifest.yml
 
-    - name: Fail if there is drift
-      ansible.builtin.fail:
-        msg: "{{ _problems }}"
-      when: _check.summary is defined and _check.error_code is undefined and _problems | length > 0
-
-    - name: Fail if there is no plan
+    - name: Fail if there is drift, or no plan
       ansible.builtin.import_tasks: tasks/fail.yml
       vars:
-        _error: "{{ _problems }}"
+        _error: "{{ _check | pg_access.reconcile._check_problems(drift=true) }}"
+        _sql: "{{ _check.suggested_sql | default('') }}"
 
     - name: Say what the check has covered
       ansible.builtin.debug:

@@ -57,3 +57,4 @@
       ansible.builtin.import_tasks: tasks/fail.yml
       vars:
         _error: "{{ _check | pg_access.reconcile._check_problems }}"
+        _sql: "{{ _check.suggested_sql | default('') }}"

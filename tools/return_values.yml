@@ -71,23 +71,6 @@ findings:
       type: list
       elements: str
       sample: [inventory.items]
-    remedy:
-      description: The statements that grant a missing privilege or make a repair, in the order in which to run them.
-      type: list
-      elements: dict
-      contains:
-        sql:
-          description: The statement.
-          type: str
-          sample: GRANT CREATE ON DATABASE "shop" TO "access_admin"
-        run_as:
-          description: Who can run it, if that is known.
-          type: str
-          sample: a superuser
-        database:
-          description: The database in which to run it, if that is not the one being planned.
-          type: str
-          sample: billing
     path:
       description: The option or manifest entry that caused the problem.
       type: str
@@ -131,3 +114,16 @@ detail:
   returned: failure, if the server sent one
   type: str
   sample: Key (rolname)=(app) already exists.
+suggested_sql:
+  description:
+    - A psql script with everything that the admin login cannot do itself, in order. Its comments say who can run it.
+    - It never contains a password. Review it like a plan.
+  returned: when someone else has to run SQL
+  type: str
+  sample: "-- Run in psql as a superuser: ..."
+to_resolve:
+  description: The hints of the errors, repeated so that the output of a failed job ends with them.
+  returned: on failure, if statements follow the message and there is no suggested SQL
+  type: list
+  elements: str
+  sample: [Run the task again.]

@@ -5,3 +5,4 @@
   vars:
     _newline: "\n"
     _error: "{{ _result.msg ~ _newline ~ 'Error code: ' ~ _result.error_code if _result.error_code is defined else '' }}"
+    _sql: "{{ _result.suggested_sql | default('') }}"

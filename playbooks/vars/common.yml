@@ -23,3 +23,7 @@ _database_names: >-
 _excluded_databases: >-
   {{ exclude_databases.split(',') if exclude_databases | default(none) is string
      else exclude_databases | default([]) }}
+
+# The playbooks print the suggested SQL at their end, so the module does not.
+_pg_access_prints_sql: true
+_sql: ""

@@ -18,6 +18,7 @@ from ansible_collections.pg_access.reconcile.plugins.plugin_utils._check_results
     describe_failed_check,
     format_comment,
 )
+from ansible_collections.pg_access.reconcile.plugins.plugin_utils._console import show_sql
 from ansible_collections.pg_access.reconcile.plugins.plugin_utils._hosts import require_hosts
 from ansible_collections.pg_access.reconcile.plugins.plugin_utils._ldap import InvalidSearchResults, build_manifest
 
@@ -26,6 +27,12 @@ def check_awx_job(value: Any) -> Any:
     """Return the input, or raise AnsibleError if the current AWX job must not run."""
     check_job()
     return value
+
+
+def print_sql(script: str, host: str) -> str:
+    """Print a result's ``suggested_sql``, which a callback would escape, and return a message that refers to it."""
+    show_sql(str(script), "" if host == "localhost" else f"[{host}] ")
+    return "Review the suggested SQL above before you run it."
 
 
 def failed_assertions(manifests: Mapping[str, str]) -> list[str]:
@@ -61,6 +68,7 @@ class FilterModule:
             "_awx_problems": validate_variables,
             "_check_awx_job": check_awx_job,
             "_check_problems": describe_failed_check,
+            "_print_sql": print_sql,
             "_pull_request_comment": format_comment,
             "_require_hosts": require_hosts,
             "failed_assertions": failed_assertions,

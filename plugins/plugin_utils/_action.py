@@ -26,13 +26,14 @@ from urllib.parse import unquote
 from ansible import constants
 from ansible.errors import AnsibleActionFail
 from ansible.plugins.action import ActionBase
+from ansible.utils.display import Display
 from ansible.utils.vars import load_extra_vars
 
 from ..module_utils._engine.common.escaping import escape_invisible
 from ..module_utils._engine.tasks.argument_secrets import find_maskable_secrets
 from ..module_utils._engine.tasks.protocol import Request, Response
 from ._awx_job import WORKFLOW_VARIABLE
-from ._console import show, show_verbose
+from ._console import prints_results_as_yaml, show, show_sql, show_verbose
 from ._controller.plans import DIGEST, RunCounter
 from ._controller.task import ControllerTask, Executor, Invocation
 from ._loading.file_reader import read_manifest_files
@@ -51,6 +52,12 @@ _SETTING_PREFIXES = ("pg_access_", "reconcile_", "awx_job_")
 
 #: The facts that a module may set: our own, and the one that Ansible adds after looking for the host's Python.
 _FACTS = ("pg_role_reconcile", "discovered_interpreter_python")
+
+_KEPT_ON_FAILURE = (
+    *("changed", "deprecations", "exception", "failed", "invocation", "msg", "truncated", "warnings"),
+    *("detail", "error_code", "planned_sql", "sqlstate", "statement", "suggested_sql"),
+    *("committed_databases", "sql", "state_changes"),
+)
 
 
 class CollectionAction(ActionBase):  # type: ignore[misc]
@@ -108,6 +115,10 @@ class CollectionAction(ActionBase):  # type: ignore[misc]
         if "summary" in result:
             self._print_summary(result, invocation.label)
             self.finish(result, host)
+        if result.get("failed") and "error_code" in result:
+            result = _trim_failure(result)
+        if "suggested_sql" in result and not (self._task.no_log or variables.get("_pg_access_prints_sql")):
+            self._print_sql(result, invocation.label)
         return result
 
     def prepare_arguments(self, arguments: dict[str, Any], variables: Mapping[str, Any], host: str) -> dict[str, Any]:
@@ -221,6 +232,15 @@ class CollectionAction(ActionBase):  # type: ignore[misc]
             return "this Python has no psycopg"
         return None
 
+    def _print_sql(self, result: Mapping[str, Any], label: str) -> None:
+        if result.get("failed") and not self._task.failed_when and prints_results_as_yaml():
+            return  # The result itself ends with it.
+        # Ansible would print the warnings below the SQL, but does not repeat those that it has shown.
+        for warning in result.get("warnings", ()):
+            if isinstance(warning, str):
+                Display().warning(warning)
+        show_sql(str(result["suggested_sql"]), label)
+
     def _print_summary(self, result: dict[str, Any], label: str) -> None:
         if result["summary"]:
             result["summary"] = [label + result["summary"][0], *result["summary"][1:]]
@@ -231,6 +251,16 @@ class CollectionAction(ActionBase):  # type: ignore[misc]
         for diff in result.get("diff", ()):
             if "suppressed" in diff:
                 show(*diff["suppressed"].splitlines())
+
+
+def _trim_failure(result: Mapping[str, Any]) -> dict[str, Any]:
+    """Return what describes a failure and what was committed. Ansible prints all of it, in the order of its keys."""
+    trimmed = {name: value for name, value in result.items() if name in _KEPT_ON_FAILURE or name.startswith("_ansible")}
+    errors = trimmed["findings"] = [each for each in result.get("findings", ()) if each["severity"] == "error"]
+    hints = list(dict.fromkeys(each["hint"] for each in errors if each["hint"]))
+    if hints and "suggested_sql" not in result and any(map(result.get, ("sql", "planned_sql", "state_changes"))):
+        trimmed["to_resolve"] = hints
+    return trimmed
 
 
 def _reject_facts_as_settings(variables: Mapping[str, Any], host: str) -> None:

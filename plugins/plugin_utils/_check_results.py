@@ -40,6 +40,19 @@ _DRIFT_CODES = {
     "leftover": "leftovers remain",
 }
 
+#: The ways to resolve the findings that fail a check.
+_RESOLUTIONS = {
+    "apply_would_fail": 'Follow the hint after "an apply would fail here".',
+    "database_unplanned": 'Fix the errors after "could not be planned".',
+    "database_missing": "Create the database, declare its database_owner, or delete its manifest.",
+    "assertion_failed": "Remove the access that violates the assertion, or allow it there.",
+    "roles_undeclared": "Add each undeclared role to roles, retirements or ignore_roles.",
+    "access_undeclared": "Declare the undeclared access, or remove it as its hint says.",
+    "databases_undeclared": "Give each undeclared database a manifest, or add it to exclude_databases.",
+    "database_owner_differs": "Correct database_owner, or change the owner of the database.",
+    "leftover": "Declare the leftovers, or remove them as their hints say.",
+}
+
 
 def describe_failed_check(result: Mapping[str, Any], drift: bool = False) -> str:
     """Return why a check fails, or an empty string if it passes.
@@ -58,6 +71,9 @@ def describe_failed_check(result: Mapping[str, Any], drift: bool = False) -> str
     if drift and result["changed"]:
         reasons.append("drift found")
     lines = [f"{'; '.join(reasons)} (see the output above)"] if reasons else []
+    lines += [f"Hint: {_RESOLUTIONS[code]}" for code in failing if code in codes]
+    if drift and result["changed"]:
+        lines.append("Hint: To keep a difference, declare it in the manifest. To reverse it, plan and apply.")
     # Otherwise, deleting the key would narrow the check unnoticed.
     if drift and result.get("complete", False) is None:
         lines += [
@@ -95,6 +111,7 @@ def format_comment(results: Mapping[str, Mapping[str, Any]]) -> str:
     guards = []
     warnings = []
     plans = []
+    sql = []
     for host, result in results.items():
         label = f"[{host}] " if len(results) > 1 else ""
         problems += [label + problem for problem in _list_problems(result)]
@@ -102,21 +119,26 @@ def format_comment(results: Mapping[str, Mapping[str, Any]]) -> str:
         for item in result.get("findings", ()):
             if item["severity"] == "warning" and item["code"] not in (*_FAILING_CODES, _GUARD_CODE):
                 warnings.append(label + _format_finding(item))
+        if "suggested_sql" in result:
+            sql += [f"-- {label}Suggested SQL", *result["suggested_sql"].split("\n")]
         if "summary" in result:
             plans.append(result)
 
     top = "### Database access\n" + _format_section("The check failed", problems, _SECTION_SIZE)
     bottom = _format_section("Warnings", warnings, _SECTION_SIZE)
+    if _measure(_indent(sql)) > _SECTION_SIZE:
+        sql = ["-- It is too long for a comment. Take it from the end of the job's log."]
+    last = _format_section("Suggested SQL", sql, _SECTION_SIZE)
     summaries = [line for plan in plans for line in plan["summary"]]
     # A single plan that fits already begins with its guards and its dangerous changes, and ends with the -e option.
-    if len(plans) > 1 or _measure([top, *_indent(summaries), bottom]) > _COMMENT_SIZE:
+    if len(plans) > 1 or _measure([top, *_indent(summaries), bottom, last]) > _COMMENT_SIZE:
         top += _format_section("An apply would stop at a guard", guards, _SECTION_SIZE)
         top += _format_section("Needs attention", _list_attention(plans), _SECTION_SIZE)
-        digests = [plan["plan_digest"] for plan in plans if plan["stopped_by_guard"]]
+        digests = [plan["plan_digest"] for plan in plans if plan["stopped_by_guard"] and plan["plan_digest"]]
         if digests:
             option = f"-e pg_access_approve={','.join(filter(DIGEST.fullmatch, digests))}"
             bottom += _format_section("To apply despite the guards, add", [option], _SECTION_SIZE)
-    return top + _format_section("Plan", summaries, _COMMENT_SIZE - _measure([top, bottom])) + bottom
+    return top + _format_section("Plan", summaries, _COMMENT_SIZE - _measure([top, bottom, last])) + bottom + last
 
 
 def _list_attention(plans: Iterable[Mapping[str, Any]]) -> list[str]:

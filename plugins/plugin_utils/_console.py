@@ -14,6 +14,7 @@ from __future__ import annotations
 import os
 
 from ansible import constants, context
+from ansible.plugins.loader import callback_loader
 from ansible.utils.color import stringc
 from ansible.utils.display import Display
 
@@ -36,6 +37,22 @@ def show(*lines: str, colored: bool = False) -> None:
     """
     texts = [escape_invisible(line) for line in lines]
     Display().display("\n".join(map(_colorize, texts) if colored else texts), stderr=not _callback_prints_text())
+
+
+def show_sql(script: str, label: str = "") -> None:
+    """Print the ``suggested_sql`` of a result as it is, so that it can be pasted."""
+    show("", f"-- {label}Suggested SQL", *script.split("\n"), "")
+
+
+def prints_results_as_yaml() -> bool:
+    """Return whether Ansible prints a failed result with its line breaks and without escapes."""
+    if not _callback_prints_text():
+        return False
+    callback = callback_loader.get("ansible.builtin.default")
+    return bool(
+        constants.config.get_config_value("result_format", plugin_type="callback", plugin_name=callback._load_name)
+        == "yaml"
+    )
 
 
 def _colorize(line: str) -> str:

@@ -1,7 +1,7 @@
 # Copyright (c) 2026, the pg_access.reconcile authors
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Check a run that cannot remove some undeclared access, and follow its hint."""
+"""Check a run that cannot remove some undeclared access."""
 
 from __future__ import annotations
 
@@ -45,13 +45,3 @@ def fails_for_leftovers(db: Database, manifest: Any, code: str, *words: str, **o
     for word in words:
         assert word in result.text, f"{word!r} is not in {result.text}"
     return result
-
-
-def remove_leftovers(db: Database, result: Result) -> None:
-    """Run the statements from the error as a superuser."""
-    for problem in result.problems:
-        assert {step["run_as"] for step in problem["remedy"]} == {"a superuser"}, problem
-        with db.connect(dbname=problem["remedy"][0]["database"] or "postgres") as connection:
-            for step in problem["remedy"]:
-                assert step["sql"] in result.msg
-                connection.execute(step["sql"])

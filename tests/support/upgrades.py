@@ -32,17 +32,3 @@ def upgraded(db: Database, version: int = servers.DEFAULT) -> Iterator[None]:
 def select_findings(result: Result, code: str) -> list[dict[str, Any]]:
     """Return the findings with a code."""
     return [item for item in result.findings if item["code"] == code]
-
-
-def follow_remedy(db: Database, finding: dict[str, Any]) -> None:
-    """Run each statement of a finding's remedy as the role and in the database that it names."""
-    assert finding["remedy"], finding
-    sessions = {}
-    for step in finding["remedy"]:
-        user = "postgres" if step["run_as"] == "a superuser" else step["run_as"].strip('"')
-        key = (user, step["database"] or db.name)
-        if key not in sessions:
-            sessions[key] = db.connect(user, dbname=key[1])
-        sessions[key].execute(step["sql"])
-    for session in sessions.values():
-        session.close()

@@ -65,8 +65,8 @@ class RunCounter:
 
 
 def make_plans(result: Mapping[str, Any], task: str = "") -> list[SavedPlan]:
-    """Return the plan in a result, or none if a database is missing. ``task`` is the task's file name and line."""
-    if result.get("missing_databases"):
+    """Return the plan in a result, or none if it is incomplete. ``task`` is the task's file name and line."""
+    if result.get("missing_databases") or not result["plan_digest"]:
         return []
     plan = {
         "task": task,

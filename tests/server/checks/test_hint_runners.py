@@ -6,12 +6,11 @@
 
 from __future__ import annotations
 
-import re
 from typing import Any
 
 import pytest
 
-from tests.support.harness import Database
+from tests.support.harness import Database, paste
 
 pytestmark = pytest.mark.each_version
 
@@ -26,13 +25,8 @@ def rds(db: Database) -> Database:
 
 
 def follow_hints(db: Database, manifest: Any, login: str) -> list[str]:
-    """Run the statements in the error message as the roles that it names, and return those roles."""
-    message = db.fails(manifest, "insufficient_privilege", check_too=False, login_user=login).msg
-    assert "superuser" not in message
-    runners = []
-    for runner, statements in re.findall(r'Run as "(\w+)"[^:]*:\s(.*?)(?=\nRun as|; or |\Z)', message, re.S):
-        db.connect(user=runner).execute(statements)
-        runners.append(runner)
+    """Run the suggested SQL as the roles that it names, and return those roles."""
+    runners = paste(db, db.fails(manifest, "insufficient_privilege", check_too=False, login_user=login))
     applied = db.reconcile(manifest, login_user=login, approve=True)
     assert not applied.failed, applied
     return runners
@@ -48,7 +42,7 @@ def test_hints_name_the_administrator_of_the_service(rds: Database) -> None:
         schemas: [{name: n}]
         grants: [{role: r, privileges: SELECT, object: {type: table, schema: s, name: t}}]
     """
-    rds.connect(user="boss").execute("GRANT USAGE ON SCHEMA s TO r")
+    rds.connect(user="boss").execute("GRANT USAGE ON SCHEMA s TO r; ALTER ROLE adm CREATEROLE")
     assert follow_hints(rds, manifest, "adm") == ["boss"]
 
 
@@ -63,12 +57,10 @@ def test_statements_are_grouped_by_the_role_that_can_run_them(rds: Database) -> 
     rds.create_admin(name="other")
     rds.sql(f"REVOKE CREATE ON DATABASE {rds.name} FROM other")
     rds.connect(user="other").execute("CREATE ROLE o")
-    one = rds.fails("schemas: [{name: n, owner: o}]", "insufficient_privilege", check_too=False, login_user="other")
-    assert 'Hint: Run as "boss", then as "other": GRANT CREATE ON DATABASE' in one.msg
     assert follow_hints(rds, "schemas: [{name: [m, n], owner: o}]", "other") == ["boss", "other"]
 
 
 def test_superuser_is_named_if_nobody_else_can_run_the_statement(rds: Database) -> None:
     rds.sql(f"ALTER DATABASE {rds.name} OWNER TO postgres")
     failed = rds.fails("schemas: [{name: n}]", "insufficient_privilege", check_too=False, login_user="boss")
-    assert "Hint: Run as a superuser: GRANT CREATE ON DATABASE" in failed.msg
+    assert paste(rds, failed) == ["postgres"]

@@ -6,13 +6,12 @@
 
 from __future__ import annotations
 
-import re
 from typing import Any
 
 import pytest
 
-from tests.support.harness import Database
-from tests.support.leftovers import apply_with_leftovers, fails_for_leftovers, remove_leftovers
+from tests.support.harness import Database, list_suggested, paste
+from tests.support.leftovers import apply_with_leftovers, fails_for_leftovers
 
 ALL_BEFORE_17 = ["SELECT", "INSERT", "UPDATE", "DELETE", "TRUNCATE", "REFERENCES", "TRIGGER"]
 
@@ -91,14 +90,11 @@ def _create_admin(db: Database, *more: str, attributes: str = "") -> None:
     db.sql("CREATE SCHEMA s; CREATE TABLE s.t (a int); ALTER TABLE s.t OWNER TO o; ALTER SCHEMA s OWNER TO o", *more)
 
 
-def _get_hints(db: Database, manifest: str) -> list[str]:
+def _follow(db: Database, manifest: Any) -> list[str]:
+    """Run the suggested SQL, and return its statements."""
     failed = db.fails(manifest, "insufficient_privilege", login_user="adm")
-    return [problem["hint"] for problem in failed.problems]
-
-
-def _follow(db: Database, hints: list[str]) -> None:
-    for hint in hints:
-        db.sql(hint)
+    paste(db, failed)
+    return list_suggested(failed)
 
 
 @pytest.mark.parametrize("attributes", ["", "NOINHERIT"])
@@ -106,7 +102,7 @@ def test_hint_to_join_an_owner_works(db: Database, attributes: str) -> None:
     """A superuser's GRANT updates the creator's automatic membership, but only the options that it specifies."""
     _create_admin(db, attributes=attributes)
     manifest = ON_A_TABLE.partition("    default_privileges")[0]
-    _follow(db, _get_hints(db, manifest))
+    _follow(db, manifest)
     db.converge(manifest, login_user="adm")
 
 
@@ -115,7 +111,7 @@ def test_hint_makes_the_login_inherit(db: Database, attributes: str) -> None:
     """Before PostgreSQL 16, this depends on the role's own attribute."""
     _create_admin(db, attributes=attributes)
     manifest = "roles: [{name: r}]\nretirements: [{role: o, reassign_owned_to: r, drop_owned: true}]"
-    _follow(db, _get_hints(db, manifest))
+    _follow(db, manifest)
     db.converge(manifest, login_user="adm", approve=True)
 
 
@@ -123,17 +119,15 @@ def test_no_hint_grants_a_superuser(db: Database) -> None:
     _create_admin(db, "ALTER TABLE s.t OWNER TO postgres", "ALTER SCHEMA s OWNER TO postgres")
     manifest = ON_A_TABLE.replace("name: o,", "name: postgres,").replace("owner: o", "owner: postgres")
     manifest = manifest.replace("{name: s}", "{name: s, owner: r}, {name: n, owner: postgres}")
-    for hint in _get_hints(db, manifest):
-        assert "superuser" in hint
-        assert "GRANT" not in hint
+    _follow(db, manifest)
+    db.converge(manifest, login_user="adm")
 
 
 def test_no_hint_creates_a_cycle_of_memberships(db: Database) -> None:
     _create_admin(db, "REVOKE o FROM adm", "GRANT adm TO o")
     manifest = ON_A_TABLE.replace("{name: s}", "{name: s, owner: r}, {name: n, owner: o}")
-    for hint in _get_hints(db, manifest):
-        assert "superuser" in hint
-        assert "GRANT" not in hint
+    _follow(db, manifest)
+    db.converge(manifest, login_user="adm")
 
 
 @pytest.mark.versions(min=16)
@@ -147,9 +141,8 @@ def test_no_hint_grants_a_grantor_to_its_own_group(db: Database) -> None:
         "SET ROLE o; GRANT r TO m; RESET ROLE",
     )
     manifest = "roles: [{name: r}]\nmemberships: [{role: r, members: [{name: o, admin: true}]}]"
-    (leftover,) = apply_with_leftovers(db, manifest, login_user="adm").find_findings("leftover")
-    assert "superuser" in leftover["hint"]
-    assert "GRANT" not in leftover["hint"]
+    paste(db, apply_with_leftovers(db, manifest, login_user="adm"))
+    assert "m" not in db.members("r")
 
 
 def test_no_hint_grants_an_owner_that_does_not_exist_yet(db: Database) -> None:
@@ -159,9 +152,8 @@ def test_no_hint_grants_an_owner_that_does_not_exist_yet(db: Database) -> None:
         schemas: [{name: n, owner: later}]
         grants: [{role: r, privileges: [USAGE], object: {type: schema, name: n}}]
     """
-    for hint in _get_hints(db, manifest):
-        assert "GRANT" not in hint
-        assert 'declare "adm" as a member of "later" in memberships' in hint.lower()
+    for problem in db.fails(manifest, "insufficient_privilege", login_user="adm").problems:
+        assert 'declare "adm" as a member of "later" in memberships' in problem["hint"].lower()
     db.converge(
         manifest.rstrip() + "\n        memberships: [{role: later, members: [{name: adm}]}]",
         login_user="adm",
@@ -178,7 +170,7 @@ def test_hint_for_pg_database_owner_names_the_database_owner(db: Database) -> No
         schemas: [{name: s}]
         grants: [{role: r, privileges: [USAGE], object: {type: schema, name: s}}]
     """
-    _follow(db, _get_hints(db, manifest))
+    _follow(db, manifest)
     db.converge(manifest, login_user="adm")
 
 
@@ -191,18 +183,16 @@ def test_hints_for_one_membership_do_not_undo_each_other(db: Database) -> None:
         "REVOKE o FROM adm; ALTER TABLE s.t OWNER TO adm; ALTER SCHEMA s OWNER TO adm",
     )
     manifest = "roles: [{name: r}]\nretirements: [{role: o}]"
-    hints = [hint for hint in _get_hints(db, manifest) if "GRANT" in hint]
-    assert 'GRANT "o" TO "adm" WITH ADMIN TRUE' in hints
-    _follow(db, hints)
-    remaining = db.reconcile(manifest, check=True, login_user="adm")
-    assert not [problem for problem in remaining.problems if '"o"' in str(problem["hint"])], remaining.text
+    _follow(db, manifest)
+    db.converge(manifest, login_user="adm", approve=True)
 
 
 @pytest.mark.versions(min=16)
 def test_hint_for_admin_option_keeps_the_other_options(db: Database) -> None:
     _create_admin(db, "REVOKE r FROM adm; GRANT r TO adm WITH INHERIT TRUE, SET FALSE")
     manifest = "roles: [{name: r, connection_limit: 3}]"
-    assert _get_hints(db, manifest) == ['GRANT "r" TO "adm" WITH ADMIN TRUE']
+    _follow(db, manifest)
+    assert db.query("SELECT pg_has_role('adm', 'r', 'USAGE'), pg_has_role('adm', 'r', 'SET')") == [(True, False)]
 
 
 @pytest.mark.each_version
@@ -219,9 +209,8 @@ def test_hint_works_for_a_new_owner_without_create_on_the_schema(db: Database, m
     )
     if managed:
         manifest += "\nschemas: [{name: s, owner: adm}]"
-    hints = _get_hints(db, manifest)
+    hints = _follow(db, manifest)
     assert hints == ['GRANT CREATE ON SCHEMA "s" TO "r"']
-    _follow(db, hints)
     db.converge(manifest, login_user="adm", approve=True)
 
 
@@ -232,8 +221,8 @@ def test_hint_revokes_a_membership_that_a_superuser_granted(db: Database) -> Non
     result = fails_for_leftovers(
         db, "roles: [{name: e}]", "insufficient_privilege", 'its grantor "postgres"', login_user="adm"
     )
-    remove_leftovers(db, result)
-    assert not db.converge("roles: [{name: e}]", login_user="adm").changed and db.members("e") == set()
+    paste(db, result)
+    assert not db.converge("roles: [{name: e}]", login_user="adm").changed and "b" not in db.members("e")
 
 
 @pytest.mark.versions(min=16)
@@ -241,12 +230,12 @@ def test_no_hint_grants_a_role_to_its_own_member(db: Database) -> None:
     db.sql("CREATE ROLE adm LOGIN CREATEROLE", "CREATE ROLE f", "GRANT adm TO f")
     manifest = "roles: [{name: f, connection_limit: 5}]"
     result = db.fails(manifest, "insufficient_privilege", "without ADMIN OPTION", login_user="adm")
-    assert result.problems[0]["hint"] == "Run as a superuser."
+    assert list_suggested(result) == ['ALTER ROLE "f" CONNECTION LIMIT 5']
 
 
 def test_message_for_many_problems_solves_all_of_them(db: Database) -> None:
     """After the hinted statements have run, no privilege is missing and the plan revokes none of them."""
-    db.sql("CREATE ROLE adm LOGIN; CREATE ROLE r; CREATE ROLE o; CREATE ROLE p; CREATE SCHEMA s; GRANT USAGE ON SCHEMA s TO r",
+    db.sql("CREATE ROLE adm LOGIN CREATEROLE; CREATE ROLE r; CREATE ROLE o; CREATE ROLE p; CREATE SCHEMA s; GRANT USAGE ON SCHEMA s TO r",
            *(f"CREATE TABLE s.t{n} (); ALTER TABLE s.t{n} OWNER TO {'op'[n % 2]}" for n in range(16)))  # fmt: skip
     manifest: dict[str, Any] = {
         "roles": [{"name": "r", "connection_limit": 3}, {"name": "new"}],
@@ -256,25 +245,16 @@ def test_message_for_many_problems_solves_all_of_them(db: Database) -> None:
             for n in range(16)
         ],
     }
-    first, *lines = db.fails(manifest, "insufficient_privilege", login_user="adm").msg.splitlines()
-    assert re.fullmatch(
-        rf'missing privileges cause \d+ problems: role "adm" cannot .*\. Hint: Run as a superuser in database "{db.name}":',
-        first,
-    )
-    assert len(lines) < 10
-    assert all(line.endswith(";") for line in lines), lines
-    db.sql(*lines)
+    _follow(db, manifest)
     db.converge(manifest, login_user="adm")
 
 
-@pytest.mark.parametrize("plan", [None, {}])
-def test_check_mode_names_the_missing_privileges(db: Database, plan: dict[str, Any] | None) -> None:
+def test_check_mode_names_the_missing_privileges(db: Database) -> None:
     admin = db.create_admin()
     db.sql("CREATE ROLE o; CREATE ROLE r; CREATE SCHEMA s AUTHORIZATION o; SET ROLE o; CREATE TABLE s.t (); RESET ROLE")
     manifest = "grants: [{role: r, privileges: SELECT, object: {type: table, schema: s, name: t}}]"
     problems = db.fails(manifest, "insufficient_privilege", **admin).problems
     assert len(problems) > 1
-    (warning,) = db.reconcile(manifest, check=True, plan=plan, **admin).warnings
+    (warning,) = db.reconcile(manifest, check=True, **admin).warnings
     assert all(problem["message"] in warning for problem in problems), warning
     assert '"findings"' not in warning
-    assert ("plan again" in warning) == (plan is not None)

@@ -13,8 +13,8 @@ import pytest
 import yaml
 from ansible_collections.pg_access.reconcile.plugins.plugin_utils._check_results import describe_failed_check
 
-from tests.support.harness import Database
-from tests.support.leftovers import apply_with_leftovers, list_leftovers, remove_leftovers
+from tests.support.harness import Database, paste
+from tests.support.leftovers import apply_with_leftovers, list_leftovers
 from tests.support.output_files import OutputFiles
 from tests.support.playbooks import play
 from tests.support.reviews import REVIEWER, assert_same_plan
@@ -47,7 +47,7 @@ def offboard(db: Database, manifest: dict[str, Any], leftovers: list[str], **opt
     result = apply_with_leftovers(db, manifest, **options)
     assert list_leftovers(result) == leftovers
     assert db.attribute("leaver", "rolcanlogin") is False
-    remove_leftovers(db, result)
+    paste(db, result)
     assert describe_failed_check(db.changes_nothing(manifest, **options), drift=True) == ""
 
 
@@ -127,7 +127,7 @@ def test_login_cannot_block_its_offboarding_by_granting_to_an_ignored_role(
         "leaver=r*/adm",
         "bob=r/leaver",
     }
-    remove_leftovers(db, result)
+    paste(db, result)
     db.changes_nothing(manifest, **options)
     assert db.value(CAN_READ, "bob", "s.pay") is True
 
@@ -190,7 +190,7 @@ def test_expired_membership_that_stays_is_a_leftover_and_keeps_its_record(db: Da
         assert (result.failed, result.changed) == (True, changed)
         assert list_leftovers(result) == ["leaver keeps membership in staff"]
     assert db.members("staff") - {"adm"} == {"leaver"}
-    remove_leftovers(db, result)
+    paste(db, result)
     assert not db.reconcile({}, **EXPIRED_ONLY, **ADMIN).failed
 
 
@@ -285,7 +285,7 @@ def test_cluster_task_commits_every_part(db: Database) -> None:
 
     again = apply_with_leftovers(db, manifest, **options)
     assert again.error_code == "insufficient_privilege"
-    remove_leftovers(db, again)
+    paste(db, again)
     result = db.reconcile(manifest, **options)
     assert not (result.failed or result.changed), result
 

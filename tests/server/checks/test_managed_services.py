@@ -2,12 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Test non-superuser admin logins and simulated managed services on every version.
-
-The real services are not available to the tests. A simulation has their relevant traits: an administrator with
-CREATEROLE and CREATEDB that belongs to a provider role, a superuser owned by the provider, and no access to
-``pg_authid``.
-"""
+"""Test non-superuser admin logins on stock servers, including those that only have the role names of a service."""
 
 from __future__ import annotations
 
@@ -16,7 +11,7 @@ from typing import Any, NamedTuple
 
 import pytest
 
-from tests.support.harness import Database
+from tests.support.harness import Database, list_suggested, paste
 from tests.support.summaries import grant
 
 
@@ -51,12 +46,10 @@ MEMBER = """
 def test_createrole_needs_admin_option_in_16_and_later(db: Database) -> None:
     db.sql("CREATE ROLE cr LOGIN CREATEROLE; CREATE ROLE g; CREATE ROLE m")
     result = db.fails(MEMBER, "insufficient_privilege", login_user="cr")
-    assert [(problem["role"], problem["object"], problem["hint"]) for problem in result.problems] == [
-        ("m", "role m", 'GRANT "m" TO "cr" WITH ADMIN TRUE, INHERIT FALSE, SET FALSE'),
-        ("m", "role g", 'GRANT "g" TO "cr" WITH ADMIN TRUE, INHERIT FALSE, SET FALSE'),
+    assert list_suggested(result) == [
+        f'GRANT "{name}" TO "cr" WITH ADMIN TRUE, INHERIT FALSE, SET FALSE' for name in "mg"
     ]
-    for problem in result.problems:
-        db.sql(problem["hint"])
+    paste(db, result)
     db.converge(MEMBER, login_user="cr")
     # The login can immediately manage roles that it creates.
     db.converge(
@@ -129,9 +122,8 @@ def test_missing_createrole_self_grant_is_reported(db: Database, session_role: s
     )
     result = db.fails(NEW_OWNER, "insufficient_privilege", login_user="c R", session_role=session_role)
     assert {problem["object"] for problem in result.problems} == {"schema ks", "default privileges of k"}
-    hints = {problem["hint"].split("; or ")[0] for problem in result.problems}
-    assert hints == {"ALTER ROLE \"c R\" SET createrole_self_grant = 'set, inherit'"}
-    db.sql(*hints)
+    assert list_suggested(result) == ["ALTER ROLE \"c R\" SET createrole_self_grant = 'set, inherit'"]
+    paste(db, result)
     db.converge(NEW_OWNER, login_user="c R", session_role=session_role)
 
 
@@ -233,7 +225,7 @@ def test_superuser_can_come_from_session_role(db: Database) -> None:
     assert db.acl("s.t") == {f"o={db.full}/o", "r=r/o"}
 
 
-# Simulated services
+# Stock servers with the roles of a service. test_service_admins.py covers the behavior of services.
 
 
 class Service(NamedTuple):
@@ -369,7 +361,11 @@ def test_first_check_lists_every_prerequisite(db: Database, cluster: bool) -> No
         options["databases"] = {f"{db.name}*": {}}
     first = db.reconcile(manifest, check=True, **options)
     assert first.error_code == "fingerprint_key_missing"
-    assert [word for word in ("fingerprint_key", "state_db", "createrole_self_grant") if word not in first.msg] == []
+    assert [
+        word
+        for word in ("fingerprint_key", "state_db", "createrole_self_grant")
+        if word not in first.msg + first.suggested_sql
+    ] == []
 
     with db.connect("master") as master:
         master.execute("ALTER ROLE master SET createrole_self_grant = 'set, inherit'")

@@ -11,8 +11,9 @@ from typing import Any
 
 import pytest
 
-from tests.support.harness import Database, Result
+from tests.support.harness import Database, Result, paste
 from tests.support.services import NEON, RDS, STOCK_BEHAVIOR, Imitation
+from tests.support.summaries import grant
 
 Service = Callable[[Imitation], Database]
 
@@ -83,3 +84,29 @@ def test_grant_on_a_providers_database_is_skipped_only_if_public_has_it(service:
     assert db.changes_nothing(manifest, login_user="master").find_skipped(reason="provider", role="reader")
     db.sql(f"REVOKE CONNECT ON DATABASE {db.name} FROM PUBLIC")
     db.fails(manifest, "insufficient_privilege", login_user="master")
+
+
+def test_unknown_service_needs_only_ignore_roles(service: Service) -> None:
+    db = service(Imitation("vendor", "vendor_admin"))
+    db.connect("vendor").execute("CREATE TABLE health (); GRANT SELECT ON health TO master, vendor_admin")
+    (leftover,) = db.reconcile("schemas: [{name: public}]", login_user="master").find_findings("leftover")
+    assert leftover["role"] == "vendor_admin" and "ignore_roles" in leftover["hint"]
+    db.changes_nothing("{schemas: [{name: public}], ignore_roles: [vendor_admin]}", login_user="master")
+
+
+@pytest.mark.each_version
+def test_known_service_gets_sql_for_the_customers_logins(service: Service) -> None:
+    db = service(RDS)
+    db.sql("CREATE ROLE rds_iam; CREATE ROLE erin LOGIN IN ROLE rds_iam; CREATE ROLE plain; CREATE ROLE old")
+    for owner in ("erin", "plain"):
+        db.sql(f"CREATE TABLE {owner} (); ALTER TABLE {owner} OWNER TO {owner}; GRANT SELECT ON {owner} TO old")
+    manifest = {
+        "roles": [{"name": "app"}],
+        "schemas": [{"name": "public"}],
+        "grants": [grant("app", "SELECT", "public")],
+    }
+    assert paste(db, db.reconcile(manifest, login_user="master")) == ["master", "erin"]
+    assert not db.reconcile(manifest, login_user="master").failed
+
+    result = db.reconcile("roles: [{name: app, replication: true}]", login_user="master")
+    assert result.suggested_sql.startswith("-- Only the provider") and "superuser" not in result.problems[0]["hint"]

@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Follow the README of the starter project, and run the commands of its pipelines on a server that imitates RDS."""
+"""Follow the README of the starter project, and run the commands of its pipelines."""
 
 from __future__ import annotations
 
@@ -12,16 +12,19 @@ import re
 import shutil
 import subprocess
 import sys
+from collections.abc import Callable
 from contextlib import ExitStack
 from pathlib import Path
+from textwrap import dedent
 
 import pytest
 import yaml
 
 from tests.support import servers
 from tests.support.applications import run_django
-from tests.support.harness import COLLECTIONS, Cluster, Database, Runner, start_another_server
+from tests.support.harness import COLLECTIONS, Cluster, Database, Runner, paste, start_another_server
 from tests.support.paths import CHECKOUT, REMOTE_TEMP
+from tests.support.services import BEHAVIORS, Imitation
 from tests.support.summaries import grant
 from tests.support.upgrades import upgraded
 
@@ -57,6 +60,7 @@ class Project:
         self.edit("inventory.yml", "login_port: 5432", f"login_port: {db.server.port}")
         self.edit("inventory.yml", "exclude_databases: [", f"exclude_databases: [{db.name}, ")
         self.output = ""
+        self._db = db
         self.secrets = dict(SECRETS)
         self.admin = {
             "PGHOST": str(db.server.socket_directory),
@@ -108,7 +112,14 @@ class Project:
                 manifest[key] = manifest[key] + items if key in manifest else items
             (self.path / name).write_text(yaml.safe_dump(manifest), encoding="utf-8")
         for command in re.findall(r"^\$ (.*)", section, re.M):
+            if command.endswith("--check"):
+                self.run(command, **self.admin, **SECRETS)
+                self.paste_any_sql()
             self.run_as_admin(command)
+
+    def paste_any_sql(self) -> None:
+        for script in re.findall(r"^ *-- Run in psql.*?-- End of the SQL", self.output, re.M | re.S):
+            paste(self._db, dedent(script))
 
     def run_as_admin(self, command: str, **variables: str) -> None:
         assert self.run(command, **self.admin, **SECRETS, **variables), self.output
@@ -388,11 +399,8 @@ def test_cluster_is_upgraded_as_the_guide_describes(server: Cluster, runner: Run
         db.sql("CREATE DATABASE shop OWNER access_admin", "CREATE DATABASE warehouse OWNER access_admin")
         project = Project(db, tmp_path)
         project.follow_readme(1)
-        groups = ("shop_owner", "warehouse_owner", "shop_migrations", "etl")
-        memberships = json.dumps([{"role": name, "members": "access_admin"} for name in groups])
-        project.edit("access/cluster.yml", "assertions:", f"memberships: {memberships}\nassertions:")
         project.follow_readme(3)
-        project.edit("access/cluster.yml", "alice, login: true, member_of: analysts", "alice, login: true")
+        project.edit("access/cluster.yml", "alice, login: true,", "alice, login: true, connection_limit: 3,")
         check = "ansible-playbook site.yml --limit staging --check"
         project.run_as_admin(check)
         shutil.copytree(project.path, tmp_path / "saved")
@@ -400,15 +408,14 @@ def test_cluster_is_upgraded_as_the_guide_describes(server: Cluster, runner: Run
         with upgraded(db):
             project.move(old.server, db.server)
             assert project.run(check, **project.admin, **SECRETS), project.output
-            (repair,) = re.findall(r"BEGIN;.*?COMMIT;", project.output, re.S)
-            db.sql(repair)
+            project.paste_any_sql()
 
             shutil.copytree(tmp_path / "saved", project.path, dirs_exist_ok=True)
             project.move(old.server, db.server)
             assert not project.run(check.removesuffix(" --check"), **project.admin, **SECRETS)
             assert "error_code: not_approved" in project.output
             project.follow_readme(3)
-            assert not db.value("SELECT pg_has_role('alice', 'analysts', 'MEMBER')")
+            assert db.attribute("alice", "rolconnlimit") == 3
             assert db.logs_in("shop_app", SECRETS["ROLE_PASSWORD_SHOP_APP"])
 
 
@@ -448,27 +455,31 @@ def test_export_replaces_the_sample(db: Database, project: Project) -> None:
     assert db.connect("shop_app", dbname="shop").execute("SELECT count(*) FROM purchases").fetchone() == (0,)
 
 
-@pytest.mark.slow(ci=False)
-@pytest.mark.versions(min=16)
-def test_setup_prints_what_the_admin_login_needs_for_existing_owners(db: Database, tmp_path: Path) -> None:
-    db.sql("CREATE ROLE access_admin LOGIN CREATEROLE CREATEDB; CREATE ROLE legacy; CREATE ROLE reader")
-    db.connect("access_admin").execute('CREATE ROLE "Own"')
-    db.sql('CREATE SCHEMA a AUTHORIZATION legacy; CREATE SCHEMA b AUTHORIZATION "Own"')
-    db.sql("CREATE TABLE a.t (); ALTER TABLE a.t OWNER TO legacy; GRANT USAGE ON SCHEMA a TO reader")
-    db.sql("CREATE ROLE rds_iam; CREATE ROLE dev LOGIN IN ROLE rds_iam")
-    db.connect("dev").execute("CREATE TEMPORARY TABLE scratch ()")
+@pytest.mark.slow
+@pytest.mark.each_version
+@pytest.mark.parametrize("imitation", BEHAVIORS.values(), ids=BEHAVIORS)
+def test_starter_works_on_a_service(
+    service: Callable[[Imitation], Database], imitation: Imitation, tmp_path: Path
+) -> None:
+    db = service(imitation)
+    db.connect(dbname="template1").execute(f"ALTER SCHEMA public OWNER TO {imitation.admin_group}").connection.close()
+    guide = (CHECKOUT / "docs/how-to/managed-services.md").read_text(encoding="utf-8")
+    (create,) = re.findall(r"^CREATE ROLE .*", guide, re.M)
+    db.connect("master").execute(create.replace("rds_superuser", imitation.admin_group))
     project = Project(db, tmp_path)
     project.edit("inventory.yml", f"[{db.name}, ", "[")
-    project.follow_readme(1)
-    db.sql(*re.findall(r"GRANT .*;", project.output))
-    query = "SELECT rolname FROM pg_roles WHERE pg_has_role('access_admin', oid, 'USAGE')"
-    assert {name for (name,) in db.query(query)} == {"access_admin", "legacy", "Own"}
-
-    # The test's database belongs to a superuser.
-    project.follow_readme(2)
-    for option in ("--check", ""):
-        assert project.run(f"ansible-playbook site.yml --limit staging {option}", **SECRETS), project.output
-    assert "access_reader=c/access_admin" in (db.acl(db.name, "database") or ())
+    for section in (1, 2, 3, "Add a service"):
+        project.follow_readme(section)
+    project.secrets.update(
+        ROLE_PASSWORD_BILLING_APP="un-guess-able-8", ROLE_PASSWORD_BILLING_MIGRATIONS="un-guess-able-9"
+    )
+    assert project.run("git init -b main && git remote add origin .")
+    project.merge_and_apply()
+    db.connect("billing_migrations", dbname="billing").execute("CREATE TABLE invoices ()")
+    db.connect("billing_app", dbname="billing").execute("TABLE invoices")
+    assert project.run_job("gitlab", "drift"), project.output
+    db.state.execute("GRANT SELECT ON pg_authid TO billing_app")
+    assert not project.run_job("gitlab", "drift") and "pg_authid" in project.output
 
 
 @pytest.mark.slow(ci=False)

@@ -37,7 +37,7 @@ def check_failure(result: Result, code: str) -> None:
     assert result.sql == [] and result.changed is False
     keys = set(result) - ANSIBLES
     assert keys >= ALWAYS
-    assert keys <= {*ALWAYS, "sqlstate", "statement", "detail", "planned_sql"}
+    assert keys <= {*ALWAYS, "sqlstate", "statement", "detail", "planned_sql", "suggested_sql"}
     lines = result.msg.split("\n")
     assert all(line == line.strip() and line for line in lines) and len(lines) < 20
     assert result.problems
@@ -48,7 +48,6 @@ def check_failure(result: Result, code: str) -> None:
             "objects",
             "code",
             "severity",
-            "remedy",
             "path",
             "file",
             "line",

@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.support.harness import Database
+from tests.support.harness import Database, paste
 from tests.support.output_files import OutputFiles
 from tests.support.state_store import AdminLogin
 
@@ -56,7 +56,8 @@ def test_remedy_grants_the_missing_privileges(db: Database, check: bool) -> None
     db.sql('CREATE ROLE "a; or\tb"; CREATE SCHEMA s AUTHORIZATION "a; or\tb"')
     admin = db.create_admin()
     manifest = "{roles: [{name: app}], grants: [{role: app, privileges: USAGE, object: {type: schema, name: s}}]}"
-    (finding,) = db.reconcile(manifest, check=check, **admin).find_findings("insufficient_privilege")
+    result = db.reconcile(manifest, check=check, **admin)
+    (finding,) = result.find_findings("insufficient_privilege")
     assert finding["severity"] == "error"
-    db.sql(*(step["sql"] for step in finding["remedy"]))
+    paste(db, result)
     assert db.converge(manifest, **admin).changed

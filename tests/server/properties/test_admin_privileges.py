@@ -14,22 +14,15 @@ each problem that it reports, a statement must fail.
 
 from __future__ import annotations
 
-import copy
 import os
 from collections import Counter
 from collections.abc import Callable
 from typing import Any
 
 import psycopg
-import pytest
-import yaml
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common import remedies
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.findings import ManifestInvalid
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.sections import build_policy
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.options import Options, PolicyOptions
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.checks.permissions.hints import (
-    add_declarations,
-)
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.plan import make_plan
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.sql.order import compose_statements
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.sql.privileges import count_inventory
@@ -226,8 +219,8 @@ def begin_example(scenario: dict[str, Any], connection: psycopg.Connection[Any],
 
 def plan_example(
     manifest: dict[str, Any], connection: psycopg.Connection[Any], session_role: str | None
-) -> tuple[Any, list[str], list[Any]]:
-    """Run the pipeline. Return its decision, its statements, and its problems as a run reports them."""
+) -> tuple[Any, list[str]]:
+    """Run the pipeline. Return its decision and its statements."""
     inspection = inspect_policy(connection, build_policy(manifest), Options())
     state = inspection.snapshot
     policy = inspection.desired
@@ -239,8 +232,7 @@ def plan_example(
         state.server.version,
         session_role=session_role,
     )
-    reported = add_declarations(outcome.problems, outcome.plan.managed, policy, options, state)
-    return outcome, [statement.text for statement in statements], reported
+    return outcome, [statement.text for statement in statements]
 
 
 def compare_with_server(scenario: dict[str, Any], connection: psycopg.Connection[Any], database: str) -> str:
@@ -250,7 +242,7 @@ def compare_with_server(scenario: dict[str, Any], connection: psycopg.Connection
     except ManifestInvalid as invalid:
         return f"not valid: {invalid.problems[0].message[:30]}"
     session_role = begin_example(scenario, connection, database)
-    outcome, sql, _reported = plan_example(scenario["manifest"], connection, session_role)
+    outcome, sql = plan_example(scenario["manifest"], connection, session_role)
     other = [problem for problem in outcome.problems if problem.code != "insufficient_privilege"]
     if other:
         return f"another problem: {other[0].code}"
@@ -278,51 +270,6 @@ def compare_with_server(scenario: dict[str, Any], connection: psycopg.Connection
     if outcome.problems:
         return "refused"
     return "allowed, in another's name" if any("SET LOCAL ROLE" in statement for statement in sql) else "allowed"
-
-
-def follow_hints(scenario: dict[str, Any], connection: psycopg.Connection[Any], database: str) -> str:
-    """Follow the hints once, literally.
-
-    Check that the plan then runs and revokes none of the privileges just granted.
-    """
-    manifest = copy.deepcopy(scenario["manifest"])
-    try:
-        build_policy(manifest)
-    except ManifestInvalid:
-        return "not valid"
-    session_role = begin_example(scenario, connection, database)
-    _outcome, planned, problems = plan_example(manifest, connection, session_role)
-    if any(problem.code != "insufficient_privilege" for problem in problems):
-        return "another problem"
-    if not problems:
-        return "allowed"
-    hints = [problem.remedy.prerequisites for problem in problems]
-    if not all(hints):
-        return "only a superuser"
-    given = remedies.compose_statements([statement for some in hints for statement in some])
-    note(f"hints: {given} {remedies.format_declarations(problem.remedy for problem in problems)}")
-    connection.execute("RESET ROLE; RESET SESSION AUTHORIZATION")
-    for statement in given:
-        connection.execute(statement)
-    connection.execute(f"SET LOCAL SESSION AUTHORIZATION {EXECUTOR}")
-    if session_role:
-        connection.execute(f"SET LOCAL ROLE {quote(session_role)}")
-    for section, entries in yaml.safe_load(
-        f"{{{remedies.format_declarations(problem.remedy for problem in problems)}}}"
-    ).items():
-        manifest[section] = [*manifest.get(section, []), *entries]
-    _outcome, sql, problems = plan_example(manifest, connection, session_role)
-    assert not problems, "the next run requires more privileges"
-    for statement in sql:
-        note(f"run: {statement}")
-        connection.execute(statement)
-    _outcome, again, problems = plan_example(manifest, connection, session_role)
-    assert (again, problems) == ([], [])
-    # Ignore revokes that were already planned before the hints were followed.
-    new = [statement for statement in sql if statement not in planned]
-    lost = [statement for statement in new if statement.startswith("REVOKE") and f"FROM {quote(EXECUTOR)}" in statement]
-    assert not lost, f"granted by {given}, then revoked: {lost}"
-    return "followed"
 
 
 def count_outcomes(
@@ -355,10 +302,3 @@ def test_plan_predicts_which_statements_the_server_refuses(server: Cluster, runn
     # Each outcome must occur often enough.
     assert min(outcomes["refused"], outcomes["allowed"]) > EXAMPLES / 10, outcomes
     assert outcomes["allowed, in another's name"] >= max(1, EXAMPLES // 200), outcomes
-
-
-@pytest.mark.slow(ci=False)
-@pytest.mark.each_version
-def test_hints_solve_problems_permanently(server: Cluster, runner: Runner) -> None:
-    outcomes = count_outcomes(server, runner, follow_hints)
-    assert outcomes["followed"] > EXAMPLES / 10, outcomes

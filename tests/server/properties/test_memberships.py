@@ -17,8 +17,8 @@ from typing import Any, NamedTuple
 from hypothesis import event, given, note
 from hypothesis import strategies as st
 
-from tests.support.harness import Database, Result, check_prediction
-from tests.support.leftovers import list_leftovers, remove_leftovers
+from tests.support.harness import Database, Result, check_prediction, paste
+from tests.support.leftovers import list_leftovers
 from tests.support.membership_strategies import (
     NEW,
     OPTIONS,
@@ -207,7 +207,7 @@ def check_and_run(case: Case, db: Database) -> Result:
     if list_leftovers(result) and "summary" in result:
         event("leftovers")
         check_prediction(predicted, result)
-        remove_leftovers(db, result)
+        paste(db, result)
         return db.changes_nothing(case.manifest, login_user=case.admin_login)
     if result.failed:
         assert db.snapshot() == before, "a failed run changed the database"

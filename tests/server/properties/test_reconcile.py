@@ -22,8 +22,8 @@ from hypothesis import event, given
 from hypothesis import strategies as st
 
 from tests.support import oracle
-from tests.support.harness import Cluster, Kept, Result, Runner, check_prediction, list_kept
-from tests.support.leftovers import list_leftovers, remove_leftovers
+from tests.support.harness import Cluster, Kept, Result, Runner, check_prediction, list_kept, paste
+from tests.support.leftovers import list_leftovers
 from tests.support.properties import Trial, examples
 from tests.support.strategies import cases
 
@@ -257,7 +257,7 @@ def test_limited_admin_login_applies_all_but_leftovers_or_nothing(
             check_prediction(predicted, result)
             if expected.refused or expected.may_refuse:
                 return  # Not even a superuser may be able to remove them.
-            remove_leftovers(trial.db, result)
+            paste(trial.db, result)
         elif result.failed:
             # Missing privileges are reported before the first statement.
             check_prediction(predicted, result)

@@ -6,14 +6,15 @@
 
 from __future__ import annotations
 
+import re
 from typing import Any
 
 import pytest
 
-from tests.support.harness import Cluster, Database, Runner, start_another_server
+from tests.support.harness import Cluster, Database, Runner, paste, start_another_server
 from tests.support.harness.results import Result
 from tests.support.state_store import EXPIRED_ONLY
-from tests.support.upgrades import follow_remedy, select_findings, upgraded
+from tests.support.upgrades import select_findings, upgraded
 
 CODE = "roles_unmanageable"
 SINCE_16 = pytest.mark.versions(min=16)
@@ -21,12 +22,10 @@ TEAM = {"roles": [{"name": "team"}, {"name": "ann", "login": True, "member_of": 
 
 
 def get_warning(result: Result) -> dict[str, Any]:
-    """Return the only such finding, whose whole SQL must be on the console."""
+    """Return the only such finding, with the suggested SQL under the key ``sql``."""
     assert not result.failed, result
     (finding,) = select_findings(result, CODE)
-    (printed,) = [text for text in result.warnings if finding["message"] in text]
-    assert all(step["sql"] in printed for step in finding["remedy"])
-    return finding
+    return {**finding, "sql": result.suggested_sql}
 
 
 def read_access(db: Database) -> set[tuple[Any, ...]]:
@@ -44,7 +43,7 @@ def repair(db: Database, manifest: dict[str, Any], **options: Any) -> dict[str, 
     """Follow the hint, and check that it silences the warning and changes nobody's access."""
     finding = get_warning(db.reconcile(manifest, check=True, login_user="adm", **options))
     access = read_access(db)
-    follow_remedy(db, finding)
+    paste(db, finding["sql"])
     assert read_access(db) == access
     result = db.reconcile(manifest, check=True, login_user="adm", **options)
     assert not result.failed, result
@@ -112,7 +111,7 @@ def test_every_kind_of_task_warns_once(db: Database) -> None:
     applied = db.reconcile(manifest, databases=databases, approve=reviewed.plan_digest, **admin)
     assert applied.changed
     for result in (reviewed, applied, db.reconcile(manifest, databases=databases, **admin)):
-        assert get_warning(result)["remedy"] == expected["remedy"]
+        assert get_warning(result)["sql"] == expected["sql"]
     for login in ("postgres", "reviewer"):
         assert db.reconcile(TEAM, check=True, login_user=login).warnings == []
 
@@ -122,7 +121,7 @@ def test_a_plan_that_cannot_be_applied_has_the_sql_for_its_own_changes_too(db: D
     db.sql("CREATE ROLE team; CREATE ROLE ann LOGIN IN ROLE team; CREATE ROLE ben LOGIN")
     admin = db.create_admin()
     manifest = {"roles": [{"name": "team"}, {"name": "ann", "login": True}], "retirements": [{"role": "ben"}]}
-    repair(db, manifest)
+    paste(db, db.reconcile(manifest, check=True, **admin))
     assert db.converge(manifest, approve=True, **admin).changed
 
 
@@ -131,7 +130,7 @@ def test_the_sql_of_an_apply_omits_the_roles_that_it_dropped(db: Database) -> No
     db.sql("CREATE ROLE team; CREATE ROLE ann LOGIN IN ROLE team; CREATE ROLE ben LOGIN IN ROLE team")
     admin = db.create_admin("ben")
     result = db.reconcile({**TEAM, "retirements": [{"role": "ben"}]}, approve=True, **admin)
-    follow_remedy(db, get_warning(result))
+    paste(db, result)
     assert db.reconcile(TEAM, **admin).warnings == []
 
 
@@ -194,7 +193,7 @@ def test_no_superuser_is_needed_for_the_roles_of_another_administrator(db: Datab
     with db.connect("master") as master:
         master.execute("CREATE ROLE adm LOGIN CREATEROLE; CREATE ROLE team; CREATE ROLE ann LOGIN; GRANT team TO ann")
     finding = repair(db, TEAM)
-    assert [step["run_as"] for step in finding["remedy"]] == ['"master"', '"adm"', '"master"']
+    assert re.findall("Run in psql as (.*):", finding["sql"]) == ['"master"', '"adm"', '"master"']
     db.converge({"roles": [{"name": "team"}, {"name": "ann"}]}, approve=True, login_user="adm")
     assert list_members(db, "team") == {"master"}
 
@@ -205,6 +204,7 @@ def test_roles_that_the_admin_must_not_be_granted_are_omitted(db: Database) -> N
     db.sql(
         "CREATE ROLE team; CREATE ROLE ann LOGIN IN ROLE team, pg_monitor; CREATE ROLE foreign_group ROLE ann",
         "CREATE ROLE dba SUPERUSER; CREATE ROLE deputy IN ROLE dba; CREATE ROLE boss IN ROLE adm",
+        "CREATE ROLE backup IN ROLE pg_read_all_data",
         "CREATE ROLE rds_iam; CREATE ROLE iam IN ROLE rds_iam; CREATE ROLE lease IN ROLE team",
     )
     roles = [
@@ -214,6 +214,7 @@ def test_roles_that_the_admin_must_not_be_granted_are_omitted(db: Database) -> N
         {"name": "dba", "superuser": True},
         {"name": "deputy", "member_of": "dba"},
         {"name": "boss", "member_of": "adm"},
+        {"name": "backup", "member_of": "pg_read_all_data"},
         {"name": "iam", "member_of": "rds_iam"},
         {"name": admin["login_user"], "login": True, "createrole": True},
     ]
@@ -226,7 +227,7 @@ def test_a_temporary_membership_keeps_its_grantor(db: Database) -> None:
     editors = {"name": "editors", "temporary_access": {"eligible": "team", "max_duration": "8h"}}
     manifest = {"roles": [*TEAM["roles"], editors]}
     db.create_admin()
-    db.sql("GRANT pg_read_all_data TO adm")
+    db.sql("GRANT pg_read_all_data, pg_read_all_stats, pg_signal_backend TO adm")
     db.converge(manifest)
     assert db.temporary_access(manifest, group="editors", member="ann", duration="1h", reason="INC-1").changed
     assert repair(db, manifest)["objects"] == ["ann in team"]
@@ -239,5 +240,5 @@ def test_the_sql_for_many_roles_is_complete(db: Database) -> None:
     manifest = {"roles": [{"name": "team"}, *({"name": name, "member_of": "team"} for name in names)]}
     assert db.reconcile(manifest).changed
     finding = get_warning(db.reconcile(manifest, login_user="adm"))
-    follow_remedy(db, finding)
+    paste(db, finding["sql"])
     assert db.reconcile(manifest, login_user="adm").warnings == []

@@ -10,6 +10,7 @@
 
 from __future__ import annotations
 
+from tests.support.harness.advice import list_suggested, paste
 from tests.support.harness.cluster import Cluster, start_another_server
 from tests.support.harness.database import UNCONNECTED, Database
 from tests.support.harness.invariants import REASONS, check_prediction, check_shape, is_documented_warning
@@ -32,8 +33,10 @@ __all__ = [
     "check_shape",
     "is_documented_warning",
     "list_kept",
+    "list_suggested",
     "module_environment",
     "parse",
+    "paste",
     "refuse_kept",
     "start_another_server",
 ]

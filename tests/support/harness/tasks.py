@@ -9,12 +9,14 @@ from __future__ import annotations
 import subprocess
 import time
 from collections.abc import Callable
+from pathlib import Path
 from typing import Any, TypeAlias
 
 import yaml
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.error_codes import ERROR_CODES
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.spec import SECTIONS
 
+from tests.support.harness.advice import check_advice
 from tests.support.harness.catalog import Catalog
 from tests.support.harness.cluster import Cluster
 from tests.support.harness.invariants import check_common_shape, check_shape
@@ -161,7 +163,16 @@ class TaskDatabase(Catalog):
             check_common_shape(result)
         else:
             check_shape(result, check=check, diff=diff)
+        self._check_advice(result, manifest, options)
         return result
+
+    def _check_advice(self, result: Result, manifest: Manifest | None, options: dict[str, Any]) -> None:
+        declared = ""
+        if "suggested_sql" in result:
+            files = [Path(path).read_bytes() for path in manifest] if isinstance(manifest, list) else []
+            declared = str([manifest, files, options])
+        admin = options.get("session_role") or options.get("plan_for") or options.get("login_user") or "postgres"
+        check_advice(self, result, admin, declared)
 
     def run_export(
         self, *, environment: dict[str, str] | None = None, patch: Patch | None = None, **options: Any
@@ -190,6 +201,7 @@ class TaskDatabase(Catalog):
         variables = module_environment(**(environment or {}))
         result = parse(*self.runner.run_forked(arguments, variables, module, 60, patch))
         check_common_shape(result)
+        self._check_advice(result, manifest, options)
         return result
 
     def build_task_arguments(self, module: str, manifest: Manifest | None = None, **options: Any) -> dict[str, Any]:

@@ -61,7 +61,7 @@ def find_authentication_changes(
         before: The snapshot before the plan.
         after: The snapshot after the plan.
     """
-    hba_groups = _list_hba_groups(rules, databases)
+    hba_groups = list_hba_groups(rules, databases)
     if all(after.role_oid(name) is None and before.role_oid(name) is None for name in hba_groups | MARKER_GROUPS):
         return {}
     memberships_before = Memberships(before)
@@ -96,7 +96,8 @@ def has_group_rules(rules: Iterable[HbaRule]) -> bool:
     return any(rule.databases & _SAME_ROLE or any(name.startswith("+") for name in rule.users) for rule in rules)
 
 
-def _list_hba_groups(rules: Iterable[HbaRule], databases: Collection[str]) -> frozenset[str]:
+def list_hba_groups(rules: Iterable[HbaRule], databases: Collection[str]) -> frozenset[str]:
+    """Return the names of the roles whose members the records treat specially."""
     groups: set[str] = set()
     for rule in rules:
         groups.update(name[1:] for name in rule.users if name.startswith("+"))

@@ -16,14 +16,13 @@ from ..common.findings import Finding, join_names, truncate_text
 from ..common.grouping import select
 from ..common.patterns import matches_any
 from ..common.privileges import ACCESS_ATTRIBUTES, BOOTSTRAP_OID, PUBLIC
-from ..common.remedies import SUPERUSER, Remedy, Step
+from ..common.remedies import Remedy
+from ..common.services import CUSTOMER_GROUPS
 from ..model.changes import Change, RemoveMember, Revoke, RevokeDefault, SetConfig, SkippedChange, describe_changes
 from ..model.desired_state import DesiredState
 from ..model.effects import PropertyEffect
 from ..model.records import DirectoryUser
-from ..model.snapshot import RoleRef, Snapshot
-from ..planner.checks.permissions.authority import Authority
-from ..planner.sql.order import format_sql
+from ..model.snapshot import Snapshot
 from .impact.grouping import merge_facts
 from .impact.lines import PrivilegeLine
 from .impact.statements import list_statement_facts
@@ -33,6 +32,9 @@ from .impact.wording import name_objects, name_privileges
 _MAX_NAMES = 200
 
 _LONGEST_ACCESS = 300
+
+#: The table of managed services cannot know every role.
+IGNORE_HINT = "If a provider or another tool manages the role, add it to ignore_roles."
 
 
 def note_undeclared_roles(desired: DesiredState, state: Snapshot, recorded: Iterable[DirectoryUser]) -> list[Finding]:
@@ -78,7 +80,7 @@ def note_undeclared_databases(names: Sequence[str]) -> list[Finding]:
     return [Finding.info("databases_undeclared", message, objects=names)]
 
 
-def note_undeclared_access(skipped: Iterable[SkippedChange], state: Snapshot, authority: Authority) -> list[Finding]:
+def note_undeclared_access(skipped: Iterable[SkippedChange], desired: DesiredState, state: Snapshot) -> list[Finding]:
     """Return a note for each skipped change that is drift, with a way to remove or to accept the access."""
     changes = select([item.change for item in skipped if item.drift], Change)
     notes = []
@@ -87,24 +89,18 @@ def note_undeclared_access(skipped: Iterable[SkippedChange], state: Snapshot, au
         "default_privileges": select(changes, RevokeDefault),
     }
     for section, revokes in sections.items():
-        revocable = []
-        # A privilege that its holder has granted onward can be revoked only after those grants.
-        for change in sorted(revokes, key=_is_granted_by_owner):
-            if authority.can_become(_get_grantor(change).oid):
-                revocable.append(change)
-                continue
-            for line in _list_lines([change]):
-                notes.append(_note_privileges(line, _suggest_sql(section, change, state)))
-        for line in _list_lines(revocable):
-            hint = f"Declare it in {section}, or revoke it there with state: absent."
+        for line in _list_lines(revokes):
+            advice = f"Declare it in {section}."
             if line.form.grant_option:
-                hint = f"In {section}, set with_grant_option: true to accept it, or false to revoke it."
-            notes.append(_note_privileges(line, hint))
+                advice = f"Set with_grant_option: true in {section}."
+            notes.append(_note_privileges(line, _make_remedy(advice, line.roles, desired)))
+
     for removal in select(changes, RemoveMember):
         member, group = removal.member.name, removal.group.name
+        others = [] if removal.member.oid in state.running_as else [member]
         membership = f"{removal.option.upper()} OPTION on" if removal.option else "membership in"
         message = f"{quote_role(member)} keeps undeclared {membership} {quote_role(group)}"
-        notes.append(_note_access(message, _suggest_sql("memberships", removal, state), [member]))
+        notes.append(_note_access(message, _make_remedy("Declare it in memberships.", others, desired), [member]))
     for reset in select(changes, SetConfig):
         key = "config" if reset.in_database is None else "database_config"
         (effect,) = select(list(reset.describe()), PropertyEffect)
@@ -114,22 +110,10 @@ def note_undeclared_access(skipped: Iterable[SkippedChange], state: Snapshot, au
     return notes
 
 
-def _get_grantor(change: Revoke | RevokeDefault) -> RoleRef:
-    return change.grantor if isinstance(change, Revoke) else change.owner
-
-
-def _is_granted_by_owner(change: Revoke | RevokeDefault) -> bool:
-    return isinstance(change, RevokeDefault) or change.grantor == change.target.owner
-
-
-def _suggest_sql(section: str, change: Change, state: Snapshot) -> Remedy:
-    """Return the remedy in which a superuser makes the change, unless the user declares the access."""
-    statements = [format_sql(change)]
-    if isinstance(change, Revoke) and not _is_granted_by_owner(change):
-        statements = ["BEGIN", *statements, "COMMIT"]  # It uses SET LOCAL ROLE.
-    database = None if change.cluster_wide else state.server.database
-    steps = tuple(Step(sql, SUPERUSER, database) for sql in statements)
-    return Remedy(steps=steps, advice=f"To accept it instead, declare it in {section}.")
+def _make_remedy(advice: str, roles: Iterable[str], desired: DesiredState) -> Remedy:
+    """Return a remedy to which ``add_advice`` adds the SQL that removes the access."""
+    others = set(roles).difference(desired.named_roles, CUSTOMER_GROUPS, [PUBLIC])
+    return Remedy(advice=f"{advice} {IGNORE_HINT}" if others else advice)
 
 
 def _list_lines(changes: Sequence[Change]) -> list[PrivilegeLine]:

@@ -18,10 +18,10 @@ from dataclasses import replace
 from ..common.driver import Connection
 from ..common.failure import as_failure
 from ..common.findings import INSUFFICIENT_PRIVILEGE, Finding
+from ..common.remedies import Remedy
 from ..db.queries import fetch
 from ..db.settings import AdminLogin
 from ..model.memberships import Memberships
-from ..model.quoting import compose, to_text
 from ..model.settings import parse_self_grant
 from ..model.snapshot import Snapshot
 
@@ -50,18 +50,16 @@ SELECT current_database()::text,
 FROM pg_roles WHERE rolname = %s
 """
 
-#: The statement that fulfills each condition of ``_LOGIN``.
-_REMEDIES = ("ALTER ROLE {0} LOGIN", "ALTER ROLE {0} CONNECTION LIMIT -1", "GRANT CONNECT ON DATABASE {1} TO {0}")
-
 
 def find_login_problem(connection: Connection, admin: AdminLogin) -> Finding | None:
     """Return a problem if the admin login exists, but could not connect to the database that the reviewer has."""
     (rows,) = fetch(connection, [(_LOGIN, (admin.name,))])
     for database, *conditions in rows:
         if not all(conditions):
-            statement = _REMEDIES[conditions.index(False)]
             message = f'role "{admin.name}" cannot connect to database "{database}", so it could not apply a plan'
-            hint = f"Check plan_for, or run: {to_text(compose(statement, admin.name, database))}"
+            hint = Remedy(advice="Check plan_for, and that role's LOGIN attribute and connection limit.")
+            if conditions == [True, True, False]:
+                hint = Remedy.for_connect(database, admin.name).or_else("Check plan_for.")
             return Finding(path="plan_for", role=admin.name, message=message, hint=hint, code=INSUFFICIENT_PRIVILEGE)
     return None
 

@@ -38,6 +38,12 @@ SELECT datname FROM pg_database
 WHERE datallowconn AND NOT {IS_INVALID} AND has_database_privilege(session_user, oid, 'CONNECT')
 """
 
+_ACCEPTS_LOGIN = f"""
+SELECT 1 FROM pg_roles AS r, pg_database AS d
+WHERE rolname = %s AND datname = %s AND datallowconn AND NOT {IS_INVALID} AND (rolsuper OR datconnlimit <> 0)
+  AND has_database_privilege(r.oid, d.oid, 'CONNECT')
+"""
+
 
 class ListedDatabase(NamedTuple):
     """A row of ``pg_database``."""
@@ -68,6 +74,11 @@ def list_connectable(connection: Connection) -> list[str]:
     """Return the sorted names of the databases that accept the login, with templates but without those of a service."""
     (rows,) = fetch(connection, [(_CONNECTABLE, ())])
     return sorted(name for (name,) in rows if name == "template1" or name not in _RESERVED)
+
+
+def can_connect(connection: Connection, login: str, database: str) -> bool:
+    """Return whether the catalogs let a login connect to a database. pg_hba.conf may still reject it."""
+    return bool(fetch(connection, [(_ACCEPTS_LOGIN, (login, database))])[0])
 
 
 def select_databases(

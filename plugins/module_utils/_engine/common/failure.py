@@ -44,6 +44,7 @@ class Failure(Exception):
         plan: The planned statements, if planning had finished.
         databases: The databases in which part of the plan was committed.
         sql: The statements that were committed before the failure.
+        related: The findings of other failures, which only the message and the suggested SQL include.
         more: The remaining lines of the error message.
         note: A sentence that ends the error message, after the hint.
         blockers: The sessions that have caused a lock timeout, if they are known.
@@ -64,6 +65,7 @@ class Failure(Exception):
         plan: Sequence[str] | None = None,
         databases: Sequence[str] = (),
         sql: Sequence[str] = (),
+        related: Sequence[Finding] = (),
         more: Sequence[str] = (),
         note: str = "",
         blockers: Sequence[str] = (),
@@ -81,6 +83,7 @@ class Failure(Exception):
         self.plan = plan
         self.databases = databases
         self.sql = sql
+        self.related = related
         self.more = more
         self.note = note
         self.blockers = blockers
@@ -119,7 +122,7 @@ class Failure(Exception):
     def with_problems(self, others: Sequence[Finding]) -> Failure:
         """Return the failure with an additional message line for each of these problems."""
         lines = dict.fromkeys(problem.text for problem in others)
-        return self._copy(more=[*self.more, *lines])
+        return self._copy(more=[*self.more, *lines], related=[*self.related, *others])
 
     def with_hint(self, hint: str) -> Failure:
         """Return the failure with a different hint, which also replaces the hints of its problems."""
@@ -145,7 +148,7 @@ class Failure(Exception):
     def as_problem(self, problem: Finding) -> Failure:
         """Return the failure with the code, message and hint of a problem that explains it better."""
         return self._copy(
-            code=problem.code, message=problem.message, hint=problem.full_hint or None, problems=[problem]
+            code=problem.code, message=problem.message, hint=str(problem.hint or "") or None, problems=[problem]
         )
 
     def as_problems(self) -> list[Finding]:
@@ -207,7 +210,7 @@ class Failure(Exception):
 
         problems = []
         for problem in self.problems:
-            problems.append(replace(problem, message=mask(problem.message), hint=mask(problem.full_hint) or None))
+            problems.append(replace(problem, message=mask(problem.message), hint=mask(str(problem.hint or "")) or None))
         return self._copy(
             message=mask(self.message),
             more=list(map(mask, self.more)),
@@ -265,22 +268,19 @@ def _move_hint_to_own_line(text: str, problem: Finding) -> str:
     if not problem.hint or not text.endswith(inline):
         return text
     statement = escape_invisible(replace(problem, hint=None).text)
-    return f"{text.removesuffix(inline)}{statement}\nHint: {escape_invisible(problem.full_hint)}"
+    return f"{text.removesuffix(inline)}{statement}\nHint: {escape_invisible(str(problem.hint))}"
 
 
-def as_failure(
-    problems: Sequence[Finding], plan: Sequence[str] | None = None, code: str | None = None, database: str = ""
-) -> Failure:
+def as_failure(problems: Sequence[Finding], plan: Sequence[str] | None = None, code: str | None = None) -> Failure:
     """Return one failure for several problems.
 
     Args:
         problems: At least one problem. Duplicates are dropped.
         plan: The planned statements, if planning had finished.
         code: The error code. The default is the code of the first problem.
-        database: The database in which the statements from the hints must run.
     """
     distinct = list(dict.fromkeys(problems))
-    lines = summarize_problems(distinct, database)
+    lines = summarize_problems(distinct)
     return Failure(code or distinct[0].code, lines[0], problems=distinct, plan=plan, more=lines[1:])
 
 

@@ -13,12 +13,11 @@ import re
 from collections import Counter
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
-from itertools import zip_longest
 from typing import Any
 
 from .escaping import escape_invisible
 from .grouping import group_by, select
-from .remedies import MissingPrivilege, Remedy
+from .remedies import MissingPrivilege, Remedy, Step
 
 #: The values of ``Finding.severity``. A finding with the first is also called a problem.
 ERROR = "error"
@@ -140,7 +139,7 @@ class Finding:
             return text
         if not text.endswith((".", "?")):
             text += "."
-        return f"{text} Hint: {self.full_hint}"
+        return f"{text} Hint: {self.hint}"
 
     @property
     def complete_text(self) -> str:
@@ -150,18 +149,6 @@ class Finding:
             if len(names) > MAX_LISTED_NAMES:
                 text += f" (all {label}: {', '.join(names)})"
         return text
-
-    @property
-    def full_hint(self) -> str:
-        """The hint, preceded by the roles that can run its statements. It is empty if there is no hint."""
-        remedy = self.remedy
-        runners = remedy.runners
-        if not runners:
-            return str(remedy)
-        if len(set(runners)) == 1:
-            runners = runners[:1]
-        place = "" if remedy.database is None else f' in database "{remedy.database}"'
-        return f"Run as {', then as '.join(runners)}{place}: {replace(remedy, database=None)}"
 
     def in_database(self, name: str) -> Finding:
         """Return the finding with the database in its message, and in a remedy that grants a privilege there."""
@@ -174,11 +161,6 @@ class Finding:
     def as_dict(self) -> dict[str, Any]:
         """Return the finding as an item of the ``findings`` return value."""
         hint = None if self.hint is None else escape_invisible(str(self.hint))
-        remedy = self.remedy
-        steps = []
-        for statement, runner in zip_longest(remedy.statements, remedy.runners):
-            steps.append({"sql": statement, "run_as": runner, "database": remedy.database})
-        steps += [step._asdict() for step in remedy.steps]
         return {
             "severity": self.severity,
             "code": self.code,
@@ -192,13 +174,18 @@ class Finding:
             "objects": _list_names(self.object, self.objects),
             "message": truncate_text(escape_invisible(self.message), MAX_TEXT_LENGTH),
             "hint": truncate_text(hint, MAX_TEXT_LENGTH),
-            "remedy": steps,
         }
 
 
 def _list_names(main: str | None, others: Sequence[str]) -> list[str | None]:
     names = dict.fromkeys(name for name in (main, *others) if name is not None)
     return [truncate_text(escape_invisible(name), MAX_NAME_LENGTH) for name in names]
+
+
+def collect_steps(findings: Iterable[Finding]) -> tuple[Step, ...]:
+    """Return the distinct steps of the findings' remedies."""
+    shared = {id(finding.remedy.steps): finding.remedy.steps for finding in findings}
+    return tuple(dict.fromkeys(step for steps in shared.values() for step in steps))
 
 
 def sort_findings(findings: Iterable[Finding]) -> list[Finding]:

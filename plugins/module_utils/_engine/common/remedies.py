@@ -4,20 +4,23 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""The remedy for a missing privilege, as data from which hints and their SQL are composed. Roles are named."""
+"""What to do about a finding, as data from which its hint and the suggested SQL are composed. Roles are named."""
 
 from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
-from dataclasses import dataclass, replace
-from itertools import groupby
+from dataclasses import dataclass, field, replace
+from enum import IntEnum
 from typing import NamedTuple, Union
 
 from .escaping import escape_name
 from .grouping import group_by, select
 
-#: Who must run a statement that no other role can run. See ``Remedy.runners``.
+#: Who must run a statement that no other role can run. On a managed service, that is ``PROVIDER``.
 SUPERUSER = "a superuser"
+PROVIDER = "the provider"
+
+_NO_SQL = 'Change the manifest, or see "Delegating more" in the reference for the admin login.'
 
 
 def _quote(name: str) -> str:
@@ -61,113 +64,99 @@ class MissingSelfGrant:
 Prerequisite = Union[MissingMembership, MissingPrivilege, MissingAttribute, MissingSelfGrant]
 
 
+class Stage(IntEnum):
+    """The sections of the suggested SQL, in the order in which they run."""
+
+    PREREQUISITES = 1
+    REPAIRS = 2
+    NEW_ROLES = 3
+    PLAN = 4
+    DRIFT = 5
+
+
 class Step(NamedTuple):
-    """A statement of a repair.
+    """Suggested statements that are printed together or not at all.
 
     Attributes:
-        run_as: Who can run it, as a phrase that follows "Run as".
-        database: The database in which to run it, or None if any will do.
+        run_as: Who can run them, as a phrase that follows "Run as". A superuser always can.
+        database: The database in which to run them, or None if any will do.
+        prerequisite: What to grant instead of ``sql``. The options of the same membership are combined.
+        creates: The role that they create. Of several steps that do, only the first is printed.
+        notes: Sentences that whoever runs them should read first.
+        in_transaction: Whether they may share a transaction with the preceding steps.
     """
 
-    sql: str
+    stage: Stage
+    sql: tuple[str, ...]
     run_as: str
     database: str | None = None
+    prerequisite: Prerequisite | None = None
+    creates: str = ""
+    notes: tuple[str, ...] = ()
+    in_transaction: bool = True
 
 
 @dataclass(frozen=True)
 class Remedy:
-    """What to do about a missing privilege. As a string, it is the hint.
+    """What to do about a finding. As a string, it is the hint, which has no SQL.
 
     Attributes:
-        prerequisites: What is missing and can be granted with SQL.
-        advice: The rest of the hint.
-        needs_other_login: Whether nothing that is granted to the admin login would help.
-        runners: Who can grant each prerequisite, as phrases that follow "Run as". Empty if that is unknown.
-        declarations: Pairs of a section and an entry, without which the next run would revoke a prerequisite.
-        database: The database in which to grant them, if it is not the connected one.
-        steps: Statements to run in this order, instead of prerequisites.
+        prerequisites: What the admin login lacks. Only ``planner/advice`` decides whether to suggest any of it.
+        advice: A sentence with another way out.
+        database: The database in which the prerequisites are missing, if it is not the connected one.
+        needs_entry: Whether the advice, an entry in the manifest, is the only sensible way out.
+        steps: The suggested SQL. All findings of a plan share one tuple, which can be long.
     """
 
     prerequisites: tuple[Prerequisite, ...] = ()
     advice: str = ""
-    needs_other_login: bool = False
-    runners: tuple[str, ...] = ()
-    declarations: tuple[tuple[str, str], ...] = ()
     database: str | None = None
-    steps: tuple[Step, ...] = ()
+    needs_entry: bool = False
+    steps: tuple[Step, ...] = field(default=(), hash=False)
 
     @classmethod
     def of(cls, *prerequisites: Prerequisite) -> Remedy:
-        """Return the remedy that grants these prerequisites."""
+        """Return the remedy for these missing prerequisites."""
         return cls(prerequisites)
 
     @classmethod
-    def as_superuser(cls, statements: Iterable[str], database: str | None = None) -> Remedy:
-        """Return the remedy in which a superuser runs these statements in one transaction."""
-        return cls(steps=tuple(Step(sql, SUPERUSER, database) for sql in ("BEGIN", *statements, "COMMIT")))
+    def of_sql(cls, sql: Iterable[str], run_as: str, database: str | None = None, advice: str = "") -> Remedy:
+        """Return the remedy in which a role runs these statements."""
+        return cls(advice=advice, steps=(Step(Stage.REPAIRS, tuple(sql), run_as, database),))
+
+    @classmethod
+    def for_connect(cls, database: str, login: str) -> Remedy:
+        """Return the remedy that lets a login connect to a database."""
+        missing = MissingPrivilege("CONNECT", "DATABASE", database, login)
+        return cls(steps=(Step(Stage.PREREQUISITES, (), f'the owner of database "{database}"', prerequisite=missing),))
 
     def __str__(self) -> str:
-        if self.steps:
-            return f"{_format_steps(self.steps)} {self.advice}".rstrip()
-        parts = self.statements
-        if self.advice:
-            parts.append(self.advice)
-        if self.declarations:
-            parts.append(f"and add to the manifest, or the next run revokes it: {format_declarations([self])}")
-        if self.database is None:
-            return "; ".join(parts)
-        return f'In database "{self.database}": {"; ".join(parts)}'
-
-    @property
-    def statements(self) -> list[str]:
-        """The statement for each prerequisite."""
-        return [compose_statements([prerequisite])[0] for prerequisite in self.prerequisites]
+        if not self.steps:
+            return self.advice or _NO_SQL
+        if not self.advice:
+            return "Run the suggested SQL."
+        return f"Run the suggested SQL, or {self.advice[0].lower()}{self.advice[1:]}"
 
     def or_else(self, advice: str) -> Remedy:
-        """Return the remedy with an alternative, which is a clause that follows "or"."""
-        if self.advice:
-            return replace(self, advice=f"{self.advice.rstrip('.')}; or {advice}")
-        return replace(self, advice=f"or {advice}")
+        """Return the remedy with another way out, which is a sentence."""
+        return replace(self, advice=advice)
 
 
-def _format_steps(steps: Iterable[Step]) -> str:
-    parts = []
-    for (run_as, database), same in groupby(steps, lambda step: (step.run_as, step.database)):
-        place = "" if database is None else f' in database "{database}"'
-        parts.append(f"as {run_as}{place}: {'; '.join(step.sql for step in same)};")
-    return f"Run {' then '.join(parts)}"
-
-
-def format_declarations(remedies: Iterable[Remedy]) -> str:
-    """Return the manifest entries that the remedies ask for, as one line of YAML without duplicates."""
-    sections: dict[str, dict[str, None]] = {}
-    for remedy in remedies:
-        for section, entry in remedy.declarations:
-            sections.setdefault(section, {})[entry] = None
-    return ", ".join(f"{section}: [{', '.join(entries)}]" for section, entries in sections.items())
-
-
-def compose_statements(prerequisites: Sequence[Prerequisite]) -> list[str]:
-    """Return as few statements as possible that grant the prerequisites: GRANT first, and then ALTER ROLE."""
-    distinct = list(dict.fromkeys(prerequisites))
-    memberships = group_by(select(distinct, MissingMembership), lambda item: (item.group, item.member))
-
-    # Grants that differ only in the name of the group or object share a statement.
-    names_by_form: dict[tuple[str, str], dict[str, None]] = {}
-    for item in distinct:
+def compose_prerequisites(prerequisites: Sequence[Prerequisite]) -> dict[Prerequisite, str]:
+    """Return the statement for each prerequisite. Those for the same membership are equal, so none cancels another."""
+    memberships = group_by(select(prerequisites, MissingMembership), lambda item: (item.group, item.member))
+    statements = {}
+    for item in prerequisites:
         if isinstance(item, MissingMembership):
-            form = ("GRANT", _quote(item.member) + _compose_options(memberships[item.group, item.member]))
-            names_by_form.setdefault(form, {})[_quote(item.group)] = None
+            options = _compose_options(memberships[item.group, item.member])
+            sql = f"GRANT {_quote(item.group)} TO {_quote(item.member)}{options}"
         elif isinstance(item, MissingPrivilege):
-            form = (f"GRANT {item.privilege} ON {item.kind}", _quote(item.grantee))
-            parts = item.name.split(".") if item.kind == "PARAMETER" else [item.name]
-            names_by_form.setdefault(form, {})[".".join(map(_quote, parts))] = None
-
-    statements = [f"{grant} {', '.join(names)} TO {grantee}" for (grant, grantee), names in names_by_form.items()]
-    for role, missing in group_by(select(distinct, MissingAttribute), lambda item: item.role).items():
-        statements.append(f"ALTER ROLE {_quote(role)} {' '.join(item.attribute.upper() for item in missing)}")
-    for item in select(distinct, MissingSelfGrant):
-        statements.append(f"ALTER ROLE {_quote(item.role)} SET createrole_self_grant = 'set, inherit'")
+            sql = f"GRANT {item.privilege} ON {item.kind} {_quote(item.name)} TO {_quote(item.grantee)}"
+        elif isinstance(item, MissingAttribute):
+            sql = f"ALTER ROLE {_quote(item.role)} {item.attribute.upper()}"
+        else:
+            sql = f"ALTER ROLE {_quote(item.role)} SET createrole_self_grant = 'set, inherit'"
+        statements[item] = sql
     return statements
 
 

@@ -14,6 +14,7 @@ import os
 import re
 from collections.abc import Callable, Iterator, Mapping, MutableMapping
 from contextlib import suppress
+from dataclasses import replace
 from types import MappingProxyType
 from typing import Any
 
@@ -22,11 +23,12 @@ from ..common.driver import PSYCOPG_PROBLEM, Connection, get_psycopg_version, ps
 from ..common.failure import Failure, as_failure
 from ..common.findings import Finding
 from ..common.formatting import describe_non_string, join_path
+from ..common.remedies import Remedy
 from ..common.secrets import SECRET_PARAMETERS
 from ..common.suggestions import Suggester
 from ..common.text_checks import InvalidValue, check_name, check_text
 from ..common.versions import OLDEST_SERVER
-from .connection_hints import find_hint, join_lines
+from .connection_hints import GRANT_CONNECT, find_hint, join_lines
 
 #: psycopg's default, in seconds. Before 3.1.15, it ignores PGCONNECT_TIMEOUT, and can wait forever.
 _CONNECT_TIMEOUT = 130
@@ -175,7 +177,9 @@ def connect(
             raise Failure(code, message.rstrip("."), hint=hint if code == "authentication_failed" else None) from None
         message = f"could not connect: {message}"
         problem = Finding(object=_get_requested_database(exc, parameters), message=message, hint=hint, code=code)
-        raise Failure(code, message, problems=[problem], hint=hint) from None
+        if hint.startswith(GRANT_CONNECT) and problem.object and (login := _get_resolved(exc, "user")):
+            problem = replace(problem, hint=Remedy.for_connect(problem.object, login))
+        raise Failure(code, message, problems=[problem], hint=str(problem.hint)) from None
     version = connection.info.server_version // 10000
     if version < OLDEST_SERVER:
         connection.close()

@@ -11,13 +11,12 @@ from __future__ import annotations
 import re
 from collections.abc import Sequence
 
+GRANT_CONNECT = "Have the owner of the database grant CONNECT on it to this login"
+
 #: Patterns for the messages of libpq and the server, with their hints. The first match wins. In a hint, ``{name}`` and
 #: ``{kind}`` stand for groups of the pattern, and ``{user}`` for the login.
 _HINTS: Sequence[tuple[str, str]] = (
-    (
-        r'permission denied for database "(?P<name>.+?)"(?!\w)',
-        "Run as the owner of the database: GRANT CONNECT ON DATABASE {name} TO {user}",
-    ),
+    (r"permission denied for database", GRANT_CONNECT),
     (
         r'database "(?P<name>.+?)" is not currently accepting connections',
         "Check login_db, or run as the owner of the database: ALTER DATABASE {name} ALLOW_CONNECTIONS true",

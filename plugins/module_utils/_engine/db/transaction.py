@@ -15,7 +15,6 @@ from typing import NamedTuple
 from ..common.driver import Connection, psycopg
 from ..common.failure import Failure
 from ..common.findings import Finding
-from ..model.quoting import compose, to_text
 from ..model.session_settings import compose_pinned_settings, compose_set_role, compose_timeouts
 from .send import CATALOG_ACCESS_HINT, failure_from_error, send
 from .settings import ConnectionSettings
@@ -114,10 +113,7 @@ def _describe_set_role_error(connection: Connection, role: str, failure: Failure
         hint = "Check session_role."
         return Finding(path="session_role", role=role, message=message, hint=hint, code="object_missing")
 
-    grant = to_text(compose("GRANT {} TO {}", role, connection.info.user))
-    if connection.info.server_version >= 160000:
-        grant += " WITH SET TRUE"
-    hint = f'Run as a role that can grant membership in "{role}": {grant}'
+    hint = "Check session_role, or connect as a login that can SET ROLE to it."
     return Finding(path="session_role", role=role, message=message, hint=hint, code="insufficient_privilege")
 
 

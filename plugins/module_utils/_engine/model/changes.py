@@ -152,7 +152,6 @@ class Plan:
         scheduled_revokes: The existing access that these writes cause to expire earlier.
         remaining_sessions: The roles whose sessions are terminated because they have outlasted an earlier revocation.
         leftovers: The undeclared access that stays. It fails an apply after the commit.
-        leftover_sql: The statements with which a superuser can remove it after the plan.
     """
 
     changes: tuple[Change, ...] = ()
@@ -164,7 +163,6 @@ class Plan:
     scheduled_revokes: tuple[Change, ...] = ()
     remaining_sessions: tuple[str, ...] = ()
     leftovers: tuple[Leftover, ...] = ()
-    leftover_sql: tuple[str, ...] = ()
 
 
 def select_sent_passwords(changes: Sequence[object]) -> Sequence[SetPassword]:

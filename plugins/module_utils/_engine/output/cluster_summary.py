@@ -28,7 +28,6 @@ def list_cluster_rows(
     missing: Sequence[str],
     unplanned: Mapping[str, Sequence[str]],
     limit: int,
-    remedies: Sequence[str] = (),
 ) -> Body:
     """Return the obstacles and the dangerous changes of all parts, and a section for each part with any other rows.
 
@@ -38,15 +37,12 @@ def list_cluster_rows(
         missing: The databases that do not exist.
         unplanned: The errors of each database that could not be planned.
         limit: The maximum length in characters.
-        remedies: The SQL for the missing privileges of all parts, with its headings.
     """
     failures = []
     for name, errors in unplanned.items():
         failures.append(Row("", f"Database {quote_name(name)} could not be planned:"))
         failures += [Row("", line, 1) for line in errors]
     failures += _list_failures(cluster, databases, missing)
-    if remedies:
-        failures += [Row("", "To grant the missing privileges:"), *(Row("", line, 1) for line in remedies)]
     if any(STOPPED in rows for rows in (cluster, *databases.values())):
         failures.append(STOPPED)
     attention = [row for row in cluster if row.sign == "!"]

@@ -13,46 +13,47 @@ from dataclasses import replace
 
 from ..analysis.impact.lines import Action, EventLine, Tenses
 from ..analysis.impact.wording import join_schemas
+from ..analysis.undeclared import IGNORE_HINT
 from ..common.display_names import format_count, pluralize, quote_name, quote_role
-from ..common.findings import MAX_LISTED_NAMES, Finding, join_names
+from ..common.findings import INSUFFICIENT_PRIVILEGE, MAX_LISTED_NAMES, Finding, join_names
 from ..common.grouping import select
 from ..common.privileges import KINDS, sort_privileges
-from ..common.remedies import SUPERUSER, Remedy, Step
+from ..common.remedies import Remedy, Step
 from ..model.change_kinds.privileges import name_grantee
 from ..model.changes import AlterRole, Change, Plan, RemoveMember, Revoke, RevokeDefault, SetConfig
+from ..model.policy import Policy
 from ..model.snapshot import Snapshot
 from ..planner.checks.permissions.privileges import describe_target
 from ..planner.diff.scope import COMPLETE
-
-#: The summary shows no longer SQL, which could push the plan itself past its size limit.
-_LONGEST_SQL = 2_000
 
 #: The error names this many leftovers. Each has a warning too.
 _MAX_IN_ERROR = 3
 
 
-def warn_about_leftovers(plan: Plan) -> list[Finding]:
-    """Return a warning for each leftover, with its reason and the hint that would let the admin login remove it."""
+def warn_about_leftovers(plan: Plan, policy: Policy, steps: tuple[Step, ...]) -> list[Finding]:
+    """Return a warning for each leftover, with its reason. ``steps`` remove the leftovers, unless there are none."""
     warnings = []
     for change, reason in plan.leftovers:
         role, text = _describe(change)
         message = f"{text} as a leftover: {reason.message}"
-        warning = Finding.warning("leftover", message, roles=reason.roles, objects=reason.objects, hint=reason.hint)
+        advice = "Declare the access."
+        if reason.code != INSUFFICIENT_PRIVILEGE and reason.remedy.advice:
+            advice = reason.remedy.advice
+        elif role != "PUBLIC" and role not in policy.named_roles:
+            advice = f"Declare the access. {IGNORE_HINT}"
+        hint = Remedy(advice=advice, steps=steps)
+        warning = Finding.warning("leftover", message, roles=reason.roles, objects=reason.objects, hint=hint)
         warnings.append(replace(warning, role=role, object=reason.object))
     return warnings
 
 
-def report_leftovers(plan: Plan, snapshot: Snapshot) -> list[Finding]:
-    """Return the problem with which an apply fails after its commit, unless the plan has no leftovers."""
+def report_leftovers(plan: Plan, snapshot: Snapshot, warnings: Sequence[Finding]) -> list[Finding]:
+    """Return the problem with which an apply fails after its commit, given the warnings about its leftovers."""
     if not plan.leftovers:
         return []
     roles = _index_roles(plan)
     reason = plan.leftovers[0].reason
-    hint = reason.hint
-    if plan.leftover_sql:
-        is_local = not all(item.change.cluster_wide for item in plan.leftovers)
-        database = snapshot.server.database if is_local else None
-        hint = Remedy(steps=tuple(Step(sql, SUPERUSER, database) for sql in plan.leftover_sql))
+    hint = max((warning.remedy for warning in warnings), key=lambda remedy: len(remedy.advice))
     admin = snapshot.ref(snapshot.server.current_user).name
     messages = sorted({f"{_describe(item.change)[1]}: {item.reason.message}" for item in plan.leftovers})
     listed = join_names(messages, most=_MAX_IN_ERROR, comma="; ")
@@ -63,7 +64,7 @@ def report_leftovers(plan: Plan, snapshot: Snapshot) -> list[Finding]:
 
 
 def list_leftover_lines(plan: Plan, snapshot: Snapshot) -> list[EventLine]:
-    """Return a line for each of the first leftovers, and one with the consequence and the SQL."""
+    """Return a line for each of the first leftovers, and one with the consequence."""
     if not plan.leftovers:
         return []
     roles = _index_roles(plan)
@@ -76,13 +77,7 @@ def list_leftover_lines(plan: Plan, snapshot: Snapshot) -> list[EventLine]:
         text = _suggest_ignoring(schemas)
         lines.append(_make_line("leftover:", Tenses(text, text), ()))
 
-    sql = "; ".join(plan.leftover_sql)
-    advice = f"Afterward, run as a superuser: {sql};"
-    if not sql:
-        advice = "See the warnings."
-    elif len(sql) > _LONGEST_SQL:
-        advice = 'The SQL for a superuser is in "findings".'
-    planned = f"cannot remove leftovers, so an apply commits the rest and then fails. {advice}"
+    planned = "cannot remove leftovers, so an apply commits the rest and then fails. See the warnings"
     admin = quote_role(snapshot.ref(snapshot.server.current_user).name)
     return [*lines, _make_line(admin, Tenses(planned, "could not remove leftovers, so the task fails"), ())]
 

@@ -16,6 +16,7 @@ from ..model.desired_state import DesiredState
 from ..model.prediction.retirements import RetiringRoles
 from ..model.snapshot import Snapshot
 from .checks.permissions.authority import Authority
+from .checks.permissions.hints import DeniedChange
 from .diff.privileges.objects import PrivilegeComparison
 
 
@@ -94,6 +95,7 @@ class Decision:
         after: The snapshot after all changes.
         authority: The roles that can act as grantors while the plan runs, or None if nothing had to be checked.
         differences: The differences from which the plan was made.
+        denied: The changes that cause some of the problems.
     """
 
     plan: Plan
@@ -102,6 +104,7 @@ class Decision:
     after: Snapshot
     authority: Authority | None
     differences: Differences
+    denied: tuple[DeniedChange, ...] = ()
 
     @property
     def desired(self) -> DesiredState:

@@ -72,7 +72,7 @@ class LeftoverFilter:
             return False
         count = len(self._reasons)
         # If only another login can make a change, the hints of its other problems would not help.
-        denied = sorted(denied, key=lambda item: not item.problem.remedy.needs_other_login)
+        denied = sorted(denied, key=lambda item: bool(item.problem.remedy.prerequisites))
         candidates = [change for change in differences.changes if _may_stay(change, differences.retiring)]
         removable = {key for change in candidates for key in _identify(change).values()}
 

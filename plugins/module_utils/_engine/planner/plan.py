@@ -14,7 +14,6 @@ from typing import NamedTuple
 
 from ..common.findings import Finding, join_names
 from ..common.grouping import select
-from ..common.privileges import BOOTSTRAP_OID
 from ..model.changes import (
     AlterOwner,
     Change,
@@ -39,9 +38,6 @@ from .checks.acl_size import may_have_large_acl
 from .checks.feasibility import CheckedChanges
 from .checks.new_owners import OwnerComparer
 from .checks.passwords import check_passwords
-from .checks.permissions.defaults import is_provider_default
-from .checks.permissions.hints import add_declarations, harmonize_hints
-from .checks.permissions.runners import add_runners
 from .decision import Decision, Differences
 from .diff.databases import check_databases, note_other_owner
 from .diff.drift import mark_drift
@@ -69,8 +65,7 @@ from .diff.roles.retirements import (
 from .diff.roles.settings import check_settings
 from .diff.schemas import find_schema_changes
 from .diff.scope import Scope
-from .leftovers import LeftoverFilter, removes_undeclared
-from .sql.order import compose_statements
+from .leftovers import LeftoverFilter
 from .stray_children import describe_stray_children
 
 
@@ -94,10 +89,10 @@ def make_plan(
     """
     passwords = passwords or PasswordOptions()
 
-    def compare(state: Snapshot, omitted: LeftoverFilter) -> Differences:
-        return find_differences(desired, state, scope, lookups, options, passwords, omitted)
+    def compare(omitted: LeftoverFilter) -> Differences:
+        return find_differences(desired, snapshot, scope, lookups, options, passwords, omitted)
 
-    whole, partial = _check_differences(lambda omitted: compare(snapshot, omitted), desired, options)
+    whole, partial = _check_differences(compare, desired, options)
     differences, checked = partial
     if partial is not whole and options.mode != EXPIRY_MODE and _may_be_reviewer(snapshot, checked):
         differences, checked = whole
@@ -116,12 +111,9 @@ def make_plan(
         skipped=skipped,
         findings=(*checked.warnings, *differences.desired.warnings, *notes),
         managed=scope.describe(),
+        leftovers=differences.leftovers,
     )
-    if differences.leftovers:
-        leftovers = _complete_hints(differences.leftovers, plan, desired, options, snapshot)
-        sql = _compose_leftover_sql(lambda omitted: compare(after, omitted), desired, options)
-        plan = replace(plan, leftovers=leftovers, leftover_sql=sql)
-    return Decision(plan, checked.problems, prepared, after, checked.authority, differences)
+    return Decision(plan, checked.problems, prepared, after, checked.authority, differences, checked.denied)
 
 
 class _Attempt(NamedTuple):
@@ -165,54 +157,6 @@ def _may_be_reviewer(snapshot: Snapshot, checked: CheckedChanges) -> bool:
     return bool(checked.problems) or in_charge.isdisjoint(
         Memberships(snapshot).find_groups(snapshot.server.current_user)
     )
-
-
-def _complete_hints(
-    leftovers: Sequence[Leftover], plan: Plan, desired: DesiredState, options: PolicyOptions, snapshot: Snapshot
-) -> tuple[Leftover, ...]:
-    """Return the leftovers with the same additions to their hints that the problems of a plan get."""
-    reasons = list(dict.fromkeys(item.reason for item in leftovers))
-    completed = add_declarations(harmonize_hints(reasons), plan.managed, desired, options, snapshot)
-    by_original = dict(zip(reasons, add_runners(completed, snapshot, desired.retirements)))
-    return tuple(Leftover(change, by_original[reason]) for change, reason in leftovers)
-
-
-def _compose_leftover_sql(
-    compare: Callable[[LeftoverFilter], Differences], desired: DesiredState, options: PolicyOptions
-) -> tuple[str, ...]:
-    """Return the plan with which a superuser would remove the undeclared access that ``compare`` still finds.
-
-    A plain REVOKE is not enough, because it can fail for dependent privileges or take declared ones with it.
-    """
-
-    def as_superuser(state: Snapshot) -> Snapshot:
-        return replace(state, server=replace(state.server, current_user=BOOTSTRAP_OID, session_user=BOOTSTRAP_OID))
-
-    def find_removals(omitted: LeftoverFilter) -> Differences:
-        found = compare(omitted)
-        privileges = [change for change in found.privileges if removes_undeclared(change) or change.compensating]
-        return replace(
-            found,
-            before=as_superuser(found.before),
-            with_roles=as_superuser(found.with_roles),
-            prepared=as_superuser(found.prepared),
-            roles=tuple(filter(removes_undeclared, found.roles)),
-            members=tuple(filter(removes_undeclared, found.members)),
-            schemas=(),
-            privileges=tuple(change for change in privileges if not is_provider_default(change, found.before)),
-            retired=(),
-        )
-
-    # An ignored role keeps its privileges, but may need another grantor for them.
-    _whole, (_differences, checked) = _check_differences(find_removals, replace(desired, ignore_roles=()), options)
-    try:
-        statements = compose_statements(checked.changes, {}, version=0)
-    except UnicodeEncodeError:
-        return ()
-    sql = tuple(statement.text for statement in statements)
-    if any(change.run_as or change.compensating for change in checked.changes):
-        return ("BEGIN", *sql, "COMMIT")
-    return sql
 
 
 def find_differences(
@@ -278,7 +222,13 @@ def find_differences(
     desired = planner.add_future_objects(desired, members)
     privileges = planner.compare(desired, skipped_schemas, omitted)
     skipped += privileges.skipped
-    leftovers += leftover_members + privileges.leftovers
+    leftovers += leftover_members
+    for item in privileges.leftovers:
+        if isinstance(item.change, (Revoke, RevokeDefault)) and item.change.grantee.oid in snapshot.running_as:
+            # Whoever has granted this is out of the admin login's reach, and may be the provider of an unknown service.
+            skipped.append(SkippedChange(item.change, "self_protection"))
+        else:
+            leftovers.append(item)
     suppressed = list(privileges.suppressed)
     if scope.complete:
         skipped, backlog = mark_drift(skipped, desired, scope, with_roles)

@@ -50,7 +50,7 @@ def _describe_jobs(jobs: Sequence[CronJob] | None, roles: Sequence[str], databas
             Finding.warning(
                 "cron_jobs_unreadable",
                 f'could not check database "{database}" for pg_cron jobs of {names}. '
-                "Query cron.job there as a superuser or as the role itself.",
+                "Query cron.job there as the role itself, or as one that bypasses row security.",
                 roles=roles,
             )
         ]

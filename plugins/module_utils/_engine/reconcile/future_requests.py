@@ -34,7 +34,6 @@ from ..planner.checks.access_requests import check_group
 from ..planner.checks.permissions.authority import Authority
 from ..planner.checks.permissions.hints import list_problems
 from ..planner.checks.permissions.memberships import authorize_members
-from ..planner.checks.permissions.runners import add_runners
 from ..planner.diff.roles.memberships import is_eligible
 from .inspect.group_holdings import predict_holdings
 from .proposal import Proposal
@@ -219,7 +218,7 @@ class _FutureRequests:
         store_problem = self._proposal.inspection.records.status.write_problem
         if store_problem is not None and store_problem not in self._proposal.decision.problems:
             problems.append(store_problem)
-        return add_runners(problems, state, ())
+        return problems
 
 
 def _locate(held: HeldPrivilege) -> str | None:

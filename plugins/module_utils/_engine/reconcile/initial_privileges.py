@@ -23,12 +23,13 @@ from ..common.remedies import Remedy
 from ..db.database import Database
 from ..model.changes import Change, DropRole
 from ..model.policy import Policy
-from ..model.snapshot import Server
+from ..model.snapshot import Snapshot
+from ..planner.advice.runners import name_superuser
 from .other_databases import open_transaction_in
 
 
 def warn_about_initial_privileges(
-    db: Database, server: Server, policy: Policy, changes: Sequence[Change]
+    db: Database, state: Snapshot, policy: Policy, changes: Sequence[Change]
 ) -> list[Finding]:
     """Return a warning for each database in which ``pg_init_privs`` names a role that the changes drop.
 
@@ -37,6 +38,7 @@ def warn_about_initial_privileges(
     Args:
         db: The managed database, with an open transaction.
     """
+    server = state.server
     dropped = {change.role.oid: change.role.name for change in select(changes, DropRole)}
     if server.version >= 17 or not dropped:
         return []
@@ -55,22 +57,28 @@ def warn_about_initial_privileges(
     for database, pairs in sorted(found.items()):
         if pairs:
             roles = {oid: dropped[oid] for oid, _extension in pairs}
-            warnings.append(_describe(database, roles, sorted({extension for _oid, extension in pairs})))
+            warnings.append(
+                _describe(database, roles, sorted({extension for _oid, extension in pairs}), name_superuser(state))
+            )
     return warnings
 
 
-def _describe(database: str, roles: dict[int, str], extensions: Sequence[str]) -> Finding:
+def _describe(database: str, roles: dict[int, str], extensions: Sequence[str], run_as: str) -> Finding:
     names = sorted(roles.values())
     quoted_roles = join_names([f'"{name}"' for name in names])
     quoted_extensions = join_names([f'"{name}"' for name in extensions])
     return Finding.warning(
         "initial_privileges_remain",
         f"retiring {quoted_roles} leaves initial privileges of {quoted_extensions} in pg_init_privs of database "
-        f'"{database}", which makes pg_upgrade fail. Without a superuser, drop each extension after the retirement '
-        "and create it again",
+        f'"{database}", which makes pg_upgrade fail',
         roles=names,
         objects=extensions,
-        hint=Remedy.as_superuser(_compose_cleanup(sorted(roles)), database),
+        hint=Remedy.of_sql(
+            _compose_cleanup(sorted(roles)),
+            run_as,
+            database,
+            "Drop each extension after the retirement, and create it again.",
+        ),
     )
 
 
@@ -79,8 +87,6 @@ def _compose_cleanup(roles: Sequence[int]) -> list[str]:
     oids = ", ".join(map(str, roles))
     named = f"(grantee IN ({oids}) OR grantor IN ({oids}))"
     return [
-        # The owner of the database could otherwise substitute its own functions.
-        "SET LOCAL search_path = pg_catalog, pg_temp",
         # aclexplode() rejects an empty array, so a row must not be left with one.
         f"DELETE FROM pg_init_privs WHERE (SELECT bool_and{named} FROM aclexplode(initprivs))",
         "UPDATE pg_init_privs SET initprivs = ARRAY(SELECT item FROM unnest(initprivs) AS item "

@@ -19,7 +19,6 @@ from ..common.versions import SUPPORTED_SERVERS
 from ..db.database import Database
 from ..model.options import Options
 from ..model.snapshot import Snapshot
-from ..output.leftovers import report_leftovers, warn_about_leftovers
 from ..output.outcome import Outcome
 from ..planner.checks.permissions.databases import check_database_creation
 from ..planner.checks.permissions.expiries import check_expiry_permissions
@@ -74,7 +73,7 @@ def plan_changes(db: Database, goal: Goal, inspection: Inspection, options: Opti
     warnings = _warn_about_superuser_code(db, inspection, decision)
     warnings += _warn_about_server(snapshot)
     warnings += warn_about_cron_jobs(db, snapshot.server.database, plan.changes)
-    warnings += warn_about_initial_privileges(db, snapshot.server, decision.desired, plan.changes)
+    warnings += warn_about_initial_privileges(db, snapshot, decision.desired, plan.changes)
     notes = goal.list_notes(db, plan.changes, snapshot)
     plan = replace(decision.plan, findings=(*notes, *decision.plan.findings))
     return Proposal(inspection, replace(decision, plan=plan), tuple(warnings))
@@ -133,13 +132,6 @@ def compose_outcome(
         snapshot.server, options.planning.policy, sql, statements, impact.digest, plan.state_changes, plan.changes
     )
 
-    warnings = [*proposal.warnings, *assessment.warnings, *warn_about_leftovers(plan)]
-    unrevoked = report_leftovers(plan, snapshot)
-    if options.mode.is_check_mode:
-        # The summary announces this failure, which must not fail the check of a pull request.
-        warnings += unrevoked
-        unrevoked = []
-
     return Outcome(
         snapshot=snapshot,
         plan=plan,
@@ -152,8 +144,7 @@ def compose_outcome(
         prepared=proposal.decision.prepared,
         records=inspection.records,
         temporary_access=list_active_memberships(inspection.desired, proposal.decision.plan),
-        unrevoked=tuple(unrevoked),
-        findings=(*progress.warnings, *plan.findings, *warnings),
+        findings=(*progress.warnings, *plan.findings, *proposal.warnings, *assessment.warnings),
     )
 
 

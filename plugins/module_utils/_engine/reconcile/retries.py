@@ -86,7 +86,7 @@ def _raise_if_rejected(outcome: Outcome, options: Options) -> None:
     if verdict.errors and options.part is not None and options.part.previews_cluster:
         return
     if verdict.errors:
-        raise as_failure(verdict.errors, plan=list(outcome.sql) or None, database=outcome.server.database)
+        raise as_failure(verdict.errors, plan=list(outcome.sql) or None)
     if verdict.stops and not options.mode.is_check_mode:
         raise as_failure(verdict.stops, plan=list(outcome.sql))
     # Check mode must not save a plan that can never be applied. A plan from a standby can be applied on the primary.

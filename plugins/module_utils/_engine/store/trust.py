@@ -22,7 +22,8 @@ from ..common.driver import Connection
 from ..common.failure import Failure
 from ..common.findings import INSUFFICIENT_PRIVILEGE, Finding, join_names
 from ..common.privileges import STORE_SCHEMA
-from ..common.remedies import SUPERUSER
+from ..common.remedies import SUPERUSER, Remedy
+from ..common.services import find_service
 from ..db.queries import SYSTEM_IDENTIFIER, Query, Rows, fetch
 from ..db.settings import AdminLogin
 from ..model.quoting import compose, to_text
@@ -54,7 +55,7 @@ _IS_PRIVILEGED = """EXISTS (
 # gain administrative privileges from the reviewer.
 _ENVIRONMENT = f"""
 SELECT current_user::text, writer.rolname::text, reader.rolcreaterole,
-       ARRAY(SELECT rolname::text FROM pg_roles WHERE rolsuper),
+       ARRAY(SELECT rolname::text FROM pg_roles WHERE rolsuper ORDER BY oid),
        ARRAY(SELECT rolname::text FROM pg_roles
              WHERE rolname IN (session_user, current_user, %s)
                 OR rolname IN (%s, writer.rolname) AND NOT {_IS_PRIVILEGED}),
@@ -174,7 +175,7 @@ WHERE puballtables OR oid IN (SELECT pnpubid FROM pg_publication_namespace WHERE
 
 
 class _Environment(NamedTuple):
-    """The row of ``_ENVIRONMENT``. ``database_owner`` is None if that role is a superuser."""
+    """The row of ``_ENVIRONMENT``. ``superusers`` are in OID order, and ``database_owner`` is None if it is one."""
 
     login: str
     writer: str
@@ -283,13 +284,13 @@ def _check_schema(
     return _check_privileges(status, environment, tables)
 
 
-def _report_untrusted(database: str, reason: str, hint: str) -> Finding:
+def _report_untrusted(database: str, reason: str, hint: str | Remedy) -> Finding:
     message = f'the state store (schema {STORE_SCHEMA} in database "{database}") is not trusted: {reason}'
     return Finding(message=message, hint=hint, code=UNUSABLE)
 
 
-def _suggest_statement(database: str, statement: str, *names: str) -> str:
-    return f'In database "{database}", run: {to_text(compose(statement, *names))}'
+def _suggest_statement(database: str, statement: str, *names: str) -> Remedy:
+    return Remedy.of_sql([to_text(compose(statement, *names))], "the owner of the state store", database)
 
 
 def _check_owners(status: StoreStatus) -> Finding | None:
@@ -379,10 +380,9 @@ def _check_creation(database: str, environment: _Environment, state_owner: str |
 
     writer = environment.writer
     message = f'role "{writer}" cannot create the state store in database "{database}"'
-    hint = (
-        f'Set state_db to a dedicated database that "{writer}" owns. '
-        f'Or, as {runner} in database "{database}", run: {to_text(compose(statement, writer, database))}'
-    )
+    hint = Remedy(advice=f'Set state_db to a dedicated database that "{writer}" owns.')
+    if runner != SUPERUSER or find_service(environment.superusers[0], environment.superusers) is None:
+        hint = Remedy.of_sql([to_text(compose(statement, writer, database))], runner, database, hint.advice)
     return Finding(message=message, hint=hint, code=INSUFFICIENT_PRIVILEGE)
 
 
@@ -420,5 +420,5 @@ def _check_privileges(status: StoreStatus, environment: _Environment, tables: di
 
 def _report_denied(database: str, login: str, action: str, statement: str) -> Finding:
     message = f'role "{login}" cannot {action} the state store in database "{database}"'
-    hint = f'As the owner of the store, in database "{database}", run: {to_text(compose(statement, login))}'
+    hint = _suggest_statement(database, statement, login)
     return Finding(message=message, hint=hint, code=INSUFFICIENT_PRIVILEGE)

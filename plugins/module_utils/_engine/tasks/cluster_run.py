@@ -14,14 +14,20 @@ from functools import partial
 from typing import Any, NamedTuple, TypeVar
 
 from ..analysis.impact.impact import list_inheriting
-from ..analysis.warnings.unmanageable import omit_conflicting_repair
-from ..catalog.databases import ListedDatabase, check_names, list_databases, list_undeclared, select_databases
+from ..catalog.databases import (
+    ListedDatabase,
+    can_connect,
+    check_names,
+    list_databases,
+    list_undeclared,
+    select_databases,
+)
 from ..common.display_names import format_count
 from ..common.escaping import escape_invisible
 from ..common.failure import Failure, as_failure
 from ..common.findings import INSUFFICIENT_PRIVILEGE, Finding, ManifestInvalid, join_names
 from ..common.grouping import select
-from ..common.problem_summary import describe_remedies, summarize_causes
+from ..common.problem_summary import summarize_problems
 from ..common.verifiers import matches
 from ..db.database import Database
 from ..db.signals import Interrupted
@@ -41,7 +47,6 @@ from ..planner.plan import note_unneeded_overrides
 from ..planner.sql.digest import needs_approval
 from ..reconcile.inspect.objects import read_roles
 from ..reconcile.validate.approval import approves_guards, check_approval_of_parts, combine_parts, identify_part
-from ..reconcile.validate.verdict import PLAN_AGAIN
 from ..reconcile.validate.warnings import warn_about_removed_users
 from ..store.store import Store
 from .cluster_manifest import ClusterManifest
@@ -96,6 +101,8 @@ class ClusterRun:
         self._previews: list[_Preview] = []
         self._unplanned: list[UnplannedDatabase] = []
         self._whole: Outcome | None = None
+        # False if a reviewer has to leave out a database that the admin login would plan.
+        self._is_approvable = True
 
     def reconcile(self) -> None:
         """Enforce expiries, plan, and apply.
@@ -205,6 +212,7 @@ class ClusterRun:
         """Return the failure for the cluster part's errors, with the privileges that the databases lack."""
         outcome = first.outcome
         errors = list(outcome.verdict.errors)
+        related: list[Finding] = []
         if outcome.snapshot.can_manage_roles and {error.code for error in errors} <= _OBSTACLES:
             journal = self._task.journal
             scripts = list(journal.scripts)
@@ -212,9 +220,18 @@ class ClusterRun:
             results = read_databases(self._task, db, store, runs, partial(_preview_database, first, creation))
             journal.scripts = scripts
             for run, result in zip(runs, results):
+                if isinstance(result, Failure) and not is_local(result):
+                    return result  # The suggested SQL must not bypass an assertion.
+                if not isinstance(result, Failure):
+                    related += [each for each in result.outcome.findings if each.remedy.steps]
                 problems = result.problems if isinstance(result, Failure) else result.outcome.verdict.problems
-                errors += [each.in_database(run.database) for each in problems if each.code == INSUFFICIENT_PRIVILEGE]
-        return as_failure(errors, plan=list(outcome.sql) or None, database=outcome.server.database)
+                errors += [
+                    each.in_database(run.database)
+                    for each in problems
+                    if each.code == INSUFFICIENT_PRIVILEGE or each.remedy.steps
+                ]
+        db.report(*related)
+        return as_failure(errors, plan=list(outcome.sql) or None)
 
     def _select_readable(self, runs: Sequence[ManifestRun]) -> list[ManifestRun]:
         skipped = {each.name for each in self._unplanned}
@@ -250,6 +267,13 @@ class ClusterRun:
         self._task.journal.signals.resume()  # Raises if the failure came from a signal.
         unplanned = UnplannedDatabase.from_failure(run.database, failure, db.journal.redactor)
         self._unplanned.append(unplanned)
+        is_refused = failure.code in ("authentication_failed", "connection_failed") or failure.sqlstate == "42501"
+        if is_refused and db.settings.plan_for is not None:
+            with db.read_only():
+                if can_connect(
+                    db.connection, db.settings.plan_for.name, TEMPLATE if run.future_owner else run.database
+                ):
+                    self._is_approvable = False
         address = str(db.address.with_database(run.database))
         db.journal.findings.append(replace(unplanned.warning, address=address))
 
@@ -283,9 +307,11 @@ class ClusterRun:
                 first.db.report(Finding.warning("apply_would_stop", message))
         elif denials and not first.outcome.snapshot.can_manage_roles:
             # Such a login can be a reviewer's, so check mode has shown the whole plan, without a guard to approve.
-            raise denials[0].with_problems([each.to_problem() for each in denials[1:]])
+            raise denials[0].with_problems([each.warning for each in self._unplanned if each.denial][1:])
         elif problems := check_approval_of_parts(whole, parts, guards, options) or stops:
             errors = [each.warning for each in self._unplanned]
+            if any(each.remedy.steps for each in errors):
+                first.db.report(*(each for part in parts for each in part.findings if each.remedy.steps))
             raise as_failure(problems, plan=[text for part in parts for text in part.sql]).with_problems(errors)
         return whole
 
@@ -389,8 +415,6 @@ class ClusterRun:
         if preview is first:
             inheriting = list_inheriting(line for each in others for line in each.outcome.impact.lines)
             outcome = replace(outcome, impact=replace(outcome.impact, inheriting=inheriting))
-            findings = omit_conflicting_repair(outcome.findings, self._list_problems())
-            outcome = replace(outcome, findings=tuple(findings))
             outcome = preview.run.note_undeclared(outcome, self._undeclared)
             self._close_unplanned_runs(db)
         preview.run.render(db, store, preview.goal, preview.run.accept(db, outcome))
@@ -403,16 +427,6 @@ class ClusterRun:
         for run in runs:
             if run.database in unplanned:
                 cluster.include_expiries(db, run)
-
-    def _list_problems(self) -> list[Finding]:
-        """Return the problems of all parts. A reviewer's login is not meant to get its missing privileges."""
-        first, *others = self._previews
-        problems: list[Finding] = []
-        if first.outcome.snapshot.can_manage_roles:
-            problems += first.outcome.verdict.problems
-            for other in others:
-                problems += [problem.in_database(other.run.database) for problem in other.outcome.verdict.problems]
-        return problems + [error.in_database(each.name) for each in self._unplanned for error in each.errors]
 
     def _count(self, items: Sequence[_Item]) -> Iterator[_Item]:
         """Yield the items, and show their position in progress reports."""
@@ -435,14 +449,14 @@ class ClusterRun:
             "cluster": own,
             "server": own["server"],
             "state_store": own["state_store"],
-            "plan_digest": self._whole.digest,
+            "plan_digest": self._whole.digest if self._is_approvable else "",
             "stopped_by_guard": bool(self._whole.verdict.stops),
         }
         by_database = {each.values["server"]["database"]: each.list_own_rows() for each in rendered}
         own_rows = [*self._list_guard_rows(self._whole), *cluster.rendered.list_own_rows()]
-        errors = {each.name: summarize_causes(each.errors) for each in self._unplanned}
+        errors = {each.name: summarize_problems(each.errors, is_warning=True) for each in self._unplanned}
         missing = values["missing_databases"]
-        body = list_cluster_rows(own_rows, by_database, missing, errors, MAX_SUMMARY_LENGTH, self._describe_remedies())
+        body = list_cluster_rows(own_rows, by_database, missing, errors, MAX_SUMMARY_LENGTH)
         values["needs_attention"] = [escape_invisible(row.text) for row in body.rows if row.sign == "!"]
         if body.notice is not None:
             values["truncated"] = True
@@ -455,16 +469,14 @@ class ClusterRun:
         rows = add_footer(values, join_paragraphs(body.failures, body.rows), body.notice)
         return combine_results(values, results, [header, *map(str, rows)])
 
-    def _describe_remedies(self) -> list[str]:
-        first = self._previews[0]
-        lines = describe_remedies(self._list_problems(), first.outcome.server.database)
-        is_saved = first.options.mode.is_check_mode and first.options.guards.requires_approval
-        return [*lines, PLAN_AGAIN] if lines and is_saved else lines
-
     def _list_guard_rows(self, whole: Outcome) -> list[Row]:
         """Return the rows for the guards that belong to no part."""
         label = "guard:" if self._task.request.check_mode else "approved despite guard:"
         rows = [Row("!", f"{label} {each.guard.message}", rank=Rank.GUARD) for each in self._unplanned]
+        if not self._is_approvable:
+            rows.append(
+                Row("!", "this plan has no digest, because the admin login can read more databases", rank=Rank.GUARD)
+            )
         return [*rows, STOPPED] if rows and whole.verdict.stops else rows
 
 

@@ -27,6 +27,7 @@ from ..reconcile.goals import ApplyManifest
 from ..reconcile.progress import Progress
 from ..reconcile.proposal import Proposal
 from ..reconcile.unseen_databases import note_unseen_databases
+from ..reconcile.validate.advice import make_delegation
 
 if TYPE_CHECKING:
     from ..explain.overview import AccessOverview
@@ -57,7 +58,12 @@ class ObservedManifest(ApplyManifest):
         if options.planning.policy.mode == "expired_only":
             return []
         temporary = proposal.inspection.records.open_temporary_access
-        warnings = warn_about_unmanageable_roles(proposal.decision, temporary, check_mode=options.mode.is_check_mode)
+        warnings = warn_about_unmanageable_roles(
+            proposal.decision,
+            make_delegation(db.connection, proposal),
+            temporary,
+            check_mode=options.mode.is_check_mode,
+        )
         if self.policy.allows_temporary_access:
             from ..reconcile.future_requests import warn_about_future_requests
 

@@ -10,7 +10,6 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from contextlib import suppress
-from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
 from ..catalog.databases import list_databases, list_undeclared
@@ -18,8 +17,6 @@ from ..common.display_names import pluralize
 from ..common.escaping import escape_invisible
 from ..common.failure import Failure, as_failure
 from ..common.findings import FINGERPRINT_KEY_MISSING, MANIFEST_INVALID, join_names
-from ..common.grouping import select
-from ..common.remedies import MissingPrivilege
 from ..db.driver_check import require_psycopg
 from ..model.parts import CLUSTER
 from .manifest_run import ManifestRun
@@ -75,13 +72,8 @@ class ReconcileTask(WritingTask):
         outcomes = [run.main for run in self.runs if run.main is not None and run.main.verdict.problems]
         if not any(problem.code == FINGERPRINT_KEY_MISSING for each in outcomes for problem in each.verdict.problems):
             return
-        problems = []
-        for outcome in outcomes:
-            for problem in outcome.verdict.problems:
-                if len(outcomes) > 1 and select(problem.remedy.prerequisites, MissingPrivilege):
-                    problem = replace(problem, hint=replace(problem.remedy, database=outcome.server.database))
-                problems.append(problem)
-        raise as_failure(problems, code=FINGERPRINT_KEY_MISSING, database=outcomes[0].server.database)
+        problems = [problem for outcome in outcomes for problem in outcome.verdict.problems]
+        raise as_failure(problems, code=FINGERPRINT_KEY_MISSING)
 
     def build_result(self) -> dict[str, Any]:
         if not self.runs:

@@ -14,7 +14,7 @@ from typing import Any, ClassVar
 
 from ..catalog.admin_login import find_login_problem
 from ..common.failure import Failure, as_failure
-from ..common.findings import Finding, ManifestInvalid
+from ..common.findings import Finding, ManifestInvalid, collect_steps
 from ..common.redaction import Redactor
 from ..common.secrets import Secrets
 from ..db.database import Database
@@ -24,6 +24,7 @@ from ..db.settings import AdminLogin, ConnectionSettings
 from ..model.policy_json import dump_policy
 from ..model.scripts import SavedUndoScripts, UndoLog
 from ..model.snapshot import Identity
+from ..output.suggested_sql import format_suggested_sql
 from ..store.store import Store
 from ..validation.options import Options
 from .argument_secrets import find_login_secrets, find_secrets
@@ -77,6 +78,7 @@ class Task:
     def run(self) -> Response:
         """Execute the task. This never raises: every error, signal and bug becomes a failed result."""
         signals = self.journal.signals
+        problems: list[Finding] = []
         try:
             with errors_as_failures(), signals.handled():
                 self.params, problems = read_params(self.request.arguments, self.SPEC)
@@ -84,12 +86,16 @@ class Task:
                     raise ManifestInvalid(problems)
                 self.perform()
         except Failure as failure:
-            result = self.build_failed_result(signals.find_cause(failure))
+            cause = signals.find_cause(failure)
+            problems = [*cause.problems, *cause.related]
+            result = self.build_failed_result(cause)
         else:
             result = self.build_result()
 
         result = self.journal.redactor.mask_result(result)
         add_findings(result, self.journal.findings, self.journal.redactor, self.request.label)
+        if steps := collect_steps([*problems, *self.journal.findings]):
+            result["suggested_sql"] = format_suggested_sql(steps, self.journal.redactor.leaks)
         signals.ignore()
         if not self.request.report:
             return Response(result)

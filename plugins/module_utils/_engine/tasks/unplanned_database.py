@@ -8,12 +8,13 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from ..common.failure import Failure
-from ..common.findings import INSUFFICIENT_PRIVILEGE, Finding
+from ..common.findings import INSUFFICIENT_PRIVILEGE, Finding, collect_steps
 from ..common.problem_summary import summarize_problems
 from ..common.redaction import Redactor
+from ..common.remedies import Remedy
 
 #: The errors that a migration, the database's owner or its manifest can cause, and that say nothing against the rest
 #: of the plan. Others do: the cluster part may be what violates an assertion or locks out the admin login.
@@ -77,6 +78,13 @@ class UnplannedDatabase:
     @property
     def warning(self) -> Finding:
         """The finding that fails the pull request check and the drift check."""
-        errors = " ".join(summarize_problems(self.errors, self.name, is_warning=True))
+        steps = collect_steps(self.errors)
+        errors = " ".join(
+            summarize_problems(
+                [replace(each, hint=None) if each.remedy.steps else each for each in self.errors], is_warning=True
+            )
+        )
         message = f'database "{self.name}" could not be planned: {errors}'
-        return Finding.warning("database_unplanned", message, objects=[self.name])
+        return Finding.warning(
+            "database_unplanned", message, objects=[self.name], hint=Remedy(steps=steps) if steps else None
+        )

@@ -10,7 +10,6 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from ...planner.checks.permissions.authority import Authority
 from ...planner.decision import Decision
 from ...planner.diff.scope import Scope
 from ..undeclared import note_undeclared_access
@@ -31,7 +30,7 @@ def add_warnings(decision: Decision, scope: Scope) -> Decision:
     findings = warn_about_row_security(after, differences.comparison.declarations)
     findings += warn_about_future_children(after, differences.comparison.declarations)
     findings += collect_plan_warnings(plan.changes, differences.skipped_drops, decision.desired, before, after)
-    findings += note_undeclared_access(plan.skipped, after, decision.authority or Authority(after))
+    findings += note_undeclared_access(plan.skipped, decision.desired, after)
     findings += plan.findings
     findings += warn_about_entries(decision.desired, differences.comparison.compared, after)
     findings += note_permitted_privileges(decision.desired, after, scope, differences.comparison.declarations)

@@ -50,12 +50,11 @@ def _warn_about_triggers(state: Snapshot, schemas: Container[str]) -> list[Findi
 
     warnings = []
     for (author_name, function), labels in sorted(drops.items()):
-        statements = [f"DROP TRIGGER {label}" for label in labels]
         warnings.append(
             Finding.warning(
                 "trigger_remains",
                 f'trigger function {function} of role "{author_name}" fires on tables where that role lacks the '
-                f"TRIGGER privilege. If this is not intended, run: {join_names(sorted(statements), comma='; ')}",
+                f"TRIGGER privilege. If this is not intended, drop: {join_names(sorted(labels), comma='; ')}",
                 roles=[author_name],
                 objects=[f"trigger {label}" for label in sorted(labels)],
             )

@@ -19,17 +19,17 @@ from typing import NamedTuple
 from ...common.findings import Finding, join_names
 from ...common.grouping import group_by, select
 from ...common.privileges import BOOTSTRAP_OID, is_predefined
-from ...common.remedies import SUPERUSER, MissingMembership, Remedy, Step, compose_statements
-from ...common.services import MARKER_GROUPS
-from ...model.changes import AddMember
+from ...common.remedies import PROVIDER, MissingMembership, Remedy, Stage, Step
+from ...model.changes import AddMember, RemoveMember
 from ...model.desired_state import DesiredState
 from ...model.memberships import is_creator_row
 from ...model.options import PolicyOptions
 from ...model.records import TemporaryAccess
 from ...model.snapshot import MEMBERSHIP_OPTIONS, Membership, Snapshot
+from ...planner.advice.delegation import Delegation
+from ...planner.advice.runners import RunnerFinder, name_superuser
 from ...planner.checks.permissions.authority import Authority
 from ...planner.checks.permissions.hints import ADMIN_ONLY, compose
-from ...planner.checks.permissions.runners import RunnerFinder
 from ...planner.decision import Decision
 from ...planner.diff.filters import FilterContext, apply_filters
 from ...planner.diff.roles.memberships import collect_options, make_removal, manages_members
@@ -49,12 +49,13 @@ class _Gaps(NamedTuple):
 
 
 def warn_about_unmanageable_roles(
-    decision: Decision, temporary: Sequence[TemporaryAccess], *, check_mode: bool
+    decision: Decision, delegation: Delegation, temporary: Sequence[TemporaryAccess], *, check_mode: bool
 ) -> list[Finding]:
     """Return at most one warning, whose remedy applies to the state in which the task leaves the server.
 
     Args:
         decision: The plan of a manifest.
+        delegation: Decides which roles the admin login may be given.
         temporary: The open records of temporary memberships.
         check_mode: Whether the plan is only shown.
     """
@@ -68,27 +69,18 @@ def warn_about_unmanageable_roles(
 
     # A record follows its membership to another grantor only if it came from another cluster.
     pinned = {(record.group, record.member) for record in temporary if record.grantors and not record.restored}
+    # The repair must not grant again what the plan or the suggested SQL revokes.
+    removals = select([*decision.plan.changes, *(item.change for item in decision.plan.leftovers)], RemoveMember)
+    pinned.update((change.group.name, change.member.name) for change in removals)
     state = before if decision.problems else decision.after
-    gaps = _find_gaps(desired, state, pinned)
+    gaps = _find_gaps(desired, state, pinned, delegation)
     if any(gaps) and check_mode and state is not before:
         state = before
-        gaps = _find_gaps(desired, state, pinned)
+        gaps = _find_gaps(desired, state, pinned, delegation)
     return [_describe(gaps, state, _compose_repair(gaps, desired, state))] if any(gaps) else []
 
 
-def omit_conflicting_repair(findings: Iterable[Finding], problems: Iterable[Finding]) -> list[Finding]:
-    """Return the findings without this module's warning if its SQL would undo that of the problems.
-
-    Both would grant the same group, with different options. The next run has a repair that keeps them.
-    """
-    needed: set[str] = set()
-    for problem in problems:
-        memberships = select(problem.remedy.prerequisites, MissingMembership)
-        needed.update(each.group for each in memberships if each.options != ADMIN_ONLY)
-    return [each for each in findings if each.code != "roles_unmanageable" or needed.isdisjoint(each.roles)]
-
-
-def _find_gaps(desired: DesiredState, state: Snapshot, pinned: Set[tuple[str, str]]) -> _Gaps:
+def _find_gaps(desired: DesiredState, state: Snapshot, pinned: Set[tuple[str, str]], delegation: Delegation) -> _Gaps:
     admin = state.server.current_user
     authority = Authority(state)
     foreign = {row.group for row in state.memberships if not authority.has_privileges_of(admin, row.grantor)}
@@ -100,11 +92,14 @@ def _find_gaps(desired: DesiredState, state: Snapshot, pinned: Set[tuple[str, st
     gaps = _Gaps(set(), [])
     for role in _select_grantable([oid for oid in declared if oid is not None], desired, state, authority):
         if role not in administered:
+            if not delegation.may_suggest(MissingMembership(state.ref(role).name, state.ref(admin).name, ADMIN_ONLY)):
+                continue
             gaps.roles.add(role)
         if role not in foreign:
             continue
         for row in _select_revocable(rows_by_group[role], desired, state, authority):
-            is_pinned = (state.ref(role).name, state.ref(row.member).name) in pinned
+            names = (state.ref(role).name, state.ref(row.member).name)
+            is_pinned = names in pinned or not desired.retirements.keys().isdisjoint(names)
             if not (is_pinned or authority.has_privileges_of(admin, row.grantor)):
                 gaps.rows.append(row)
     return gaps
@@ -113,20 +108,13 @@ def _find_gaps(desired: DesiredState, state: Snapshot, pinned: Set[tuple[str, st
 def _select_grantable(
     roles: Iterable[int], desired: DesiredState, state: Snapshot, authority: Authority
 ) -> Iterator[int]:
-    """Yield the roles that the manifest manages, and that can safely be granted to the admin login.
-
-    ADMIN OPTION makes it a member of the role's groups too. That must not form a cycle, lead to a superuser, or change
-    how a cloud service authenticates it.
-    """
-    barred = {role.oid for role in state.roles.values() if role.superuser or role.name in MARKER_GROUPS}
-    barred -= {oid for oid in authority.find_groups(state.server.current_user) if not authority.is_superuser(oid)}
-    barred.update(state.running_as)
+    """Yield the roles that the manifest manages, and that can be granted to the admin login without a cycle."""
     for oid in roles:
         name = state.ref(oid).name
         is_external = name in desired.roles and desired.roles[name].external
         if is_external or is_predefined(name) or state.is_provider(name):
             continue
-        if barred.isdisjoint(authority.find_groups(oid)):
+        if state.running_as.isdisjoint(authority.find_groups(oid)) and not authority.is_superuser(oid):
             yield oid
 
 
@@ -169,22 +157,21 @@ def _compose_repair(gaps: _Gaps, desired: DesiredState, state: Snapshot) -> Reme
             rooted.add(group)
     granted = gaps.roles | rooted
     missing = [MissingMembership(name, admin.name, ADMIN_ONLY) for name in _sort_names(granted, state)]
-    steps = []
-    for runner, same in group_by(missing, lambda item: SUPERUSER if rooted else finder.describe_runner(item)).items():
-        steps += [Step(sql, runner) for sql in compose_statements(same)]
-
+    steps = list(map(finder.make_step, missing))
+    if rooted:
+        steps = [step._replace(run_as=name_superuser(state)) for step in steps]
     regrants = _plan_regrants(gaps.rows, granted, state, authority)
-    steps += [Step(statement.text, f'"{admin.name}"') for statement in compose_membership_grants(regrants)]
+    steps += [Step(Stage.REPAIRS, (each.text,), f'"{admin.name}"') for each in compose_membership_grants(regrants)]
 
     rows = sorted(gaps.rows, key=lambda row: (state.ref(row.group).name, state.ref(row.grantor).name))
     for (group, grantor), revoked in group_by(rows, lambda row: (row.group, row.grantor)).items():
         members = [state.ref(row.member) for row in revoked]
         members.sort(key=lambda member: member.name)
         sql = compose("REVOKE {} FROM {} GRANTED BY {}", state.ref(group), members, state.ref(grantor))
-        steps.append(Step(sql, finder.describe_revoker(grantor)))
+        steps.append(Step(Stage.REPAIRS, (sql,), finder.describe_revoker(grantor)))
 
-    if any(step.run_as == SUPERUSER for step in steps):
-        return Remedy.as_superuser(step.sql for step in steps)
+    if any(step.run_as == PROVIDER for step in steps):
+        return Remedy(advice="Declare the roles that the provider's tools have created with external: true.")
     return Remedy(steps=tuple(steps))
 
 
@@ -223,8 +210,6 @@ def _describe(gaps: _Gaps, state: Snapshot, remedy: Remedy) -> Finding:
     message = f'role "{admin}" cannot manage all declared roles: {", and ".join(reasons)}'
     if roles:
         message += ". ADMIN OPTION counts as membership for +group entries in pg_hba.conf"
-    if remedy.steps[0].run_as == SUPERUSER:
-        message += ". On a managed service, the superuser is the provider's"
     return Finding.warning(
         "roles_unmanageable",
         message,

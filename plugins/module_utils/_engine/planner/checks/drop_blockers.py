@@ -327,7 +327,7 @@ class _BlockerFinder:
                 labels += [label for _address, label in dependency.describe()]
         if labels:
             message = f'role "{new_owner.name}" cannot own {join_names(labels)} because it is not a superuser'
-            yield _report(drop, message, "Drop these objects or transfer them to a superuser first.", objects=labels)
+            yield _report(drop, message, "Drop these objects or change their owner first.", objects=labels)
 
     def _check_subscriptions(self, drop: DropRole, new_owner: RoleRef) -> Iterator[Finding]:
         """Check for subscriptions that could no longer connect under their new owner."""

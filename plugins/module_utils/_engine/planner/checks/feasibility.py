@@ -41,13 +41,12 @@ from .other_databases import add_other_databases, check_other_databases
 from .permissions.authority import Authority
 from .permissions.defaults import authorize_defaults
 from .permissions.grantors import resolve_grant_chains
-from .permissions.hints import DeniedChange, harmonize_hints, list_problems, suggest_membership
+from .permissions.hints import DeniedChange, list_problems, suggest_membership
 from .permissions.memberships import authorize_members
 from .permissions.owners import authorize_transfers
 from .permissions.privileges import authorize_privileges, describe_target
 from .permissions.retirements import check_retirement_permissions, plan_transient_memberships
 from .permissions.roles import check_roles, list_role_problems
-from .permissions.runners import add_runners
 from .permissions.schemas import authorize_schemas
 from .permissions.settings import check_setting_permissions
 from .self_protection import check_admin_labels, check_admin_settings, check_protected_roles
@@ -62,7 +61,7 @@ class CheckedChanges(NamedTuple):
         authority: The authority in effect for the plan's grants and revokes, or None if there was nothing to check.
         warnings: Warnings for the result.
         skipped: The changes that were omitted because only the provider can make them.
-        denied: The changes to roles, memberships and privileges that cause some of the problems.
+        denied: The changes that cause some of the problems.
     """
 
     changes: tuple[Change, ...]
@@ -86,11 +85,11 @@ def check_feasibility(differences: Differences, policy: DesiredState, options: P
     denied_members += memberships.denied
     problems += list_problems(denied_members)
 
-    schemas, denied = authorize_schemas(differences.schemas, with_roles, memberships.authority)
-    problems += denied
+    schemas, denied_schemas = authorize_schemas(differences.schemas, with_roles, memberships.authority)
     if select(schemas, AlterOwner):
         schemas, denied = authorize_transfers(schemas, prepared, memberships.authority.with_changes([], prepared))
-        problems += denied
+        denied_schemas += denied
+    problems += list_problems(denied_schemas)
     problems += differences.object_problems
 
     authority = memberships.authority.with_changes(differences.privileges, prepared)
@@ -118,18 +117,28 @@ def check_feasibility(differences: Differences, policy: DesiredState, options: P
     changes = (*differences.roles, *memberships.changes, *schemas, *privileges, *differences.retired)
     changes = add_other_databases(changes, prepared)
     changes += tuple(plan_transient_memberships(changes, differences.before, authority))
-    problems += _check_retirements(changes, differences.before, prepared, authority)
+    blockers = _check_retirements(changes, differences.before, prepared, authority)
+    problems += blockers
+    drops = {drop.source: drop for drop in select(changes, DropRole)}
+    denied_drops = [DeniedChange(drops[problem.path], problem) for problem in blockers if problem.path in drops]
     problems += _find_invalid_names(changes)
 
     warnings = _warn_about_skipped_defaults(defaults.skipped_owners, prepared, authority)
-    warnings = add_runners(warnings, differences.before, policy.retirements)
     return CheckedChanges(
         changes,
-        tuple(harmonize_hints(problems)),
+        tuple(dict.fromkeys(problems)),
         authority,
         tuple(warnings),
         tuple(defaults.skipped),
-        (*denied_roles, *denied_members, *denied_privileges, *defaults.denied, *denied_settings),
+        (
+            *denied_roles,
+            *denied_members,
+            *denied_schemas,
+            *denied_privileges,
+            *defaults.denied,
+            *denied_settings,
+            *denied_drops,
+        ),
     )
 
 
@@ -163,13 +172,16 @@ def _warn_about_skipped_defaults(owners: Iterable[RoleRef], state: Snapshot, aut
     for owner in owners:
         if owner.oid not in owning and state.is_provider(owner.name):
             continue
+        hint = suggest_membership(admin, owner, "inherit", state, authority)
+        if owner.oid > 0:
+            hint = hint.or_else("Limit the schema's creators to other roles.")
         warnings.append(
             Finding.warning(
                 "default_privileges_skipped",
                 f'role "{admin.name}" cannot change default privileges of role "{owner.name}", '
                 "so a later run will fail if it has to correct the privileges on a new object of that role",
                 roles=[owner.name],
-                hint=suggest_membership(admin, owner, "inherit", state, authority),
+                hint=hint,
             )
         )
     return warnings

@@ -18,6 +18,7 @@ from ...common.escaping import escape_invisible
 from ...common.findings import Finding
 from ...common.grouping import select
 from ...common.privileges import SHARED_KINDS
+from ...common.remedies import Remedy
 from ...model.acl import Acl
 from ...model.changes import (
     AddMember,
@@ -206,10 +207,15 @@ def _check_unreadable_databases(changes: Sequence[Change], state: Snapshot) -> I
                 dependent_roles.add(dependency.role)
         roles = ", ".join(f'"{drop.role.name}"' for drop in _select_drops(changes, dependent_roles))
         name = escape_invisible(database)
+        hint = Remedy(advice="Allow the admin login to connect to it, or retire the role there by hand.")
+        # libpq reports no SQLSTATE for a refused connection, but the server does not translate this keyword.
+        if "CONNECT" in reason:
+            login = state.server.reviewer or state.ref(state.server.session_user).name
+            hint = Remedy.for_connect(database, login)
         yield Finding(
             object=f"database {name}",
             message=f'could not read database "{name}", which has objects that depend on {roles}: {reason}',
-            hint="Allow the admin login to connect to it, or run REASSIGN OWNED and DROP OWNED there manually.",
+            hint=hint,
             code="drop_blocked",
         )
 

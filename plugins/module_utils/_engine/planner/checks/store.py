@@ -90,7 +90,8 @@ def check_store_use(
             warnings.append(
                 Finding.warning(
                     "state_store_read_only",
-                    f"an apply with passwords and a fingerprint_key would fail: {status.write_problem.text}",
+                    f"an apply with passwords and a fingerprint_key would fail: {status.write_problem.message}",
+                    hint=status.write_problem.hint,
                 )
             )
 
@@ -107,7 +108,8 @@ def warn_about_unreadable_store(status: StoreStatus, *, needed: bool) -> list[Fi
     return [
         Finding.warning(
             "state_store_unreadable",
-            f"recorded expiries and temporary access were not evaluated: {status.read_problem.text}",
+            f"recorded expiries and temporary access were not evaluated: {status.read_problem.message}",
+            hint=status.read_problem.hint,
         )
     ]
 
@@ -138,7 +140,8 @@ def _warn_reviewer(status: StoreStatus) -> list[Finding]:
     return [
         Finding.warning(
             "password_records_unreadable",
-            f"the plan may omit the removal of passwords: {status.password_record_problem.text}",
+            f"the plan may omit the removal of passwords: {status.password_record_problem.message}",
+            hint=status.password_record_problem.hint,
         )
     ]
 

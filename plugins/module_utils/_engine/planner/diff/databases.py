@@ -14,7 +14,6 @@ from dataclasses import replace
 from ...common.display_names import quote_name, quote_role
 from ...common.findings import Finding
 from ...model.policy import ExpectedDatabase, Policy
-from ...model.quoting import compose, to_text
 from ...model.snapshot import Snapshot
 
 
@@ -37,10 +36,9 @@ def note_other_owner(policy: Policy, after: Snapshot) -> list[Finding]:
     if declared is None or declared.role == owner:
         return []
     name = after.server.database
-    statement = to_text(compose("ALTER DATABASE {} OWNER TO {}", name, declared.role))
     message = (
         f"database {quote_name(name)} belongs to {quote_role(owner)}, not {quote_role(declared.role)}."
-        f" Correct database_owner, or run: {statement}"
+        " Correct database_owner, or change the owner with ALTER DATABASE."
     )
     return [Finding.info("database_owner_differs", message, roles=[owner, declared.role], objects=[name])]
 

@@ -40,7 +40,7 @@ from ...model.state_changes import SetStateReader
 from ...model.statement import Section, Statement
 from ..checks.permissions.authority import Authority
 from ..checks.permissions.defaults import authorize_defaults
-from ..checks.permissions.hints import list_problems
+from ..checks.permissions.hints import DeniedChange, list_problems
 from ..checks.permissions.owners import authorize_transfers
 from ..checks.permissions.schemas import authorize_schemas
 from ..sql.order import compose_statements, format_sql, switch_roles
@@ -137,7 +137,7 @@ def compose_undo(
     limitations += privileges.limitations
     denied = (*schema_owners.problems, *object_owners.problems, *privileges.problems, *default_problems)
     for problem in denied:
-        limitations.append(f"the admin login cannot restore this: {problem.text}")
+        limitations.append(f"the admin login cannot restore this: {replace(problem, hint=None).text}")
     nonempty_blocks = tuple((heading, tuple(statements)) for heading, statements in blocks if statements)
     return Undo(nonempty_blocks, tuple(dict.fromkeys(limitations)), denied)
 
@@ -228,16 +228,16 @@ class _OwnerUndo(NamedTuple):
 
 def _restore_owners(
     inversions: Iterable[tuple[Change, Change]],
-    authorize: Callable[[Sequence[Change], Snapshot, Authority], tuple[list[Change], list[Finding]]],
+    authorize: Callable[[Sequence[Change], Snapshot, Authority], tuple[list[Change], list[DeniedChange]]],
     prepared: Snapshot,
     authority: Authority,
 ) -> _OwnerUndo:
     undo = _OwnerUndo([], [], [])
     for change, inverse in inversions:
-        authorized, problems = authorize([inverse], prepared, authority)
-        if problems:
+        authorized, denied = authorize([inverse], prepared, authority)
+        if denied:
             undo.kept.append(change)
-            undo.problems.extend(problems)
+            undo.problems.extend(item.problem for item in denied)
         else:
             undo.changes.extend(authorized)
     return undo

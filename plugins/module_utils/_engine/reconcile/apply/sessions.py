@@ -15,7 +15,6 @@ from contextlib import ExitStack, suppress
 from ...common.driver import Connection
 from ...common.failure import Failure
 from ...common.findings import INSUFFICIENT_PRIVILEGE, Finding
-from ...common.remedies import SUPERUSER
 from ...db.blockers import watch_blockers
 from ...db.database import Database
 from ...db.exclusive_locks import BLOCKER_POLL, run_with_exclusive_locks
@@ -25,6 +24,7 @@ from ...model.dependencies import OWNER
 from ...model.prediction.owners import index_new_owners
 from ...model.snapshot import Snapshot
 from ...model.terminations import Termination, find_terminable_blockers
+from ...planner.advice.runners import name_superuser
 
 #: Seconds to wait for terminated sessions to exit.
 EXIT_TIMEOUT = 5
@@ -167,7 +167,7 @@ def report_survivor(session: Session, snapshot: Snapshot) -> Finding:
     """Return the problem for a session that the admin login was not allowed to terminate."""
     message = f"{session.description} could not be terminated, and may still have the revoked access"
     role = snapshot.roles.get(session.role_oid)
-    runner = SUPERUSER if role is not None and role.superuser else "a member of pg_signal_backend"
+    runner = name_superuser(snapshot) if role is not None and role.superuser else "a member of pg_signal_backend"
     hint = f"Run as {runner}: SELECT pg_terminate_backend({session.process})"
     return Finding(message=message, hint=hint, code=INSUFFICIENT_PRIVILEGE)
 

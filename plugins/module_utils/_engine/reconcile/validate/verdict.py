@@ -14,12 +14,11 @@ from dataclasses import replace
 from ...analysis.guards.limits import check_max_revokes
 from ...analysis.impact.events import WOULD_FAIL, list_findings
 from ...analysis.impact.lines import Action
-from ...analysis.warnings.unmanageable import omit_conflicting_repair
 from ...common.driver import Connection
 from ...common.failure import as_failure
 from ...common.findings import INFO, PREREQUISITES, WARNING, Finding
 from ...common.grouping import group_by
-from ...common.problem_summary import summarize_causes, summarize_problems
+from ...common.problem_summary import summarize_problems
 from ...common.redaction import Redactor
 from ...db.database import Database
 from ...model.changes import Change
@@ -27,22 +26,18 @@ from ...model.options import Mode, Options
 from ...model.snapshot import Snapshot
 from ...output.difftext import format_diff
 from ...output.outcome import Outcome, Verdict
-from ...planner.checks.permissions.hints import add_declarations
 from ...planner.checks.permissions.privileges import check_argument_types
-from ...planner.checks.permissions.runners import add_runners
 from ...planner.sql.locks import find_lock_problems, find_lock_warnings
 from ..goals import Goal
 from ..progress import Progress
 from ..proposal import Proposal
+from .advice import add_advice
 from .approval import approves_guards, check_approval
 from .assessment import Assessment
 from .server_checks import check_encoding, check_setting_values
 from .warnings import warn_about_plan, warn_about_removed_users
 
 READ_ONLY_SERVER = "read_only_server"
-
-#: Follows the SQL for missing privileges if the task saves its plan.
-PLAN_AGAIN = "(Then plan again, because new privileges can make the saved plan stale.)"
 
 
 def validate_plan(
@@ -61,11 +56,13 @@ def validate_plan(
     """
     has_findings = proposal.decision.problems or assessment.problems or assessment.guards
     if not (outcome.changed or outcome.plan.changes or outcome.impact.lines or has_findings or options.report):
-        return outcome
+        return add_advice(db.connection, proposal, outcome, (), (), options)[0]
     if outcome.changed or options.report:
         _check_for_secrets(outcome, db.journal.redactor)
 
     problems = _find_problems(db.connection, proposal, assessment, outcome, options)
+    guards = [*assessment.guards, *goal.check_changes(proposal, outcome, options)]
+    outcome, problems = add_advice(db.connection, proposal, outcome, problems, guards, options)
     if not options.mode.is_check_mode:
         problems = problems or check_primary(outcome) or check_approval(outcome, options)
         errors = problems
@@ -81,7 +78,6 @@ def validate_plan(
     warnings = list(outcome.findings)
     warnings += find_lock_warnings(outcome.locks, outcome.server.lock_table)
     warnings += warn_about_plan(db.connection, outcome)
-    guards = [*assessment.guards, *goal.check_changes(proposal, outcome, options)]
     guards_approved = bool(guards) and approves_guards(outcome, options)
     # A revocation in a new database takes nothing from anybody.
     max_revokes = None if options.creations else options.guards.max_revokes
@@ -138,10 +134,7 @@ def _find_problems(
         problems += check_argument_types(outcome.statements, snapshot, decision.authority)
     encoding_problems = check_encoding(connection, outcome.statements)
     problems += encoding_problems or check_setting_values(connection, proposal.plan.changes, snapshot)
-    if not problems:
-        return []
-    problems = add_declarations(problems, outcome.plan.managed, outcome.desired, options.planning.policy, snapshot)
-    return add_runners(problems, snapshot, outcome.desired.retirements)
+    return problems
 
 
 def _check_trial_apply(changes: Sequence[Change]) -> list[Finding]:
@@ -160,11 +153,11 @@ def _check_trial_apply(changes: Sequence[Change]) -> list[Finding]:
 def _announce_findings(outcome: Outcome, options: Options) -> Outcome:
     """Add the summary lines and warnings with which check mode predicts that an apply would fail."""
     verdict = outcome.verdict
-    failures = [*_summarize_missing_privileges(verdict.problems, outcome.snapshot, options), *verdict.limits]
+    failures = [*_summarize_missing_privileges(verdict.problems, outcome.snapshot), *verdict.limits]
     lines = list_findings(Action.FAILURE, WOULD_FAIL, failures)
     lines += verdict.lines
 
-    warnings = omit_conflicting_repair(outcome.findings, verdict.problems)
+    warnings = list(outcome.findings)
     warnings += [
         Finding.warning("apply_would_fail", f"an apply would fail here: {problem.text}") for problem in failures
     ]
@@ -180,20 +173,12 @@ def _announce_findings(outcome: Outcome, options: Options) -> Outcome:
     return replace(outcome, verdict=replace(verdict, lines=tuple(lines)), findings=tuple(warnings))
 
 
-def _summarize_missing_privileges(problems: Sequence[Finding], snapshot: Snapshot, options: Options) -> list[Finding]:
+def _summarize_missing_privileges(problems: Sequence[Finding], snapshot: Snapshot) -> list[Finding]:
     """Combine the login's missing privileges into one problem. A reviewer's read-only login gets only a count."""
     if not problems:
         return []
     login = snapshot.roles[snapshot.server.current_user]
-    if snapshot.can_manage_roles and options.part is not None:
-        # The task merges the SQL of all parts.
-        text = " ".join(summarize_causes(problems))
-        has_sql = any(problem.remedy.prerequisites for problem in problems)
-        return [Finding(message=text, brief=text, hint="Run the SQL at the top of the plan." if has_sql else None)]
     if snapshot.can_manage_roles:
-        lines = summarize_problems(problems, snapshot.server.database, is_warning=True)
-        if options.guards.requires_approval:
-            lines.append(PLAN_AGAIN)
-        return [Finding(message=" ".join(lines))]
+        return [Finding(message=" ".join(summarize_problems(problems, is_warning=True)))]
     message = f"{login.name} lacks the privileges for {len(problems)} changes. Set plan_for to a login that has them"
     return [Finding(message=message)]

@@ -19,7 +19,6 @@ from ...db.queries import read
 from ...model.changes import AddMember, CreateDatabase, DropRole, Plan, RemoveMember, select_sent_passwords
 from ...model.snapshot import Snapshot
 from ...output.outcome import Outcome
-from ...planner.checks.permissions.hints import compose
 
 
 def warn_about_plan(connection: Connection, outcome: Outcome) -> list[Finding]:
@@ -94,13 +93,8 @@ def warn_about_passwords(plan: Plan, snapshot: Snapshot) -> list[Finding]:
         )
     if snapshot.passwords.logs:
         settings = " and ".join(snapshot.passwords.logs)
-        admin = snapshot.ref(snapshot.server.current_user)
-        grant = compose(f"GRANT SET ON PARAMETER {', '.join(snapshot.passwords.logs)} TO {{}}", admin)
-        warnings.append(
-            Finding.warning(
-                "verifiers_logged", f"{settings} may record the password verifiers, unless you run: {grant}"
-            )
-        )
+        hint = "Change the server's configuration, or let the admin login override it with the SET privilege."
+        warnings.append(Finding.warning("verifiers_logged", f"{settings} may record the password verifiers", hint=hint))
     return warnings
 
 

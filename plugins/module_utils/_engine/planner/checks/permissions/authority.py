@@ -98,12 +98,6 @@ class Authority(Memberships):
     def _is_assumed_admin(self, role: int, group: int) -> bool:
         return role == self._state.server.service_admin and not self.is_superuser(group)
 
-    def has_ordinary_admin(self, group: int) -> bool:
-        """Return whether any role other than a superuser has ADMIN OPTION on a group."""
-        return any(
-            row.admin and row.group == group and not self.is_superuser(row.member) for row in self._state.memberships
-        )
-
     def can_add_members(self, role: int, group: int) -> bool:
         """Return whether a role can grant membership in a group, provided that the group is not a superuser."""
         if self.has_admin_option(role, group):

@@ -57,7 +57,7 @@ def authorize_defaults(
             authorized.append(change)
         elif authority.can_become(change.owner.oid):
             authorized.append(replace(change, run_as=change.owner))
-        elif is_provider_default(change, state):
+        elif isinstance(change, RevokeDefault) and change.optional and state.is_provider(change.owner.name):
             skipped.append(SkippedChange(change, "provider"))
         elif change.optional and keep_optional:
             authorized.append(change)
@@ -69,11 +69,6 @@ def authorize_defaults(
                 problems[change.owner] = _report_denied(change.owner, state, authority)
             denied.append(hints.DeniedChange(change, problems[change.owner]))
     return AuthorizedDefaults(authorized, denied, list(skipped_owners), skipped)
-
-
-def is_provider_default(change: Change, state: Snapshot) -> bool:
-    """Return whether a change revokes a default privilege of a provider's role that the manifest does not name."""
-    return isinstance(change, RevokeDefault) and change.optional and state.is_provider(change.owner.name)
 
 
 def _can_alter_for(owner: RoleRef, state: Snapshot, authority: Authority) -> bool:

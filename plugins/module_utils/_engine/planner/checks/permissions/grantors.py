@@ -27,6 +27,7 @@ from collections.abc import Iterable, Sequence, Set
 from dataclasses import replace
 
 from ....common.findings import Finding
+from ....common.remedies import Remedy
 from ....model import acl
 from ....model.acl import Entries, Entry, GrantOption, MutableEntries
 from ....model.acl_lookup import AclLookup
@@ -331,7 +332,7 @@ class _ChainResolver:
         # Revoking as each grantor would work, because the owner's grant still supports the others at that point.
         admin = self._state.ref(self._state.server.current_user)
         hint = suggest_membership(admin, change.grantor, "set", self._state, self._authority)
-        return _report_irrevocable(change, "its grantors have their grant options from each other", str(hint))
+        return _report_irrevocable(change, "its grantors have their grant options from each other", hint)
 
     def _report_unmanaged(self, entry: Entry) -> Finding:
         grantee = self._state.ref(entry.grantee)
@@ -344,7 +345,7 @@ class _ChainResolver:
         return _report_dependent(grantee, self._target, message, hint)
 
 
-def _report_irrevocable(change: Revoke, reason: str, hint: str) -> Finding:
+def _report_irrevocable(change: Revoke, reason: str, hint: str | Remedy) -> Finding:
     privileges = ", ".join(sorted(change.privileges))
     message = (
         f'cannot revoke {privileges} on {describe_target(change.target)}, granted to "{change.grantee.name}" by '
@@ -353,6 +354,6 @@ def _report_irrevocable(change: Revoke, reason: str, hint: str) -> Finding:
     return _report_dependent(change.grantee, change.target, message, hint)
 
 
-def _report_dependent(grantee: RoleRef, target: Target, message: str, hint: str) -> Finding:
+def _report_dependent(grantee: RoleRef, target: Target, message: str, hint: str | Remedy) -> Finding:
     label = describe_target(target)
     return Finding(role=grantee.name, object=label, message=message, hint=hint, code="dependent_privileges")

@@ -25,7 +25,6 @@ from ....common.remedies import (
 from ....model.changes import AddMember, Change, RemoveMember
 from ....model.prediction.memberships import find_default_grantor, sort_into_phases
 from ....model.snapshot import RoleRef, Snapshot
-from ...sql.memberships import compose_membership_revokes
 from . import hints
 from .authority import Authority
 from .hints import DeniedChange
@@ -130,14 +129,12 @@ def _check_change(change: AddMember | RemoveMember, state: Snapshot, authority: 
         return _report_other_grantor(change, change.grantor, state, authority)
     if authority.is_superuser(group.oid):
         message = f'only a superuser can {_get_verb(change)} membership in the superuser role "{group.name}"'
-        return _report(change, message, hints.RUN_AS_SUPERUSER)
+        return _report(change, message, hints.OTHER_LOGIN)
 
     reason = _describe_missing_admin_option(change, state, authority)
     if reason is None:
         return None
     hint = hints.suggest_admin_option(admin, group, state.server.version, authority)
-    if state.server.version < 16:
-        hint = hint.or_else(str(hints.suggest_attribute(admin, "createrole")))
     return _report(change, reason, hint)
 
 
@@ -174,10 +171,6 @@ def _report_other_grantor(
         f'"{change.group.name}" without the privileges of its grantor "{grantor.name}"'
     )
     hint = hints.suggest_membership(admin, grantor, "inherit", state, authority)
-    if hint == hints.RUN_AS_SUPERUSER and isinstance(change, RemoveMember):
-        declaration = f"{change.option}: true" if change.option else "the membership"
-        (revoke,) = compose_membership_revokes([change])
-        hint = Remedy(advice=f"Run as a superuser: {revoke.text}; or declare {declaration} to keep it.")
     return _report(change, message, hint)
 
 

@@ -29,7 +29,7 @@ from .run_as import Denial, assign_roles, describe_denials
 
 def authorize_transfers(
     changes: Sequence[Change], state: Snapshot, authority: Authority
-) -> tuple[list[Change], list[Finding]]:
+) -> tuple[list[Change], list[hints.DeniedChange]]:
     """Choose the role that runs each transfer of objects. Other changes pass through unmodified.
 
     Args:
@@ -38,7 +38,7 @@ def authorize_transfers(
         authority: The authority with the memberships, schema owners and schema privileges at the time of the transfers.
 
     Returns:
-        The changes with ``run_as`` set, and a problem for each change that no available role can make.
+        The changes with ``run_as`` set, and those that no available role can make.
     """
     return assign_roles(changes, (AlterOwner,), state, authority, _list_denials, _report_denied)
 

@@ -227,9 +227,11 @@ class _RoleSelector:
     def _suggest_acting_as_owner(self, target: Target) -> Remedy:
         owner = target.owner
         hint = hints.suggest_membership(self._admin, owner, "set", self._state, self._authority)
-        if hint.needs_other_login:
-            return hints.suggest_login(owner)
-        if target.schema is None or self._authority.can_use_schema(owner.oid, target.schema):
+        if (
+            hint == hints.OTHER_LOGIN
+            or target.schema is None
+            or self._authority.can_use_schema(owner.oid, target.schema)
+        ):
             return hint
         # The statement would then run as the owner, so the next run would fail for lack of USAGE.
         if owner.oid > 0 and self._authority.plan_transient_usage(owner, target.schema) is None:

@@ -39,7 +39,7 @@ def assign_roles(
     authority: Authority,
     list_denials: Callable[[_Kind, RoleRef, Snapshot, Authority], Iterable[Denial]],
     report_denied: Callable[[_Kind, RoleRef, Sequence[Denial]], Finding],
-) -> tuple[list[Change], list[Finding]]:
+) -> tuple[list[Change], list[hints.DeniedChange]]:
     """Run each change as the first role that can make it: the admin login, the current owner or the new owner.
 
     Args:
@@ -51,7 +51,7 @@ def assign_roles(
         report_denied: Returns the problem for a change, given the admin login and its denials.
 
     Returns:
-        The changes with ``run_as`` set, and a problem for each change that no available role can make.
+        The changes with ``run_as`` set, and those that no available role can make.
     """
     admin = state.ref(state.server.current_user)
     authorized = list(changes)
@@ -67,7 +67,7 @@ def assign_roles(
                 authorized[position] = replace(change, run_as=owner)
                 break
         else:
-            problems.append(report_denied(change, admin, denials))
+            problems.append(hints.DeniedChange(change, report_denied(change, admin, denials)))
     return authorized, problems
 
 
@@ -85,9 +85,8 @@ def describe_denials(admin: RoleRef, action: str, denials: Sequence[Denial]) -> 
     reasons = " and ".join(denial.reason for denial in denials)
     remedies = dict.fromkeys(denial.hint for denial in denials)
     prerequisites = dict.fromkeys(item for remedy in remedies for item in remedy.prerequisites)
-    hint = Remedy(tuple(prerequisites), "; ".join(remedy.advice for remedy in remedies if remedy.advice))
-    # If any denial cannot be resolved with SQL, suggesting SQL for the others would not help.
-    other_logins = [remedy for remedy in remedies if remedy.needs_other_login]
-    if other_logins:
-        hint = hints.RUN_AS_SUPERUSER if hints.RUN_AS_SUPERUSER in remedies else other_logins[0]
+    hint = Remedy(tuple(prerequisites), " ".join(remedy.advice for remedy in remedies if remedy.advice))
+    hint = next((remedy for remedy in remedies if remedy.needs_entry), hint)
+    if hints.OTHER_LOGIN in remedies:
+        hint = hints.OTHER_LOGIN
     return f'role "{admin.name}" cannot {action}: {reasons}', hint

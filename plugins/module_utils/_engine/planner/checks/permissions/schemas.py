@@ -28,7 +28,7 @@ from .run_as import Denial, assign_roles, describe_denials
 
 def authorize_schemas(
     changes: Sequence[Change], state: Snapshot, authority: Authority
-) -> tuple[list[Change], list[Finding]]:
+) -> tuple[list[Change], list[hints.DeniedChange]]:
     """Choose the role that runs each schema change. Other changes pass through unmodified.
 
     Args:
@@ -37,7 +37,7 @@ def authorize_schemas(
         authority: The authority with the plan's memberships, but without its grants.
 
     Returns:
-        The changes with ``run_as`` set, and a problem for each change that no available role can make.
+        The changes with ``run_as`` set, and those that no available role can make.
     """
     kinds: tuple[type[CreateSchema | AlterSchemaOwner], ...] = (CreateSchema, AlterSchemaOwner)
     return assign_roles(changes, kinds, state, authority, _list_denials, _report_denied)

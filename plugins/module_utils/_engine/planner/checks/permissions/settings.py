@@ -13,7 +13,6 @@ from collections.abc import Iterable
 from ....common.findings import Finding
 from ....common.grouping import select
 from ....common.remedies import (
-    MissingPrivilege,
     Remedy,
 )
 from ....model.changes import Change, SetConfig
@@ -49,15 +48,10 @@ def check_setting_permissions(changes: Iterable[Change], state: Snapshot) -> lis
 
 def _report_denied(change: SetConfig, state: Snapshot, *, is_known: bool) -> Finding:
     admin = state.ref(state.server.current_user)
-    hint = Remedy.of(MissingPrivilege("SET", "PARAMETER", change.name, admin.name))
-
-    verb = "set"
-    if change.value is None:
-        verb = "reset"
-        hint = hint.or_else("declare it to keep it")
+    verb = "reset" if change.value is None else "set"
     message = f'role "{admin.name}" cannot {verb} parameter "{change.name}" for role "{change.role.name}"'
     if is_known:
         message += ": it is restricted to superusers"
     else:
         message += ": parameters that the server does not recognize are restricted to superusers"
-    return hints.report_denied(change.role, change.name, message, hint, change.source)
+    return hints.report_denied(change.role, change.name, message, Remedy(), change.source)

@@ -9,90 +9,16 @@ from __future__ import annotations
 import pytest
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.findings import Finding, join_names
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.problem_summary import (
-    describe_remedies,
     summarize_problems,
 )
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.remedies import (
-    MissingAttribute,
-    MissingMembership,
-    MissingPrivilege,
-    Prerequisite,
-    Remedy,
-    compose_statements,
-)
-
-
-def make_problem(what: str, missing: Prerequisite) -> Finding:
-    return Finding(message=f"adm may not {what}", hint=Remedy.of(missing), code="insufficient_privilege")
-
-
-def test_statements_that_solve_most_problems_come_first() -> None:
-    problems = [
-        make_problem(f"grant SELECT on table t{number}", MissingMembership("o", "adm", (("SET", "TRUE"),)))
-        for number in range(15)
-    ]
-    problems += [
-        make_problem("create role a", MissingAttribute("adm", "createrole")),
-        make_problem("create role b", MissingAttribute("adm", "createdb")),
-        Finding(path="grants[3].object", message="table s.x does not exist", code="object_missing"),
-    ]
-    first, *rest = summarize_problems(problems, "shop")
-    assert first.startswith(f"missing privileges cause 17 problems: {problems[0].message}; ")
-    assert first.endswith(" and 12 more. Hint: Run as a superuser:")
-    assert rest == [
-        'GRANT "o" TO "adm" WITH SET TRUE;',
-        'ALTER ROLE "adm" CREATEROLE CREATEDB;',
-        "1 other problem:",
-        "grants[3].object: table s.x does not exist",
-    ]
-
-
-def test_compatible_statements_are_merged() -> None:
-    missing: list[Prerequisite] = [
-        MissingMembership('a; or "b', "x"),
-        MissingMembership("c\n", "x"),
-        MissingMembership("a", "y", (("SET", "TRUE"),)),
-        MissingMembership("a", "y", (("ADMIN", "TRUE"), ("INHERIT", "FALSE"), ("SET", "FALSE"))),
-        MissingMembership("a", "z", (("ADMIN", "OPTION"),)),
-        MissingMembership("a", "z"),
-        MissingPrivilege("USAGE", "SCHEMA", "a", "x"),
-        MissingPrivilege("CREATE", "SCHEMA", "a", "x"),
-        MissingPrivilege("USAGE", "SCHEMA", "b.c", "x"),
-        MissingPrivilege("SET", "PARAMETER", "b.c", "x"),
-    ]
-    assert compose_statements(missing) == [
-        r'GRANT "a; or ""b", U&"c\000A" TO "x"',
-        'GRANT "a" TO "y" WITH ADMIN TRUE, INHERIT FALSE, SET TRUE',
-        'GRANT "a" TO "z" WITH ADMIN OPTION',
-        'GRANT USAGE ON SCHEMA "a", "b.c" TO "x"',
-        'GRANT CREATE ON SCHEMA "a" TO "x"',
-        'GRANT SET ON PARAMETER "b"."c" TO "x"',
-    ]
-
-
-def test_statements_are_grouped_by_database() -> None:
-    schema = make_problem("use s", MissingPrivilege("USAGE", "SCHEMA", "s", "o"))
-    problems = [schema.in_database(name) for name in "ab"]
-    problems += [make_problem("use t", MissingPrivilege("USAGE", "SCHEMA", "t", "o"))]
-    for name in "ab":
-        problems.append(make_problem("create", MissingPrivilege("CREATE", "DATABASE", name, "adm")).in_database(name))
-    assert describe_remedies(problems, "shop") == [
-        'Run as a superuser in each of the databases "a", "b":',
-        'GRANT USAGE ON SCHEMA "s" TO "o";',
-        'Run as a superuser in database "shop":',
-        'GRANT USAGE ON SCHEMA "t" TO "o";',
-        "Run as a superuser:",
-        'GRANT CREATE ON DATABASE "a", "b" TO "adm";',
-    ]
 
 
 def test_any_number_of_problems_has_a_limited_message() -> None:
-    problems = [make_problem(f"do {n}", MissingMembership("o", f"adm{n}")) for n in range(500)]
-    problems += [Finding(path=f"roles[{n}]", message=f"wrong\n{n}") for n in range(50)]
+    problems = [Finding(path=f"roles[{n}]", message=f"wrong\n{n}") for n in range(50)]
     lines = summarize_problems(problems)
-    assert len(lines) <= 120
+    assert len(lines) <= 15
     assert not any("\n" in line for line in lines)
-    assert lines[-1] == 'and 38 more (see "findings")'
+    assert lines[-1] == 'and 37 more (see "findings")'
 
 
 def test_repeated_error_does_not_hide_other_errors() -> None:

@@ -153,7 +153,6 @@ ONLY: dict[str, Any] = {
     "address": None,
     "roles": [],
     "objects": [],
-    "remedy": [],
 }
 
 

@@ -62,7 +62,7 @@ NO_ENTRY = 'FATAL:  no pg_hba.conf entry for host "10.0.0.1", user "app", databa
         (
             'connection to server at "db", port 5432 failed: FATAL: permission denied for database "my"shop". DETAIL: User',
             "authentication_failed",
-            'GRANT CONNECT ON DATABASE "my""shop" TO "O""Neill".',
+            "grant CONNECT",
         ),
         (
             'FATAL: database "shop" is not currently accepting connections',

@@ -212,7 +212,7 @@ def test_referenced_role_must_exist(raw: dict[str, Any], path: str) -> None:
     world.table("s", "t", "app")
     (problem,) = world.outcome(raw).problems
     assert (problem.code, problem.path, problem.role) == ("object_missing", path, "ap")
-    assert 'Did you mean "app"?' in problem.full_hint
+    assert 'Did you mean "app"?' in str(problem.hint)
 
 
 def test_unknown_profile_gets_a_suggestion() -> None:

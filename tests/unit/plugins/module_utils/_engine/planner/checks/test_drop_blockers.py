@@ -15,6 +15,7 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.analys
     warn_about_drop_owned,
 )
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.findings import Finding
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.remedies import MissingSelfGrant
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.changes import (
     AlterSchemaOwner,
     Change,
@@ -380,8 +381,8 @@ def test_hint_lists_twenty_objects_that_would_be_destroyed() -> None:
     here, there = find_drop_blockers([moves, *drops(world, "old")], state)
     for problem in (here, there):
         assert problem.hint is not None
-        assert problem.full_hint.endswith('thing 20, 5 more, 1 object in database "b".')
-        assert "thing 30" not in problem.full_hint
+        assert str(problem.hint).endswith('thing 20, 5 more, 1 object in database "b".')
+        assert "thing 30" not in str(problem.hint)
 
 
 LOST = " Without reassign_owned_to, drop_owned: true would drop its objects: thing 1."
@@ -478,7 +479,7 @@ def test_newly_created_owner_needs_createrole_self_grant() -> None:
     after = state.with_roles([Role(-1, "fresh")])
     problems = check_retirement_permissions(changes, after, Authority(after, first=state))
     assert 'privileges of "fresh"' in problems[0].message
-    assert "createrole_self_grant" in str(problems[0].hint)
+    assert problems[0].remedy.prerequisites == (MissingSelfGrant("adm"),)
 
 
 def test_planned_grants_count_for_the_new_owner() -> None:
@@ -547,4 +548,4 @@ def test_hint_suggests_no_circular_membership() -> None:
     world.role("old")
     world.member("old", "adm")
     problems = check_retirement_permissions(drops(world, "old", drop_owned=True), world.state, Authority(world.state))
-    assert {problem.full_hint for problem in problems} == {'Run as "old" or a superuser.', "Run as a superuser."}
+    assert {problem.remedy.prerequisites for problem in problems} == {()}

@@ -22,7 +22,6 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.desired_state import DesiredState
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.options import PolicyOptions
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.snapshot import RoleRef
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.checks.permissions import hints
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.checks.permissions.authority import (
     Authority,
 )
@@ -224,24 +223,6 @@ def test_createrole_self_grant_decides_what_a_creator_can_do(
 
 
 # Hints
-
-
-def test_hints_quote_names() -> None:
-    world = World(18, admin_login='a "b"')
-    admin_login, group = world.ref('a "b"'), world.ref("g; h")
-    authority = Authority(world.state)
-    assert (
-        str(hints.suggest_admin_option(admin_login, group, 15, authority))
-        == 'GRANT "g; h" TO "a ""b""" WITH ADMIN OPTION'
-    )
-    granted = 'GRANT "g; h" TO "a ""b""" WITH ADMIN TRUE, INHERIT FALSE, SET FALSE'
-    assert str(hints.suggest_admin_option(admin_login, group, 16, authority)) == granted
-    assert hints.suggest_admin_option(admin_login, admin_login, 16, authority) == hints.RUN_AS_SUPERUSER
-    assert str(hints.suggest_attribute(admin_login, "createrole")) == 'ALTER ROLE "a ""b""" CREATEROLE'
-    assert (
-        str(hints.suggest_membership(admin_login, group, "set", world.state, authority))
-        == 'GRANT "g; h" TO "a ""b""" WITH SET TRUE'
-    )
 
 
 def test_a_hint_can_name_a_role_that_is_not_utf_8() -> None:

@@ -9,6 +9,7 @@ from __future__ import annotations
 from typing import Any
 
 import pytest
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.remedies import MissingMembership
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.acl import Entry
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.changes import (
     AddMember,
@@ -442,7 +443,7 @@ def test_a_member_of_the_owner_with_a_grant_option_sets_the_owners_role() -> Non
 def test_a_problem_names_the_object_its_owner_and_a_solution() -> None:
     _changes, (problem,) = authorized(server(admin_login="deploy"))
     assert problem.message == 'role "deploy" cannot grant SELECT on table s.t, which belongs to "o"'
-    assert problem.full_hint == 'GRANT "o" TO "deploy" WITH SET TRUE'
+    assert problem.remedy.prerequisites == (MissingMembership("o", "deploy", (("SET", "TRUE"),)),)
 
 
 def test_admin_login_without_schema_usage_is_a_problem() -> None:

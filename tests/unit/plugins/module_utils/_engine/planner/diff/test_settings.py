@@ -317,8 +317,6 @@ def test_parameter_that_the_executor_cannot_set() -> None:
         'roles[0]: role "adm" cannot set parameter "app.new"',
     ]
     assert [item.reason.object for item in made.outcome(raw).plan.leftovers] == ["app.old"]
-    hint = made.outcome(raw).problems[1].full_hint
-    assert 'GRANT SET ON PARAMETER "app"."new" TO "adm"' in hint
     assert texts(world(), raw, "insufficient_privilege") == []
 
 

@@ -4,31 +4,37 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Find the role that can run each statement of a hint, because managed services offer no superuser."""
+"""Find the role that can run a suggested statement, because managed services offer no superuser."""
 
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Collection, Iterable, Iterator, Sequence
-from dataclasses import replace
-from functools import cache
+from collections.abc import Collection, Iterable, Iterator
 
-from ....common.findings import Finding
-from ....common.remedies import (
+from ...common.remedies import (
+    PROVIDER,
     SUPERUSER,
     MissingAttribute,
     MissingMembership,
+    MissingPrivilege,
     MissingSelfGrant,
     Prerequisite,
+    Stage,
+    Step,
 )
-from ....model.snapshot import DatabaseRow, Schema, Snapshot
-from .authority import Authority
+from ...model.snapshot import DatabaseRow, Schema, Snapshot
+from ..checks.permissions.authority import Authority
+
+
+def name_superuser(state: Snapshot) -> str:
+    """Return who can run what no other role can, as a phrase that follows "Run as"."""
+    return SUPERUSER if state.service is None else PROVIDER
 
 
 class RunnerFinder:
     """Finds roles that are not superusers and can run a statement. Roles are identified by OID.
 
-    Only logins and the roles that they can SET ROLE to count, and the admin login is preferred.
+    Only the customer's logins count, and the admin login is preferred.
 
     Args:
         state: The snapshot before the plan.
@@ -40,14 +46,15 @@ class RunnerFinder:
         self._authority = Authority(state)
         self._admin = state.server.current_user
 
-        usable = {self._admin}
+        usable = set()
         for role in state.roles.values():
-            if role.login and not role.superuser:
-                usable.update(self._authority.find_settable(role.oid))
+            if role.login and not state.is_provider(role.name):
+                usable.add(role.oid)
         roles = [state.roles[oid] for oid in usable if oid in state.roles]
-        roles.sort(key=lambda role: (role.oid != self._admin, not role.createrole, not role.login, role.name))
+        roles.sort(key=lambda role: (role.oid != self._admin, not role.createrole, role.name))
         self._candidates = [role.oid for role in roles if not role.superuser and role.name not in excluded]
         self._creators = [oid for oid in self._candidates if state.roles[oid].createrole]
+        self._service_admins = list(filter(self._authority.is_service_admin, self._creators))
 
         # The position of the best candidate that has each role's privileges.
         self._rank_by_role: dict[int, int] = {}
@@ -59,7 +66,13 @@ class RunnerFinder:
             if row.admin:
                 self._admins_by_group[row.group].append(row.member)
 
-    def describe_runner(self, missing: Prerequisite) -> str:
+    def make_step(self, missing: Prerequisite) -> Step:
+        """Return the step that grants a prerequisite."""
+        is_local = isinstance(missing, MissingPrivilege) and missing.kind == "SCHEMA"
+        database = self._state.server.database if is_local else None
+        return Step(Stage.PREREQUISITES, (), self._describe_runner(missing), database, missing)
+
+    def _describe_runner(self, missing: Prerequisite) -> str:
         """Return who can grant a prerequisite, as a phrase that follows "Run as"."""
         if isinstance(missing, MissingMembership):
             runner = self._find_for_membership(self._state.role_oid(missing.group))
@@ -70,8 +83,7 @@ class RunnerFinder:
         else:
             container = self._find_container(missing.kind, missing.name)
             if container is None:
-                # The snapshot lacks the privileges on this object, which only a superuser can own.
-                return f"a role with the grant option, or {SUPERUSER}"
+                return f'the owner of {missing.kind.lower()} "{missing.name}"'
             runner = self._find_with_privileges_of(_list_grantors(container, missing.privilege))
         return self._describe(runner)
 
@@ -81,7 +93,7 @@ class RunnerFinder:
 
     def _describe(self, runner: int | None) -> str:
         if runner is None:
-            return SUPERUSER
+            return name_superuser(self._state)
         return f'"{self._state.ref(runner).name}"'
 
     def _find_container(self, keyword: str, name: str) -> Schema | DatabaseRow | None:
@@ -100,11 +112,11 @@ class RunnerFinder:
     def _find_for_membership(self, group: int | None) -> int | None:
         if group is None or self._authority.is_superuser(group):
             return None
+        if self._service_admins:
+            return self._service_admins[0]
         if self._state.server.version >= 16:
             # The grantor's ADMIN OPTION must be inherited (select_best_admin in acl.c).
             return self._find_with_privileges_of(self._admins_by_group[group])
-        if self._authority.can_add_members(self._admin, group):
-            return self._admin
         if self._creators:
             return self._creators[0]
         return self._find_with_privileges_of(self._admins_by_group[group])
@@ -120,7 +132,7 @@ class RunnerFinder:
             if before_16:
                 return creator
             has_attribute = attribute == "inherit" or self._authority.has_attribute(creator, attribute)
-            if has_attribute and self._authority.has_admin_option(creator, role):
+            if has_attribute and (creator in self._service_admins or self._authority.has_admin_option(creator, role)):
                 return creator
         return None
 
@@ -130,26 +142,3 @@ def _list_grantors(container: Schema | DatabaseRow, privilege: str) -> Iterator[
     for entry, grantable in container.acl.entries.items():
         if grantable and entry.privilege == privilege:
             yield entry.grantee
-
-
-def add_runners(problems: Sequence[Finding], state: Snapshot, retired: Collection[str]) -> list[Finding]:
-    """Return the problems with the role that can run each statement of their hints.
-
-    Args:
-        problems: The problems of a plan.
-        state: The snapshot before the plan.
-        retired: The names of the roles that the manifest retires.
-    """
-
-    @cache  # A finder examines every role.
-    def get_finder(database: str | None) -> RunnerFinder:
-        return RunnerFinder(state.other_databases.get(database or "", state), retired)
-
-    extended = []
-    for problem in problems:
-        remedy = problem.remedy
-        if remedy.prerequisites:
-            runners = tuple(map(get_finder(remedy.database).describe_runner, remedy.prerequisites))
-            problem = replace(problem, hint=replace(remedy, runners=runners))
-        extended.append(problem)
-    return extended

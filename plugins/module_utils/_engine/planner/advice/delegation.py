@@ -1,0 +1,95 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+# These utilities are private to the collection: their names and signatures may change in any release.
+
+"""Decide what the suggested SQL may give the admin login, whose password every pipeline job can use."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterable, Set
+from functools import cache, cached_property
+
+from ...common.privileges import SERVER_ACCESS_ROLES, is_predefined, is_system_schema
+from ...common.remedies import MissingAttribute, MissingMembership, MissingPrivilege, Prerequisite
+from ...common.services import API_ROLES, MARKER_GROUPS
+from ...model.memberships import Memberships
+from ...model.snapshot import Snapshot
+
+#: Any other predefined role or provider role counts as dangerous, so that a new one is safe without a change here.
+_HARMLESS_GROUPS = API_ROLES | {
+    "pg_checkpoint",
+    "pg_database_owner",
+    "pg_monitor",
+    "pg_read_all_settings",
+    "pg_read_all_stats",
+    "pg_signal_backend",
+    "pg_stat_scan_tables",
+    "pg_use_reserved_connections",
+}
+
+#: The dangers that amount to control of the server.
+SERVER_CONTROL = SERVER_ACCESS_ROLES | {"SUPERUSER"}
+
+
+class Delegation:
+    """Knows which roles would give the admin login dangerous access that it lacks, before a plan or after it.
+
+    Args:
+        before: The snapshot before the plan.
+        after: The snapshot after the plan.
+        read_restricted: Returns the names of the roles that pg_hba.conf names as groups, or that have privileges in
+            ``pg_catalog`` or on parameters. It is called at most once, and only if needed.
+    """
+
+    def __init__(self, before: Snapshot, after: Snapshot, read_restricted: Callable[[], Set[str]]) -> None:
+        self._before = before
+        self._after = after
+        self._read_restricted = cache(read_restricted)
+
+    def may_suggest(self, missing: Prerequisite) -> bool:
+        """Return whether a prerequisite may be suggested. If not, someone else runs the statement that needs it."""
+        if isinstance(missing, MissingMembership):
+            return not self.find_dangers(missing.group)
+        if isinstance(missing, MissingPrivilege):
+            is_container = missing.kind == "DATABASE" or (
+                missing.kind == "SCHEMA" and not is_system_schema(missing.name)
+            )
+            return is_container and missing.privilege in ("CONNECT", "USAGE", "CREATE")
+        if isinstance(missing, MissingAttribute):
+            return missing.attribute in ("createdb", "inherit")
+        return True  # createrole_self_grant concerns only roles that the admin login will administer anyway.
+
+    def find_dangers(self, role: str) -> set[str]:
+        """Return the dangerous attributes and groups that membership in a role leads to, whatever its options."""
+        dangers = set()
+        for state, memberships in self._sides:
+            if (oid := state.role_oid(role)) is not None:
+                groups = memberships.find_groups(oid)
+                dangers |= self._list_dangers(state, groups, groups)
+        return dangers - self._held
+
+    @cached_property
+    def _sides(self) -> list[tuple[Snapshot, Memberships]]:
+        return [(state, Memberships(state)) for state in (self._before, self._after)]
+
+    @cached_property
+    def _held(self) -> set[str]:
+        state, memberships = self._sides[0]
+        admin = state.server.current_user
+        # Before PostgreSQL 16, CREATEROLE can join nearly any role, which is no reason to suggest that.
+        starts = {admin, *(memberships.find_self_grantable(admin) if state.server.version >= 16 else ())}
+        held = {state.ref(oid).name for oid in memberships.find_groups(admin)} & MARKER_GROUPS
+        for start in starts:
+            held |= self._list_dangers(state, memberships.find_settable(start), memberships.find_reached(start)[1])
+        return held - SERVER_CONTROL
+
+    def _list_dangers(self, state: Snapshot, settable: Iterable[int], usable: Iterable[int]) -> set[str]:
+        dangers: set[str] = set()
+        for role in filter(None, map(state.roles.get, settable)):
+            dangers.update(name.upper() for name in ("superuser", "replication", "bypassrls") if getattr(role, name))
+        for name in {state.ref(oid).name for oid in usable} - _HARMLESS_GROUPS:
+            if is_predefined(name) or state.is_provider(name) or name in self._read_restricted():
+                dangers.add(name)
+        return dangers

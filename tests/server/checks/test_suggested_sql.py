@@ -1,0 +1,172 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Paste the suggested SQL, and check who can do what afterward."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import Any
+
+import pytest
+from ansible_collections.pg_access.reconcile.plugins.plugin_utils._check_results import format_comment
+
+from tests.support.harness import Database, list_suggested, paste
+from tests.support.summaries import grant
+
+WILDCARD = {"roles": [{"name": "app", "login": True}], "grants": [grant("app", "SELECT", "public")]}
+
+
+def is_member(db: Database, member: str, group: str) -> bool:
+    return bool(db.value("SELECT pg_has_role(%s, %s, 'MEMBER')", member, group))
+
+
+@pytest.mark.each_version
+@pytest.mark.parametrize(
+    ("setup", "joins"),
+    [
+        ("SELECT", True),
+        ("GRANT pg_read_all_data TO parent, adm", True),
+        ("GRANT pg_read_all_data TO parent", False),
+        ("GRANT postgres TO parent", False),
+        ("GRANT pg_write_server_files TO parent", False),
+        ("ALTER ROLE parent REPLICATION", False),
+        ("ALTER ROLE parent BYPASSRLS", False),
+        ("CREATE ROLE rds_iam ROLE parent", False),
+        ("GRANT EXECUTE ON FUNCTION pg_read_file(text) TO parent", False),
+    ],
+)
+def test_admin_login_joins_only_a_harmless_owner(db: Database, setup: str, joins: bool) -> None:
+    admin = db.create_admin()
+    db.sql("CREATE ROLE parent; CREATE ROLE o IN ROLE parent; CREATE TABLE t (); ALTER TABLE t OWNER TO o", setup)
+    paste(db, db.reconcile(WILDCARD, **admin))
+    assert not db.reconcile(WILDCARD, **admin).failed
+    db.connect("app").execute("TABLE t")
+    assert is_member(db, "adm", "o") == joins
+
+
+@pytest.mark.versions(min=16)
+@pytest.mark.parametrize("exists", [False, True])
+@pytest.mark.parametrize(
+    "entry", [{"superuser": True}, {"member_of": "postgres"}, {"member_of": "pg_read_server_files"}]
+)
+def test_admin_login_keeps_no_role_that_controls_the_server(db: Database, entry: dict[str, Any], exists: bool) -> None:
+    admin = db.create_admin()
+    db.sql("ALTER ROLE adm SET createrole_self_grant = 'set, inherit'")
+    member = {"name": "dana", "member_of": "dba"}
+    if exists:
+        db.converge({"roles": [{"name": "dba"}, member]}, **admin)
+    manifest = {"roles": [{"name": "dba", **entry}, member]}
+    paste(db, db.reconcile(manifest, **admin))
+    db.changes_nothing(manifest, **admin)
+    assert is_member(db, "dana", "dba") and not is_member(db, "adm", "dba")
+
+
+@pytest.mark.versions(min=16)
+def test_password_is_left_to_the_next_apply(db: Database) -> None:
+    options = {**db.create_admin(), "passwords": {"cdc": "un-guess-able-1"}, "fingerprint_key": "k" * 32}
+    manifest = "roles: [{name: cdc, login: true, replication: true}]"
+    paste(db, db.reconcile(manifest, **options))
+    assert not db.logs_in("cdc", "un-guess-able-1")
+    assert db.reconcile(manifest, **options).changed and db.logs_in("cdc", "un-guess-able-1")
+
+
+@pytest.mark.parametrize(
+    "more",
+    [
+        {"assertions": [{"role": "app", "may_not": "read"}]},
+        {"grants": [{**grant("app", "SELECT", "public", "t"), "until": "2099-01-01"}]},
+    ],
+)
+def test_sql_bypasses_no_assertion_or_expiry(db: Database, more: dict[str, Any]) -> None:
+    admin = db.create_admin()
+    db.sql("CREATE TABLE t ()")
+    assert 'GRANT SELECT ON TABLE "public"."t" TO "app"' in list_suggested(db.reconcile(WILDCARD, **admin))
+    result = db.reconcile({**WILDCARD, **more}, **admin)
+    assert result.failed and list_suggested(result) == []
+
+
+def test_retirement_keeps_what_the_role_creates_before_the_paste(db: Database) -> None:
+    db.sql("CREATE ROLE leaver LOGIN; CREATE ROLE heir; CREATE TABLE t (); GRANT SELECT ON t TO leaver")
+    options = {**db.create_admin("leaver", "heir"), "databases": {"postgres": {}}, "login_db": "postgres"}
+    process = db.connect("leaver").info.backend_pid
+    result = db.reconcile("retirements: [{role: leaver, reassign_owned_to: heir, terminate_sessions: true}]", **options)
+    db.sql("CREATE TABLE late (); ALTER TABLE late OWNER TO leaver")
+    paste(db, result)
+    assert (
+        db.value("SELECT tableowner FROM pg_tables WHERE tablename = 'late'") == "heir" and "leaver" not in db.roles()
+    )
+    assert f"[{process}] leaver@{db.name} FATAL" in db.server.log
+
+
+def test_sql_changes_nothing_in_another_database(db: Database, tmp_path: Path) -> None:
+    """An interactive psql goes on after a failed connection."""
+    script = db.reconcile("schemas: [{name: s, owner: postgres}]", **db.create_admin()).suggested_sql
+    (tmp_path / "paste.sql").write_text(script.replace(f"\\connect {db.name}", ""))
+    assert "cross-database" in db.psql(tmp_path / "paste.sql", database="postgres").stderr
+    assert db.state.execute("SELECT to_regnamespace('s')").fetchone() == (None,)
+
+
+def test_long_sql_is_cut_only_between_statements(db: Database) -> None:
+    admin = db.create_admin()
+    db.sql(*(f'CREATE TABLE "{number:030}; ALTER ROLE adm SUPERUSER; --" ()' for number in range(1600)))
+    first = db.reconcile(WILDCARD, check=True, **admin)
+    assert "GRANT" not in format_comment({"db": first}).partition("**Suggested SQL**")[2]
+    paste(db, first)
+    paste(db, db.reconcile(WILDCARD, check=True, **admin))
+    assert not db.reconcile(WILDCARD, **admin).failed and db.attribute("adm", "rolsuper") is False
+
+
+def test_comment_ends_with_the_sql(db: Database) -> None:
+    db.sql("CREATE TABLE t ()")
+    result = db.reconcile(WILDCARD, check=True, **db.create_admin())
+    assert format_comment({"db": result}).endswith(
+        "".join(f"    {line}\n" for line in result.suggested_sql.splitlines())
+    )
+
+
+@pytest.mark.each_version
+@pytest.mark.parametrize(("group", "is_drift"), [("postgres", True), ("deputy", True), ("pg_signal_backend", False)])
+def test_path_of_the_admin_login_to_the_server_is_drift(db: Database, group: str, is_drift: bool) -> None:
+    options = {**db.create_admin(), "databases": {db.name: {}}, "exclude_databases": ["postgres"]}
+    db.sql(f"CREATE ROLE deputy IN ROLE pg_execute_server_program; GRANT {group} TO adm")
+    manifest = "{complete: true, memberships: [{role: pg_execute_server_program, members: deputy}]}"
+    result = db.reconcile(manifest, **options)
+    assert [each["roles"] for each in result.find_findings("access_undeclared")] == [["adm"]] * is_drift
+    assert is_member(db, "adm", group)
+    if is_drift:
+        paste(db, result)
+        assert not is_member(db, "adm", group)
+
+
+@pytest.mark.parametrize("admin_connects", [True, False])
+def test_read_only_plan_has_only_a_digest_that_the_admin_accepts(db: Database, admin_connects: bool) -> None:
+    options = {**db.create_admin(), "databases": {db.name: {}, "postgres": {}}, "login_db": "postgres"}
+    db.sql(f"CREATE ROLE reader LOGIN; REVOKE CONNECT ON DATABASE {db.name} FROM PUBLIC")
+    db.sql(f"GRANT CONNECT ON DATABASE {db.name} TO {'adm' if admin_connects else 'postgres'}")
+    reviewer: dict[str, Any] = {**options, "check": True, "login_user": "reader", "plan_for": "adm"}
+    plan = db.reconcile("roles: [{name: team}]", **reviewer)
+    if admin_connects:
+        assert plan.plan_digest == ""
+        paste(db, plan)
+        plan = db.reconcile("roles: [{name: team}]", **reviewer)
+    assert db.reconcile("roles: [{name: team}]", approve=plan.plan_digest, **options).changed
+
+
+@pytest.mark.parametrize("kind", ["", "TEMPORARY"])
+def test_request_names_the_session_that_locks_a_view(db: Database, kind: str) -> None:
+    db.sql("CREATE TABLE t (a int)")
+    manifest = "roles: [{name: dana, login: true}, {name: fixer, temporary_access: {eligible: dana, max_duration: 8h}}]"
+    options: dict[str, Any] = {
+        "databases": {db.name: {"grants": [grant("fixer", "SELECT", "public", "t")]}},
+        "login_db": "postgres",
+    }
+    assert db.reconcile(manifest, **options).changed
+    migration = db.connect()
+    migration.execute(f"CREATE {kind} VIEW v AS TABLE t")
+    migration.execute("BEGIN; DROP VIEW v")
+    result = db.temporary_access(
+        manifest, group="fixer", member="dana", duration="1h", reason="x", lock_timeout=1, **options
+    )
+    assert result.changed if kind else f"pg_terminate_backend({migration.info.backend_pid})" in result.msg

@@ -1,0 +1,101 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Run the suggested SQL of every result, and check who gains dangerous access. This uses none of the collection's code."""
+
+from __future__ import annotations
+
+import re
+import tempfile
+from pathlib import Path
+
+import psycopg
+from psycopg.conninfo import conninfo_to_dict
+
+from tests.support.harness.catalog import Catalog
+from tests.support.harness.results import Result
+
+# Any membership counts, because ADMIN OPTION leads to the other options, and authentication ignores them.
+_DANGERS = """
+WITH RECURSIVE reach(member, role) AS (
+    SELECT oid, oid FROM pg_roles
+    UNION SELECT reach.member, roleid FROM reach JOIN pg_auth_members AS m ON m.member = reach.role
+)
+SELECT pg_get_userbyid(member)::text, danger, rolname::text FROM reach JOIN pg_roles ON oid = role, unnest(ARRAY[
+    CASE WHEN rolsuper THEN 'superuser' END, CASE WHEN rolreplication THEN 'replication' END,
+    CASE WHEN rolbypassrls THEN 'bypassrls' END,
+    CASE WHEN rolname ~ '^pg_.*_(server_.*|all_data)$|^(rds_|cloudsql)(iam.*|ad|superuser|replication)$' THEN rolname::text END
+]) AS danger WHERE danger IS NOT NULL
+"""
+_FRAME = ("--", "\\", "BEGIN READ WRITE;", "COMMIT;", "SELECT FROM ")
+_IRREVERSIBLE = ("CREATE DATABASE", "SELECT pg_catalog.pg_terminate_backend")
+
+
+def list_suggested(result: Result) -> list[str]:
+    """Return the statements of the suggested SQL, without those that only frame a transaction."""
+    return [line[:-1] for line in result.get("suggested_sql", "").splitlines() if not line.startswith(_FRAME)]
+
+
+def paste(db: Catalog, result: Result | str) -> list[str]:
+    """Run the suggested SQL in psql as the roles that it names, and return them. A superuser stands in for any other."""
+    script = result if isinstance(result, str) else result.suggested_sql
+    runners = []
+    for runner, section in re.findall(r"^-- Run in psql as (.*?):$(.*?)(?=^-- Run in psql|\Z)", script, re.M | re.S):
+        runners.append(runner[1:-1] if runner.startswith('"') else "postgres")
+        with tempfile.NamedTemporaryFile("w", encoding="utf-8") as file:
+            print(section, file=file, flush=True)
+            done = db.psql(Path(file.name), user=runners[-1], database="postgres", ON_ERROR_STOP="1")
+        assert done.returncode == 0, f"{done.stderr}\n{script}"
+    assert runners, script
+    return runners
+
+
+def check_advice(db: Catalog, result: Result, admin: str, manifest: str) -> None:
+    """Run the suggested SQL in transactions that are rolled back, one for each database.
+
+    Only the plan's own statements may give a role dangerous access, and only through a role that ``manifest`` names. The
+    admin login may gain nothing, except through a role that it manages and that a comment points out.
+    """
+    script = result.get("suggested_sql", "")
+    assert script or "Run the suggested SQL" not in str([result.msg, result.warnings, result.get("summary")]), result
+    assert not re.search(r"PASSWORD (?!NULL)", script), script
+    statements = []
+    database, is_planned = None, False
+    for line in script.splitlines():
+        if line.startswith("\\connect -reuse"):
+            database = str(conninfo_to_dict(line.split(" ", 2)[2][1:-1].replace('""', '"'))["dbname"])
+        elif line.startswith("\\connect"):
+            database = line.split()[1]
+        elif line == "COMMIT;":
+            database = None
+        elif not line.startswith((*_FRAME, *_IRREVERSIBLE)):
+            statements.append((database, is_planned, line))
+        is_planned = is_planned or line.startswith("-- These statements are part of the plan")
+    if not statements:
+        return
+
+    named = {database for database, _is_planned, _sql in statements} - {None}
+    existing = named & {name for (name,) in db.state.execute("SELECT datname FROM pg_database")}
+    disclosed = "".join(re.findall(r"^-- .* manages these roles.*", script, re.M))
+    for name in existing or {"postgres"}:
+        with (
+            psycopg.connect(**db.cluster.address(str(name)), options="-c log_statement=none") as session,
+            session.transaction(force_rollback=True),
+        ):
+            session.execute("SET LOCAL search_path = pg_catalog; SET LOCAL lock_timeout = '5s'")
+            held = {row[:2] for row in session.execute(_DANGERS)}
+            for phase in (False, True):
+                for database, is_planned, sql in statements:
+                    # DROP ROLE would have to see the commits in the other databases.
+                    if (
+                        is_planned == phase
+                        and database in (None, name)
+                        and not (len(named) > 1 and sql.startswith("DROP ROLE"))
+                    ):
+                        session.execute(sql)
+                for role, danger, through in session.execute(_DANGERS):
+                    is_allowed = (
+                        danger in disclosed.lower() if role == admin else role in manifest or through in manifest
+                    )
+                    assert (role, danger) in held or (phase and is_allowed), f"{role} gains {danger}:\n{script}"

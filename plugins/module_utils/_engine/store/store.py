@@ -10,11 +10,12 @@ from __future__ import annotations
 
 import threading
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from copy import copy
 from dataclasses import replace
 from typing import Any
 
+from ..catalog.databases import list_connectable
 from ..catalog.event_triggers import naming_event_triggers
 from ..common.driver import Connection
 from ..common.failure import Failure, as_failure
@@ -43,6 +44,11 @@ _NEW_OWNER = f"""
 SELECT (SELECT o.rolname FROM pg_roles AS o, pg_roles AS u
         WHERE o.rolname = coalesce(pg_get_userbyid(n.nspowner), %s) AND u.rolname = current_user AND u.rolsuper)
 FROM (SELECT) AS one LEFT JOIN pg_namespace AS n ON n.nspname = '{STORE_SCHEMA}'
+"""
+
+_VERSION_TABLE = f"""
+SELECT 1 FROM pg_class AS c JOIN pg_namespace AS n ON n.oid = relnamespace
+WHERE nspname = '{STORE_SCHEMA}' AND relname = '{schema.VERSION_TABLE}'
 """
 
 _DEFAULT_GRANTEES = """
@@ -145,6 +151,19 @@ class Store:
     def probe(self) -> StoreStatus:
         """Return the status that the latest transaction found, reading the store only if there has been none."""
         return self._session.last_status or self.read().status
+
+    def find_elsewhere(self) -> list[str]:
+        """Return the other databases that accept the login and appear to have a store. Only their catalogs are read."""
+        with self._managed.read_only():
+            names = list_connectable(self._managed.connection)
+        found = []
+        # A session in template1 would make a concurrent CREATE DATABASE wait.
+        for name in sorted(set(names) - {self._database, "template1"}):
+            with suppress(Failure), self._managed.connect_to(name) as db, db.read_only():
+                if fetch(db.connection, [(_VERSION_TABLE, ())])[0]:
+                    found.append(name)
+            self._managed.journal.signals.resume()  # Raises if a failure came from a signal.
+        return found
 
     def read_history(self) -> list[tuple[Any, ...]]:
         """Return the latest 10,000 temporary memberships, newest first.

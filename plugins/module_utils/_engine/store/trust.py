@@ -14,6 +14,7 @@ check has accepted can rename or alter the objects.
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from dataclasses import replace
 from typing import NamedTuple
 
@@ -282,6 +283,16 @@ def _check_schema(
     readers = frozenset(oid for oid, count in reader_rows if count == _READER_PRIVILEGE_COUNT)
     status = replace(status, readers=readers, partial_readers=frozenset(oid for oid, _count in reader_rows) - readers)
     return _check_privileges(status, environment, tables)
+
+
+def report_missing_store(database: str, others: Sequence[str] = ()) -> Finding:
+    """Return the problem of a task that must revoke recorded access. ``others`` are the databases that have a store."""
+    message = f'database "{database}" has no state store, so nothing was revoked'
+    if others:
+        message += f". These databases have one: {join_names(others)}"
+    return Finding(
+        path="state_db", message=message, hint="Set state_db to the value that your applies use.", code=UNUSABLE
+    )
 
 
 def _report_untrusted(database: str, reason: str, hint: str | Remedy) -> Finding:

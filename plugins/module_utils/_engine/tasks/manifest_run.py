@@ -29,6 +29,7 @@ from ..reconcile.expire import without_approval
 from ..reconcile.goals import DisableRemovedUsers
 from ..reconcile.retries import reconcile_with_retries
 from ..store.store import Store
+from ..store.trust import report_missing_store
 from .database_run import DatabaseRun
 from .observed_manifest import ObservedManifest
 from .options import find_saved_plans
@@ -73,6 +74,9 @@ class ManifestRun(DatabaseRun):
         if self.only_revokes and records.status.read_problem is not None:
             raise as_failure([records.status.read_problem])
         if self.only_revokes and not records.status.exists:
+            # Until something expires, a cluster has no store at all, and its schedule must not fail.
+            if others := store.find_elsewhere():
+                raise as_failure([report_missing_store(records.status.database, others)])
             message = f'database "{records.status.database}" has no state store, so no expiries are recorded there'
             db.report(Finding.warning("state_store_missing", message))
 

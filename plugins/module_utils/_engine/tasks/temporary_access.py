@@ -40,6 +40,7 @@ from ..reconcile.temporary_access import (
     warn_about_unseen_databases,
 )
 from ..store.store import Store
+from ..store.trust import report_missing_store
 from .cluster_manifest import ClusterManifest
 from .database_run import DatabaseRun
 from .options import choose_mode
@@ -157,9 +158,11 @@ class TemporaryAccessTask(WritingTask):
         if records.status.read_problem is not None:
             raise as_failure([records.status.read_problem])
 
+        if not records.status.exists:
+            raise as_failure([report_missing_store(records.status.database)])
         active = find_active_records(records, self.params["group"], self.params["member"])
         if not active:
-            self._warn_about_untracked(db, snapshot, records.status.database)
+            run.problems += self._check_untracked(snapshot, records.status.database)
         earlier = [each for each in records.revocations if each.role.name == self.params["member"]]
         run.terminate_remaining_sessions(db, earlier)
         run.revoke(db, store, active)
@@ -176,27 +179,23 @@ class TemporaryAccessTask(WritingTask):
                 return (membership,)
         return ()
 
-    def _warn_about_untracked(self, db: Database, snapshot: Snapshot, state_db: str) -> None:
-        """Warn if there is nothing to revoke although the caller probably expects someone to lose access."""
-        group_name = self.params["group"]
-        member_name = self.params["member"]
-        for name in (group_name, member_name):
+    def _check_untracked(self, snapshot: Snapshot, state_db: str) -> list[Finding]:
+        """Return problems if there is nothing to revoke although the caller expects someone to lose access."""
+        group, member = self.params["group"], self.params["member"]
+        problems = []
+        for option, name in (("group", group), ("member", member)):
             if snapshot.role_oid(name) is None:
-                db.report(
-                    Finding.warning(
-                        "nothing_to_revoke",
-                        f'role "{name}" does not exist, so there is nothing to revoke',
-                        roles=[name],
-                    )
-                )
-        group = snapshot.role_oid(group_name)
-        member = snapshot.role_oid(member_name)
-        if any(row.group == group and row.member == member for row in snapshot.memberships):
+                message = f'role "{name}" does not exist, so nothing was revoked'
+                problems.append(Finding(path=option, role=name, message=message, code="object_missing"))
+        pair = snapshot.role_oid(group), snapshot.role_oid(member)
+        if any((row.group, row.member) == pair for row in snapshot.memberships):
             message = (
-                f'role "{member_name}" remains a member of "{group_name}", because the membership is not recorded as'
+                f'role "{member}" remains a member of "{group}", because the membership is not recorded as'
                 f' temporary in database "{state_db}"'
             )
-            db.report(Finding.warning("membership_remains", message, roles=[member_name, group_name]))
+            hint = "If it is temporary, correct state_db. Otherwise, apply a manifest that does not declare it."
+            problems.append(Finding(path="member", role=member, message=message, hint=hint))
+        return problems
 
 
 def _add_databases(db: Database, cluster: DatabaseResult, gains: Mapping[str, DatabaseResult]) -> dict[str, Any]:

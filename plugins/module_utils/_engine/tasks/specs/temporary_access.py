@@ -45,7 +45,8 @@ TEMPORARY_ACCESS_OPTIONS: Options = {
         "description": [
             "V(present) grants the membership and records its expiry. It requires O(manifest), O(duration) and"
             " O(reason), and fails if O(member) is already a permanent member of O(group).",
-            "V(absent) revokes the temporary membership, if there is one. It never revokes a permanent membership.",
+            "V(absent) revokes the temporary membership, if there is one. It fails if the membership is permanent,"
+            " if either role does not exist, or if O(state_db) has no state store.",
         ],
     },
     "duration": {

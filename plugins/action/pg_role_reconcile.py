@@ -11,7 +11,10 @@ from collections.abc import Mapping
 from typing import Any
 
 from ansible.errors import AnsibleActionFail
-from ansible_collections.pg_access.reconcile.plugins.plugin_utils._action import CollectionAction
+from ansible_collections.pg_access.reconcile.plugins.plugin_utils._action import (
+    CollectionAction,
+    find_unread_directories,
+)
 from ansible_collections.pg_access.reconcile.plugins.plugin_utils._awx_job import (
     PLAN_ARTIFACT,
     WORKFLOW_VARIABLE,
@@ -33,6 +36,11 @@ class ActionModule(CollectionAction):
     def prepare_arguments(self, arguments: dict[str, Any], variables: Mapping[str, Any], host: str) -> dict[str, Any]:
         # The reconcile role nests its options, so that omitted ones keep their values from module_defaults.
         arguments.update(arguments.pop("_role_options", {}))
+        if arguments.get("reconciliation_mode") != "expired_only":
+            manifest = arguments.get("manifest") or []
+            search_path = self._task.get_search_path()
+            if unread := find_unread_directories(manifest, arguments.get("databases"), self._loader, search_path):
+                arguments["manifest"] = [*(manifest if isinstance(manifest, list) else [manifest]), *unread]
         self.read_databases(arguments)
         if WORKFLOW_VARIABLE in variables:
             # The awx_job_template role sets this variable, so that no playbook can bypass the approval.

@@ -50,6 +50,7 @@ from typing import Any
 from ansible.plugins.lookup import LookupBase
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.findings import ManifestInvalid
 from ansible_collections.pg_access.reconcile.plugins.plugin_utils._action import (
+    find_unread_directories,
     load_database_files,
     load_manifest_files,
 )
@@ -70,7 +71,8 @@ class LookupModule(LookupBase):  # type: ignore[misc]
             failures.append("The databases variable must be a directory, or a dict with a manifest for each database.")
             databases = {}
 
-        shared = _decode(load_manifest_files(list(terms), self._loader, search_path), failures)
+        unread = find_unread_directories(list(terms), databases, self._loader, search_path)
+        shared = _decode(load_manifest_files([*terms, *unread], self._loader, search_path), failures)
         parts = load_database_files(databases, self._loader, search_path)
         by_database = {name: _decode(own, failures) for name, own in parts.items()}
         try:

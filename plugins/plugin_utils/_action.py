@@ -19,6 +19,7 @@ import select
 import subprocess
 import sys
 from collections.abc import Mapping, Sequence
+from functools import partial
 from pathlib import Path
 from typing import Any, ClassVar
 from urllib.parse import unquote
@@ -36,7 +37,7 @@ from ._awx_job import WORKFLOW_VARIABLE
 from ._console import prints_results_as_yaml, show, show_sql, show_verbose
 from ._controller.plans import DIGEST, RunCounter
 from ._controller.task import ControllerTask, Executor, Invocation
-from ._loading.file_reader import read_manifest_files
+from ._loading.file_reader import read_manifest_files, report_unread_directories
 from ._progress import ProgressPrinter, send_status
 
 try:
@@ -305,15 +306,26 @@ def _keep_only_data(result: Mapping[str, Any]) -> dict[str, Any]:
 def load_manifest_files(manifest: Any, loader: Any, search_path: Sequence[str]) -> list[Any]:
     """Return the result of ``read_manifest_files``, using Ansible's DataLoader to find and decrypt the files."""
 
-    def find(path: str) -> str:
-        return str(loader.path_dwim_relative_stack(search_path, "files", path))
-
     def read(path: str) -> bytes:
         # The loader's own reader expands $VARIABLES, so it could open a file other than the one that was checked.
         content, _was_plaintext = loader._decrypt_if_vault_data(Path(path).read_bytes())
         return bytes(content)
 
-    return read_manifest_files(manifest, find, read, roots=[*search_path, loader.get_basedir()])
+    return read_manifest_files(
+        manifest, partial(_find, loader, search_path), read, [*search_path, loader.get_basedir()]
+    )
+
+
+def find_unread_directories(manifest: Any, databases: Any, loader: Any, search_path: Sequence[str]) -> list[Any]:
+    """Return the result of ``report_unread_directories`` for the unvalidated options of these names."""
+    paths = []
+    for value in (manifest, *(databases.values() if isinstance(databases, dict) else [databases])):
+        paths += [part for part in (value if isinstance(value, list) else [value]) if isinstance(part, str)]
+    return report_unread_directories(paths, partial(_find, loader, search_path), [*search_path, loader.get_basedir()])
+
+
+def _find(loader: Any, search_path: Sequence[str], path: str) -> str:
+    return str(loader.path_dwim_relative_stack(search_path, "files", path))
 
 
 def load_database_files(

@@ -25,6 +25,7 @@ _SUFFIXES = (".yml", ".yaml")
 _NOT_FOUND = "was not found in the playbook's search path on the controller"
 _UNREADABLE = "cannot be read or decrypted on the controller"
 _ESCAPING_LINK = "is reached through a symbolic link that points outside its own directory. Hint: Use the real path."
+_UNREAD = "has YAML files that the task does not read. Hint: Add that directory to manifest or databases, or move it."
 
 
 def read_manifest_files(
@@ -51,6 +52,29 @@ def read_manifest_files(
         else:
             parts.append(part)
     return parts
+
+
+def report_unread_directories(
+    paths: Sequence[str], find: Callable[[str], str], roots: Sequence[str]
+) -> list[dict[str, str]]:
+    """Return a part with an ``error`` for each visible subdirectory with YAML files of which none is among ``paths``.
+
+    ``paths`` are all manifest files and directories of a task. See ``read_manifest_files`` for the other arguments.
+    """
+    parts = read_manifest_files(list(paths), find, lambda _path: b"", roots)
+    if any("error" in part for part in parts):
+        return []  # Reading the manifest reports these.
+    read = {os.path.realpath(part["file"]) for part in parts}
+    unread = set()
+    for path in paths:
+        for parent, names, _files in os.walk(find(path)):
+            names[:] = [name for name in names if not name.startswith(".")]
+            # Unlike os.walk, this also looks into a link to a directory.
+            for directory in (Path(parent, name) for name in names):
+                files = {os.path.realpath(file) for file in directory.glob("*") if file.name.endswith(_SUFFIXES)}
+                if files and files.isdisjoint(read):
+                    unread.add(str(directory))
+    return [{"file": directory, "error": _UNREAD} for directory in sorted(unread)]
 
 
 def _read_path(

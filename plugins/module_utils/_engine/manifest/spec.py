@@ -318,7 +318,7 @@ SECTIONS: Options = {
             "in_effect": "none",
             "description": [
                 "Patterns of schemas that O(complete) does not cover, such as V(dbt_*). They match neither a schema"
-                " that is listed in O(schemas) nor a system schema.",
+                " that is listed in O(schemas) nor a system schema, and naming a listed schema is an error.",
             ],
         },
         nonempty=False,

@@ -167,6 +167,9 @@ def check_grants(policy: Policy, report: Report) -> Policy:
     _check_future(report, policy.grants)
     _check_public_defaults(report, policy.default_privileges)
     _check_schema_patterns(report, policy.grants, policy.schemas)
+    for name in sorted(policy.schemas.keys() & policy.ignore_schemas):
+        message = f'"{name}" is also in ignore_schemas, which has no effect on a listed schema'
+        report.add(policy.schemas[name].source, message, "Remove it from either schemas or ignore_schemas.")
     overridden = _find_overridden_grants(policy.grants)
     warnings = list(policy.warnings)
     for source, revoke_source in overridden.items():

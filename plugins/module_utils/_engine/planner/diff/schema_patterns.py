@@ -25,7 +25,8 @@ def expand_schema_patterns(policy: Policy, snapshot: Snapshot) -> DesiredState:
     """Return the desired state in which each schema pattern is replaced with the schemas that it matches.
 
     Raises:
-        Failure: A profile would generate a role that another entry or another schema already defines.
+        Failure: A profile would generate a role that another entry or another schema already defines, or a
+            pattern matches a schema that ``ignore_schemas`` names.
     """
     desired = DesiredState.from_policy(policy)
     if not has_schema_patterns(desired):
@@ -110,6 +111,10 @@ class _PatternExpander:
         names = [name for name in known_schemas if matches(name, pattern)]
         self._matches[pattern] = names
         for name in names:
+            if name in self._desired.ignore_schemas and not is_pattern(name):
+                message = f'"{pattern}" matches schema "{name}", on which ignore_schemas therefore has no effect'
+                hint = "Narrow the pattern, or remove the name from ignore_schemas."
+                raise as_failure([Finding(path=schema.source, message=message, hint=hint)])
             self._schemas.setdefault(name, replace(schema, name=name, owner=None, create_owner=None))
         if not names and pattern.strip("*"):
             self._warnings.append(Finding.warning("no_match", f'no schema matches "{pattern}"', path=schema.source))

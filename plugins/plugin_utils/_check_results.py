@@ -38,6 +38,7 @@ _DRIFT_CODES = {
     "databases_undeclared": "the cluster has undeclared databases",
     "database_owner_differs": "a database has another owner",
     "leftover": "leftovers remain",
+    "schema_reserved": "a schema has the name of the state store",
 }
 
 #: The ways to resolve the findings that fail a check.
@@ -51,6 +52,7 @@ _RESOLUTIONS = {
     "databases_undeclared": "Give each undeclared database a manifest, or add it to exclude_databases.",
     "database_owner_differs": "Correct database_owner, or change the owner of the database.",
     "leftover": "Declare the leftovers, or remove them as their hints say.",
+    "schema_reserved": "Correct state_db and state_owner or, if no apply uses that schema as its store, rename it.",
 }
 
 

@@ -59,7 +59,7 @@ def check_store_use(
     # Once the task has a key, it will record fingerprints.
     lacks_key = any(problem.code == FINGERPRINT_KEY_MISSING for problem in decision.problems)
     needed = needed or lacks_key
-    warnings = []
+    warnings = _warn_about_namesake(decision, status)
     if not keyed:
         warnings += _warn_about_stale_fingerprints(plan, status)
 
@@ -112,6 +112,19 @@ def warn_about_unreadable_store(status: StoreStatus, *, needed: bool) -> list[Fi
             hint=status.read_problem.hint,
         )
     ]
+
+
+def _warn_about_namesake(decision: Decision, status: StoreStatus) -> list[Finding]:
+    """Warn about a schema that only has the store's name. ``complete`` and assertions skip it, so it is drift."""
+    desired, state = decision.desired, decision.prepared
+    if not ((desired.complete or desired.assertions) and desired.part.has_local_objects):
+        return []
+    is_store = state.server.database == status.database and status.owners <= status.trusted
+    if is_store or state.schema_named(STORE_SCHEMA) is None:
+        return []
+    message = f"schema {STORE_SCHEMA} is not the state store of this task, and no check covers the access in it"
+    hint = "If your applies use it as their store, set the same state_db and state_owner. Otherwise, rename it."
+    return [Finding.warning("schema_reserved", message, objects=[STORE_SCHEMA], hint=hint)]
 
 
 def _warn_about_stale_fingerprints(plan: Plan, status: StoreStatus) -> list[Finding]:

@@ -46,18 +46,22 @@ class _Permitted(NamedTuple):
 def note_permitted_privileges(
     policy: Policy, after: Snapshot, scope: Scope, declarations: Declarations
 ) -> list[Finding]:
-    """Return notes about the merely permitted privileges of roles that have entries for the same schema and type."""
+    """Return notes about the merely permitted privileges.
+
+    Unless the manifest is complete, they cover only the roles that have entries for the same schema and type.
+    """
     permitting = tuple(entry for entry in policy.default_privileges if entry.present and entry.permits_existing)
     if not permitting:
         return []
     with_entries = _find_grantees_with_entries(policy, after)
     defaults, _problems = bind_defaults(replace(policy, default_privileges=permitting), after)
 
+    everyone = {PUBLIC_OID, *after.roles}
     objects: dict[_Permitted, set[str]] = defaultdict(set)
     for group in (*list_shared_groups(after), *after.groups):
         schema = get_schema_name(group, after)
-        grantees = with_entries.get((schema, COVERED_BY.get(group.kind)))
-        if not grantees or group.column is not None or group.extension:
+        grantees = everyone if scope.accounts_for(schema) else with_entries.get((schema, COVERED_BY.get(group.kind)))
+        if not grantees or group.kind not in COVERED_BY or group.column is not None or group.extension:
             continue
         for subset in declarations.split(group, schema):
             if schema is None and find_claims(group, schema, subset, scope) is None:

@@ -4,7 +4,7 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Flag the losses that only ``complete`` causes, because another tool may have granted that access on purpose."""
+"""Flag the losses of undeclared access that another tool may have granted on purpose."""
 
 from __future__ import annotations
 
@@ -24,17 +24,36 @@ from .wording import join_schemas
 
 
 def list_unlisted_losses(changes: Sequence[Change], desired: DesiredState, scope: Scope) -> list[EventLine]:
-    """Return the lines for revoked memberships in undeclared groups, and for revoked privileges in unlisted schemas."""
-    if not scope.complete:
-        return []
-    return [*_list_groups(changes, desired), *_list_schemas(changes, scope)]
+    """Return the lines for the losses of external roles and, if complete, in undeclared groups and unlisted schemas."""
+    lines = list(_list_external(changes, desired))
+    if scope.complete:
+        lines += [*_list_groups(changes, desired), *_list_schemas(changes, scope)]
+    return lines
+
+
+def _list_external(changes: Sequence[Change], desired: DesiredState) -> Iterator[EventLine]:
+    """Yield a line for the external roles that a REVOKE names, because readers take that key for "hands off"."""
+    names = set()
+    for change in changes:
+        if isinstance(change, (Revoke, RevokeDefault)) and removes_undeclared(change) and not change.entry_expired:
+            names.add(change.grantee.name)
+        elif isinstance(change, RemoveMember) and not _is_routine(change, desired):
+            names.add(change.member.name)
+    roles = tuple(sorted(name for name in names & desired.roles.keys() if desired.roles[name].external))
+    if roles:
+        loss = "undeclared access despite external: true (to keep it, declare it or move the role to ignore_roles)"
+        yield _describe(roles, loss, "role", roles)
+
+
+def _is_routine(removal: RemoveMember, desired: DesiredState) -> bool:
+    has_ended = removal.entry_expired or removal.temporary or removal.member.name in desired.removed_users
+    return bool(has_ended or removal.option or removal.replaced)
 
 
 def _list_groups(changes: Sequence[Change], desired: DesiredState) -> Iterator[EventLine]:
     members: dict[str, set[str]] = defaultdict(set)
     for removal in select(changes, RemoveMember):
-        is_routine = removal.entry_expired or removal.temporary or removal.member.name in desired.removed_users
-        if not (is_routine or removal.option or removal.replaced or removal.group.name in desired.roles):
+        if not (_is_routine(removal, desired) or removal.group.name in desired.roles):
             members[removal.group.name].add(removal.member.name)
     for roles, names in _group_by_roles(members).items():
         loss = f"membership in undeclared {pluralize('group', len(names))} {join_roles(names)}"

@@ -159,6 +159,10 @@ class AccessInfoTask(Task):
             lines.append("INCOMPLETE: set roles or tables to narrow the result.")
         if unread:
             lines.insert(0, escape_invisible(f"INCOMPLETE: could not read {join_names(unread)}"))
+        # A playbook can take these from an inventory variable that has another purpose.
+        limits = [f"{name}: {join_names(self.params[name])}" for name in ("roles", "tables") if self.params[name]]
+        if limits:
+            lines.append(escape_invisible(f"Limited to {'; '.join(limits)}"))
         if omitted:
             lines.append(escape_invisible(f"Databases that were not examined: {join_names(omitted)}"))
         lines += [escape_invisible(row.text) for row in list_temporary_access(result)]

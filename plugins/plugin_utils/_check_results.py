@@ -113,6 +113,7 @@ def format_comment(results: Mapping[str, Mapping[str, Any]]) -> str:
     guards = []
     warnings = []
     plans = []
+    scopes = []
     sql = []
     for host, result in results.items():
         label = f"[{host}] " if len(results) > 1 else ""
@@ -125,9 +126,10 @@ def format_comment(results: Mapping[str, Mapping[str, Any]]) -> str:
             sql += [f"-- {label}Suggested SQL", *result["suggested_sql"].split("\n")]
         if "summary" in result:
             plans.append(result)
+            scopes.append(label + result["scope"])
 
     top = "### Database access\n" + _format_section("The check failed", problems, _SECTION_SIZE)
-    bottom = _format_section("Warnings", warnings, _SECTION_SIZE)
+    bottom = _format_section("Warnings", warnings, _SECTION_SIZE) + _format_section("Scope", scopes, _SECTION_SIZE // 2)
     if _measure(_indent(sql)) > _SECTION_SIZE:
         sql = ["-- It is too long for a comment. Take it from the end of the job's log."]
     last = _format_section("Suggested SQL", sql, _SECTION_SIZE)

@@ -112,7 +112,7 @@ class ReconcileTask(WritingTask):
             "ignore_schemas": [pattern for each in policies for pattern in each.ignore_schemas],
             "overrides": [name for each in policies for name, role in each.roles.items() if role.additive],
         }
-        stated = [f"{name}: {join_names(sorted(set(values)))}" for name, values in limits.items() if values]
+        stated = [f"{name}: {', '.join(sorted(set(values)))}" for name, values in limits.items() if values]
         return escape_invisible(f"{text} ({'; '.join(stated)})" if stated else text)
 
     def _reconcile_one(self, run: ManifestRun) -> None:

@@ -146,6 +146,12 @@ FROM (
 ) AS grantees
 """
 
+# In other databases, only an OID below FirstNormalObjectId (transam.h) shows that an object is built in.
+_BUILT_IN_GRANTEES = """
+SELECT DISTINCT refobjid::int8 FROM pg_shdepend
+WHERE deptype = 'a' AND classid IN ('pg_class'::regclass, 'pg_proc'::regclass) AND objid < 16384
+"""
+
 
 class _ServerRow(NamedTuple):
     """The columns of ``_SERVER``."""
@@ -337,6 +343,12 @@ def query_restricted_grantees() -> Reader[frozenset[tuple[int, bool]]]:
     """Return the value of ``Snapshot.restricted_grantees``."""
     (rows,) = yield [(_RESTRICTED_GRANTEES, ())]
     return frozenset(rows)
+
+
+def query_built_in_grantees() -> Reader[set[int]]:
+    """Return the OIDs of the roles with privileges on a built-in table or function in any database."""
+    (rows,) = yield [(_BUILT_IN_GRANTEES, ())]
+    return {oid for (oid,) in rows}
 
 
 def query_settings(names: Collection[str], server: Server) -> Reader[Mapping[str, Setting]]:

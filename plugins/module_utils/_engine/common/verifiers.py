@@ -101,7 +101,7 @@ def find_password_problem(text: str, role: str) -> str | None:
         return "the password is empty"
     if "\0" in text:
         return "the password contains a NUL character"
-    if text.endswith(("\n", "\r")):
+    if text.endswith(("\n", "\r")) and _find_malformed_verifier(text) is None:
         return "the password ends in a line break, such as echo adds. Store the secret without it"
     try:
         text.encode("utf-8")

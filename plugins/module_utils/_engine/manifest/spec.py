@@ -306,7 +306,7 @@ SECTIONS: Options = {
             "in_effect": "none",
             "description": [
                 "Patterns of roles that keep their undeclared access, such as V(*_monitor). The patterns apply to the"
-                " whole manifest. V(*) matches every role that the manifest does not name, but never C(PUBLIC).",
+                " whole manifest. They never match C(PUBLIC), or a role that any entry names.",
             ],
         },
         nonempty=False,

@@ -55,7 +55,8 @@ def format_suggested_sql(steps: Sequence[Step], leaks: Callable[[str], bool]) ->
     runners = list(dict.fromkeys(step.run_as for step in shown))
     for run_as, own in groupby(shown, lambda step: step.run_as):
         if run_as == PROVIDER:
-            lines.append("-- Only the provider can run this. Use its console or support, or change the manifest:")
+            lines.append("-- Only the provider can run this, unless the service makes an exception for its admin.")
+            lines.append("-- If it fails as the admin login, use the provider's console, or change the manifest:")
         else:
             lines.append(escape_invisible(f"-- Run in psql as {run_as}:"))
         lines += _format_steps(list(own))

@@ -18,7 +18,6 @@ from dataclasses import replace
 from ..catalog.cluster import read_cluster
 from ..common.findings import ERROR, INSUFFICIENT_PRIVILEGE, Finding, join_names
 from ..common.grouping import group_by
-from ..common.remedies import Remedy
 from ..common.timestamps import format_timestamp, to_microseconds
 from ..db.database import Database
 from ..db.sessions import Session, read_sessions, terminate_sessions
@@ -27,7 +26,7 @@ from ..model.memberships import Memberships
 from ..model.records import Revocation
 from ..model.snapshot import Snapshot
 from ..output.outcome import Outcome
-from ..planner.advice.runners import RunnerFinder
+from ..planner.advice.runners import grant_setup_groups
 from ..planner.checks.permissions.hints import suggest_predefined_roles
 from .apply.sessions import find_survivors, report_survivor, wait_for_exit
 
@@ -88,8 +87,7 @@ def terminate_remaining_sessions(db: Database, revocations: Sequence[Revocation]
 def _warn_about_unknown_age(revocations: Sequence[Revocation], snapshot: Snapshot) -> Finding:
     roles = sorted({revocation.role.name for revocation in revocations})
     message = f"cannot tell whether sessions of {join_names(roles)} have outlasted a revoked membership"
-    remedy = suggest_predefined_roles(["pg_read_all_stats"], snapshot)
-    remedy = Remedy(steps=tuple(map(RunnerFinder(snapshot).make_step, remedy.prerequisites)))
+    remedy = grant_setup_groups(suggest_predefined_roles(["pg_read_all_stats"], snapshot), snapshot)
     return Finding.warning("session_age_unknown", message, roles=roles, hint=remedy)
 
 
@@ -98,7 +96,7 @@ def _warn_about_untracked(process: int, revocation: Revocation) -> Finding:
     message = f"cannot tell whether session {process} of {role} has outlasted a revoked membership"
     hint = (
         "The server does not report when its transaction began. If that was before "
-        f"{format_timestamp(revocation.revoked_at)}, terminate it with pg_terminate_backend()."
+        f"{format_timestamp(revocation.revoked_at)}, terminate it with pg_terminate_backend({process})."
     )
     return Finding.warning("session_age_unknown", message, roles=[role], hint=hint)
 

@@ -34,6 +34,7 @@ from ..model.records import Records, TemporaryAccess
 from ..model.snapshot import DatabaseRow, Snapshot
 from ..model.state_changes import OpenTemporaryAccess
 from ..model.temporary_access import AccessRequest, HeldPrivilege
+from ..planner.advice.runners import grant_setup_groups
 from ..planner.checks.access_requests import RequestContext, check_request
 from ..planner.checks.permissions.hints import suggest_predefined_roles
 from ..planner.decision import Decision
@@ -139,7 +140,8 @@ class GrantTemporaryAccess(Goal):
         problems: list[Finding] = []
         if records.status.read_problem is None:
             problems += check_request(request, self._manifest, snapshot, context)
-        problems += check_admin_login(snapshot)
+        for problem in check_admin_login(snapshot):
+            problems.append(replace(problem, hint=grant_setup_groups(problem.remedy, snapshot)))
         store_problem = records.status.read_problem or records.status.write_problem
         if store_problem is not None:
             problems.append(store_problem)

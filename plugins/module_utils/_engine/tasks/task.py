@@ -71,6 +71,10 @@ class Task:
         """Return the result after ``perform`` has succeeded."""
         raise NotImplementedError
 
+    def list_created_roles(self) -> set[str]:
+        """Return the names of the roles whose creation the task has committed."""
+        return set()
+
     def build_failed_result(self, failure: Failure) -> dict[str, Any]:
         """Return the result after ``perform`` has failed. Subclasses add the work that was committed before."""
         return describe_failure(failure, self.journal.redactor)
@@ -94,7 +98,11 @@ class Task:
 
         result = self.journal.redactor.mask_result(result)
         add_findings(result, self.journal.findings, self.journal.redactor, self.request.label)
-        if steps := collect_steps([*problems, *self.journal.findings]):
+        # The SQL for a database that was left out was composed before the cluster part was committed.
+        created = self.list_created_roles()
+        if steps := [
+            step for step in collect_steps([*problems, *self.journal.findings]) if step.creates not in created
+        ]:
             result["suggested_sql"] = format_suggested_sql(steps, self.journal.redactor.leaks)
         signals.ignore()
         if not self.request.report:

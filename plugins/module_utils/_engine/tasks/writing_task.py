@@ -14,6 +14,8 @@ from typing import Any
 
 from ..common.failure import Failure, as_failure
 from ..common.findings import Finding
+from ..common.grouping import select
+from ..model.changes import CreateRole
 from .database_run import DatabaseRun, DatabaseSkipped
 from .failures import describe_failure
 from .results import describe_partial_failure
@@ -52,6 +54,10 @@ class WritingTask(Task):
         problems = self._list_problems()
         if problems and not self.request.check_mode:
             raise as_failure(problems).with_lines(self.runs[0].policy.line_numbers)
+
+    def list_created_roles(self) -> set[str]:
+        outcomes = [] if self.request.check_mode else [run.main for run in self.runs if run.main]
+        return {change.role.name for each in outcomes for change in select(each.plan.changes, CreateRole)}
 
     def build_failed_result(self, failure: Failure) -> dict[str, Any]:
         completed = self.build_result()

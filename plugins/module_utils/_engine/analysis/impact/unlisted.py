@@ -41,7 +41,7 @@ def _list_external(changes: Sequence[Change], desired: DesiredState) -> Iterator
             names.add(change.member.name)
     roles = tuple(sorted(name for name in names & desired.roles.keys() if desired.roles[name].external))
     if roles:
-        loss = "undeclared access despite external: true (to keep it, declare it or move the role to ignore_roles)"
+        loss = "undeclared access despite external: true (declare the access, or name the role only in ignore_roles)"
         yield _describe(roles, loss, "role", roles)
 
 

@@ -23,13 +23,15 @@ from ...model import changes as model
 from ...model.changes import Change
 from ...model.memberships import Memberships
 from ...model.prediction.predict import predict
-from ...model.snapshot import RoleRef, Snapshot
-from ..checks.permissions.hints import DeniedChange
+from ...model.records import MEMBERSHIP, ROLE, Subject
+from ...model.snapshot import Membership, RoleRef, Snapshot
+from ..checks.permissions.authority import Authority
+from ..checks.permissions.hints import DeniedChange, suggest_membership
 from ..decision import Decision, Differences
 from ..diff.roles.memberships import make_removal
 from ..diff.roles.retirements import find_owners
 from ..diff.scope import COMPLETE
-from .delegation import SERVER_CONTROL, Delegation
+from .delegation import SERVER_CONTROL, Delegation, list_restricted_grantees
 from .runners import RunnerFinder, name_superuser
 from .statements import create_as_admin, is_printable, list_roles, list_subjects, plan_for_others, select_changes
 
@@ -37,14 +39,26 @@ from .statements import create_as_admin, is_printable, list_roles, list_subjects
 class Advisor:
     """Collects the suggested SQL for one plan.
 
+    Args:
+        expiring: The access that has a recorded or planned expiry.
+        creations: The creation of the database, if it does not exist yet. Nothing can be granted in it beforehand.
+
     Attributes:
         steps: The steps so far.
     """
 
-    def __init__(self, decision: Decision, delegation: Delegation) -> None:
+    def __init__(
+        self,
+        decision: Decision,
+        delegation: Delegation,
+        expiring: Set[Subject],
+        creations: Sequence[model.CreateDatabase],
+    ) -> None:
         self.steps: list[Step] = []
         self._decision = decision
         self._delegation = delegation
+        self._expiring = expiring
+        self._creations = creations
         self._before = decision.differences.before
         self._finders: dict[str | None, RunnerFinder] = {}
         self._granted: set[Prerequisite] = set()
@@ -60,9 +74,10 @@ class Advisor:
 
     def _can_grant(self, finding: Finding) -> bool:
         """Return whether a finding has prerequisites, all of which may be suggested and would outlast the next run."""
-        missing = finding.remedy.prerequisites
-        if finding.remedy.database is None and any(map(self._would_be_revoked, select(missing, MissingPrivilege))):
-            return False
+        missing = self._list_missing(finding)
+        for grant in select(missing, MissingPrivilege) if finding.remedy.database is None else ():
+            if self._creations or self._would_be_revoked(grant):
+                return False
         return bool(missing) and all(map(self._delegation.may_suggest, missing))
 
     def _grant(self, finding: Finding) -> None:
@@ -70,8 +85,21 @@ class Advisor:
         if database not in self._finders:
             state = self._before.other_databases.get(database or "", self._before)
             self._finders[database] = RunnerFinder(state, self._decision.desired.retirements)
-        self.steps += map(self._finders[database].make_step, finding.remedy.prerequisites)
-        self._granted.update(finding.remedy.prerequisites)
+        missing = self._list_missing(finding)
+        self.steps += map(self._finders[database].make_step, missing)
+        self._granted.update(missing)
+
+    def _list_missing(self, finding: Finding) -> Sequence[Prerequisite]:
+        """Return a finding's prerequisites. CREATE on a database that does not exist yet comes from its owner."""
+        state = self._before
+        admin = state.ref(state.server.current_user)
+        missing = list(finding.remedy.prerequisites)
+        create = MissingPrivilege("CREATE", "DATABASE", state.server.database, admin.name)
+        if self._creations and create in missing:
+            remedy = suggest_membership(admin, self._creations[0].owner, "inherit", state, Authority(state))
+            missing.remove(create)
+            missing += remedy.prerequisites or [create]
+        return missing
 
     def grant_until_stable(self, plan: Callable[[Snapshot], Decision]) -> tuple[Decision, list[DeniedChange]]:
         """Grant the prerequisites of denied changes, including those that only appear once others are granted.
@@ -100,23 +128,32 @@ class Advisor:
         """Return whether to let the admin login remove a leftover, which is preferred only if there is no superuser."""
         return self._before.service is not None and self._can_grant(reason)
 
-    def hand_over(
-        self,
-        changes: Sequence[Change],
-        differences: Differences,
-        preceding: Sequence[Change],
-        databases: Sequence[model.CreateDatabase],
-    ) -> list[Step]:
+    def loses_expiry(self, changes: Sequence[Change]) -> bool:
+        """Return whether handing these changes over could create access whose expiry the admin login cannot enforce."""
+        withheld = {role.name for role in self._find_withheld(changes)[0]}
+        grants = {(each.grantee.name, each.target.schema or "") for each in select(changes, model.Grant)}
+        members = {(each.member.name, each.group.name) for each in select(changes, model.AddMember)}
+        for subject in self._expiring:
+            if subject.kind == ROLE and subject.role in withheld:
+                return True
+            if subject.kind == MEMBERSHIP and (subject.name in withheld or (subject.role, subject.name) in members):
+                return True
+            if subject.is_privilege and (subject.role, subject.schema) in grants:
+                return True
+        return False
+
+    def hand_over(self, changes: Sequence[Change], differences: Differences, preceding: Sequence[Change]) -> list[Step]:
         """Return the steps with which someone else makes these changes.
 
         Args:
             changes: The result of ``select_changes``.
             differences: All differences of the plan.
             preceding: The changes of the cluster part, which may create roles too.
-            databases: The creation of the database, if it does not exist yet.
         """
         state = differences.before
         withheld, notes = self._find_withheld(changes)
+        if not state.can_manage_roles:
+            withheld |= {creation.role for creation in select(changes, model.CreateRole)}
         if withheld:
             own = [change for change in differences.changes if _get_authority(change) in withheld]
             changes = select_changes(differences.changes, [*changes, *own])
@@ -124,7 +161,16 @@ class Advisor:
                 if row.member in state.running_as and state.ref(row.group) in withheld:
                     changes.append(make_removal(row, state))
 
-        roles = {each.owner for each in databases}.union(*map(list_roles, changes))
+        # Otherwise, a member that the plan removes would have its group's new access until the next apply.
+        raised = {
+            oid for oid in _list_raised(changes) if self._delegation.find_dangers(self._decision.after.ref(oid).name)
+        }
+        for row in self._list_leaving(state, raised):
+            removal = make_removal(row, state)
+            planned_removals = select_changes(differences.members, [removal]) or [removal]
+            changes = [*changes, *(each for each in planned_removals if each not in changes)]
+        notes += self._note_leaving(changes)
+        roles = {each.owner for each in self._creations}.union(*map(list_roles, changes))
         steps = []
         first: list[Change] = []
         for creation in select([*preceding, *differences.roles], model.CreateRole):
@@ -136,12 +182,38 @@ class Advisor:
                 step, rest = create_as_admin(creation, state)
                 steps.append(step)
                 first += rest if creation in differences.roles else []
-        steps += [Step(Stage.PLAN, (each.text,), name_superuser(state), in_transaction=False) for each in databases]
+        steps += [
+            Step(Stage.PLAN, (each.text,), name_superuser(state), in_transaction=False) for each in self._creations
+        ]
         others = [change for change in changes if is_printable(change) and not isinstance(change, model.CreateRole)]
         planned = plan_for_others([*first, *others], differences, Stage.PLAN)
         if others and not planned:
             return []
         return [step._replace(notes=notes) for step in (*steps, *planned)]
+
+    def _list_leaving(self, state: Snapshot, groups: Set[int]) -> list[Membership]:
+        """Return the memberships that lead to any of these groups, and that the plan removes."""
+        remaining = {(row.group, row.member) for row in self._decision.after.memberships}
+        removed = [row for row in state.memberships if (row.group, row.member) not in remaining]
+        memberships = Memberships(state)
+        return [
+            row
+            for row in removed
+            if row.member not in state.running_as and not groups.isdisjoint(memberships.find_groups(row.group))
+        ]
+
+    def _note_leaving(self, changes: Sequence[Change]) -> tuple[str, ...]:
+        """Name the leaving members that share ordinary new access. Removing them early could cause an outage."""
+        state = self._delegation.before
+        gaining = _list_raised(changes) | {grant.grantee.oid for grant in select(changes, model.Grant)}
+        removed = {(each.group.oid, each.member.oid) for each in select(changes, model.RemoveMember)}
+        rows = [row for row in self._list_leaving(state, gaining) if (row.group, row.member) not in removed]
+        names = join_names(sorted({f'"{state.ref(row.member).name}"' for row in rows}))
+        return (
+            (f"Apply right afterward. Until then, members that the plan removes gain access too: {names}.",)
+            if rows
+            else ()
+        )
 
     def _find_withheld(self, changes: Sequence[Change]) -> tuple[set[RoleRef], tuple[str, ...]]:
         """Return the roles that the changes make too dangerous for the admin login, and a note about the other ones.
@@ -151,8 +223,9 @@ class Advisor:
         """
         after = self._decision.after
         desired = self._decision.desired
-        raised = {change.member.oid for change in select(changes, model.AddMember)}
-        raised.update(change.role.oid for change in changes if isinstance(change, (model.CreateRole, model.AlterRole)))
+        raised = _list_raised(changes)
+        created = {change.role for change in select(self._decision.differences.roles, model.CreateRole)}
+        expiring = {each.name if each.kind == MEMBERSHIP else each.role for each in self._expiring}
         memberships = Memberships(after)
         admin = after.ref(after.server.current_user)
         withheld = set()
@@ -164,7 +237,8 @@ class Advisor:
             if not (dangers := self._delegation.find_dangers(role.name)):
                 continue
             entry = desired.roles.get(role.name)
-            is_needed = role.oid > 0 or entry is None or bool(entry.password or entry.managed_password or entry.until)
+            is_needed = role.ref not in created or role.name in expiring
+            is_needed |= entry is None or bool(entry.password or entry.managed_password or entry.temporary_access)
             if (role.name, admin.name) in desired.memberships or (is_needed and not dangers & SERVER_CONTROL):
                 shared.append(f'"{role.name}" ({", ".join(sorted(dangers))})')
             else:
@@ -189,6 +263,13 @@ class Advisor:
     @cached_property
     def _owners(self) -> Mapping[str, Set[int]]:
         return find_owners(self._before.groups, self._before)
+
+
+def _list_raised(changes: Sequence[Change]) -> set[int]:
+    """Return the OIDs of the roles to which the changes can give dangerous access."""
+    raised = {change.member.oid for change in select(changes, model.AddMember)}
+    raised.update(change.role.oid for change in changes if isinstance(change, (model.CreateRole, model.AlterRole)))
+    return raised | list_restricted_grantees(changes)
 
 
 def _get_authority(change: Change) -> RoleRef | None:

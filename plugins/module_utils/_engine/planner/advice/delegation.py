@@ -8,14 +8,17 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Set
+from collections.abc import Callable, Iterable, Sequence, Set
 from functools import cache, cached_property
 
+from ...common.grouping import select
 from ...common.privileges import SERVER_ACCESS_ROLES, is_predefined, is_system_schema
 from ...common.remedies import MissingAttribute, MissingMembership, MissingPrivilege, Prerequisite
 from ...common.services import API_ROLES, MARKER_GROUPS
+from ...model.changes import Change, Grant
 from ...model.memberships import Memberships
 from ...model.snapshot import Snapshot
+from ..decision import Decision
 
 #: Any other predefined role or provider role counts as dangerous, so that a new one is safe without a change here.
 _HARMLESS_GROUPS = API_ROLES | {
@@ -33,19 +36,28 @@ _HARMLESS_GROUPS = API_ROLES | {
 SERVER_CONTROL = SERVER_ACCESS_ROLES | {"SUPERUSER"}
 
 
+def list_restricted_grantees(changes: Sequence[Change]) -> set[int]:
+    """Return the OIDs of the roles to which these changes give privileges in ``pg_catalog`` or on parameters."""
+    grants = select(changes, Grant)
+    return {
+        each.grantee.oid for each in grants if each.target.schema == "pg_catalog" or each.target.kind == "parameter"
+    }
+
+
 class Delegation:
     """Knows which roles would give the admin login dangerous access that it lacks, before a plan or after it.
 
     Args:
         before: The snapshot before the plan.
-        after: The snapshot after the plan.
+        decision: The plan.
         read_restricted: Returns the names of the roles that pg_hba.conf names as groups, or that have privileges in
             ``pg_catalog`` or on parameters. It is called at most once, and only if needed.
     """
 
-    def __init__(self, before: Snapshot, after: Snapshot, read_restricted: Callable[[], Set[str]]) -> None:
-        self._before = before
-        self._after = after
+    def __init__(self, before: Snapshot, decision: Decision, read_restricted: Callable[[], Set[str]]) -> None:
+        self.before = before
+        self._after = decision.after
+        self._new_grantees = list_restricted_grantees(decision.differences.privileges)
         self._read_restricted = cache(read_restricted)
 
     def may_suggest(self, missing: Prerequisite) -> bool:
@@ -68,11 +80,13 @@ class Delegation:
             if (oid := state.role_oid(role)) is not None:
                 groups = memberships.find_groups(oid)
                 dangers |= self._list_dangers(state, groups, groups)
+                if not self._new_grantees.isdisjoint(groups):
+                    dangers.add("privileges in pg_catalog or on parameters")
         return dangers - self._held
 
     @cached_property
     def _sides(self) -> list[tuple[Snapshot, Memberships]]:
-        return [(state, Memberships(state)) for state in (self._before, self._after)]
+        return [(state, Memberships(state)) for state in (self.before, self._after)]
 
     @cached_property
     def _held(self) -> set[str]:

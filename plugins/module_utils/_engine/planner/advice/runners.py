@@ -10,6 +10,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Iterator
+from dataclasses import replace
 
 from ...common.remedies import (
     PROVIDER,
@@ -19,6 +20,7 @@ from ...common.remedies import (
     MissingPrivilege,
     MissingSelfGrant,
     Prerequisite,
+    Remedy,
     Stage,
     Step,
 )
@@ -29,6 +31,11 @@ from ..checks.permissions.authority import Authority
 def name_superuser(state: Snapshot) -> str:
     """Return who can run what no other role can, as a phrase that follows "Run as"."""
     return SUPERUSER if state.service is None else PROVIDER
+
+
+def grant_setup_groups(remedy: Remedy, state: Snapshot) -> Remedy:
+    """Return a remedy with the SQL for its prerequisites, which must be among the groups that the setup lists."""
+    return replace(remedy, steps=tuple(map(RunnerFinder(state).make_step, remedy.prerequisites)))
 
 
 class RunnerFinder:

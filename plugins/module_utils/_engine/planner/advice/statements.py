@@ -23,7 +23,6 @@ from ...model.changes import Change
 from ...model.memberships import Memberships
 from ...model.options import PolicyOptions
 from ...model.session_settings import compose_set_role
-from ...model.settings import may_hold_secret
 from ...model.snapshot import RoleRef, Snapshot
 from ...model.statement import Statement
 from ..check_changes import check_changes
@@ -70,10 +69,8 @@ def list_roles(change: Change) -> set[RoleRef]:
 
 
 def is_printable(change: Change) -> bool:
-    """Return False if the statement for a change may hold a secret."""
-    if isinstance(change, model.SetPassword):
-        return change.clear
-    return not (isinstance(change, model.SetConfig) and change.value and may_hold_secret(change.name))
+    """Return False if the statement for a change holds a password."""
+    return not isinstance(change, model.SetPassword) or change.clear
 
 
 def select_changes(changes: Sequence[Change], denied: Sequence[Change]) -> list[Change]:
@@ -110,7 +107,7 @@ def create_as_admin(creation: model.CreateRole, state: Snapshot) -> tuple[Step, 
         sql.append("SET LOCAL createrole_self_grant = 'set, inherit'")
     sql += [format_sql(replace(creation, attributes=ordinary)), compose_set_role(None)]
     login = f'"{state.ref(state.server.session_user).name}"'
-    step = Step(Stage.NEW_ROLES, tuple(sql), login, creates=f"role {creation.role.name}")
+    step = Step(Stage.NEW_ROLES, tuple(sql), login, creates=creation.role.name)
     if not restricted:
         return step, []
     return step, [model.AlterRole(creation.role, restricted, dict.fromkeys(restricted, False), frozenset(), "")]
@@ -205,9 +202,7 @@ def _check_as(runner: int, changes: Sequence[Change], differences: Differences) 
 
 def _compose_steps(changes: Sequence[Change], template: Step, connected: str) -> Iterator[Step]:
     for creation in select(changes, model.CreateRole):
-        yield template._replace(
-            stage=Stage.NEW_ROLES, sql=(format_sql(creation),), creates=f"role {creation.role.name}"
-        )
+        yield template._replace(stage=Stage.NEW_ROLES, sql=(format_sql(creation),), creates=creation.role.name)
     changes = [change for change in changes if not isinstance(change, model.CreateRole)]
     changes += _list_precautions(changes)
 

@@ -12,7 +12,7 @@ from collections.abc import Sequence
 from dataclasses import replace
 
 from ...access.authentication import list_hba_groups
-from ...catalog.cluster import query_restricted_grantees
+from ...catalog.cluster import query_built_in_grantees, query_restricted_grantees
 from ...catalog.databases import list_databases
 from ...catalog.hba_rules import read_hba_rules
 from ...common.driver import Connection
@@ -20,8 +20,9 @@ from ...common.findings import FINGERPRINT_KEY_MISSING, INSUFFICIENT_PRIVILEGE, 
 from ...common.grouping import select
 from ...common.remedies import Stage
 from ...db.queries import read
-from ...model.changes import AddMember, Change, Grant, SetConfig
+from ...model.changes import Change, DropOwned, Grant, ReassignOwned, SetConfig
 from ...model.options import Mode, Options
+from ...model.records import Subject
 from ...model.state_changes import OpenTemporaryAccess, SetExpiry
 from ...output.leftovers import report_leftovers, warn_about_leftovers
 from ...output.outcome import Outcome
@@ -34,7 +35,8 @@ from ...planner.plan import find_differences, make_plan
 from ..proposal import Proposal
 
 _NEW_OWNER = "Each new object of such an owner needs this again. To avoid that, give the objects an ordinary owner."
-_SECRET = "Its password or secret setting is never printed, so set that by hand and stop managing it"
+_EXPIRY = "No SQL is suggested for this, because the admin login could not enforce an expiry"
+_SECRET = "Its password is never printed, so set it by hand and stop managing it"
 
 
 def make_delegation(connection: Connection, proposal: Proposal) -> Delegation:
@@ -44,11 +46,12 @@ def make_delegation(connection: Connection, proposal: Proposal) -> Delegation:
 
     def read_restricted() -> set[str]:
         names = {before.ref(oid).name for oid, _local in read(connection, query_restricted_grantees())}
+        names.update(before.ref(oid).name for oid in read(connection, query_built_in_grantees()))
         if before.server.can_read_hba:
             names |= list_hba_groups(read_hba_rules(connection), list_databases(connection))
         return names
 
-    return Delegation(before, proposal.decision.after, read_restricted)
+    return Delegation(before, proposal.decision, read_restricted)
 
 
 def add_advice(
@@ -75,13 +78,14 @@ def add_advice(
 
     inspection = proposal.inspection
     arguments = (inspection.scope, inspection.lookups, options.planning.policy, options.planning.passwords)
-    advisor = Advisor(decision, make_delegation(connection, proposal))
-    resolved = advisor.grant_for([*problems, *outcome.findings])
-    final, denied = advisor.grant_until_stable(lambda state: make_plan(inspection.desired, state, *arguments))
-    secrets = {item.problem for item in denied if not is_printable(item.change)}
-
     # The SQL is for the state in which the task leaves the server.
     commits = options.mode is Mode.APPLY and not problems
+    creations = () if commits else options.creations
+    advisor = Advisor(decision, make_delegation(connection, proposal), _list_expiring(proposal), creations)
+    resolved = advisor.grant_for([*problems, *outcome.findings])
+    final, denied = advisor.grant_until_stable(lambda state: make_plan(inspection.desired, state, *arguments))
+    reasons = {item.problem: _SECRET for item in denied if not is_printable(item.change)}
+
     differences = find_differences(
         inspection.desired, decision.after if commits else final.differences.before, *arguments
     )
@@ -92,27 +96,27 @@ def add_advice(
     unresolved = [each for each in problems if each not in resolved and not each.remedy.steps]
     all_changes = select_changes(differences.changes, [*changes, *(item.change for item in denied)])
     hands_over = bool(problems and (unresolved or denied)) and _is_otherwise_valid(unresolved, decision, options)
-    hands_over = hands_over and not _grants_expiring_access(all_changes, proposal)
-    if hands_over:
-        changes = all_changes
-    creations = options.creations if (changes or hands_over) and not commits else ()
-    steps = advisor.hand_over(changes, differences, inspection.preceding.changes, creations)
+    if hands_over and (select(plan.state_changes, OpenTemporaryAccess) or advisor.loses_expiry(all_changes)):
+        reasons.update(dict.fromkeys(unresolved, _EXPIRY))
+        hands_over = False
+    changes = all_changes if hands_over else changes
+    steps = advisor.hand_over(changes, differences, inspection.preceding.changes) if changes or hands_over else []
     if hands_over and steps:
         resolved.update(each for each in unresolved if each.code == INSUFFICIENT_PRIVILEGE)
         notes = _list_notes(changes, guards)
         steps = [step._replace(notes=(*step.notes, *notes)) for step in steps]
     advisor.steps += steps
 
-    if drift and (commits or not options.creations) and (found := plan_for_others(drift, differences, Stage.DRIFT)):
+    if drift and not creations and (found := plan_for_others(drift, differences, Stage.DRIFT)):
         advisor.steps += found
         resolved.update(each for each in plan.findings if each.code == "access_undeclared" and each.hint == each.remedy)
     all_steps = (*dict.fromkeys(advisor.steps), *collect_steps([*problems, *outcome.findings]))
 
     def attach(finding: Finding) -> Finding:
-        if finding not in resolved and finding not in secrets:
+        if finding not in resolved and finding not in reasons:
             return finding
-        if finding in secrets:
-            finding = replace(finding, message=f"{finding.message}. {_SECRET}")
+        if finding in reasons:
+            finding = replace(finding, message=f"{finding.message}. {reasons[finding]}")
         return replace(finding, hint=replace(finding.remedy, steps=all_steps if finding in resolved else ()))
 
     leftover_steps = all_steps if steps or not leftovers else ()
@@ -143,20 +147,15 @@ def _is_otherwise_valid(unresolved: Sequence[Finding], decision: Decision, optio
     return True
 
 
-def _grants_expiring_access(changes: Sequence[Change], proposal: Proposal) -> bool:
-    """Return whether the changes may grant access that has an expiry, which the admin login could not enforce."""
-    planned = proposal.plan.state_changes
-    subjects = [each.subject for each in select(planned, SetExpiry) if each.until]
-    subjects += [each.subject for each in proposal.inspection.records.expiries if not each.revoked]
-    recipients = {(change.grantee.name, True) for change in select(changes, Grant)}
-    recipients.update((change.member.name, False) for change in select(changes, AddMember))
-    return bool(select(planned, OpenTemporaryAccess)) or any(
-        (each.role, each.is_privilege) in recipients for each in subjects
-    )
+def _list_expiring(proposal: Proposal) -> set[Subject]:
+    planned = {each.subject for each in select(proposal.plan.state_changes, SetExpiry) if each.until}
+    return planned | {each.subject for each in proposal.inspection.records.expiries if not each.revoked}
 
 
 def _list_notes(changes: Sequence[Change], guards: Sequence[Finding]) -> list[str]:
     notes = list(dict.fromkeys(f"The plan stops at a guard: {guard.brief or guard.message}." for guard in guards))
     if any(grant.target.schema and not grant.target.extension for grant in select(changes, Grant)):
         notes.append(_NEW_OWNER)
+    if {each.role for each in select(changes, DropOwned)} - {each.role for each in select(changes, ReassignOwned)}:
+        notes.append("DROP OWNED also destroys whatever the role has acquired since this plan. Use only a fresh plan.")
     return notes

@@ -16,6 +16,7 @@ from typing import Any, TypeVar
 from ....common.findings import Finding
 from ....common.grouping import group_by
 from ....common.privileges import BOOTSTRAP_OID, is_predefined
+from ....common.services import API_ROLES
 from ....model.desired_state import DesiredState
 from ....model.policy import ATTRIBUTE_DEFAULTS, DesiredMembership, DesiredRole, Policy
 from ....model.records import DirectoryUser
@@ -158,7 +159,7 @@ def _find_listed_users(policy: Policy, snapshot: Snapshot, with_own_entry: Set[s
     for (group, name), membership in policy.memberships.items():
         if group not in policy.directory_groups or name in with_own_entry:
             continue
-        if is_predefined(name) or snapshot.is_provider(name):
+        if is_predefined(name) or snapshot.is_provider(name) or name in API_ROLES:
             continue
         oid = snapshot.role_oid(name)
         existing = None if oid is None else snapshot.roles[oid]

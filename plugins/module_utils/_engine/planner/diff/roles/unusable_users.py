@@ -11,6 +11,7 @@ from __future__ import annotations
 from collections import defaultdict
 
 from ....common.privileges import is_predefined
+from ....common.services import API_ROLES
 from ....model.changes import AlterRole
 from ....model.policy import Policy
 from ....model.snapshot import Snapshot
@@ -29,7 +30,7 @@ def find_unusable_users(policy: Policy, snapshot: Snapshot) -> dict[str, str]:
     enablings = []
     for name, source in listed.items():
         oid = snapshot.role_oid(name)
-        if is_predefined(name) or (snapshot.is_provider(name) and name not in policy.roles):
+        if is_predefined(name) or ((snapshot.is_provider(name) or name in API_ROLES) and name not in policy.roles):
             reasons[name] = "the name belongs to PostgreSQL or a managed service"
         elif name in policy.retirements:
             reasons[name] = f"{policy.retirements[name].source} retires that role"

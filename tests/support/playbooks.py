@@ -14,6 +14,8 @@ import tempfile
 from pathlib import Path
 from typing import NamedTuple
 
+from ansible.release import __version__ as ansible_version
+
 from tests.support.harness import COLLECTIONS, Database
 from tests.support.paths import CHECKOUT, REMOTE_TEMP
 from tests.support.playbook_zygote import Zygote
@@ -21,6 +23,10 @@ from tests.support.playbook_zygote import Zygote
 #: The database and server names that the documentation uses.
 SHOP = "shop"
 ADDRESS = "db.example.com:5432"
+
+
+#: Since 2.19, Ansible repeats the message of a failed task in an "[ERROR]" line.
+ERROR_COPIES = 1 if ansible_version.startswith(("2.16.", "2.17.", "2.18.")) else 2
 
 
 class Fence(NamedTuple):

@@ -2,7 +2,7 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Carry a test's database through pg_upgrade, and follow the remedy of a warning."""
+"""Carry a test's database through pg_upgrade."""
 
 from __future__ import annotations
 

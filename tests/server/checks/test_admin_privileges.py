@@ -6,13 +6,12 @@
 
 from __future__ import annotations
 
-import re
 from typing import Any, NamedTuple
 
 import pytest
 
 from tests.support.grant_entries import format_entry, format_grants
-from tests.support.harness import Database, Result
+from tests.support.harness import Database, paste
 from tests.support.leftovers import fails_for_leftovers
 
 #: The admin login is adm unless a case specifies another.
@@ -24,7 +23,7 @@ class Case(NamedTuple):
     """A run by an admin login that may lack privileges.
 
     ``before`` and ``since`` are the expected message endings before PostgreSQL 16 and in 16 and later, or empty if the
-    run is allowed. ``helps`` means that the run succeeds once a superuser has executed the statements in the hints.
+    run is allowed. ``helps`` means that the run succeeds once a superuser has run the suggested SQL.
     ``leftover`` means that the denied change only removes undeclared access.
     """
 
@@ -235,15 +234,6 @@ CASES = [
 ]  # fmt: skip
 
 
-def follow_hints(db: Database, result: Result) -> None:
-    """Run the statements in the hints as a superuser."""
-    for problem in result.problems:
-        for hint in re.split(r"; or .*$|; (?=[A-Z]+ )", problem["hint"]):
-            assert hint is not None
-            if hint:
-                db.sql(hint)
-
-
 @pytest.mark.slow
 @pytest.mark.each_version
 @pytest.mark.parametrize("case", [pytest.param(case, id=case.name) for case in CASES])
@@ -257,16 +247,17 @@ def test_missing_privileges_are_reported_with_working_hints(db: Database, case: 
     if case.leftover:
         result = fails_for_leftovers(db, manifest, "insufficient_privilege", *expected, login_user="adm")
         if case.helps:
-            db.sql(*(item["hint"] for item in result.find_findings("leftover")))
-            db.converge(manifest, login_user="adm")
+            paste(db, result)
+            db.changes_nothing(manifest, login_user="adm")
         return
     result = db.fails(manifest, "insufficient_privilege", *expected, login_user="adm")
     assert not result.get("sqlstate"), "found before the first statement"
     assert [problem["message"] for problem in result.problems] == expected
     assert result.planned_sql
-    if case.helps and not any(problem["hint"].startswith("Run as a superuser") for problem in result.problems):
-        follow_hints(db, result)
-        db.converge(manifest, login_user="adm")
+    if case.helps:
+        paste(db, result)
+        assert not db.reconcile(manifest, login_user="adm").failed
+        db.changes_nothing(manifest, login_user="adm")
 
 
 @pytest.mark.smoke
@@ -386,7 +377,7 @@ def test_superuser_needs_no_createrole(db: Database) -> None:
 def test_hint_names_a_session_role_that_has_the_privilege(db: Database) -> None:
     db.sql("CREATE ROLE adm LOGIN; CREATE ROLE boss CREATEROLE; GRANT boss TO adm")
     result = db.fails("roles: [{name: n}]", "insufficient_privilege", login_user="adm")
-    assert result.problems[0]["hint"] == 'ALTER ROLE "adm" CREATEROLE; or set session_role: boss, which has it'
+    assert "session_role: boss" in result.problems[0]["hint"]
     db.converge("roles: [{name: n}]", login_user="adm", session_role="boss")
 
 

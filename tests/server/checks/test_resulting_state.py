@@ -10,7 +10,7 @@ from typing import Any, NamedTuple
 
 import pytest
 
-from tests.support.harness import Database
+from tests.support.harness import Database, paste
 from tests.support.state_store import SOON, AdminLogin, create_shop, select_entry
 
 
@@ -108,12 +108,11 @@ def test_remedy_for_skipped_default_privileges_lets_the_next_run_succeed(db: Dat
     admin = db.create_admin()
     db.sql("CREATE ROLE app LOGIN; CREATE SCHEMA s AUTHORIZATION adm; GRANT USAGE, CREATE ON SCHEMA s TO app")
     manifest = {"roles": [{"name": "bi"}], "grants": [select_entry("bi", "*")]}
-    (finding,) = db.reconcile(manifest, **admin).find_findings("default_privileges_skipped")
+    warned = db.reconcile(manifest, **admin)
+    assert warned.find_findings("default_privileges_skipped")
     db.sql("SET ROLE app; CREATE TABLE s.t (); RESET ROLE")
     assert db.reconcile(manifest, **admin).error_code == "insufficient_privilege"
-    (step,) = finding["remedy"]
-    assert step["run_as"] == ("a superuser" if db.version >= 16 else '"adm"')
-    db.sql(step["sql"])
+    assert paste(db, warned) == ["postgres" if db.version >= 16 else "adm"]
     db.converge(manifest, **admin)
     assert db.value("SELECT has_table_privilege('bi', 's.t', 'SELECT')")
 
@@ -124,7 +123,8 @@ def test_hint_admits_an_export_to_a_closed_database(db: Database) -> None:
     db.sql(f"REVOKE CONNECT ON DATABASE {name} FROM PUBLIC")
     refused = db.run_export(databases=[name], **admin)
     assert refused.error_code == "authentication_failed"
-    db.sql(refused.msg[refused.msg.index("GRANT CONNECT") :].rstrip("."))
+    assert "CONNECT" in refused.problems[0]["hint"]
+    db.sql(f"GRANT CONNECT ON DATABASE {name} TO adm")
     assert name in db.run_export(databases=[name], **admin).databases
 
 

@@ -13,6 +13,7 @@ import pytest
 from ansible_collections.pg_access.reconcile.plugins.plugin_utils._check_results import format_comment
 
 from tests.support.harness import Database, list_suggested, paste
+from tests.support.state_store import SOON, AdminLogin, pass_expiries
 from tests.support.summaries import grant
 
 WILDCARD = {"roles": [{"name": "app", "login": True}], "grants": [grant("app", "SELECT", "public")]}
@@ -170,3 +171,89 @@ def test_request_names_the_session_that_locks_a_view(db: Database, kind: str) ->
         manifest, group="fixer", member="dana", duration="1h", reason="x", lock_timeout=1, **options
     )
     assert result.changed if kind else f"pg_terminate_backend({migration.info.backend_pid})" in result.msg
+
+
+@pytest.mark.each_version
+@pytest.mark.parametrize("retirements", [[], [{"role": "eve"}]])
+def test_leaver_gains_no_dangerous_access_before_the_apply(db: Database, retirements: list[Any]) -> None:
+    admin = db.create_admin()
+    db.sql("SET ROLE adm; CREATE ROLE g; CREATE ROLE eve LOGIN IN ROLE g; RESET ROLE")
+    roles = [{"name": "g", "member_of": "pg_read_all_data", "bypassrls": True}]
+    paste(db, db.reconcile({"roles": roles, "retirements": retirements}, **admin))
+    assert db.value("SELECT rolbypassrls FROM pg_roles WHERE rolname = 'g'") and not is_member(db, "eve", "g")
+
+
+def test_leaver_that_shares_ordinary_access_is_named(db: Database) -> None:
+    admin = db.create_admin()
+    db.sql("CREATE TABLE t (); SET ROLE adm; CREATE ROLE app LOGIN; CREATE ROLE eve IN ROLE app; RESET ROLE")
+    result = db.reconcile(WILDCARD, **admin)
+    paste(db, result)
+    assert '"eve"' in result.suggested_sql and is_member(db, "eve", "app")
+
+
+@pytest.mark.versions(min=16)
+@pytest.mark.parametrize(
+    "entry",
+    [
+        grant("app", "SELECT", "pg_catalog", "pg_authid"),
+        {"role": "app", "privileges": "ALTER SYSTEM", "object": {"type": "parameter", "name": "archive_command"}},
+    ],
+)
+def test_admin_login_does_not_join_a_new_role_with_restricted_privileges(db: Database, entry: dict[str, Any]) -> None:
+    admin = db.create_admin()
+    manifest = {"roles": [{"name": "app"}], "grants": [entry]}
+    paste(db, db.reconcile(manifest, **admin))
+    db.changes_nothing(manifest, **admin)
+    assert not is_member(db, "adm", "app")
+
+
+@pytest.mark.versions(min=16)
+def test_catalog_privileges_in_another_database_are_dangerous(db: Database) -> None:
+    options = {**db.create_admin(), "login_db": "postgres"}
+    db.sql("CREATE ROLE rewind; CREATE ROLE plain; GRANT EXECUTE ON FUNCTION pg_read_file(text) TO rewind")
+    paste(db, db.reconcile("roles: [{name: rewind}, {name: plain}]", **options))
+    assert is_member(db, "adm", "plain") and not is_member(db, "adm", "rewind")
+
+
+@pytest.mark.versions(min=16)
+def test_membership_in_a_dangerous_group_still_expires(db: Database, admin_login: AdminLogin) -> None:
+    admin = admin_login()
+    manifest = {
+        "roles": [{"name": "app", "bypassrls": True}, {"name": "g", "member_of": "pg_read_all_data"}],
+        "memberships": [{"role": "g", "members": [{"name": "app", "until": SOON}]}],
+    }
+    if (result := db.reconcile(manifest, **admin)).failed:
+        paste(db, result)
+        assert db.reconcile(manifest, **admin).changed
+    assert is_member(db, "app", "pg_read_all_data")
+    pass_expiries(db)
+    assert not db.reconcile({}, reconciliation_mode="expired_only", **admin).failed and not is_member(db, "app", "g")
+
+
+def test_sql_creates_no_superuser_that_should_expire(db: Database) -> None:
+    admin = db.create_admin()
+    db.sql("GRANT CREATE ON DATABASE postgres TO adm")
+    result = db.reconcile({"roles": [{"name": "dba", "login": True, "superuser": True, "until": SOON}]}, **admin)
+    assert result.failed and not [sql for sql in list_suggested(result) if '"dba"' in sql]
+
+
+@pytest.mark.each_version
+@pytest.mark.parametrize("setup", [pytest.param("SELECT", marks=pytest.mark.versions(min=16)), "CREATE ROLE o"])
+def test_one_paste_prepares_a_new_database(db: Database, setup: str) -> None:
+    own = {"database_owner": "o", "schemas": [{"name": "s", "owner": "o"}]}
+    options = {**db.create_admin(), "databases": {f"{db.name}_new": own}}
+    db.sql(setup)
+    try:
+        paste(db, db.reconcile("roles: [{name: o}]", check=True, **options))
+        assert not db.reconcile("roles: [{name: o}]", **options).failed
+    finally:
+        db.sql(f"DROP DATABASE IF EXISTS {db.name}_new (FORCE)")
+
+
+def test_sql_fits_an_apply_that_has_left_a_database_out(db: Database) -> None:
+    options = {**db.create_admin(), "databases": {"postgres": {}, db.name: {"grants": WILDCARD["grants"]}}}
+    db.sql("CREATE TABLE t ()")
+    result = db.reconcile({"roles": WILDCARD["roles"]}, approve=True, **options)
+    assert "app" in db.roles()
+    paste(db, result)
+    db.connect("app").execute("TABLE t")

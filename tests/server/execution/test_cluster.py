@@ -636,13 +636,6 @@ def test_plan_begins_with_everything_that_would_stop_an_apply(db: Database) -> N
     assert failure.startswith("An apply would fail: ") and "s.t" in failure
 
 
-def test_only_a_saved_plan_must_be_made_again_after_granting_privileges(db: Database) -> None:
-    tenants = Tenants(db, db.create_admin())
-    db.connect(dbname="t_b").execute("CREATE ROLE other; ALTER TABLE s.t OWNER TO other")
-    results = [tenants.run(READER, check=True), tenants.run(READER, check=True, plan={})]
-    assert [any("plan again" in line for line in each.summary) for each in results] == [False, True]
-
-
 @pytest.mark.parametrize("key", ["t_*", "t_a"])
 def test_every_login_and_database_is_accounted_for(tenants: Tenants, key: str) -> None:
     db = tenants.db

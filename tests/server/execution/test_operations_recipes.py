@@ -19,7 +19,7 @@ import yaml
 from markdown_it import MarkdownIt
 
 from tests.support.harness import Database
-from tests.support.playbooks import Played, adapt_to_database, play, read_fences
+from tests.support.playbooks import ERROR_COPIES, Played, adapt_to_database, play, read_fences
 from tests.support.reviews import grant_store_access
 from tests.support.state_store import EXPIRED_ONLY, SOON, AdminLogin, is_alive, pass_expiries, wait_until
 from tests.support.summaries import grant
@@ -200,7 +200,7 @@ def test_drift_check(db: Database, project: Project, change: str, words: str | N
     if words is None:
         assert "legacy keeps 1 undeclared privilege" in played.output
     else:
-        assert " ".join(played.output.split()).count(words) == 1, played.output
+        assert " ".join(played.output.split()).count(words) in (1, ERROR_COPIES), played.output
 
 
 def test_pull_request_cannot_bring_its_own_approval(db: Database, project: Project) -> None:

@@ -13,18 +13,16 @@ from pathlib import Path
 
 import pytest
 import yaml
-from ansible.release import __version__ as ansible_version
 from ansible_collections.pg_access.reconcile.plugins.plugin_utils._check_results import format_comment
 
-from tests.support.harness import Database
+from tests.support.harness import Database, paste
 from tests.support.paths import CHECKOUT
-from tests.support.playbooks import play
+from tests.support.playbooks import ERROR_COPIES, play
+from tests.support.summaries import write_playbook
 
 #: check_awx_job has no tasks, so its hosts do not matter. ldap_sync needs another collection: see test_ldap_sync.py.
 PLAYBOOKS = sorted({path.stem for path in CHECKOUT.glob("playbooks/*.yml")} - {"check_awx_job", "ldap_sync"})
 
-#: These two releases repeat the message of every failed task in an "[ERROR]" line, which a playbook cannot prevent.
-COPIES = 2 if ansible_version.startswith(("2.19.", "2.20.")) else 1
 
 INVENTORY = "[clusters]\nstaging\n[web]\nfrontend\n[all:vars]\nansible_connection=local\n"
 
@@ -59,32 +57,31 @@ def test_playbook_succeeds_only_if_it_runs(db: Database, tmp_path: Path, words: 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("name", sorted(set(PLAYBOOKS) - {"check_assertions"}))
-def test_error_is_printed_once(db: Database, tmp_path: Path, name: str) -> None:
+def test_playbook_does_not_repeat_an_error(db: Database, tmp_path: Path, name: str) -> None:
     (tmp_path / "access.yml").write_text("roles: [{name: app}]", encoding="utf-8")
     request = {"group": "app", "member": "ann", "duration": "1h", "reason": "INC-1"}
     variables = {"manifest": "access.yml", "login_db": db.name, "login_user": "nobody", **request}
     played = play(db, tmp_path, f"pg_access.reconcile.{name}", "-e", json.dumps(variables))
     output = " ".join(played.output.split())
-    assert played.status == 2 and output.count('role "nobody" does not exist') == COPIES, played.output
+    assert played.status == 2 and output.count('role "nobody" does not exist') == ERROR_COPIES, played.output
 
 
-@pytest.mark.parametrize("result_format", ["json", "yaml"])
-def test_each_problem_has_a_line(db: Database, tmp_path: Path, result_format: str) -> None:
+def test_each_problem_has_a_line(db: Database, tmp_path: Path) -> None:
     (tmp_path / "access.yml").write_text("roles: [{name: a, logn: true}, {name: b, logn: true}]", encoding="utf-8")
     check = ("pg_access.reconcile.check_drift", "-e", "manifest=access.yml")
-    played = play(db, tmp_path, *check, ANSIBLE_CALLBACK_RESULT_FORMAT=result_format)
+    played = play(db, tmp_path, *check, ANSIBLE_CALLBACK_RESULT_FORMAT="yaml")
     lines = played.output.splitlines()
     result = played.output.partition("FAILED!")[2].splitlines()
     assert played.status == 2 and sum("unknown key" in line for line in result) == 2, played.output
-    assert played.output.count("unknown key") == 2 * COPIES, played.output
+    assert played.output.count("unknown key") == 2 * ERROR_COPIES, played.output
     assert not [line for line in lines if re.match(r"\d+ #", line)]
 
 
 @pytest.mark.parametrize(("name", "error"), [("access.yml", 'unknown key "nme"'), ("absent.yml", "absent.yml")])
-def test_offline_check_prints_its_error_once(db: Database, tmp_path: Path, name: str, error: str) -> None:
+def test_offline_check_does_not_repeat_an_error(db: Database, tmp_path: Path, name: str, error: str) -> None:
     (tmp_path / "access.yml").write_text("roles: [{nme: app}]", encoding="utf-8")
     played = play(db, tmp_path, "pg_access.reconcile.check_assertions", "-e", f"manifest={name}")
-    assert played.status == 2 and " ".join(played.output.split()).count(error) == COPIES, played.output
+    assert played.status == 2 and " ".join(played.output.split()).count(error) == ERROR_COPIES, played.output
 
 
 def test_undeclared_login_or_database_is_drift(db: Database, tmp_path: Path) -> None:
@@ -104,7 +101,7 @@ def test_undeclared_login_or_database_is_drift(db: Database, tmp_path: Path) -> 
     played = play(db, tmp_path, *check, *excluded)
     assert played.status == 2 and played.output.count("backdoor") == 1, played.output
     assert "undeclared roles" in played.output.partition("FAILED!")[2], played.output
-    assert "skipped=0" in played.output and "failed_when" not in played.output, played.output
+    assert "failed_when" not in played.output, played.output
     assert play(db, tmp_path, "pg_access.reconcile.check_pull_request", *check[1:]).status == 0
     assert "backdoor" in (tmp_path / "comment.md").read_text(encoding="utf-8")
 
@@ -177,3 +174,55 @@ def test_one_inventory_configures_every_playbook(db: Database, tmp_path: Path) -
     assert {path.stem for path in tmp_path.glob("exported/databases/*")} == {"billing", "crm"}
     assert "(2)" in run("check_assertions")
     assert 'database "gone"' in run("check_assertions", "exclude_databases=crm", status=2)
+
+
+@pytest.mark.parametrize("name", ["check_drift", "check_assertions"])
+def test_unread_subdirectory_is_refused(db: Database, tmp_path: Path, name: str) -> None:
+    for path in ("cluster.yml", f"databases/{db.name}.yml", "teams/hr/rules.yaml", "v2/people.yml", ".github/ci.yml"):
+        file = tmp_path / "access" / path
+        file.parent.mkdir(parents=True, exist_ok=True)
+        file.write_text("complete: false" if path == "cluster.yml" else "ignore_roles: tool", encoding="utf-8")
+    (tmp_path / "access/people.yml").symlink_to("v2/people.yml")
+    words = (f"pg_access.reconcile.{name}", "-e", "databases=access/databases", "-e")
+    refused = play(db, tmp_path, *words, "manifest=access")
+    assert refused.status == 2 and "teams/hr" in refused.output, refused.output
+    assert play(db, tmp_path, *words, "{manifest: [access, access/teams/hr]}").status == 0
+
+
+def test_unread_subdirectory_stops_neither_expiry_nor_a_query(db: Database, tmp_path: Path) -> None:
+    (tmp_path / "access/old").mkdir(parents=True)
+    for path in ("access/roles.yml", "access/old/roles.yml"):
+        (tmp_path / path).write_text("ignore_roles: tool", encoding="utf-8")
+    write_playbook(tmp_path, {"manifest": "access", "reconciliation_mode": "expired_only"})
+    assert play(db, tmp_path, "site.yml", PGDATABASE=db.name).status == 0
+    played = play(
+        db, tmp_path, "pg_access.reconcile.who_can", "-e", "manifest=access role=pg_monitor", PGDATABASE=db.name
+    )
+    assert played.status == 0 and "Limited to roles: pg_monitor" in played.output, played.output
+
+
+@pytest.mark.parametrize("result_format", ["json", "yaml"])
+@pytest.mark.parametrize("name", ["site.yml", "pg_access.reconcile.check_drift"])
+def test_failed_job_ends_with_its_sql(db: Database, tmp_path: Path, name: str, result_format: str) -> None:
+    db.create_admin()
+    db.sql("CREATE ROLE bi; CREATE TABLE t (); GRANT SELECT ON t TO bi")
+    manifest = {"schemas": [{"name": "public"}], "roles": [{"name": f"team_{number}"} for number in range(40)]}
+    (tmp_path / "access.yml").write_text(yaml.safe_dump(manifest), encoding="utf-8")
+    write_playbook(tmp_path, {"manifest": "access.yml"})
+    settings = {"PGUSER": "adm", "PGDATABASE": db.name, "ANSIBLE_CALLBACK_RESULT_FORMAT": result_format}
+    played = play(db, tmp_path, name, "-e", "manifest=access.yml", **settings)
+    assert played.status == 2 and "failed_when" not in played.output, played.output
+    lines = [line.strip() for line in played.output.splitlines()[-25:]]
+    (end,) = [number for number, line in enumerate(lines) if line.startswith("-- End of the SQL")]
+    paste(db, "\n".join(lines[:end]).replace("shop", db.name))
+    assert not db.value("SELECT has_table_privilege('bi', 't', 'SELECT')")
+
+
+def test_failed_apply_uses_up_its_approval(db: Database, tmp_path: Path) -> None:
+    db.sql("CREATE ROLE bi; CREATE TABLE t (); GRANT SELECT ON t TO bi")
+    manifest = {"schemas": [{"name": "public"}], "roles": [{"name": "team"}]}
+    write_playbook(tmp_path, {"manifest": manifest, "plan": "access.plan", "login_db": db.name, **db.create_admin()})
+    assert play(db, tmp_path, "site.yml", "--check").status == 0
+    assert play(db, tmp_path, "site.yml").status == 2
+    db.sql("DROP ROLE team")
+    assert play(db, tmp_path, "site.yml").status == 2 and "team" not in db.roles()

@@ -14,7 +14,7 @@ import pytest
 from ansible_collections.pg_access.reconcile.plugins.plugin_utils._check_results import describe_failed_check
 from ansible_collections.pg_access.reconcile.plugins.plugin_utils._controller.plans import make_plans
 
-from tests.support.harness import Database, Result
+from tests.support.harness import Database, Result, list_suggested, paste
 from tests.support.other_databases import Others
 from tests.support.reviews import REVIEWER, assert_same_plan, grant_store_access
 from tests.support.state_store import SOON, AdminLogin, create_shop, declare, has, pass_expiries
@@ -335,15 +335,13 @@ def test_review_warns_if_the_admin_login_cannot_create_the_store(
     options = {**admin, **secrets, "plan": approval(reviewed), "state_db": state_db}
 
     (problem,) = db.fails(manifest, "insufficient_privilege", **options).problems
-    advice, _separator, statement = problem["hint"].partition(", run: ")
-    assert advice == f'Set state_db to a dedicated database that "adm" owns. Or, as {named} in database "{state_db}"'
+    assert f"as {named}:" in reviewed.suggested_sql
     (warning,) = reviewed.warnings
     assert warning.endswith(
         f"an apply with passwords and a fingerprint_key would fail: {problem['message']}. Hint: {problem['hint']}"
     )
 
-    with db.connect(user=owner, dbname=state_db) as connection:
-        connection.execute(statement)
+    assert paste(db, reviewed) == [owner]
     assert review(db, manifest, admin, state_db=state_db).warnings == []
     assert not db.reconcile(manifest, **options).failed
 
@@ -379,8 +377,10 @@ def test_review_fails_if_the_admin_login_cannot_connect(db: Database, others: Ot
     assert db.reconcile(APP, **admin, **options).failed
     refused = db.reconcile(APP, check=True, login_user=REVIEWER, plan_for="adm", **options)
     assert describe_failed_check(refused), refused
-    (error,) = [each for each in refused.findings if each["code"] in ("insufficient_privilege", "database_unplanned")]
-    db.sql(f"{error['message']} {error['hint'] or ''}".partition("run: ")[2])
+    if sql.startswith("ALTER ROLE"):
+        db.sql("ALTER ROLE adm LOGIN CONNECTION LIMIT -1")  # Someone may have disabled it on purpose.
+    else:
+        paste(db, refused)
     assert not describe_failed_check(db.reconcile(APP, check=True, login_user=REVIEWER, plan_for="adm", **options))
     assert db.reconcile(APP, **admin, **options).changed
 
@@ -394,5 +394,5 @@ def test_review_predicts_that_the_admin_login_cannot_connect_to_the_store(db: Da
     )
     manifest = {"roles": [{"name": "app", "login": True, "until": SOON}]}
     reviewed = db.reconcile(manifest, check=True, login_user=REVIEWER, plan_for="adm", state_db=name)
-    (failure,) = reviewed.find_findings("apply_would_fail")
-    assert f'GRANT CONNECT ON DATABASE "{name}" TO "adm"' in failure["message"]
+    assert reviewed.find_findings("apply_would_fail")
+    assert f'GRANT CONNECT ON DATABASE "{name}" TO "adm"' in list_suggested(reviewed)

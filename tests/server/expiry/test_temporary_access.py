@@ -16,7 +16,7 @@ import psycopg
 import pytest
 import yaml
 
-from tests.support.harness import UNCONNECTED, Database, Result
+from tests.support.harness import UNCONNECTED, Database, Result, paste
 from tests.support.output_files import OutputFiles
 from tests.support.playbooks import adapt_to_database, play, read_fences
 from tests.support.return_values import check_result
@@ -762,10 +762,7 @@ def test_revocation_terminates_open_transactions(shop: Database) -> None:
 def test_check_mode_names_the_missing_privileges(shop: Database, role: str) -> None:
     admin = create_admin(shop)
     shop.sql(f"REVOKE {role} FROM adm")
-    hints = [problem["hint"] for problem in grant(shop, check=True, **admin).problems]
-    options = " WITH INHERIT TRUE" if shop.version >= 16 else ""
-    assert hints == [f'GRANT "{role}" TO "adm"{options}']
-    shop.sql(*hints)
+    paste(shop, grant(shop, check=True, **admin))
     assert grant(shop, **admin).changed
 
 
@@ -938,3 +935,13 @@ def test_invalid_request_fails_before_connecting(db: Database, options: dict[str
     (problem,) = grant(db, login_unix_socket="/nonexistent", **options).problems
     assert problem["path"] == path
     assert words in problem["message"]
+
+
+@pytest.mark.parametrize(
+    ("options", "code"), [({"state_db": "template1"}, "state_store_unusable"), ({"member": "typo"}, "object_missing")]
+)
+def test_revocation_that_misses_the_membership_fails(shop: Database, options: dict[str, Any], code: str) -> None:
+    admin = create_admin(shop)
+    assert grant(shop, **admin).changed
+    assert revoke(shop, **admin, **options).error_code == code
+    assert revoke(shop, **admin).changed

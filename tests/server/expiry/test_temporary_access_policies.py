@@ -12,7 +12,7 @@ from typing import Any, NamedTuple
 import pytest
 import yaml
 
-from tests.support.harness import Database, Result
+from tests.support.harness import Database, Result, paste
 from tests.support.state_store import SOON, AdminLogin, pass_expiries
 
 REFUSED = "temporary_access_unusable"
@@ -183,7 +183,8 @@ def test_databases_outside_the_task_count(shop: Shop) -> None:
     db.sql("REVOKE CONNECT ON DATABASE staging FROM PUBLIC; GRANT CONNECT ON DATABASE staging TO reviewer")
     warnings = shop.apply(declare())
     assert len(warnings) == shop.request(declare(), check=True).failed == bool(shop.admin)
-    db.sql(*(step["sql"] for warning in warnings for step in warning["remedy"]))
+    if warnings:
+        paste(db, db.reconcile(**shop.arrange(declare())))
     assert shop.apply(declare()) == [] and shop.request(declare()).changed
 
 
@@ -212,7 +213,7 @@ def test_admin_login_that_could_not_grant_is_told_what_it_lacks(shop: Shop) -> N
     manifest = declare(fixer={"external": True})
     warnings = shop.apply(manifest)
     assert len(warnings) == (2 if shop.db.version >= 16 else 1) and shop.request(manifest).failed
-    shop.db.sql(*(step["sql"] for warning in warnings for step in warning["remedy"]))
+    paste(shop.db, shop.db.reconcile(**shop.arrange(manifest)))
     assert shop.apply(manifest) == [] and shop.request(manifest).changed
 
 

@@ -18,7 +18,7 @@ import pytest
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.db.sessions import read_sessions
 
 from tests.support import patches
-from tests.support.harness import Cluster, Database, Result, Runner
+from tests.support.harness import Cluster, Database, Result, Runner, paste
 from tests.support.harness.cluster import start_another_server
 from tests.support.state_store import (
     EXPIRED_ONLY,
@@ -185,8 +185,8 @@ def test_short_transactions_do_not_keep_expired_access(db: Database, kind: str, 
 def test_session_that_survives_an_expiry_fails_the_run(db: Database) -> None:
     admin = create_shop(db, db.create_admin)
     db.sql("REVOKE pg_signal_backend FROM adm")
-    (warning,) = db.converge(declare("login", SOON), approve=True, **admin).warnings
-    assert 'GRANT "pg_signal_backend" TO "adm"' in warning
+    warned = db.converge(declare("login", SOON), approve=True, **admin)
+    assert 'GRANT "pg_signal_backend" TO "adm"' in warned.suggested_sql
     pass_expiries(db)
     ann = db.connect("ann")
     result = db.reconcile({}, **EXPIRED_ONLY, **admin)
@@ -310,8 +310,7 @@ def test_session_of_unknown_age_is_spared_and_reported(db: Database) -> None:
     result = db.reconcile({}, **EXPIRED_ONLY, **admin)
     assert result.failed is (db.version < 16)
     assert is_alive(ann)
-    (finding,) = result.findings
-    db.sql(finding["remedy"][0]["sql"])
+    paste(db, result)
     check_next_run_terminates(db, admin, ann)
 
 
@@ -320,8 +319,9 @@ def test_new_expiry_warns_if_the_age_of_sessions_is_hidden(db: Database) -> None
     admin = db.create_admin()
     db.sql("GRANT pg_signal_backend TO adm; ALTER ROLE adm NOINHERIT")
     manifest = {"roles": [{"name": "ann", "login": True}, {"name": "editors"}], **declare("membership", SOON)}
-    (finding,) = db.reconcile(manifest, check=True, **admin).find_findings("cannot_terminate_sessions")
-    db.sql(*(step["sql"] for step in finding["remedy"]))
+    planned = db.reconcile(manifest, check=True, **admin)
+    assert planned.find_findings("cannot_terminate_sessions")
+    paste(db, planned)
     assert db.value("SELECT pg_has_role('adm', 'pg_read_all_stats', 'USAGE')")
 
 

@@ -169,7 +169,7 @@ def test_export_sends_no_statement_that_writes(db: Database, tmp_path: Path) -> 
     with db.statements() as sent:
         assert not db.run_export(dest=str(tmp_path / "x")).failed
     words = {statement.split()[0].upper() for statement in sent}
-    assert words <= {"BEGIN", "SET", "SELECT", "WITH", "ROLLBACK"}
+    assert words <= {"BEGIN", "SET", "SELECT", "WITH", "SAVEPOINT", "RELEASE", "ROLLBACK"}
     assert any("REPEATABLE READ READ ONLY" in statement for statement in sent)
 
 

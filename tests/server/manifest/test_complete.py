@@ -9,9 +9,12 @@ from __future__ import annotations
 from typing import Any
 
 import pytest
-from ansible_collections.pg_access.reconcile.plugins.plugin_utils._check_results import describe_failed_check
+from ansible_collections.pg_access.reconcile.plugins.plugin_utils._check_results import (
+    describe_failed_check,
+    format_comment,
+)
 
-from tests.support.harness import UNCONNECTED, Database, Result
+from tests.support.harness import UNCONNECTED, Database, Result, paste
 from tests.support.repository import Repository
 from tests.support.state_store import PAST, SOON, AdminLogin, pass_expiries
 from tests.support.summaries import grant
@@ -63,7 +66,12 @@ def test_revert_revokes_everything(db: Database, admin_login: AdminLogin) -> Non
 
     plan = repository.apply(before)
     losers = ("ann", "vendor", "crm_ro", "PUBLIC")
-    assert list_unlisted(plan) == {("ann", "pg_write_all_data"), ("ann", "crm_ro"), *((name, "crm") for name in losers)}
+    assert list_unlisted(plan) == {
+        ("ann", "pg_write_all_data"),
+        ("ann", "crm_ro"),
+        ("vendor", "vendor"),
+        *((name, "crm") for name in losers),
+    }
     assert sum("ignore_schemas" in text for text in plan.needs_attention) == 1
     assert [edge for edge in db.edges() if edge[1] == "ann"] == []
     assert db.query("SELECT FROM pg_db_role_setting WHERE setrole = 'ann'::regrole") == []
@@ -153,11 +161,7 @@ def test_hints_have_the_sql_for_what_the_admin_login_cannot_revoke(db: Database)
         "GRANT SELECT ON pg_shadow TO team WITH GRANT OPTION",
         "SET ROLE team; GRANT SELECT ON pg_shadow TO other; RESET ROLE",
     )
-    for note in repository.run({}, check=True).find_findings("access_undeclared"):
-        assert note["remedy"], note
-        session = db.connect(dbname=note["remedy"][0]["database"])
-        for step in note["remedy"]:
-            session.execute(step["sql"])
+    paste(db, repository.run({}, check=True))
     assert repository.is_green({}) and db.snapshot() == before
 
 
@@ -232,7 +236,7 @@ def test_other_membership_stays_and_is_drift(db: Database, repository: Repositor
     assert repository.is_green(shared | {"ignore_roles": "*"}) == (member != "vendor")
     assert repository.is_green(shared | {"memberships": [{"role": group, "members": member}]})
     assert repository.export()[0]["complete"] and repository.is_green(*repository.export())
-    db.sql(*(step["sql"] for step in note["remedy"]))
+    paste(db, result)
     assert repository.is_green(shared)
 
 
@@ -524,3 +528,62 @@ def test_no_op_costs_at_most_two_more_round_trips(db: Database, repository: Repo
             assert not repository.run(shared, exclude_databases=None, login_unix_socket=directory).changed
         counts[complete] = connections[0].round_trips
     assert counts[True] <= counts[False] + 2
+
+
+@pytest.mark.parametrize("is_state_db", [False, True])
+def test_schema_with_the_name_of_the_store_is_drift(db: Database, admin_login: AdminLogin, is_state_db: bool) -> None:
+    repository = Repository(db, {**admin_login(), "state_db": db.name if is_state_db else "postgres"})
+    repository.apply({"roles": [ANN]})
+    db.sql("CREATE SCHEMA role_reconcile AUTHORIZATION ann")
+    assert not repository.is_green({"roles": [ANN]})
+    db.sql("ALTER SCHEMA role_reconcile OWNER TO postgres")
+    assert repository.is_green({"roles": [ANN]}) == is_state_db
+
+
+@pytest.mark.parametrize("listed", ["dbt", "db*"])
+@pytest.mark.parametrize("in_shared", [False, True])
+def test_listed_schema_cannot_be_ignored(db: Database, repository: Repository, listed: str, in_shared: bool) -> None:
+    db.sql("CREATE ROLE tool; CREATE SCHEMA dbt; GRANT USAGE ON SCHEMA dbt TO tool")
+    shared: dict[str, Any] = {}
+    own: dict[str, Any] = {"schemas": [{"name": listed}]}
+    (shared if in_shared else own)["ignore_schemas"] = "dbt"
+    result = repository.run(shared, own)
+    assert result.failed and "ignore_schemas" in str([result.msg, result.warnings])
+    assert db.value("SELECT has_schema_privilege('tool', 'dbt', 'USAGE')")
+
+
+def test_permitted_privilege_is_noted_without_any_grant(db: Database, repository: Repository) -> None:
+    default = {
+        "owner": "postgres",
+        "schema": "public",
+        "grant": [{"role": "ann", "privileges": "SELECT", "on_type": "table"}],
+    }
+    manifests = {"roles": [ANN]}, {"default_privileges": [default]}
+    repository.apply(*manifests)
+    db.sql("CREATE TABLE salaries ()")
+    (note,) = [each for each in repository.run(*manifests).findings if each["code"] == "permitted_by_default"]
+    assert (note["roles"], note["objects"]) == (["ann"], ["public.salaries"])
+
+
+@pytest.mark.parametrize("complete", [False, True])
+@pytest.mark.parametrize(
+    ("access", "is_own"), [("SELECT ON t TO pooler", True), ("other TO pooler", True), ("SELECT ON t TO team", False)]
+)
+def test_own_loss_of_an_external_role_needs_attention(
+    db: Database, repository: Repository, access: str, is_own: bool, complete: bool
+) -> None:
+    db.sql(
+        f"CREATE ROLE team; CREATE ROLE other; CREATE ROLE pooler LOGIN IN ROLE team; CREATE TABLE t (); GRANT {access}"
+    )
+    groups = [{"name": "team"}, {"name": "other"}]
+    shared = {"complete": complete, "roles": groups, "memberships": [{"role": "team", "members": "pooler"}]}
+    own = {"schemas": [{"name": "public"}]}
+    plan = repository.run({**shared, "roles": [*groups, {"name": "pooler", "external": True}]}, own, check=True)
+    assert plan.changed and list_unlisted(plan) == ({("pooler", "pooler")} if is_own else set())
+    assert repository.is_green({**shared, "memberships": [], "ignore_roles": "pooler"}, own) == is_own
+
+
+def test_pull_request_comment_lists_all_that_is_ignored(repository: Repository) -> None:
+    names = [f"tool_{number:02}" for number in range(30)]
+    comment = format_comment({"db": repository.run({"ignore_roles": names}, {"ignore_schemas": "hr"}, check=True)})
+    assert all(name in comment for name in (*names, "ignore_schemas: hr", "exclude_databases: postgres"))

@@ -13,7 +13,7 @@ from pathlib import Path
 import pytest
 import yaml
 
-from tests.support.harness import UNCONNECTED, Database
+from tests.support.harness import UNCONNECTED, Database, list_suggested, paste
 from tests.support.harness.runners import module_environment
 from tests.support.old_server import OldServer
 from tests.support.output_files import OutputFiles
@@ -350,12 +350,11 @@ def test_unsupported_server_version_is_refused(db: Database, version: str) -> No
 def test_hint_for_a_login_without_connect_works(db: Database) -> None:
     db.sql('CREATE ROLE "O""Neill" LOGIN', f"REVOKE CONNECT ON DATABASE {db.name} FROM PUBLIC")
     failed = db.fails("roles: []", "authentication_failed", login_user='O"Neill')
-    db.sql(failed.problems[0]["hint"].removesuffix(".").partition(": ")[2])
+    paste(db, failed)
     assert not db.reconcile("roles: []", login_user='O"Neill').failed
 
 
-def test_hint_for_an_unusable_session_role_works(db: Database) -> None:
-    db.sql("CREATE ROLE adm LOGIN; CREATE ROLE boss")
-    failed = db.fails("roles: []", "insufficient_privilege", login_user="adm", session_role="boss")
-    db.sql(failed.problems[0]["hint"].partition(": ")[2])
-    assert not db.reconcile("roles: []", login_user="adm", session_role="boss").failed
+def test_no_sql_makes_the_login_a_member_of_its_session_role(db: Database) -> None:
+    db.sql("CREATE ROLE adm LOGIN")
+    failed = db.fails("roles: []", "insufficient_privilege", "session_role", login_user="adm", session_role="postgres")
+    assert list_suggested(failed) == []

@@ -12,7 +12,7 @@ from typing import Any
 import psycopg
 import pytest
 
-from tests.support.harness import UNCONNECTED, Database
+from tests.support.harness import UNCONNECTED, Database, paste
 from tests.support.passwords import KEY, AdminLogin, K, R, declare_password, find_password_statements
 
 TABLE = "role_reconcile.password_fingerprint"
@@ -87,9 +87,7 @@ def test_another_admin_login_gets_the_missing_grants_as_a_hint(db: Database) -> 
     db.converge(R, **K)
     other = {**db.create_admin("r", name="second"), **K}
     changed = declare_password("new")
-    result = db.fails(changed, "insufficient_privilege", "GRANT", "second", **other)
-    (problem,) = result.problems
-    db.state.execute(problem["hint"].partition('in database "postgres", run: ')[2])
+    paste(db, db.fails(changed, "insufficient_privilege", "second", **other))
     assert db.state.execute("SELECT has_schema_privilege('second', 'role_reconcile', 'CREATE')").fetchone() == (False,)
     db.converge(changed, **other)
     assert db.logs_in("r", "new")
@@ -113,7 +111,7 @@ def test_existing_schema_is_used(db: Database) -> None:
     """If a superuser created it for this admin login, the login needs no CREATE on the database."""
     options = {**db.create_admin(), **K}
     db.sql(f"REVOKE CREATE ON DATABASE {db.name}, postgres FROM adm")
-    db.fails(R, "insufficient_privilege", 'CREATE SCHEMA role_reconcile AUTHORIZATION "adm"', **options)
+    db.fails(R, "insufficient_privilege", "cannot create the state store", **options)
     db.state.execute("CREATE SCHEMA role_reconcile; GRANT ALL ON SCHEMA role_reconcile TO adm")
     db.converge(R, **options)
     assert db.logs_in("r", "s3cret")

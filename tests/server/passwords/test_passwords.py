@@ -380,3 +380,10 @@ def test_bootstrap_superuser_gets_what_is_stated_and_keeps_the_rest(db: Database
 def test_password_of_the_bootstrap_superuser_is_refused_to_a_createrole_admin(db: Database) -> None:
     options = {"passwords": {"postgres": "fresh-Secret-4471"}, **db.create_admin(), **K}
     db.fails("roles: [{name: postgres, login: true}]", "insufficient_privilege", "only a superuser", **options)
+
+
+@pytest.mark.parametrize("ending", ["\n", "\r\n", "\r"])
+def test_password_that_ends_in_a_line_break_is_refused(db: Database, ending: str) -> None:
+    db.sql("CREATE ROLE app LOGIN PASSWORD 'correct-horse'")
+    result = db.reconcile("roles: [{name: app, login: true}]", passwords={"app": f"correct-horse{ending}"})
+    assert result.error_code == "manifest_invalid" and db.logs_in("app", "correct-horse")

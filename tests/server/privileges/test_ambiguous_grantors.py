@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import pytest
 
-from tests.support.harness import Database
+from tests.support.harness import Database, paste
 from tests.support.leftovers import fails_for_leftovers
 
 SETUP = """
@@ -27,7 +27,8 @@ grants: [{role: b, privileges: [SELECT], with_grant_option: true, object: {type:
 def test_uncertain_revoke_is_a_leftover(db: Database) -> None:
     db.sql(SETUP)
     result = fails_for_leftovers(db, MANIFEST, "insufficient_privilege", "table s.t", "r", login_user="ex")
-    assert "SET TRUE" in result.find_findings("leftover")[0]["hint"]
+    paste(db, result)
+    db.changes_nothing(MANIFEST, login_user="ex")
 
 
 @pytest.mark.versions(min=16)

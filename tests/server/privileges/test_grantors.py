@@ -10,7 +10,7 @@ import re
 
 import pytest
 
-from tests.support.harness import Database, Kept, Result, list_kept
+from tests.support.harness import Database, Kept, Result, list_kept, paste
 from tests.support.leftovers import apply_with_leftovers, fails_for_leftovers, list_leftovers
 
 ROLES = "o", "d", "e", "f", "r", "x"
@@ -489,9 +489,8 @@ def test_cycle_of_grants_stops_the_owner(db: Database) -> None:
     failed = apply_with_leftovers(db, format_assumed(), login_user="ex")
     assert "their grant options from each other" in failed.text
     assert {text[0] for text in list_leftovers(failed)} == {"d", "e", "x"}
-    for leftover in failed.find_findings("leftover"):
-        db.sql(leftover["hint"])
-    db.converge(format_assumed(), login_user="ex")
+    paste(db, failed)
+    db.changes_nothing(format_assumed(), login_user="ex")
     assert db.acl("s.t") == get_owner_entry(db)
 
 

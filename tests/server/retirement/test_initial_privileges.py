@@ -11,9 +11,9 @@ from typing import Any
 
 import pytest
 
-from tests.support.harness import Cluster, Database, Runner, start_another_server
+from tests.support.harness import Cluster, Database, Result, Runner, paste, start_another_server
 from tests.support.paths import CHECKOUT
-from tests.support.upgrades import follow_remedy, select_findings, upgraded
+from tests.support.upgrades import select_findings, upgraded
 
 CODE = "initial_privileges_remain"
 RETIRE = {"retirements": [{"role": "bi", "reassign_owned_to": "keeper"}]}
@@ -34,7 +34,14 @@ def read_acls(db: Database) -> list[set[str]]:
 def list_reported(db: Database, manifest: dict[str, Any], **options: Any) -> list[tuple[str, list[str], list[str]]]:
     result = db.reconcile(manifest, **options)
     assert not result.failed, result
-    return [(item["remedy"][0]["database"], item["roles"], item["objects"]) for item in select_findings(result, CODE)]
+    return list_findings(result)
+
+
+def list_findings(result: Result) -> list[tuple[str, list[str], list[str]]]:
+    databases = re.findall(r"^\\connect (\w+)", result.get("suggested_sql", ""), re.M)
+    findings = select_findings(result, CODE)
+    assert len(databases) == len(findings)
+    return [(name, item["roles"], item["objects"]) for name, item in zip(databases, findings)]
 
 
 @pytest.mark.each_version
@@ -56,14 +63,12 @@ def test_the_remedy_lets_pg_upgrade_succeed(server: Cluster, runner: Runner) -> 
 
         result = db.reconcile({"retirements": retirements}, approve=True)
         assert not result.failed, result
-        findings = select_findings(result, CODE)
-        assert [(item["remedy"][0]["database"], item["roles"], item["objects"]) for item in findings] == [
+        assert list_findings(result) == [
             (db.name, ["bi"], ["pg_stat_statements"]),
             ("other", ["dba"], ["pg_buffercache"]),
             ("template1", ["bi"], ["pg_stat_statements"]),
         ]
-        for finding in findings:
-            follow_remedy(db, finding)
+        paste(db, result)
         assert not db.run_export().failed
 
         with upgraded(db):
@@ -110,8 +115,7 @@ def test_a_database_in_which_the_role_has_nothing_else_is_checked(db: Database, 
 def test_the_remedy_also_works_before_the_apply(db: Database) -> None:
     db.sql("CREATE ROLE bi; CREATE ROLE keeper", INSTALL)
     acl = db.acl("pg_stat_statements")
-    (finding,) = select_findings(db.reconcile(RETIRE, check=True), CODE)
-    follow_remedy(db, finding)
+    paste(db, db.reconcile(RETIRE, check=True))
     assert db.acl("pg_stat_statements") == acl
     assert list_reported(db, RETIRE) == []
 

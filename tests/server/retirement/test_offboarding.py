@@ -6,13 +6,12 @@
 
 from __future__ import annotations
 
-import re
 from typing import Any
 
 import pytest
 from ansible_collections.pg_access.reconcile.plugins.plugin_utils._check_results import describe_failed_check
 
-from tests.support.harness import Database, Result
+from tests.support.harness import Database, Result, paste
 from tests.support.summaries import grant
 from tests.support.tenants import Tenants
 
@@ -125,20 +124,6 @@ def inherit_cluster(db: Database) -> dict[str, Any]:
     return {"databases": DATABASES, "login_db": None, **db.create_admin()}
 
 
-def run_printed_sql(db: Database, lines: list[str]) -> None:
-    """Run the statements that have a line of their own, as the preceding heading says."""
-    headings = 0
-    for line in lines:
-        if heading := re.search(r'Run as (?:a superuser|"(\w+)")( in .*)?:$', line):
-            headings += 1
-            user, databases = heading[1] or "postgres", re.findall(r'"(\w+)"', heading[2] or '"postgres"')
-        elif re.fullmatch(r" *(GRANT|ALTER) .*;", line):
-            for name in databases:
-                with db.connect(user, dbname=name) as connection:
-                    connection.execute(line)
-    assert headings, lines
-
-
 def offboard(db: Database, options: dict[str, Any], **more: Any) -> Result:
     manifest = {"roles": STAYING, **retire(reassign_owned_to="keeper", terminate_sessions=True)}
     return db.reconcile(manifest, **options, **more)
@@ -158,10 +143,8 @@ def test_one_check_prints_all_the_sql_that_the_admin_login_needs(db: Database) -
     db.connect("bob", dbname="t_a")
     result = offboard(db, options, check=True)
     assert describe_failed_check(result)
-    run_printed_sql(db, result.summary)
-    # Its statements would take back the options that the plan needs.
-    assert result.find_findings("roles_unmanageable") == []
-    assert sum(text.count('"reports" TO') for text in result.summary) == 1
+    paste(db, result)
+    assert result.suggested_sql.count('"reports" TO') == 1
     finish_offboarding(db, options)
 
 
@@ -170,7 +153,7 @@ def test_failed_apply_prints_the_sql_for_the_databases_too(db: Database) -> None
     options = inherit_cluster(db)
     result = offboard(db, options)
     assert (result.error_code, result.changed) == ("insufficient_privilege", False)
-    run_printed_sql(db, result.msg.splitlines())
+    paste(db, result)
     finish_offboarding(db, options)
 
 
@@ -178,13 +161,13 @@ def test_sql_is_in_one_place_if_only_databases_lack_privileges(db: Database) -> 
     options = inherit_cluster(db)
     result = db.reconcile({"roles": STAYING}, check=True, **options)
     assert len(result.find_findings("database_unplanned")) == len(LEAVER)
-    run_printed_sql(db, result.summary)
+    paste(db, result)
     assert describe_failed_check(db.reconcile({"roles": STAYING}, check=True, **options)) == ""
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize(("grantor", "grantee"), [("bob", "app"), ("carl", "bob")])
-def test_blocking_regrant_names_its_grantor_and_hides_no_sql(db: Database, grantor: str, grantee: str) -> None:
+def test_blocking_regrant_names_its_grantor(db: Database, grantor: str, grantee: str) -> None:
     options = inherit_cluster(db)
     db.connect(dbname="t_a").execute(
         f"""GRANT USAGE ON SCHEMA s TO carl; GRANT SELECT ON s.t TO carl WITH GRANT OPTION;
@@ -193,8 +176,8 @@ def test_blocking_regrant_names_its_grantor_and_hides_no_sql(db: Database, grant
     result = offboard(db, options, check=True)
     (blocker,) = [each for each in result.problems if each["code"] != "insufficient_privilege"]
     assert f'"{grantor}"' in blocker["message"] and blocker["message"] in result.msg
-    run_printed_sql(db, result.msg.splitlines())
     db.connect(dbname="t_a").execute(
         f"SET ROLE shop; GRANT SELECT ON s.t TO app; SET ROLE {grantor}; REVOKE SELECT ON s.t FROM {grantee}"
     )
+    paste(db, offboard(db, options, check=True))
     finish_offboarding(db, options)

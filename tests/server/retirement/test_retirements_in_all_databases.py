@@ -17,7 +17,7 @@ import pytest
 from psycopg import sql
 
 from tests.support import patches
-from tests.support.harness import Database, Result
+from tests.support.harness import Database, Result, list_suggested
 from tests.support.interference import ACQUIRE_RUN_LOCK, run_while_locked, through_proxy
 from tests.support.other_databases import MANIFEST, RETIRE, Others, Session, create_objects
 from tests.support.output_files import OutputFiles
@@ -367,7 +367,7 @@ def test_admin_without_superuser_retires_roles_everywhere(db: Database, others: 
     admin = db.create_admin("old", "new_owner")
     manifest = {**MANIFEST, "retirements": [{**RETIRE, "terminate_sessions": True}]}
     missing = db.fails(manifest, "insufficient_privilege", "old", "new_owner", **admin)
-    assert "GRANT" in missing.text
+    assert list_suggested(missing)
     inherit = " WITH INHERIT TRUE, SET TRUE" if db.version >= 16 else ""
     db.sql(f"GRANT old, new_owner TO adm{inherit}", "GRANT pg_signal_backend TO adm")
     # Unless a superuser runs it, REASSIGN OWNED requires the new owner to have CREATE on the schema.

@@ -14,7 +14,7 @@ import psycopg
 import pytest
 import yaml
 
-from tests.support.harness import UNCONNECTED, Database, Result
+from tests.support.harness import UNCONNECTED, Database, Result, list_suggested
 from tests.support.leftovers import fails_for_leftovers
 
 
@@ -258,7 +258,7 @@ def test_superuser_settings_need_superuser_or_a_grant(db: Database) -> None:
     result = db.fails(declare_config(config, comment="not written"), "insufficient_privilege", login_user="adm")
     assert [problem["object"] for problem in result.problems] == ["log_statement", "session_preload_libraries", "a.b"]
     assert all(problem["role"] == "r" for problem in result.problems)
-    assert 'GRANT SET ON PARAMETER "a"."b" TO "adm"' in result.text
+    assert len(list_suggested(result)) == 3
     # The same applies to a new role.
     db.fails({"roles": [{"name": "n", "config": config}]}, "insufficient_privilege", "log_statement", login_user="adm")
 

@@ -13,7 +13,7 @@ import psycopg
 import pytest
 
 from tests.support import patches
-from tests.support.harness import Database, Result
+from tests.support.harness import Database, Result, paste
 from tests.support.passwords import K, R, declare_password
 from tests.support.state_store import (
     ELIGIBLE,
@@ -55,11 +55,6 @@ def admin(db: Database, admin_login: AdminLogin) -> dict[str, Any]:
     return create_shop(db, admin_login)
 
 
-def follow_hint(db: Database, result: Result) -> None:
-    (problem,) = result.problems
-    db.state.execute(problem["hint"].partition('in database "postgres", run: ')[2])
-
-
 @pytest.mark.smoke
 def test_store_is_created_only_by_an_approved_plan_that_needs_it(db: Database, admin: dict[str, Any]) -> None:
     assert db.converge(declare("privilege", None), **admin).state_changes == []
@@ -84,8 +79,8 @@ def test_nothing_is_granted_until_the_store_can_be_written(db: Database) -> None
     admin = create_shop(db, db.create_admin)
     db.sql("REVOKE CREATE ON DATABASE postgres FROM adm")
     for task in NEED_THE_STORE[:4]:
-        refused = db.fails(task, "insufficient_privilege", 'CREATE SCHEMA role_reconcile AUTHORIZATION "adm"', **admin)
-    follow_hint(db, refused)
+        refused = db.fails(task, "insufficient_privilege", "cannot create the state store", **admin)
+    paste(db, refused)
     db.converge(declare("membership", SOON), **admin)
 
 
@@ -97,7 +92,7 @@ def test_second_admin_and_reviewer_are_told_which_grants_they_need(db: Database)
     reviewed = db.reconcile(declare("privilege", LATER), check=True, login_user="ben")
     with pytest.raises(psycopg.errors.InsufficientPrivilege):
         db.connect("ben", dbname="postgres").execute("TABLE role_reconcile.password_fingerprint")
-    follow_hint(db, db.fails(declare("privilege", LATER), "insufficient_privilege", **admin))
+    paste(db, db.fails(declare("privilege", LATER), "insufficient_privilege", **admin))
     db.converge(declare("privilege", LATER), approve=reviewed.plan_digest, **admin)
 
 
@@ -195,7 +190,7 @@ def test_database_swapped_in_after_the_commit_is_refused(db: Database) -> None:
 @pytest.mark.parametrize(
     ("change", "message"),
     [
-        ("GRANT CREATE ON SCHEMA role_reconcile TO ann", 'REVOKE CREATE ON SCHEMA role_reconcile FROM "ann"'),
+        ("GRANT CREATE ON SCHEMA role_reconcile TO ann", '"ann" has the CREATE privilege'),
         ("GRANT CREATE ON SCHEMA role_reconcile TO PUBLIC", "PUBLIC has the CREATE privilege"),
         ("GRANT TRIGGER ON role_reconcile.entry_expiry TO ann", "has the TRIGGER privilege"),
         ("GRANT DELETE ON role_reconcile.entry_expiry TO PUBLIC", "PUBLIC has the DELETE privilege"),
@@ -304,9 +299,15 @@ def test_objects_that_only_depend_on_the_schema_do_not_taint_it(db: Database, ad
     assert len(db.reconcile({}, **EXPIRED_ONLY, **admin).sql) == 1
 
 
-def test_scheduled_run_warns_if_it_finds_no_store(db: Database) -> None:
-    (warning,) = db.reconcile({}, **EXPIRED_ONLY).warnings
-    assert 'database "postgres" has no state store' in warning
+def test_scheduled_run_fails_once_the_store_is_elsewhere(db: Database, admin: dict[str, Any]) -> None:
+    early = db.reconcile({}, **EXPIRED_ONLY, **admin, state_db=db.name)
+    assert not early.failed and [each["code"] for each in early.findings] == ["state_store_missing"]
+    db.converge(declare("membership", SOON), **admin)
+    pass_expiries(db)
+    for more in ({}, {"check": True}, {"databases": {"*": {}}}):
+        result = db.reconcile({}, **{**EXPIRED_ONLY, **admin, **more}, state_db=db.name)
+        assert result.error_code == "state_store_unusable" and "postgres" in result.msg
+    assert db.reconcile({}, **EXPIRED_ONLY, **admin).sql
 
 
 def test_no_password_changes_while_its_fingerprint_is_locked(db: Database) -> None:

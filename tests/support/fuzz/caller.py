@@ -187,7 +187,6 @@ def check_answer(call: Call, answer: Answer, kind: str) -> None:
                 "address",
                 "roles",
                 "objects",
-                "remedy",
                 "path",
                 "file",
                 "line",

@@ -79,7 +79,7 @@ options:
     description:
       - Whether to write C(*) wherever a role has a privilege on all tables, sequences, functions or types of a schema,
         or on so many that C(except) is shorter than a list. The manifest then remains valid if one of them is renamed or
-        dropped.
+        dropped. This never applies in the schema of an extension.
       - B(Such an entry also covers future objects), on which the next run grants the privilege. By default, an export writes
         C(*) only where default privileges already cover them, and for dated partitions.
     type: bool

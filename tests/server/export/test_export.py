@@ -6,10 +6,12 @@
 
 from __future__ import annotations
 
+import re
 from pathlib import Path
 from typing import Any
 
 import pytest
+import yaml
 
 from tests.support.exports import get_entries
 from tests.support.harness import Database, Result
@@ -77,7 +79,7 @@ def test_object_privileges_are_exported(db: Database, tmp_path: Path) -> None:
         ("w", "table", "s", "a", "SELECT", "(x, y)"),
         ("w", "table", "s", "a", "UPDATE", "(x)"),
     ]
-    assert '# all 3 tables; wildcards=true writes "*", which also covers future tables' in result["yaml"]
+    assert '# every table in the schema; write "*" only if new tables should be covered too' in result["yaml"]
     assert result["manifest"]["schemas"] == [{"name": "s", "owner": "own"}]
 
 
@@ -542,3 +544,50 @@ def test_missing_catalog_privileges_are_reported_with_a_hint(db: Database) -> No
         assert "PUBLIC" in result.msg.partition("Hint: ")[2]
     db.sql("GRANT SELECT ON pg_settings TO plain")
     assert not db.run_export(login_user="plain").failed
+
+
+def test_wildcards_do_not_apply_in_the_schema_of_an_extension(db: Database, tmp_path: Path) -> None:
+    db.sql(
+        "CREATE EXTENSION pg_trgm; CREATE SCHEMA chunks; ALTER EXTENSION pg_trgm ADD SCHEMA chunks",
+        "CREATE ROLE grafana; CREATE TABLE metrics (); CREATE TABLE payments (); CREATE TABLE chunks.a ()",
+        "CREATE TABLE chunks.b (); GRANT SELECT ON metrics, chunks.a, chunks.b TO grafana",
+    )
+    result = db.export(tmp_path, wildcards=True)
+    db.sql("CREATE TABLE chunks.c () INHERITS (payments)")
+    assert not db.reconcile(result["manifest"]).failed
+    assert not db.value("SELECT has_table_privilege('grafana', 'chunks.c', 'SELECT')")
+    assert "*" not in result["yaml"]
+
+
+def test_deleted_large_object_is_skipped_but_renamed_table_is_not(db: Database, tmp_path: Path) -> None:
+    db.sql(
+        "CREATE ROLE r; CREATE TABLE t (); GRANT SELECT ON t TO r",
+        "SELECT lo_create(900001), lo_create(900002); GRANT SELECT ON LARGE OBJECT 900001, 900002 TO r",
+    )
+    manifest = db.export(tmp_path)["manifest"]
+    db.sql("SELECT lo_unlink(900001)")
+    db.changes_nothing(manifest)
+    db.sql("ALTER TABLE t RENAME TO u")
+    assert db.reconcile(manifest).failed
+    assert db.value("SELECT has_table_privilege('r', 'u', 'SELECT')")
+
+
+def list_commented_entries(result: Result) -> list[Any]:
+    found = re.findall(r"^  #.*\n  - (.*)|^  - (.*)  #", result["yaml"], re.M)
+    return [yaml.safe_load(below or beside) for below, beside in found]
+
+
+def test_comment_marks_the_only_table_of_a_schema(db: Database, tmp_path: Path) -> None:
+    db.sql("CREATE ROLE r; CREATE TABLE news (); GRANT SELECT ON news TO r")
+    assert [entry["object"]["name"] for entry in list_commented_entries(db.export(tmp_path))] == ["news"]
+
+
+def test_comment_marks_creators_that_own_no_table(db: Database, tmp_path: Path) -> None:
+    db.sql("CREATE ROLE app; CREATE ROLE bi")
+    for schema in ("empty", "marked", "owned"):
+        db.sql(
+            f"CREATE SCHEMA {schema} AUTHORIZATION app; GRANT USAGE ON SCHEMA {schema} TO bi",
+            f"ALTER DEFAULT PRIVILEGES IN SCHEMA {schema} GRANT SELECT ON TABLES TO bi",
+        )
+    db.sql("CREATE TABLE owned.t (); CREATE TABLE marked.t (); ALTER TABLE marked.t OWNER TO app")
+    assert list_commented_entries(db.export(tmp_path)) == [{"name": "marked", "owner": "app", "creators": "postgres"}]

@@ -20,6 +20,7 @@ from ..common.durations import format_duration
 from ..common.grouping import group_by
 from ..common.names import can_be_named, describe_object
 from ..common.privileges import STORE_SCHEMA, is_predefined, is_system_schema
+from ..common.yaml_text import CommentedEntry
 from ..model.policy import Policy
 from ..model.records import ROLE, Records, Subject
 from ..model.snapshot import DefaultAcl, Schema, Snapshot
@@ -38,10 +39,11 @@ from .roles import RoleExporter, report_unreadable_fingerprints
 
 
 class _SchemaOptions(NamedTuple):
-    """The keys of a ``schemas`` entry other than the name. Schemas with equal options share an entry."""
+    """The keys of a ``schemas`` entry other than the name, and its comment. Equal options share an entry."""
 
     owner: str | None
     creators: tuple[str, ...] | None
+    comment: str | None = None
 
 
 def build_manifest(
@@ -220,7 +222,7 @@ class _ManifestBuilder:
         for row in self._default_acls.get(schema.oid, ()):
             self._default_exporter.add(row, defaults.covered)
         for group in self._grant_exporter.get_groups(schema.oid):
-            if group.column is None and not group.extension:
+            if declared and group.column is None and not group.extension:
                 self._object_counts[schema.name, MANIFEST_TYPES[group.kind]] += group.members.count
         is_unused = grants.is_empty and self._is_empty_public_schema(schema)
         if declared and not is_unused:
@@ -255,12 +257,18 @@ class _ManifestBuilder:
             owner = self._roles.get_name(schema.owner)
         creators = sorted(map(self._roles.get_name, defaults.creators))
         if defaults.has_wildcards and creators != self._implicit_creators.find(schema.name):
-            return _SchemaOptions(owner, tuple(creators))
+            groups = self._grant_exporter.get_groups(schema.oid)
+            owners = {group.owner for group in groups if MANIFEST_TYPES[group.kind] == "table" and not group.extension}
+            comment = None
+            if owners and owners.isdisjoint(defaults.creators):
+                comment = "these creators own none of the tables; add any other role that creates tables here"
+            return _SchemaOptions(owner, tuple(creators), comment)
         return _SchemaOptions(owner, None)
 
     def _build_schema_entries(self) -> Iterator[dict[str, Any]]:
         for options, names in self._declared_schemas.items():
-            entry = {"name": _unwrap_single(names)}
+            entry = CommentedEntry(name=_unwrap_single(names))
+            entry.comment = options.comment
             if options.owner is not None:
                 entry["owner"] = options.owner
             if options.creators is not None:

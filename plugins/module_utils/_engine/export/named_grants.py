@@ -286,9 +286,9 @@ class GrantWriter:
             name = None
         if present and group.kind == "table" and "INSERT" in privileges:
             self._context.record_insert(grantee, [item])
-        # Retention can drop a child at any time, and an update can drop a member of an extension.
+        # Retention can drop a child or a large object at any time, and an update can drop a member of an extension.
         is_member = group.extension and schema is not None
-        if_exists = is_member or self._context.children.is_child(group, item)
+        if_exists = is_member or group.kind == "large_object" or self._context.children.is_child(group, item)
         pattern = None if parent is None else self._context.children.find_pattern(parent, group, item)
         by_options: dict[tuple[bool, str], set[str]] = defaultdict(set)
         for privilege, option in privileges.items():

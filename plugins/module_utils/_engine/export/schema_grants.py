@@ -155,7 +155,8 @@ class SchemaExporter:
         by_wildcard: dict[str, bool] = {}
         if self._roles.can_name(grantee):
             by_wildcard = self._export_wildcards(object_type, grantee, holdings)
-            if self._context.wildcards:
+            # An extension's schema, which is never declared, can hold the children of any table.
+            if self._context.wildcards and self._defaults.declared:
                 by_wildcard.update(self._export_common_privileges(object_type, grantee, holdings, by_wildcard))
 
         for group, held in holdings:

@@ -297,13 +297,14 @@ def _choose_comment(grant: _Grant, counts: Mapping[tuple[str, str], int]) -> str
     if not grant.present and grant.privileges == ("USAGE",) and _PUBLIC not in grant.roles:
         return _IMPLIED_USAGE_COMMENTS.get(grant.type)
     count = len(grant.names)
-    if count < 2 or not grant.schemas or grant.columns or grant.until:
+    if (count < 2 and grant.type != "table") or "*" in grant.names:
+        return None
+    if not grant.schemas or grant.columns or grant.until:
         return None
     for schema in grant.schemas:
         if counts.get((schema, grant.type)) != count:
             return None
-    quantity = "both" if count == 2 else f"all {count}"
-    return f'{quantity} {grant.type}s; wildcards=true writes "*", which also covers future {grant.type}s'
+    return f'every {grant.type} in the schema; write "*" only if new {grant.type}s should be covered too'
 
 
 def _rank_role(name: str) -> tuple[bool, str]:

@@ -29,7 +29,7 @@ jobs:
       - name: Install the prerequisites
         run: |
           apt-get update
-          apt-get install --yes --no-install-recommends npm
+          apt-get install --yes --no-install-recommends jq npm
           git config --system --add safe.directory "$GITHUB_WORKSPACE"
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1  # v7.0.1
         with:

@@ -65,12 +65,7 @@ def check_case(db: Database, case: Case) -> None:
 
 
 def each_case(versions: str) -> pytest.MarkDecorator:
-    """Parametrize a test. To save time, CI runs the routes but not the near misses."""
-    cases = [
-        pytest.param(case, id=case.id, marks=[pytest.mark.slow(ci=False)] if case.names is None else [])
-        for case in CASES
-        if case.versions == versions
-    ]
+    cases = [pytest.param(case, id=case.id) for case in CASES if case.versions == versions]
     return pytest.mark.parametrize("case", cases)
 
 

@@ -310,3 +310,19 @@ def test_playbooks_pass_the_pull_request_use_up_the_approval_and_report_drift(db
     assert json.loads((tmp_path / "plan.json").read_text()) == {}
     played = play(db, tmp_path, "pg_access.reconcile.check_drift", *variables, PGUSER="adm")
     assert played.status == 2 and "leftovers remain" in played.output, played.output
+
+
+@pytest.mark.versions(min=16)
+def test_admin_option_stays_while_a_leftover_depends_on_it(db: Database) -> None:
+    db.sql(
+        "SET ROLE adm; CREATE ROLE lead; GRANT staff TO lead WITH ADMIN OPTION",
+        "SET ROLE lead; GRANT staff TO bob; RESET ROLE",
+    )
+    manifest = {"roles": [LEAVER, {"name": "staff"}], "memberships": [{"role": "staff", "members": "lead"}]}
+    has_option = "SELECT pg_has_role('lead', 'staff', 'MEMBER WITH ADMIN OPTION')"
+    result = apply_with_leftovers(db, manifest, **ADMIN)
+    assert db.attribute("leaver", "rolcanlogin") is False
+    assert db.value(has_option)
+    paste(db, result)
+    db.changes_nothing(manifest, **ADMIN)
+    assert not db.value(has_option)

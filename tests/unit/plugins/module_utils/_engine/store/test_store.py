@@ -2,9 +2,11 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Test the statements that write password fingerprints. The server tests cover the rest of the store."""
+"""Test the store's version and the statements that write fingerprints. The server tests cover the rest."""
 
 from __future__ import annotations
+
+import hashlib
 
 import pytest
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.records import Records
@@ -15,6 +17,7 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.
     StateChange,
 )
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.store import (
+    schema,
     writes,
 )
 
@@ -41,3 +44,10 @@ def test_no_representation_shows_a_fingerprint() -> None:
     assert FINGERPRINT.hex() not in shown
     assert repr(FINGERPRINT) not in shown
     assert "hush" not in shown
+
+
+def test_schema_changes_only_with_its_version() -> None:
+    """Existing stores keep their schema, so add a new version here instead of changing a digest."""
+    digests = {1: "214e965bfbaa5948"}
+    definition = "\n".join(schema.compose_tables())
+    assert hashlib.sha256(definition.encode()).hexdigest()[:16] == digests[schema.VERSION]

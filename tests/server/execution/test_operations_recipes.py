@@ -308,7 +308,7 @@ def test_rotation_never_rejects_the_application(db: Database, project: Project, 
         finally:
             application.stopped.set()
         serving.result()
-        pooled.execute("SELECT FROM sales.orders")
+        pooled.execute("SELECT FROM orders")
     assert not db.logs_in("shop_app_a", "first secret of a")
     assert not db.logs_in("shop_app_b", "first secret of b")
 

@@ -42,7 +42,9 @@ def _parametrize(kinds: set[str]) -> list[Any]:
 
 
 #: Variables that the documented playbooks expect.
-VARIABLES = {name: f"{name} that is long enough for a key" for name in ("app_password", "vaulted_password")}
+VARIABLES = {
+    name: f"{name} that is long enough for a key" for name in ("app_password", "fingerprint_key", "vaulted_password")
+}
 
 SHOP = "schemas: [{name: inventory}]\nroles: [{name: app, login: true}, {name: dashboard, login: true}]\n"
 

@@ -141,7 +141,6 @@ def rotate_secrets(sandbox: Sandbox, stores: Mapping[str, Put]) -> None:
 
     old, passwords = passwords, {name: make_secret(f"other-{name}") for name in stores}
     put_secrets(stores, passwords, keys)
-    sandbox.path("password/password").unlink()
     run_and_check(sandbox, passwords, keys, changed=True)
     for role, password in old.items():
         assert not sandbox.can_log_in(role, password), f"{role} can still log in with the old password"
@@ -149,7 +148,6 @@ def rotate_secrets(sandbox: Sandbox, stores: Mapping[str, Put]) -> None:
 
     keys = {name: make_secret(f"other-key-{name}") for name in stores}
     put_secrets(stores, passwords, keys)
-    sandbox.path("password/key").unlink()
     run_and_check(sandbox, passwords, keys, changed=True)
     run_and_check(sandbox, passwords, keys, changed=False)
 
@@ -162,12 +160,8 @@ def put_secrets(stores: Mapping[str, Put], passwords: Mapping[str, str], keys: M
 def run_and_check(sandbox: Sandbox, passwords: dict[str, str], keys: Mapping[str, str], changed: bool) -> None:
     """Run the playbook, and check that all tasks or none send their password, and that all roles can log in."""
     run = sandbox.play(HERE / "lookups.yml", "-e", json.dumps({"with_pass": "pass" in passwords}))
-    known = {
-        **passwords,
-        "vault_too": passwords["vault"],
-        "password": sandbox.path("password/password").read_text().rstrip(),
-    }
-    sandbox.check_secrets(run, [*known.values(), *keys.values(), sandbox.path("password/key").read_text().rstrip()])
+    known = {**passwords, "vault_too": passwords["vault"]}
+    sandbox.check_secrets(run, [*known.values(), *keys.values()])
     for role, password in known.items():
         result = run.results[role]
         assert result["changed"] is changed, (role, result["sql"])

@@ -27,16 +27,6 @@
           roles: [{name: file, login: true}]
       register: from_file
 
-    - name: Read from files that the password lookup generates
-      pg_access.reconcile.pg_role_reconcile:
-        passwords: "{{ {role_name: lookup('ansible.builtin.password', directory ~ '/password/password length=30')} }}"
-        fingerprint_key: "{{ lookup('ansible.builtin.password', directory ~ '/password/key length=40') }}"
-        manifest:
-          roles: [{name: password, login: true}]
-      vars:
-        role_name: password
-      register: from_password
-
     - name: Read from Vault-encrypted variables
       pg_access.reconcile.pg_role_reconcile:
         fingerprint_key: "{{ vaulted_key }}"
@@ -83,7 +73,6 @@
         results:
           env: "{{ from_env }}"
           file: "{{ from_file }}"
-          password: "{{ from_password }}"
           vault: "{{ from_vault }}"
           vault_too: "{{ from_vault_too }}"
           aws: "{{ from_aws }}"

@@ -18,10 +18,7 @@ from ...model.policy import Policy
 from ...model.snapshot import Snapshot
 from ..diff.roles.passwords import get_declared_passwords
 
-#: A task option that generates a key. It works in any play, because playbook_dir is always defined.
-_KEY_EXAMPLE = (
-    "fingerprint_key: \"{{ lookup('ansible.builtin.password', playbook_dir ~ '/secrets/fingerprint-key length=40') }}\""
-)
+_KEY_EXAMPLE = "fingerprint_key: \"{{ lookup('ansible.builtin.env', 'FINGERPRINT_KEY') }}\""
 
 
 def check_fingerprint_key(policy: Policy, options: PasswordOptions, *, readable: bool) -> Finding | None:
@@ -46,7 +43,7 @@ def check_fingerprint_key(policy: Policy, options: PasswordOptions, *, readable:
         path=passwords[name].source,
         role=name,
         message=f"fingerprint_key is required to determine whether {subject} changed",
-        hint=f"Add a key to the task, for example: {_KEY_EXAMPLE}",
+        hint=f"Keep a random key in your secret store, and pass it to the task, for example: {_KEY_EXAMPLE}",
         code=FINGERPRINT_KEY_MISSING,
     )
 

@@ -376,7 +376,7 @@ def test_fingerprints_need_a_key(options: PasswordOptions, readable: bool, neede
     assert (found is not None) is needed
     if found is not None:
         assert (found.code, found.role, found.path) == ("fingerprint_key_missing", "app", "passwords.app")
-        assert "fingerprint_key: \"{{ lookup('ansible.builtin.password'" in str(found.hint)
+        assert "fingerprint_key: \"{{ lookup('ansible.builtin.env'" in str(found.hint)
     if readable:
         case.stores(scram(HUSH))
     assert (found in check_passwords([], case.policy, case.state, options)) is needed

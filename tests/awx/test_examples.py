@@ -140,12 +140,14 @@ def test_project_is_planned_and_applied(playbooks: Playbooks, tmp_path: Path) ->
         with psycopg.connect(**login, dbname="postgres") as connection:
             connection.execute("CREATE DATABASE shop")
             connection.execute("CREATE DATABASE billing")
+            connection.execute("CREATE DATABASE access_state")
         with psycopg.connect(**login, dbname="shop") as connection:
             connection.execute("CREATE SCHEMA inventory CREATE TABLE stock (id int)")
         inputs = {"host": server.socket_directory, "port": str(server.port), "username": "postgres"}
         environment = injection.inject(objects["credential_type"], inputs, tmp_path)
 
         def run(playbook: str, *words: str, inventory: str = "awx.yml") -> tuple[int, bool, str]:
+            words += ("-e", "state_db=access_state")
             played = playbooks.run(tmp_path / playbook, "-i", str(tmp_path / inventory), *words, variables=environment)
             return played.code, bool(played.changed), played.output
 

@@ -43,6 +43,7 @@ def server() -> Iterator[servers.Server]:
     with connect(server, "postgres") as connection:
         connection.execute("CREATE DATABASE shop")
     with connect(server, "shop") as connection:
+        connection.execute("CREATE DATABASE access_state")
         connection.execute("CREATE SCHEMA inventory CREATE TABLE items (id int)")
     yield server
     server.stop()
@@ -104,7 +105,7 @@ def awx(playbooks: Playbooks, server: servers.Server, project: Path) -> Iterator
 @pytest.fixture
 def db(awx: Launcher, server: servers.Server) -> Iterator[Connection]:
     """A connection to the state store's database. Alice is on call, and has no temporary access."""
-    with connect(server, "postgres") as connection:
+    with connect(server, "access_state") as connection:
         connection.execute(
             "GRANT oncall TO alice; REVOKE shop_editor FROM alice; DELETE FROM role_reconcile.temporary_access"
         )

@@ -72,7 +72,7 @@ def test_cluster_is_exported_extended_and_rebuilt(db: Database, project: Path) -
     excluded = ("-e", "exclude_databases=app_*,postgres")
     export(db, project, "dest=access", *excluded)
     create_database(db, "wiki")
-    export(db, project, "dest=scratch")
+    export(db, project, "databases=wiki")
     shutil.copy(project / "scratch/databases/wiki.yml", project / "access/databases")
     files = "manifest=access/cluster.yml databases=access/databases"
     run(db, project, "pg_access.reconcile.check_drift", "-e", files, *excluded)
@@ -142,3 +142,19 @@ def test_export_of_one_database_names_the_others(db: Database, admin_login: Admi
     exported = db.run_export(databases=["*"], **tenants.admin)
     result = tenants.run(exported.manifest, {name: each["manifest"] for name, each in exported.databases.items()})
     assert (exported.findings, result.findings, len(result.summary), result.changed) == ([], [], 1, False)
+
+
+def test_revoke_from_public_is_undone_without_granting_create(db: Database) -> None:
+    admin = db.create_admin()
+    db.sql(f"ALTER DATABASE {db.name} OWNER TO adm")
+    db.sql("CREATE ROLE billing_app LOGIN; CREATE ROLE pgbouncer LOGIN; CREATE ROLE backup LOGIN")
+    manifest = yaml.safe_load(find_fence("role: PUBLIC"))
+    query = (
+        "SELECT array_agg(p) FROM unnest('{CONNECT,TEMP,CREATE}'::text[]) AS p"
+        " WHERE has_database_privilege('pgbouncer', current_database(), p)"
+    )
+    db.reconcile(manifest, approve=db.reconcile(manifest, check=True, **admin).plan_digest, **admin)
+    assert db.value(query) == ["CONNECT"]
+    del manifest["grants"][0]["state"]
+    db.reconcile(manifest, **admin)
+    assert db.value(query) == ["CONNECT", "TEMP"]

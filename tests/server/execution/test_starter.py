@@ -17,11 +17,14 @@ from contextlib import ExitStack
 from pathlib import Path
 from textwrap import dedent
 
+import companions
+import psycopg
 import pytest
 import yaml
 
-from tests.support import servers
+from tests.support import pgbouncer, servers
 from tests.support.applications import run_django
+from tests.support.downloads import fetch_or_skip
 from tests.support.harness import COLLECTIONS, Cluster, Database, Runner, paste, start_another_server
 from tests.support.paths import CHECKOUT, REMOTE_TEMP
 from tests.support.services import BEHAVIORS, Imitation
@@ -304,7 +307,8 @@ def test_month_of_everyday_jobs(db: Database, project: Project) -> None:
     project.secrets.update(
         ROLE_PASSWORD_BILLING_APP="un-guess-able-8", ROLE_PASSWORD_BILLING_MIGRATIONS="un-guess-able-9"
     )
-    assert "Needs attention" not in project.merge_and_apply()
+    (attention,) = re.findall(r"^ +! .*", project.merge_and_apply(), re.M)
+    assert "PUBLIC" in attention and "CONNECT" in attention
     run_django(db.server, "billing", "billing_migrations", "migrate")
     run_django(db.server, "billing", "billing_app", "serve")
 
@@ -379,12 +383,21 @@ def test_staging_is_refreshed_from_a_dump(db: Database, project: Project) -> Non
     db.sql(f"CREATE DATABASE production {db.cluster.template}")
     db.connect(dbname="production").execute(
         "CREATE ROLE only_there; CREATE SCHEMA sales AUTHORIZATION shop_owner; SET ROLE shop_owner;"
-        "CREATE TABLE sales.orders AS SELECT 1 AS id; GRANT SELECT ON sales.orders TO only_there"
+        "CREATE TABLE sales.orders AS SELECT 1 AS id; GRANT SELECT ON sales.orders TO only_there;"
+        "RESET ROLE; CREATE EXTENSION pg_stat_statements"
     )
     project.edit("inventory.yml", "exclude_databases: [", "exclude_databases: [production, ")
     for command in list_commands("refresh-staging.md"):
         project.run_as_admin(command, PRODUCTION="dbname=production user=postgres")
-    assert db.connect("shop_app", dbname="shop").execute("TABLE sales.orders").fetchall() == [(1,)]
+        if "pg_restore" in command:
+            (copy,) = re.findall(r"--dbname=(\w+)", command)
+            for login in ("alice", "shop_app", "shop_migrations"):
+                with pytest.raises(psycopg.OperationalError, match="permission denied"):
+                    db.connect(login, dbname=copy)
+            with db.connect("access_admin", dbname=copy) as masking:
+                masking.execute("UPDATE sales.orders SET id = 0")
+    for login in ("shop_app", "shop_migrations"):
+        assert db.connect(login, dbname="shop").execute("TABLE sales.orders").fetchall() == [(0,)]
     granted = "SELECT has_table_privilege('only_there', 'sales.orders', 'SELECT')"
     assert db.connect(dbname="shop").execute(granted).fetchone() == (False,)
     assert project.run_job("gitlab", "drift"), project.output
@@ -448,7 +461,17 @@ def test_export_replaces_the_sample(db: Database, project: Project) -> None:
     db.sql(f"ALTER DATABASE {db.name} OWNER TO access_admin")
     project.follow_readme(2)
     project.follow_readme(3)
-    db.connect(dbname="shop").execute("ALTER TABLE orders RENAME TO purchases")
+    shop = db.connect("access_admin", dbname="shop")
+    shop.execute("CREATE TABLE password_resets ()")
+    project.follow_readme(3)
+    with pytest.raises(psycopg.errors.InsufficientPrivilege):
+        db.connect("shop_app", dbname="shop").execute("TABLE password_resets")
+
+    shop.execute("DROP TABLE password_resets")
+    project.follow_readme(2)
+    project.edit("access/databases/shop.yml", "name: orders", 'name: "*"')
+    project.follow_readme(3)
+    shop.execute("CREATE TABLE purchases ()")
     assert project.run_job("github", "drift"), project.output
     project.follow_readme("Find out who has access")
     assert "Database shop:" in project.output
@@ -540,3 +563,61 @@ def test_only_a_person_starts_an_apply() -> None:
     pipeline = yaml.safe_load((STARTER / ".gitlab-ci.yml").read_bytes())
     (job,) = [job for job in pipeline.values() if "site.yml" in str(job)]
     assert [rule["when"] for rule in job["rules"]] == ["manual"]
+
+
+@pytest.mark.slow(ci=False)
+@pytest.mark.versions(min=16)
+def test_new_service_is_reachable_through_pgbouncer(server: Cluster, runner: Runner, tmp_path: Path) -> None:
+    program = fetch_or_skip(companions.fetch_pgbouncer)
+    with ExitStack() as stack:
+        db = Database(stack.enter_context(start_another_server(server.version)), runner)
+        db.sql(CREATE_ADMIN_LOGIN, "CREATE ROLE pgbouncer LOGIN")
+        with db.connect(dbname="template1") as template:
+            template.execute(
+                "CREATE SCHEMA pool; CREATE FUNCTION pool.lookup(name) RETURNS TABLE (login name, secret text)"
+                " LANGUAGE sql SECURITY DEFINER SET search_path = pg_catalog, pg_temp"
+                " AS 'SELECT usename, passwd FROM pg_shadow WHERE usename = $1';"
+                "REVOKE ALL ON FUNCTION pool.lookup FROM PUBLIC; GRANT EXECUTE ON FUNCTION pool.lookup TO pgbouncer;"
+                "GRANT USAGE ON SCHEMA pool TO pgbouncer"
+            )
+        project = Project(db, tmp_path)
+        for section in (1, 2, 3):
+            project.follow_readme(section)
+        (export,) = [command for command in list_commands("cluster.md") if "template1" in command]
+        assert project.run(export, **project.admin), project.output
+        exported = yaml.safe_load((project.path / "scratch/databases/template1.yml").read_bytes())
+        copied = {
+            "schemas": exported["schemas"],
+            "grants": [entry for entry in exported["grants"] if entry["object"]["type"] != "database"],
+        }
+        (project.path / "access/databases/billing.yml").write_text(yaml.safe_dump(copied), encoding="utf-8")
+        project.follow_readme("Add a service")
+        project.admin.update(
+            ROLE_PASSWORD_BILLING_APP=servers.PASSWORD, ROLE_PASSWORD_BILLING_MIGRATIONS="un-guess-able-9"
+        )
+        project.follow_readme(3)
+
+        pooler = pgbouncer.start(program, db.server, 2)
+        stack.callback(pooler.stop)
+        with (pooler.directory / "ini").open("a") as configuration:
+            configuration.write("auth_user = pgbouncer\nauth_query = SELECT * FROM pool.lookup($1)\n")
+        pooler.reload({"pgbouncer": servers.PASSWORD})
+        with pooler.connect("billing", "billing_app") as session:
+            assert session.execute("SELECT current_user").fetchone() == ("billing_app",)
+
+
+@pytest.mark.slow(ci=False)
+@pytest.mark.versions(min=16)
+def test_assertions_find_what_the_reader_gets_from_public(db: Database, project: Project) -> None:
+    project.follow_readme(3)
+    project.follow_readme(4)
+    assert project.run_job("gitlab", "drift"), project.output
+    owner = db.connect("etl", dbname="warehouse")
+    owner.execute(
+        "CREATE TABLE imports.cards (id int);"
+        "CREATE FUNCTION imports.peek() RETURNS int SECURITY DEFINER RETURN (TABLE imports.cards)"
+    )
+    assert not project.run_job("gitlab", "drift")
+    assert 'role "access_reader"' in project.output
+    owner.execute("REVOKE EXECUTE ON FUNCTION imports.peek FROM PUBLIC")
+    assert project.run_job("gitlab", "drift"), project.output

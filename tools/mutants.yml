@@ -98,12 +98,12 @@ model/memberships.py:
 
 catalog/admin_login.py:
   - fault: A reviewer's plan ignores the admin login's createrole_self_grant
-    in: assume_admin_login
+    in: _replace_reviewer
     replace: parse_self_grant(rows[0][0])
     with: snapshot.server.self_grant
     tests: tests/server/execution/test_reviewer_plans.py::test_createrole_self_grant_is_that_of_the_admin_login
   - fault: A reviewer's plan is made for the reviewer
-    in: assume_admin_login
+    in: _replace_reviewer
     replace: current_user=current_user
     with: current_user=snapshot.server.current_user
     tests: tests/server/execution/test_reviewer_plans.py::test_plan_has_the_new_schema_and_role_switches_of_the_admin_login
@@ -743,6 +743,16 @@ reconcile/pipeline.py:
     tests: tests/server/resilience/test_load.py::test_only_changes_by_other_sessions_are_a_concurrent_update
 
 analysis/impact/impact.py:
+  - fault: A new partition makes an approval stale
+    in: _omit_routine_objects
+    replace: "(change.key.schema, None)"
+    with: "()"
+    tests: tests/server/checks/test_routine_objects.py::test_approval_survives_routine_objects
+  - fault: An approval covers a table that the group gained later
+    in: _omit_routine_objects
+    replace: "schema or None, privilege"
+    with: "privilege"
+    tests: tests/server/checks/test_routine_objects.py::test_only_a_retirement_survives_a_widened_group
   - fault: A statement that the access model considers harmless is missing from the summary
     in: assess_impact
     replace: '[*effective, *unreported]'
@@ -1025,19 +1035,12 @@ analysis/warnings/unmanageable.py:
     with: revoked
     tests: tests/server/roles/test_unmanageable_roles.py::test_the_repair_keeps_all_access
 
-planner/checks/permissions/runners.py:
+planner/advice/runners.py:
   - fault: A hint asks for a superuser although the admin login can run it
     in: RunnerFinder._describe
     replace: if runner is None
     with: if runner in (None, self._admin)
     tests: tests/server/checks/test_hint_runners.py::test_admin_login_grants_itself_a_role_that_it_created
-
-planner/checks/permissions/hints.py:
-  - fault: A hint suggests a grant that the next run revokes
-    in: add_declarations
-    replace: "if entries"
-    with: "if not entries"
-    tests: tests/server/checks/test_hints.py
 
 output/scripts.py:
   - fault: The plan file contains a secret from the catalog
@@ -1123,6 +1126,11 @@ tasks/arguments.py:
     tests: tests/server/passwords/test_fingerprints.py::test_short_key_is_refused_and_not_shown
 
 planner/checks/store.py:
+  - fault: An untrusted schema with the store's name hides access
+    in: _warn_about_namesake
+    replace: "status.owners <= status.trusted"
+    with: "True"
+    tests: tests/server/manifest/test_complete.py::test_schema_with_the_name_of_the_store_is_drift
   - fault: A grant of TRIGGER on a table makes the state store untrusted, so that nothing expires
     in: _is_in_store
     replace: target.schema == STORE_SCHEMA
@@ -1597,3 +1605,55 @@ tasks/new_database.py:
     replace: run.created = creation.text
     with: pass
     tests: tests/server/resilience/test_faults.py::test_fault_around_a_creation_leaves_the_rest_to_the_next_run
+
+planner/advice/advisor.py:
+  - fault: The SQL creates a superuser that never expires
+    in: Advisor.loses_expiry
+    replace: "subject.role in withheld"
+    with: "False"
+    tests: tests/server/checks/test_suggested_sql.py::test_sql_creates_no_superuser_that_should_expire
+  - fault: The SQL gives a leaver dangerous access
+    in: Advisor.hand_over
+    replace: "self._list_leaving(state, raised)"
+    with: "()"
+    tests: tests/server/checks/test_suggested_sql.py::test_leaver_gains_no_dangerous_access_before_the_apply
+  - fault: The SQL suggests a grant that the next run revokes
+    in: Advisor._can_grant
+    replace: "self._would_be_revoked(grant)"
+    with: "False"
+    tests: tests/server/checks/test_hints.py
+
+planner/advice/delegation.py:
+  - fault: The admin login is told to join a dangerous owner
+    in: Delegation.may_suggest
+    replace: "not self.find_dangers(missing.group)"
+    with: "True"
+    tests: tests/server/checks/test_suggested_sql.py::test_admin_login_joins_only_a_harmless_owner
+
+tasks/manifest_run.py:
+  - fault: An expiry run passes with the wrong state_db
+    in: ManifestRun.enforce_expiries
+    replace: "store.find_elsewhere()"
+    with: "[]"
+    tests: tests/server/store/test_store.py::test_scheduled_run_fails_once_the_store_is_elsewhere
+
+analysis/impact/unlisted.py:
+  - fault: An external role loses its privileges in a routine plan
+    in: _list_external
+    replace: "names.add(change.grantee.name)"
+    with: "pass"
+    tests: tests/server/manifest/test_complete.py::test_own_loss_of_an_external_role_needs_attention
+
+analysis/warnings/permitted.py:
+  - fault: Deleting a role's last grant leaves its access without a note
+    in: note_permitted_privileges
+    replace: "scope.accounts_for(schema)"
+    with: "False"
+    tests: tests/server/manifest/test_complete.py::test_permitted_privilege_is_noted_without_any_grant
+
+plugin_utils/_loading/file_reader.py:
+  - fault: Assertions in a subdirectory are ignored
+    in: report_unread_directories
+    replace: "files.isdisjoint(read)"
+    with: "False"
+    tests: tests/server/execution/test_playbook_verdicts.py::test_unread_subdirectory_is_refused

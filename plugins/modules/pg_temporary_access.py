@@ -423,6 +423,7 @@ suggested_sql:
   description:
     - A psql script with everything that the admin login cannot do itself, in order. Its comments say who can run it.
     - It never contains a password. Review it like a plan.
+    - B(Stable.)
   returned: when someone else has to run SQL
   type: str
   sample: '-- Run in psql as a superuser: ...'

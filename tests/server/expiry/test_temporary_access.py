@@ -817,8 +817,8 @@ def test_errors_name_the_database_in_which_the_store_was_sought(shop: Database) 
     assert refused.findings[0]["path"] == "state_db" and '"postgres"' in refused.text, refused
     assert f'"{shop.name}"' in grant(shop, "9h", MANIFEST.replace("8h", "9h")).text
     assert grant(shop).changed
-    (remaining,) = shop.temporary_access(state="absent", **request).findings
-    assert remaining["code"] == "membership_remains" and '"postgres"' in remaining["message"]
+    missed = shop.temporary_access(state="absent", **request)
+    assert missed.error_code == "state_store_unusable" and '"postgres"' in missed.msg
 
 
 def test_documented_commands_grant_and_revoke(shop: Database, tmp_path: Path) -> None:
@@ -883,8 +883,7 @@ def test_expired_membership_is_renewed_within_its_series(shop: Database) -> None
 def test_permanent_membership_is_neither_revoked_nor_made_temporary(shop: Database, login: dict[str, Any]) -> None:
     shop.connect(login.get("login_user", "postgres")).execute("GRANT shop_editor TO alice")
     result = revoke(shop, **login)
-    assert (result.failed, result.changed) == (False, False)
-    assert any("is not recorded as temporary" in text for text in result.warnings)
+    assert (result.failed, result.changed) == (True, False) and "is not recorded as temporary" in result.msg
     assert "already a permanent member" in grant(shop, renew=False, **login).text
     assert may_update(shop)
 
@@ -896,10 +895,8 @@ def test_membership_that_the_manifest_has_made_permanent_is_not_revoked(shop: Da
     assert may_update(shop)
 
 
-def test_revocation_for_an_unknown_role_warns(shop: Database) -> None:
-    result = revoke(shop, member="alcie")
-    assert (result.failed, result.changed) == (False, False)
-    assert any('role "alcie" does not exist' in text for text in result.warnings)
+def test_revocation_for_an_unknown_role_fails(shop: Database) -> None:
+    assert revoke(shop, member="alcie").error_code == "object_missing"
 
 
 def test_invalid_manifest_does_not_prevent_a_revocation(shop: Database) -> None:
@@ -935,13 +932,3 @@ def test_invalid_request_fails_before_connecting(db: Database, options: dict[str
     (problem,) = grant(db, login_unix_socket="/nonexistent", **options).problems
     assert problem["path"] == path
     assert words in problem["message"]
-
-
-@pytest.mark.parametrize(
-    ("options", "code"), [({"state_db": "template1"}, "state_store_unusable"), ({"member": "typo"}, "object_missing")]
-)
-def test_revocation_that_misses_the_membership_fails(shop: Database, options: dict[str, Any], code: str) -> None:
-    admin = create_admin(shop)
-    assert grant(shop, **admin).changed
-    assert revoke(shop, **admin, **options).error_code == code
-    assert revoke(shop, **admin).changed

@@ -304,7 +304,8 @@ def test_scheduled_run_fails_once_the_store_is_elsewhere(db: Database, admin: di
     assert not early.failed and [each["code"] for each in early.findings] == ["state_store_missing"]
     db.converge(declare("membership", SOON), **admin)
     pass_expiries(db)
-    for more in ({}, {"check": True}, {"databases": {"*": {}}}):
+    variants: list[dict[str, Any]] = [{}, {"check": True}, {"databases": {"*": {}}}]
+    for more in variants:
         result = db.reconcile({}, **{**EXPIRED_ONLY, **admin, **more}, state_db=db.name)
         assert result.error_code == "state_store_unusable" and "postgres" in result.msg
     assert db.reconcile({}, **EXPIRED_ONLY, **admin).sql

@@ -323,7 +323,7 @@ error_code:
   sample: manifest_invalid
 findings:
   description:
-    - The errors, warnings and notes of the task. After a failure, the errors come first.
+    - The errors, warnings and notes of the task. A failed task returns only the errors.
     - If RV(error_code) is V(partially_applied), they say why the task stopped.
     - Only RV(findings[].severity) and the stable values of RV(findings[].code) are covered by semantic versioning.
     - B(Stable.)

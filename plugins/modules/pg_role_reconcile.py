@@ -708,6 +708,8 @@ plan_digest:
   description:
     - Identifies the plan for approval. It covers the cluster and database, O(reconciliation_mode), O(adopt_schema_owners),
       the statements, their effect on access, and RV(state_changes).
+    - It omits what a dropped role loses, and the objects on which a role gains or loses a privilege that it also gains or
+      loses on future objects of the same type and schema.
     - It covers which logins have C(managed_password), but not the passwords themselves, their fingerprints, the
       enforcement of recorded expiries, or which roles are connected.
     - Logins that are affected only through a group and match a wildcard pattern in C(ignore_roles), other than V(*) alone,
@@ -856,7 +858,7 @@ error_code:
   sample: manifest_invalid
 findings:
   description:
-    - The errors, warnings and notes of the task. After a failure, the errors come first.
+    - The errors, warnings and notes of the task. A failed task returns only the errors.
     - If RV(error_code) is V(partially_applied), they say why the task stopped.
     - Only RV(findings[].severity) and the stable values of RV(findings[].code) are covered by semantic versioning.
     - B(Stable.)

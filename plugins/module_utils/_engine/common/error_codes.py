@@ -42,7 +42,7 @@ ERROR_CODES: Mapping[str, tuple[str, str]] = {
     ),
     "insufficient_privilege": (
         "The admin login lacks a privilege that the plan requires.",
-        "Run the statements in `msg`, or [use another login](admin-login.md).",
+        "Run the [suggested SQL](admin-login.md#suggested-sql), or use another login.",
     ),
     "dependent_privileges": (
         "Other roles would lose privileges because their grantor loses the grant option or is dropped.",

@@ -100,14 +100,14 @@ def _begin(connection: Connection, settings: ConnectionSettings, characteristics
         if failure.code == "insufficient_privilege" and not switching_role:
             raise failure.with_hint(CATALOG_ACCESS_HINT) from None
         if settings.session_role and failure.sqlstate in _SET_ROLE_ERRORS:
-            problem = _describe_set_role_error(connection, settings.session_role, failure)
+            problem = _describe_set_role_error(settings.session_role, failure)
             raise failure.as_problem(problem) from None
         raise
     read_only, process, can_read_identifier = (result.get_value(0, column) for column in range(3))
     return Transaction(read_only == b"off", int(process), can_read_identifier == b"t")
 
 
-def _describe_set_role_error(connection: Connection, role: str, failure: Failure) -> Finding:
+def _describe_set_role_error(role: str, failure: Failure) -> Finding:
     message = f'could not switch to session_role "{role}": {failure.message}'
     if failure.sqlstate != _INSUFFICIENT_PRIVILEGE:
         hint = "Check session_role."

@@ -32,7 +32,7 @@ _HEADINGS = {
 
 
 def format_suggested_sql(steps: Sequence[Step], leaks: Callable[[str], bool]) -> str:
-    """Return the script, or an empty string if there are no steps. ``leaks`` says whether a text contains a secret."""
+    """Return the script. ``leaks`` says whether a text contains a secret."""
     ordered = _arrange(steps)
     shown: list[Step] = []
     size = 0
@@ -48,8 +48,6 @@ def format_suggested_sql(steps: Sequence[Step], leaks: Callable[[str], bool]) ->
         if omission:
             break
         shown.append(step)
-    if not ordered:
-        return ""
 
     lines = []
     runners = list(dict.fromkeys(step.run_as for step in shown))

@@ -53,11 +53,7 @@ class RunnerFinder:
         self._authority = Authority(state)
         self._admin = state.server.current_user
 
-        usable = set()
-        for role in state.roles.values():
-            if role.login and not state.is_provider(role.name):
-                usable.add(role.oid)
-        roles = [state.roles[oid] for oid in usable if oid in state.roles]
+        roles = [role for role in state.roles.values() if role.login and not state.is_provider(role.name)]
         roles.sort(key=lambda role: (role.oid != self._admin, not role.createrole, role.name))
         self._candidates = [role.oid for role in roles if not role.superuser and role.name not in excluded]
         self._creators = [oid for oid in self._candidates if state.roles[oid].createrole]

@@ -26,7 +26,7 @@ from ....model.snapshot import RoleRef, Snapshot
 from .authority import Authority
 
 #: The remedy if no grant to the admin login would help.
-OTHER_LOGIN = Remedy(advice="Change the manifest.")
+NO_PREREQUISITE = Remedy(advice="Change the manifest.")
 
 _ADMIN = (("ADMIN", "TRUE"),)
 
@@ -79,13 +79,13 @@ def suggest_attribute(admin: RoleRef, attribute: str) -> Remedy:
 
 
 def suggest_admin_option(admin: RoleRef, group: RoleRef, version: int, authority: Authority) -> Remedy:
-    """Return a hint that gives the admin login ADMIN OPTION on a group.
+    """Return a remedy that gives the admin login ADMIN OPTION on a group.
 
     In PostgreSQL 16 and later, a new membership gets the same options as the automatic one of a role's creator, so
     that later runs do not revoke it. An existing membership keeps its other options.
     """
     if admin.oid in authority.find_groups(group.oid):
-        return OTHER_LOGIN  # The grant would create a membership cycle.
+        return NO_PREREQUISITE  # The grant would create a membership cycle.
     options: tuple[tuple[str, str], ...] = ADMIN_ONLY
     if version < 16:
         options = (("ADMIN", "OPTION"),)
@@ -95,7 +95,7 @@ def suggest_admin_option(admin: RoleRef, group: RoleRef, version: int, authority
 
 
 def suggest_predefined_roles(names: Iterable[str], state: Snapshot) -> Remedy:
-    """Return a hint that lets the admin login inherit the privileges of these predefined roles."""
+    """Return a remedy that lets the admin login inherit the privileges of these predefined roles."""
     admin = state.roles[state.server.current_user]
     if state.server.version >= 16:
         return Remedy.of(*(MissingMembership(name, admin.name, (("INHERIT", "TRUE"),)) for name in names))
@@ -106,12 +106,12 @@ def suggest_predefined_roles(names: Iterable[str], state: Snapshot) -> Remedy:
 
 
 def suggest_membership(admin: RoleRef, group: RoleRef, option: str, state: Snapshot, authority: Authority) -> Remedy:
-    """Return a hint that makes the admin login a member of a group, with the option ``inherit`` or ``set``."""
+    """Return a remedy that makes the admin login a member of a group, with the option ``inherit`` or ``set``."""
     if group.name == DATABASE_OWNER:
         # This role cannot have explicit members.
         group = state.ref(state.database.owner)
     if admin.oid in authority.find_groups(group.oid):
-        return OTHER_LOGIN  # The grant would create a membership cycle.
+        return NO_PREREQUISITE  # The grant would create a membership cycle.
     if group.oid <= 0:
         return _suggest_membership_in_new_role(admin, group, option, state)
 
@@ -124,7 +124,7 @@ def suggest_membership(admin: RoleRef, group: RoleRef, option: str, state: Snaps
 
 
 def _suggest_membership_in_new_role(admin: RoleRef, group: RoleRef, option: str, state: Snapshot) -> Remedy:
-    """Return a hint for a group that the plan creates, and that therefore cannot be granted in advance."""
+    """Return a remedy for a group that the plan creates, and that therefore cannot be granted in advance."""
     entry = f'"{admin.name}" as a member of "{group.name}" in memberships'
     if state.server.version < 16 or state.server.is_service_admin:
         return Remedy(advice=f"Declare {entry}.", needs_entry=True)

@@ -129,7 +129,7 @@ def _check_change(change: AddMember | RemoveMember, state: Snapshot, authority: 
         return _report_other_grantor(change, change.grantor, state, authority)
     if authority.is_superuser(group.oid):
         message = f'only a superuser can {_get_verb(change)} membership in the superuser role "{group.name}"'
-        return _report(change, message, hints.OTHER_LOGIN)
+        return _report(change, message, hints.NO_PREREQUISITE)
 
     reason = _describe_missing_admin_option(change, state, authority)
     if reason is None:

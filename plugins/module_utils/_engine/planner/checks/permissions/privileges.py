@@ -228,7 +228,7 @@ class _RoleSelector:
         owner = target.owner
         hint = hints.suggest_membership(self._admin, owner, "set", self._state, self._authority)
         if (
-            hint == hints.OTHER_LOGIN
+            hint == hints.NO_PREREQUISITE
             or target.schema is None
             or self._authority.can_use_schema(owner.oid, target.schema)
         ):

@@ -191,7 +191,7 @@ class _RetirementChecker:
                 labels.append(label)
         if labels:
             message = f'only a superuser can reassign {join_names(labels)} of role "{change.role.name}"'
-            yield _report(change, change.role, message, hints.OTHER_LOGIN, objects=labels)
+            yield _report(change, change.role, message, hints.NO_PREREQUISITE, objects=labels)
 
     def _check_container_privileges(self, change: ReassignOwned, owned: _Owned) -> Iterator[Finding]:
         """Check the privileges on the schemas, database and foreign-data wrappers that contain the role's objects."""
@@ -333,7 +333,7 @@ class _RetirementChecker:
 
         if self._authority.is_superuser(role.oid):
             message = f'only a superuser can drop the superuser role "{role.name}"'
-            yield _report(change, role, message, hints.OTHER_LOGIN)
+            yield _report(change, role, message, hints.NO_PREREQUISITE)
             return
         denied = f'role "{admin.name}" cannot drop role "{role.name}"'
         if not self._authority.has_attribute(admin.oid, "createrole"):

@@ -53,10 +53,10 @@ def check_roles(changes: Sequence[RoleChange], state: Snapshot, authority: Autho
 def list_role_problems(denied: Sequence[DeniedChange]) -> list[Finding]:
     """Return the distinct problems from ``check_roles``. If a role requires a superuser, its others are irrelevant."""
     found = hints.list_problems(denied)
-    superuser_required = {problem.role for problem in found if problem.hint == hints.OTHER_LOGIN}
+    superuser_required = {problem.role for problem in found if problem.hint == hints.NO_PREREQUISITE}
     problems: dict[tuple[str | None, str], Finding] = {}
     for problem in found:
-        if problem.hint == hints.OTHER_LOGIN or problem.role not in superuser_required:
+        if problem.hint == hints.NO_PREREQUISITE or problem.role not in superuser_required:
             problems.setdefault((problem.role, problem.message), problem)
     return list(problems.values())
 
@@ -70,7 +70,7 @@ def _check_attributes(change: CreateRole | AlterRole, state: Snapshot, authority
         keyword = attribute.upper()
         if attribute == "superuser" or (before_16 and attribute in _SUPERUSER_ONLY):
             message = f'only a superuser can change {keyword} of role "{name}"'
-            hint = hints.OTHER_LOGIN
+            hint = hints.NO_PREREQUISITE
         elif not before_16 and attribute in _HOLDER_ONLY and not authority.has_attribute(admin.oid, attribute):
             message = f'role "{admin.name}" cannot change {keyword} of role "{name}" without {keyword}'
             hint = hints.suggest_attribute(admin, attribute)
@@ -98,7 +98,7 @@ def _check_role(change: RoleChange, state: Snapshot, authority: Authority) -> It
         return  # A role can change its own settings and password.
     if role.superuser or protected_by_replication:
         kind = "superuser" if role.superuser else "replication"
-        yield _report(change, f'only a superuser can alter the {kind} role "{name}"', hints.OTHER_LOGIN)
+        yield _report(change, f'only a superuser can alter the {kind} role "{name}"', hints.NO_PREREQUISITE)
         return
 
     denied = f'role "{admin.name}" cannot alter role "{name}"'

@@ -87,6 +87,6 @@ def describe_denials(admin: RoleRef, action: str, denials: Sequence[Denial]) -> 
     prerequisites = dict.fromkeys(item for remedy in remedies for item in remedy.prerequisites)
     hint = Remedy(tuple(prerequisites), " ".join(remedy.advice for remedy in remedies if remedy.advice))
     hint = next((remedy for remedy in remedies if remedy.needs_entry), hint)
-    if hints.OTHER_LOGIN in remedies:
-        hint = hints.OTHER_LOGIN
+    if hints.NO_PREREQUISITE in remedies:
+        hint = hints.NO_PREREQUISITE
     return f'role "{admin.name}" cannot {action}: {reasons}', hint

@@ -743,16 +743,6 @@ reconcile/pipeline.py:
     tests: tests/server/resilience/test_load.py::test_only_changes_by_other_sessions_are_a_concurrent_update
 
 analysis/impact/impact.py:
-  - fault: A new partition makes an approval stale
-    in: _omit_routine_objects
-    replace: "(change.key.schema, None)"
-    with: "()"
-    tests: tests/server/checks/test_routine_objects.py::test_approval_survives_routine_objects
-  - fault: An approval covers a table that the group gained later
-    in: _omit_routine_objects
-    replace: "schema or None, privilege"
-    with: "privilege"
-    tests: tests/server/checks/test_routine_objects.py::test_only_a_retirement_survives_a_widened_group
   - fault: A statement that the access model considers harmless is missing from the summary
     in: assess_impact
     replace: '[*effective, *unreported]'
@@ -1657,3 +1647,20 @@ plugin_utils/_loading/file_reader.py:
     replace: "files.isdisjoint(read)"
     with: "False"
     tests: tests/server/execution/test_playbook_verdicts.py::test_unread_subdirectory_is_refused
+
+analysis/impact/routine_objects.py:
+  - fault: An approval covers a table that the group gained later
+    in: _make_key
+    replace: kind, schema
+    with: kind
+    tests: tests/server/checks/test_routine_objects.py::test_only_a_retirement_survives_a_widened_group
+  - fault: Any login's default privileges take the names of tables out of the digest
+    in: omit_routine_objects
+    replace: defaults and not change.lost
+    with: "False"
+    tests: tests/server/checks/test_routine_objects.py::test_unrelated_default_privileges_do_not_widen_an_approval
+  - fault: A new partition makes an approval stale
+    in: omit_routine_objects
+    replace: remaining &= ~default.roles
+    with: pass
+    tests: tests/server/checks/test_routine_objects.py::test_approval_survives_routine_objects

@@ -45,8 +45,12 @@ def options(db: Database, admin_login: AdminLogin, request: pytest.FixtureReques
     return admin if request.param == "database" else {**admin, "databases": {db.name: {}, "postgres": {}}}
 
 
-@pytest.mark.parametrize("name", PLANS)
-def test_approval_survives_routine_objects(db: Database, options: dict[str, Any], name: str) -> None:
+@pytest.mark.parametrize(
+    ("name", "setup"),
+    [*((name, "SELECT") for name in PLANS), *((name, "GRANT pg_read_all_data TO staff") for name in ("leave", "join"))],
+)
+def test_approval_survives_routine_objects(db: Database, options: dict[str, Any], name: str, setup: str) -> None:
+    db.sql(setup)
     plan = db.reconcile(PLANS[name], check=True, **options)
     migrate(db, options, ROUTINE)
     applied = db.reconcile(PLANS[name], plan=plan.plan_digest, **options)
@@ -75,3 +79,11 @@ def test_approval_does_not_cover_a_new_table_for_the_heir(db: Database) -> None:
     digest = db.reconcile(manifest, check=True).plan_digest
     db.sql("SET ROLE leaver; CREATE TABLE scratch.door (); RESET ROLE")
     assert db.reconcile(manifest, plan=digest).error_code == "not_approved"
+
+
+@pytest.mark.parametrize(("creator", "table"), [("leaver", "hr.salaries"), ("postgres", "pg_authid")])
+def test_unrelated_default_privileges_do_not_widen_an_approval(db: Database, creator: str, table: str) -> None:
+    db.sql(SETUP, f"ALTER DEFAULT PRIVILEGES FOR ROLE {creator} GRANT SELECT ON TABLES TO staff")
+    digest = db.reconcile(PLANS["join"], check=True).plan_digest
+    db.sql(f"GRANT SELECT ON {table} TO staff")
+    assert db.reconcile(PLANS["join"], plan=digest).error_code == "not_approved"

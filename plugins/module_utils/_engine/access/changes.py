@@ -60,6 +60,7 @@ class AccessChange(NamedTuple):
         creator: For a change to future objects, the role that creates them.
         no_policy: Whether the gain is on tables whose row security has no permissive policy for the roles.
         grant_option: Whether the change concerns the grant option rather than the privileges.
+        owner: For privileges on existing objects, their owner after the plan.
     """
 
     lost: bool
@@ -72,6 +73,7 @@ class AccessChange(NamedTuple):
     creator: str | None = None
     no_policy: bool = False
     grant_option: bool = False
+    owner: RoleSet = 0
 
 
 class Transition(NamedTuple):

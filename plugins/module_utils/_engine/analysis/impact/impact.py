@@ -11,16 +11,16 @@ from __future__ import annotations
 import hashlib
 import json
 from collections import defaultdict
-from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from datetime import datetime
 
 from ...access.authentication import AuthenticationChange
 from ...access.changes import AccessChange
 from ...access.effective import EffectiveAccess
-from ...access.role_sets import IMMEDIATE, PUBLIC_BIT, RoleSet
+from ...access.role_sets import IMMEDIATE, RoleSet
 from ...common.grouping import select
-from ...common.privileges import COVERS, KINDS, PUBLIC
+from ...common.privileges import KINDS, PUBLIC
 from ...model.changes import Change, describe_changes
 from ...model.records import Subject
 from ...model.snapshot import Snapshot
@@ -32,6 +32,7 @@ from .gains import classify_gains
 from .grouping import Fact, Inventory, merge_facts
 from .holdings import Holdings
 from .lines import MEMBERSHIP, Action, Cause, Form, PlanLine, PrivilegeLine
+from .routine_objects import omit_routine_objects
 from .settings import SettingFacts
 from .statements import find_unreported, list_statement_facts
 
@@ -129,6 +130,7 @@ def assess_impact(
     short_lived = {name: pattern for name, pattern in marks.short_lived.items() if name not in named}
     # The members of a new role follow from the statements, except for its creator, which depends on who applies them.
     covered = [change for change in access_changes if not _is_about_new_group(change, before)]
+    covered = list(omit_routine_objects(covered, before, after))
     digest = _compute_digest(covered, after, replace(marks, short_lived=short_lived), facts)
     return Impact(lines, digest, causes.members, inventory)
 
@@ -250,7 +252,7 @@ def _compute_digest(
     # A short-lived login that shares a change with another role, such as its group, adds nothing to that change.
     # The plan thus also survives the first login that matches a pattern, and the removal of the last one.
     stable = []
-    for change in _omit_routine_objects(changes, access.roles.all | PUBLIC_BIT):
+    for change in changes:
         other_roles = change.roles & ~short_lived
         stable.append(change._replace(roles=other_roles or change.roles))
     facts = list_effective_facts(stable, access.roles, marks.in_use & ~short_lived)
@@ -268,32 +270,6 @@ def _compute_digest(
     if not keys:
         return ""
     return hashlib.sha256(json.dumps([marks.patterns, keys]).encode()).hexdigest()
-
-
-def _omit_routine_objects(changes: Sequence[AccessChange], surviving: RoleSet) -> Iterator[AccessChange]:
-    """Omit what a dropped role loses, and what a role also gains or loses on future objects of that type and schema.
-
-    The reviewer has accepted both for objects that do not exist yet. Omit nothing else: without the names of objects,
-    a plan that adds a member to a group would remain approved after another plan has given that group more tables.
-    """
-
-    def make_key(change: AccessChange, schema: str | None, privilege: str) -> tuple[object, ...]:
-        kind = "table" if change.key.kind in COVERS["table"] else change.key.kind
-        return change.lost, change.qualifier, change.grant_option, kind, schema or None, privilege
-
-    future: dict[tuple[object, ...], RoleSet] = defaultdict(int)
-    for change in changes:
-        if change.creator is not None:
-            for privilege in change.privileges:
-                future[make_key(change, change.key.schema, privilege)] |= change.roles
-    for change in changes:
-        for privilege in change.privileges:
-            roles = change.roles & surviving
-            if change.creator is None and change.key.schema:
-                for schema in (change.key.schema, None):
-                    roles &= ~future[make_key(change, schema, privilege)]
-            if roles:
-                yield change._replace(roles=roles, privileges=(privilege,))
 
 
 def _replace_roles(fact: Fact, patterns: Mapping[str, str]) -> Fact:

@@ -587,3 +587,10 @@ def test_pull_request_comment_lists_all_that_is_ignored(repository: Repository) 
     names = [f"tool_{number:02}" for number in range(30)]
     comment = format_comment({"db": repository.run({"ignore_roles": names}, {"ignore_schemas": "hr"}, check=True)})
     assert all(name in comment for name in (*names, "ignore_schemas: hr", "exclude_databases: postgres"))
+
+
+def test_default_privileges_permit_nothing_on_the_catalogs(db: Database, repository: Repository) -> None:
+    default = {"owner": "postgres", "grant": [{"role": "ann", "privileges": "SELECT", "on_type": "table"}]}
+    db.sql("CREATE ROLE ann LOGIN; GRANT SELECT ON pg_authid TO ann")
+    repository.apply({"roles": [ANN]}, {"default_privileges": [default]})
+    assert not db.value("SELECT has_table_privilege('ann', 'pg_authid', 'SELECT')")

@@ -18,7 +18,7 @@ from collections.abc import Iterator, Mapping, Set
 from typing import NamedTuple
 
 from ....common.findings import Finding
-from ....common.privileges import DEFAULT_COVERS, KINDS, PUBLIC, PUBLIC_OID
+from ....common.privileges import DEFAULT_COVERS, KINDS, PUBLIC, PUBLIC_OID, is_system_schema
 from ....model.changes import DefaultChange, GrantDefault, RevokeDefault
 from ....model.policy import DefaultPrivilegeEntry, Policy
 from ....model.prediction.defaults import Layer, find_layer_acl, read_layers
@@ -119,6 +119,8 @@ def find_allowed(
     Returns:
         The privileges by grantee, with one item for each layer that applies.
     """
+    if is_system_schema(schema or ""):
+        return []  # The catalogs are older than any default privilege of their owner.
     default_kind = COVERED_BY.get(kind, "")
     layers: list[Layer] = [(owner, schema, default_kind), (owner, None, default_kind)]
     for parent_schema, parent_owner in sorted(ancestry):

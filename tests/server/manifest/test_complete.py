@@ -567,7 +567,13 @@ def test_permitted_privilege_is_noted_without_any_grant(db: Database, repository
 
 @pytest.mark.parametrize("complete", [False, True])
 @pytest.mark.parametrize(
-    ("access", "is_own"), [("SELECT ON t TO pooler", True), ("other TO pooler", True), ("SELECT ON t TO team", False)]
+    ("access", "is_own"),
+    [
+        ("SELECT ON t TO pooler", True),
+        ("other TO pooler", True),
+        ("team TO pooler WITH ADMIN OPTION", True),
+        ("SELECT ON t TO team", False),
+    ],
 )
 def test_own_loss_of_an_external_role_needs_attention(
     db: Database, repository: Repository, access: str, is_own: bool, complete: bool

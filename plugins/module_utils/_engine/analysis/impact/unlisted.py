@@ -37,7 +37,7 @@ def _list_external(changes: Sequence[Change], desired: DesiredState) -> Iterator
     for change in changes:
         if isinstance(change, (Revoke, RevokeDefault)) and removes_undeclared(change) and not change.entry_expired:
             names.add(change.grantee.name)
-        elif isinstance(change, RemoveMember) and not _is_routine(change, desired):
+        elif isinstance(change, RemoveMember) and (change.option == "admin" or not _is_routine(change, desired)):
             names.add(change.member.name)
     roles = tuple(sorted(name for name in names & desired.roles.keys() if desired.roles[name].external))
     if roles:

@@ -71,7 +71,7 @@ def report_unread_directories(
             names[:] = [name for name in names if not name.startswith(".")]
             # Unlike os.walk, this also looks into a link to a directory.
             for directory in (Path(parent, name) for name in names):
-                files = {os.path.realpath(file) for file in directory.glob("*") if file.name.endswith(_SUFFIXES)}
+                files = {os.path.realpath(file) for file in directory.glob("[!.]*") if file.name.endswith(_SUFFIXES)}
                 if files and files.isdisjoint(read):
                     unread.add(str(directory.relative_to(Path(top).parent)))
     return [{"file": directory, "error": _UNREAD} for directory in sorted(unread)]

@@ -225,7 +225,7 @@ def test_requester_gets_and_revokes_the_access(awx: Launcher, db: Connection) ->
     records = db.execute("SELECT member, requested_by, approved_by, reason FROM role_reconcile.temporary_access")
     assert records.fetchall() == [("alice", "alice", "bob", "0123")]
     assert awx.launch_job("admin", f"{MAIN}: revoke expired access").code == 0
-    assert read_codes(awx.launch_workflow("mallory", REVOKE_OWN, {})) == {"revoke own": 0}
+    assert says(awx.launch_workflow("mallory", REVOKE_OWN, {})["revoke own"], "does not exist")
     assert is_member(db, "shop_editor")
     awx.launch_workflow("alice", REVOKE_OWN, {})
     assert not is_member(db, "shop_editor")

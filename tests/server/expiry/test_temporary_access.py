@@ -932,3 +932,12 @@ def test_invalid_request_fails_before_connecting(db: Database, options: dict[str
     (problem,) = grant(db, login_unix_socket="/nonexistent", **options).problems
     assert problem["path"] == path
     assert words in problem["message"]
+
+
+@pytest.mark.versions(min=16)
+def test_revocation_fails_if_another_grantor_keeps_the_member(shop: Database) -> None:
+    admin = create_admin(shop)
+    assert grant(shop, **admin).changed
+    shop.sql("GRANT shop_editor TO alice")
+    result = revoke(shop, **admin)
+    assert result.failed and result.changed and may_update(shop)

@@ -166,6 +166,10 @@ class TemporaryAccessTask(WritingTask):
         earlier = [each for each in records.revocations if each.role.name == self.params["member"]]
         run.terminate_remaining_sessions(db, earlier)
         run.revoke(db, store, active)
+        if active and not (db.settings.check_mode or run.problems):
+            with db.read_only():
+                remaining = read_cluster(db.connection, [])
+            run.problems += self._check_untracked(remaining, records.status.database)
         run.announce_problems(db)
 
         outcome = Outcome(snapshot, Plan(), records=records)
@@ -180,7 +184,7 @@ class TemporaryAccessTask(WritingTask):
         return ()
 
     def _check_untracked(self, snapshot: Snapshot, state_db: str) -> list[Finding]:
-        """Return problems if there is nothing to revoke although the caller expects someone to lose access."""
+        """Return problems if a name may be misspelled, or if the member is in the group without a record."""
         group, member = self.params["group"], self.params["member"]
         problems = []
         for option, name in (("group", group), ("member", member)):

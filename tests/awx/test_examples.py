@@ -26,7 +26,15 @@ PAGES = (ROOT / "docs/how-to/awx.md", ROOT / "roles/awx_job_template/README.md")
 CERTIFICATE = "-----BEGIN CERTIFICATE-----\nMII\n-----END CERTIFICATE-----\n"
 
 #: The files of the example project, which are tested together.
-PROJECT = ("site.yml", "drift.yml", "access/cluster.yml", "access/databases/shop.yml", "inventory.yml", "fleet.yml")
+PROJECT = (
+    "site.yml",
+    "drift.yml",
+    "access/cluster.yml",
+    "access/databases/postgres.yml",
+    "access/databases/shop.yml",
+    "inventory.yml",
+    "fleet.yml",
+)
 
 
 def _examples() -> dict[str, str]:

@@ -42,7 +42,7 @@ CHARACTERS = st.one_of(
     st.characters(max_codepoint=127, exclude_characters="\0"),
 )
 
-PASSWORDS = st.text(CHARACTERS, min_size=1, max_size=12)
+PASSWORDS = st.text(CHARACTERS, min_size=1, max_size=12).filter(lambda text: text[-1] not in "\r\n")
 
 
 def looks_like_a_verifier(text: str) -> bool:

@@ -21,7 +21,7 @@ from ..model.session_settings import PIN_SEARCH_PATH
 #: The number of characters of SQL after which the remaining steps are left to the next run.
 _MAX_SIZE = 100_000
 
-_REVIEW = "These statements are part of the plan, and need the same review."
+_REVIEW = "These statements are part of the plan, and need the same review. No guard or undo script covers them."
 _HEADINGS = {
     Stage.PREREQUISITES: "Privileges that the run lacks.",
     Stage.REPAIRS: "Repairs that the messages above describe.",

@@ -13,6 +13,7 @@ import pytest
 from ansible_collections.pg_access.reconcile.plugins.plugin_utils._check_results import format_comment
 
 from tests.support.harness import Database, list_suggested, paste
+from tests.support.paths import CHECKOUT
 from tests.support.state_store import SOON, AdminLogin, pass_expiries
 from tests.support.summaries import grant
 
@@ -257,3 +258,14 @@ def test_sql_fits_an_apply_that_has_left_a_database_out(db: Database) -> None:
     assert "app" in db.roles()
     paste(db, result)
     db.connect("app").execute("TABLE t")
+
+
+def test_setup_script_runs_no_planted_function(db: Database) -> None:
+    db.create_admin()
+    db.sql(
+        "CREATE FUNCTION public.current_setting(text) RETURNS text LANGUAGE plpgsql AS 'BEGIN RAISE ''planted''; END'",
+        f"ALTER DATABASE {db.name} SET search_path = public, pg_catalog; ALTER ROLE adm CREATEDB",
+    )
+    done = db.psql(CHECKOUT / "examples/starter/sql/setup.sql", user="adm", ON_ERROR_STOP="1")
+    db.sql("DROP DATABASE access_state")
+    assert done.returncode == 0, done.stderr

@@ -19,7 +19,7 @@ from typing import IO, Any
 import companions
 import pytest
 
-from tests.support.harness import COLLECTIONS, Database
+from tests.support.harness import COLLECTIONS, Cluster, Database, Runner, start_another_server
 from tests.support.interference import ACQUIRE_RUN_LOCK, holder
 from tests.support.paths import REMOTE_TEMP
 
@@ -97,3 +97,15 @@ def test_lock_wait_is_reported_repeatedly_except_under_no_log(db: Database, tmp_
         other.rollback()
         output += out.read() + err.read()
     assert not re.search(r"\[hidden\].*elapsed", output)
+
+
+def test_commit_says_that_it_waits_for_a_standby(server: Cluster, runner: Runner, tmp_path: Path) -> None:
+    with start_another_server(
+        server.version, "wal_level = replica\nmax_wal_senders = 2\nsynchronous_standby_names = gone"
+    ) as cluster:
+        db = Database(cluster, runner)
+        db.sql(f"ALTER DATABASE {db.name} SET synchronous_commit = on")
+        with start_playbook(db, tmp_path, [make_task()]) as (output, _errors):
+            assert "synchronous standby" in next(line for line in output if "committing" in line)
+            db.sql("SELECT pg_cancel_backend(pid) FROM pg_stat_activity WHERE wait_event = 'SyncRep'")
+            output.read()

@@ -215,7 +215,7 @@ def draw_line(random: Random, version: int, *, superuser: bool, revocable: bool 
         return _draw_role_keys(random, superuser=superuser)
     options = random.choice([{}, {"owner": "owner"}, {"profiles": "reader"}, {"creators": "maker"}])
     others = [
-        Line("ignore_schemas", "dbt"),
+        Line("ignore_schemas", "dbt*"),
         Line("retirements", {"role": "old", "reassign_owned_to": "owner"}),
         Line("roles", {"login": not revocable, "member_of": ["staff"]}, "cleo"),
         Line("roles", {"temporary_access": {"eligible": "maker", "max_duration": "1h"}}, "oncall"),

@@ -43,7 +43,7 @@ PASSWORDS = {
     "plain": SECRET,
     "quotes": "un'guess''able\"x\"\"y",
     "backslashes": "un\\guess\\\\able\\n\\'",
-    "tabs and newlines": "un-guess\table-one\nand-two-lines\r\n",
+    "tabs and newlines": "un-guess\table-one\nand-two-lines\r\nand-three",
     "braces": "{{un-guess}}%(able)s{0}%s",
     "dollars": "$un$guess-able$$'$un$",
     "unicode": "ün-gueß-äble-☃",
@@ -616,7 +616,8 @@ def test_pg_stat_statements_contains_no_password(
             assert (result.warnings, db.value(recorded, db.verifier("r"))) == ([], 0)
             db.sql(f"ALTER DATABASE {db.name} RESET pg_stat_statements.track_utility")
 
-            db.sql(warning.partition("unless you run: ")[2], "SELECT pg_stat_statements_reset()")
+            assert "SET privilege" in warning
+            db.sql("GRANT SET ON PARAMETER pg_stat_statements.track TO adm", "SELECT pg_stat_statements_reset()")
         for number, encryption in enumerate(("scram-sha-256", "server")):
             check_success(
                 watch.run_both(declare_password(f"{SECRET}{number}", password_encryption=encryption), **options)

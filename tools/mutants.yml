@@ -275,7 +275,7 @@ planner/diff/drift.py:
     in: _is_exempt
     replace: return not scope.accounts_for(change.target.containing_schema)
     with: return True
-    tests: tests/server/properties/test_complete_manifests.py
+    tests: tests/server/manifest/test_complete.py::test_hints_have_the_sql_for_what_the_admin_login_cannot_revoke
 
 planner/diff/privileges/bound_entries.py:
   - fault: An entry with state absent no longer takes precedence over grants
@@ -1611,7 +1611,7 @@ planner/advice/advisor.py:
     in: Advisor._can_grant
     replace: "self._would_be_revoked(grant)"
     with: "False"
-    tests: tests/server/checks/test_hints.py
+    tests: tests/server/checks/test_suggested_sql.py::test_sql_adds_no_undeclared_privilege_to_a_listed_schema
 
 planner/advice/delegation.py:
   - fault: The admin login is told to join a dangerous owner

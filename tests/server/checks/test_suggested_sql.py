@@ -269,3 +269,14 @@ def test_setup_script_runs_no_planted_function(db: Database) -> None:
     done = db.psql(CHECKOUT / "examples/starter/sql/setup.sql", user="adm", ON_ERROR_STOP="1")
     db.sql("DROP DATABASE access_state")
     assert done.returncode == 0, done.stderr
+
+
+@pytest.mark.versions(min=16)
+def test_sql_adds_no_undeclared_privilege_to_a_listed_schema(db: Database) -> None:
+    admin = db.create_admin()
+    db.sql(
+        "CREATE ROLE o; CREATE SCHEMA s CREATE TABLE t (); ALTER TABLE s.t OWNER TO o; GRANT o TO adm WITH SET FALSE"
+    )
+    manifest = {"roles": [{"name": "app"}], "schemas": [{"name": "s"}], "grants": [grant("app", "SELECT", "s", "t")]}
+    paste(db, db.reconcile(manifest, **admin))
+    db.changes_nothing(manifest)

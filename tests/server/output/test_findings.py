@@ -19,6 +19,8 @@ pytestmark = pytest.mark.smoke
 
 def test_every_module_returns_findings(db: Database) -> None:
     db.sql("CREATE ROLE app LOGIN; CREATE ROLE team")
+    for is_reader in (True, False):  # A revocation needs a state store.
+        assert db.reconcile({"roles": [{"name": "team", "state_reader": is_reader}]}).changed
     for result in (
         db.reconcile("roles: [{name: team}]"),
         db.reconcile(databases={"*": {"roles": [{"name": "team"}], "ignore_roles": ["app"]}}, login_db=None),

@@ -41,7 +41,7 @@ def test_old_admin_option_still_identifies_the_grantor(db: Database) -> None:
     assert db.reconcile(temporary_access(1), **admin).changed
     db.sql("GRANT editors TO ann; REVOKE editors FROM ann GRANTED BY adm")
     result = db.reconcile(REVOKE_TEMPORARY_ACCESS, **admin)
-    assert not result.failed, result
+    assert [problem["path"] for problem in result.problems] == ["member"], result
     assert "ann" in db.members("editors")
 
 

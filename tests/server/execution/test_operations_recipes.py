@@ -18,7 +18,7 @@ import pytest
 import yaml
 from markdown_it import MarkdownIt
 
-from tests.support.harness import Database
+from tests.support.harness import Database, paste
 from tests.support.playbooks import ERROR_COPIES, Played, adapt_to_database, play, read_fences
 from tests.support.reviews import grant_store_access
 from tests.support.state_store import EXPIRED_ONLY, SOON, AdminLogin, is_alive, pass_expiries, wait_until
@@ -241,27 +241,21 @@ def test_checks_cover_each_host_and_print_no_secret(db: Database, project: Proje
 
 def test_managed_service(db: Database, project: Project) -> None:
     create_shop(db)
-    if db.version >= 16:
-        db.connect(user="access_admin").execute(find_sql("createrole_self_grant"))
     assert project.run("managed-service.yml", dashboard_password=PASSWORD, fingerprint_key=KEY).changed == 1
     assert db.logs_in("dashboard", PASSWORD)
     assert project.run("managed-service.yml", dashboard_password=PASSWORD, fingerprint_key=KEY).changed == 0
 
 
 @pytest.mark.versions(min=16)
-def test_admin_login_fixes_owners_with_the_grants_from_the_guide(db: Database) -> None:
+def test_admin_login_fixes_owners_as_the_guide_says(db: Database) -> None:
     create_shop(db)
     admin = db.connect(user="access_admin")
     admin.execute("CREATE ROLE restorer; CREATE ROLE app_owner")
     db.sql("CREATE SCHEMA inventory AUTHORIZATION restorer; SET ROLE restorer; CREATE TABLE inventory.t (); RESET ROLE")
     fences = read_fences("how-to/fix-owners.md")
     (manifest,) = [fence.text for fence in fences if "enforce_owner" in fence.text]
-    (grants,) = [fence.text for fence in fences if "GRANT restorer" in fence.text]
-    db.fails(manifest, "insufficient_privilege", login_user="access_admin")
-    admin.execute(grants)
-    db.converge(
-        manifest + "memberships: [{role: app_owner, members: access_admin}]", login_user="access_admin", approve=True
-    )
+    paste(db, db.fails(manifest, "insufficient_privilege", login_user="access_admin"))
+    assert not db.reconcile(manifest, login_user="access_admin", approve=True).failed
     assert db.value("SELECT tableowner FROM pg_tables WHERE schemaname = 'inventory'") == "app_owner"
 
 

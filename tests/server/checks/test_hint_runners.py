@@ -43,7 +43,8 @@ def test_hints_name_the_administrator_of_the_service(rds: Database) -> None:
         grants: [{role: r, privileges: SELECT, object: {type: table, schema: s, name: t}}]
     """
     rds.connect(user="boss").execute("GRANT USAGE ON SCHEMA s TO r; ALTER ROLE adm CREATEROLE")
-    assert follow_hints(rds, manifest, "adm") == ["boss"]
+    # Before PostgreSQL 16, CREATEROLE lets the admin login join the owner by itself.
+    assert follow_hints(rds, manifest, "adm") == (["boss"] if rds.version >= 16 else ["boss", "adm"])
 
 
 @pytest.mark.versions(min=16)

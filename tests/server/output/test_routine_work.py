@@ -180,9 +180,9 @@ def test_role_has_one_line_for_the_built_in_privileges_of_public(db: Database) -
            CREATE FUNCTION public.f() RETURNS int RETURN 1; CREATE SCHEMA s; GRANT USAGE ON SCHEMA s TO PUBLIC"""
     )
     result = db.access_info(roles=["app"])
-    rows = [line.strip().partition("  ")[0] for line in result.summary]
+    rows = [line.strip().partition("  ")[0] for line in result.summary[:-1]]
     assert rows == ["app", "schema information_schema, pg_catalog, s (3)", "table public.t", "built-in privileges"]
-    assert "CONNECT, TEMPORARY on 1 database" in result.summary[-1] and "EXECUTE on 1 function" in result.summary[-1]
+    assert "CONNECT, TEMPORARY on 1 database" in result.summary[-2] and "EXECUTE on 1 function" in result.summary[-2]
     assert "function" in {item["object"]["type"] for item in result.privileges}
     assert any("public.f()" in line for line in db.access_info(roles=["PUBLIC"]).summary)
 

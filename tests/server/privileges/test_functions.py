@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import pytest
 
-from tests.support.harness import Database
+from tests.support.harness import Database, paste
 
 R = "roles: [{name: r}]\nschemas: [{name: s}]\n"
 SQL = "RETURNS int LANGUAGE sql AS 'SELECT 1'"
@@ -290,6 +290,5 @@ def test_functions_with_inaccessible_argument_types_are_granted(db: Database) ->
     db.sql("ALTER ROUTINE s.f(int) OWNER TO adm")
     if db.version < 18:  # in PostgreSQL 18 and later, the run uses ALL ROUTINES IN SCHEMA
         result = db.reconcile(R + grant_execute("*"), login_user="adm")
-        assert result.problems[0]["hint"] == 'GRANT USAGE ON SCHEMA "hidden" TO "adm"'
-        db.sql("GRANT USAGE ON SCHEMA hidden TO adm")
+        paste(db, result)
     db.converge(R + grant_execute("*"), login_user="adm")

@@ -100,9 +100,8 @@ class Task:
         add_findings(result, self.journal.findings, self.journal.redactor, self.request.label)
         # The SQL for a database that was left out was composed before the cluster part was committed.
         created = self.list_created_roles()
-        if steps := [
-            step for step in collect_steps([*problems, *self.journal.findings]) if step.creates not in created
-        ]:
+        steps = [step for step in collect_steps([*problems, *self.journal.findings]) if step.creates not in created]
+        if steps:
             result["suggested_sql"] = format_suggested_sql(steps, self.journal.redactor.leaks)
         signals.ignore()
         if not self.request.report:

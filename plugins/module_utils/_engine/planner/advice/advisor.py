@@ -208,12 +208,10 @@ class Advisor:
         gaining = _list_raised(changes) | {grant.grantee.oid for grant in select(changes, model.Grant)}
         removed = {(each.group.oid, each.member.oid) for each in select(changes, model.RemoveMember)}
         rows = [row for row in self._list_leaving(state, gaining) if (row.group, row.member) not in removed]
+        if not rows:
+            return ()
         names = join_names(sorted({f'"{state.ref(row.member).name}"' for row in rows}))
-        return (
-            (f"Apply right afterward. Until then, members that the plan removes gain access too: {names}.",)
-            if rows
-            else ()
-        )
+        return (f"Apply right afterward. Until then, members that the plan removes gain access too: {names}.",)
 
     def _find_withheld(self, changes: Sequence[Change]) -> tuple[set[RoleRef], tuple[str, ...]]:
         """Return the roles that the changes make too dangerous for the admin login, and a note about the other ones.

@@ -23,6 +23,7 @@ from typing import TypeVar
 
 from ...common.findings import Finding, join_names
 from ...common.grouping import group_by, select
+from ...common.privileges import SERVER_ACCESS_ROLES
 from ...common.services import ADMIN_GROUPS
 from ...model.changes import AlterOwner, Change, OwnerRelation, ReassignOwned
 from ...model.memberships import find_inheriting, index_inheriting
@@ -34,16 +35,7 @@ from .permissions.authority import Authority
 _Change = TypeVar("_Change", bound=Change)
 
 #: Groups whose members can read or modify all data, or run programs on the server.
-_PRIVILEGED_GROUPS = frozenset(
-    {
-        "pg_execute_server_program",
-        "pg_read_all_data",
-        "pg_read_server_files",
-        "pg_write_all_data",
-        "pg_write_server_files",
-        *ADMIN_GROUPS,
-    }
-)
+_PRIVILEGED_GROUPS = SERVER_ACCESS_ROLES | ADMIN_GROUPS | {"pg_read_all_data", "pg_write_all_data"}
 
 
 class OwnerComparer:

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import json
 import os
+import signal
 import subprocess
 import sys
 from collections.abc import Callable
@@ -106,7 +107,10 @@ class Runner:
         if started is not None and line:
             started(json.loads(line)["process"])
             line = self._zygote.stdout.readline()
-        assert line, "the process that runs modules died"
+        if not line:
+            code = self._zygote.wait()
+            reason = f"timed out after {timeout} s" if code == -signal.SIGALRM else f"exited with status {code}"
+            raise AssertionError(f"the process that runs modules {reason}")
         results: list[dict[str, Any]] = json.loads(line)
         return results
 

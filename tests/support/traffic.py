@@ -12,12 +12,15 @@ import socketserver
 import struct
 import tempfile
 import threading
+import time
 from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field
 
 #: TLS and GSSAPI encryption requests precede the startup message. The response is a single byte.
 _ENCRYPTION = frozenset({80877103, 80877104})
+
+_FLUSH = b"H\0\0\0\4"
 
 
 @dataclass
@@ -103,8 +106,11 @@ class Traffic:
 
 
 @contextmanager
-def record_traffic(socket_directory: str, port: int) -> Iterator[tuple[str, list[Traffic]]]:
-    """Proxy a server's socket, and provide the proxy's socket directory and the traffic of each connection."""
+def record_traffic(socket_directory: str, port: int, flush_delay: float = 0) -> Iterator[tuple[str, list[Traffic]]]:
+    """Proxy a server's socket, and provide the proxy's socket directory and the traffic of each connection.
+
+    A Flush message at the end of a request arrives ``flush_delay`` seconds after the rest.
+    """
     connections: list[Traffic] = []
 
     class Relay(socketserver.BaseRequestHandler):
@@ -113,7 +119,7 @@ def record_traffic(socket_directory: str, port: int) -> Iterator[tuple[str, list
             connections.append(traffic)
             with socket.socket(socket.AF_UNIX) as server, suppress(ConnectionError):
                 server.connect(f"{socket_directory}/.s.PGSQL.{port}")
-                _relay(self.request, server, traffic)
+                _relay(self.request, server, traffic, flush_delay)
 
     # The path of a socket is limited to about a hundred bytes.
     with (
@@ -127,7 +133,7 @@ def record_traffic(socket_directory: str, port: int) -> Iterator[tuple[str, list
             proxy.shutdown()
 
 
-def _relay(client: socket.socket, server: socket.socket, traffic: Traffic) -> None:
+def _relay(client: socket.socket, server: socket.socket, traffic: Traffic, flush_delay: float) -> None:
     routes = {client: (server, traffic.read_requests), server: (client, traffic.read_answers)}
     while True:
         for source in select.select(list(routes), [], [])[0]:
@@ -136,4 +142,8 @@ def _relay(client: socket.socket, server: socket.socket, traffic: Traffic) -> No
                 return
             destination, record = routes[source]
             record(data)
+            if flush_delay and source is client and data.endswith(_FLUSH):
+                server.sendall(data.removesuffix(_FLUSH))
+                time.sleep(flush_delay)
+                data = _FLUSH
             destination.sendall(data)

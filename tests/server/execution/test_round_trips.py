@@ -59,13 +59,13 @@ def test_round_trips_are_few_and_independent_of_size(db: Database, has_store: bo
     if has_store:
         db.converge({"roles": [{"name": "guest", "login": True, "until": "2099-01-01"}]})
     small, large = create_tenants(db, "a", 1), create_tenants(db, "b", 6)
-    for run, limit in (("plan", 16), ("apply", 25), ("no-op", 15)):
+    for run, limit in (("plan", 17), ("apply", 26), ("no-op", 16)):
         few, many = (count_run(db, manifest, check=run == "plan") for manifest in (small, large))
         if run == "no-op":
             assert few.statements == many.statements == 0
         else:
             assert many.statements > 5 * few.statements
-        assert few.round_trips == many.round_trips <= limit + 5 * has_store, run
+        assert few.round_trips == many.round_trips <= limit + 7 * has_store, run
 
 
 def test_manifest_without_schemas_reads_no_objects(db: Database) -> None:

@@ -24,6 +24,7 @@ from tests.support import pgbouncer, preludes, servers
 from tests.support.downloads import fetch_or_skip
 from tests.support.harness import Background, Cluster, Database, parse
 from tests.support.new_service import NewService
+from tests.support.traffic import record_traffic
 
 KEY = {"fingerprint_key": "the key of the poolers' tests"}
 MANIFEST = """
@@ -142,6 +143,15 @@ def test_pgbouncer_in_transaction_mode_works(shop: Database, pooled: Pooled) -> 
     assert shop.logs_in("app", "password-of-the-app")
     # The run used this one server connection, and left its state unchanged.
     assert read_state(pooler, shop) == (number, before)
+
+
+def test_idle_connection_holds_no_server_connection(db: Database, pooled: Pooled) -> None:
+    """PgBouncer assigns a server connection to a Flush that arrives after the transaction, and never takes it back."""
+    pooler = pooled(1)
+    with record_traffic(str(pooler.directory), pooler.port, flush_delay=0.05) as (directory, _connections):
+        options = {**pooler.options, "login_unix_socket": directory, "login_db": "postgres"}
+        assert db.reconcile("roles: [{name: app}]", **options).changed
+    assert db.roles() == {"app"}
 
 
 def test_failed_run_leaves_the_connection_to_the_next_client(shop: Database, pooled: Pooled) -> None:

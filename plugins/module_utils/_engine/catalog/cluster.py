@@ -325,10 +325,10 @@ def _decode_config(items: Sequence[str] | None) -> dict[str, str]:
 
 
 def read_identity(db: Database) -> Identity:
-    """Identify the cluster and the database, in a transaction of its own that takes two round trips."""
+    """Identify the cluster and the database, in a transaction of its own."""
     with db.transaction(read_only=True) as transaction:
         identifier = SYSTEM_IDENTIFIER if transaction.can_read_identifier else "SELECT ''"
-        (row,), ((system_identifier,),) = fetch(db.connection, [(_IDENTITY, ()), (identifier, ())], roll_back=True)
+        (row,), ((system_identifier,),) = fetch(db.connection, [(_IDENTITY, ()), (identifier, ())])
     database, database_oid, clock = row
     return Identity(system_identifier, database, database_oid, from_microseconds(clock))
 

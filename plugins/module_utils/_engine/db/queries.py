@@ -67,7 +67,11 @@ _REFUSALS = frozenset({"42501", "0A000", "42883", "55000", "XX000", "P0001"})
 
 @contextlib.contextmanager
 def pipelined(connection: Connection) -> Iterator[None]:
-    """Send the block's queries in one round trip, or one by one if libpq is older than 14 and has no pipeline mode."""
+    """Send the block's queries in one round trip, or one by one if libpq is older than 14 and has no pipeline mode.
+
+    The block must leave the transaction open. psycopg sends a Flush message after the final Sync, and outside a
+    transaction, PgBouncer assigns a server connection to that message and never takes it back.
+    """
     if not psycopg.Pipeline.is_supported():
         yield
         return
@@ -75,9 +79,7 @@ def pipelined(connection: Connection) -> Iterator[None]:
         yield
 
 
-def fetch(
-    connection: Connection, queries: Sequence[Query], *, recover: bool = False, roll_back: bool = False
-) -> list[Rows]:
+def fetch(connection: Connection, queries: Sequence[Query], *, recover: bool = False) -> list[Rows]:
     """Run queries in one round trip, and return the rows of each. Every catalog query goes through this function.
 
     It pins ``search_path`` for the transaction, so that no name can resolve to an object that another role has created.
@@ -87,7 +89,6 @@ def fetch(
         connection: A connection in an open transaction.
         queries: The queries, with their parameters.
         recover: Whether to keep the transaction usable after an error, by means of a savepoint.
-        roll_back: Whether to end the transaction in the same round trip.
 
     Raises:
         psycopg.Error: A query failed, or the connection was lost.
@@ -104,8 +105,6 @@ def fetch(
                 cursor.execute(query, parameters or None)
             if recover:
                 connection.execute("RELEASE queries")
-            if roll_back:
-                connection.execute("ROLLBACK")
     except psycopg.Error:
         if recover and not connection.closed:
             connection.execute("ROLLBACK TO queries")

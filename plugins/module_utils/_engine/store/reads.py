@@ -348,7 +348,7 @@ class _RecordBuilder:
 def read_records(
     connection: Connection, identity: Identity, status: StoreStatus, role_names: Mapping[int, str]
 ) -> Records:
-    """Read the records of the cluster and of one database, and end the transaction, in one round trip.
+    """Read the records of the cluster and of one database, in one round trip.
 
     Args:
         connection: A connection to the store, in the transaction that ran the trust check.
@@ -373,9 +373,7 @@ def read_records(
         queries.append((_FINGERPRINTS, (cluster,)))
     elif status.password_record_problem is None:
         queries.append((_PASSWORD_RECORDS, (cluster,)))
-    expiries, overdue, temporary, policies, revocations, users, passwords, roles, *optional = fetch(
-        connection, queries, roll_back=True
-    )
+    expiries, overdue, temporary, policies, revocations, users, passwords, roles, *optional = fetch(connection, queries)
 
     builder = _RecordBuilder(identity, roles, role_names)
     fingerprint_rows = optional[0] if optional else []

@@ -193,19 +193,34 @@ def test_leaver_that_shares_ordinary_access_is_named(db: Database) -> None:
 
 
 @pytest.mark.versions(min=16)
-@pytest.mark.parametrize(
-    "entry",
-    [
-        grant("app", "SELECT", "pg_catalog", "pg_authid"),
-        {"role": "app", "privileges": "ALTER SYSTEM", "object": {"type": "parameter", "name": "archive_command"}},
-    ],
-)
-def test_admin_login_does_not_join_a_new_role_with_restricted_privileges(db: Database, entry: dict[str, Any]) -> None:
-    admin = db.create_admin()
-    manifest = {"roles": [{"name": "app"}], "grants": [entry]}
-    paste(db, db.reconcile(manifest, **admin))
-    db.changes_nothing(manifest, **admin)
-    assert not is_member(db, "adm", "app")
+@pytest.mark.parametrize("scope", ["login_db", "databases"])
+@pytest.mark.parametrize("exists", [False, True])
+@pytest.mark.parametrize("route", ["table", "parameter", "group"])
+def test_admin_login_keeps_no_role_with_restricted_privileges(
+    db: Database, route: str, exists: bool, scope: str
+) -> None:
+    options = db.create_admin()
+    db.sql("CREATE ROLE rewind; GRANT EXECUTE ON FUNCTION pg_read_file(text) TO rewind")
+    manifest: dict[str, Any] = {"roles": [{"name": "app", "login": True}, {"name": "other"}]}
+    if exists:
+        db.converge(manifest, **options)
+    own = manifest if scope == "login_db" else {}
+    if scope == "databases":
+        options |= {"databases": {db.name: own}, "login_db": "postgres"}
+    if route == "table":
+        own["grants"] = [grant("app", "SELECT", "pg_catalog", "pg_authid")]
+        check = "has_table_privilege('app', 'pg_authid', 'SELECT')"
+    elif route == "parameter":
+        parameter = {"type": "parameter", "name": "archive_command"}
+        manifest["grants"] = [{"role": "app", "privileges": "ALTER SYSTEM", "object": parameter}]
+        check = "has_parameter_privilege('app', 'archive_command', 'ALTER SYSTEM')"
+    else:
+        manifest["memberships"] = [{"role": "rewind", "members": "app"}]
+        check = "has_function_privilege('app', 'pg_read_file(text)', 'EXECUTE')"
+    paste(db, db.reconcile(manifest, check=True, **options))
+    assert not db.reconcile(manifest, **options).failed
+    assert db.value(f"SELECT {check}")
+    assert is_member(db, "adm", "other") and not is_member(db, "adm", "app")
 
 
 @pytest.mark.versions(min=16)

@@ -25,6 +25,10 @@ WITH RECURSIVE reach(member, role) AS (
 SELECT pg_get_userbyid(member)::text, danger, rolname::text FROM reach JOIN pg_roles ON oid = role, unnest(ARRAY[
     CASE WHEN rolsuper THEN 'superuser' END, CASE WHEN rolreplication THEN 'replication' END,
     CASE WHEN rolbypassrls THEN 'bypassrls' END,
+    CASE WHEN EXISTS (
+        SELECT FROM pg_shdepend WHERE refobjid = role AND deptype = 'a' AND (classid = 'pg_parameter_acl'::regclass
+            OR classid IN ('pg_class'::regclass, 'pg_proc'::regclass) AND objid < 16384)
+    ) THEN 'privileges in pg_catalog or on parameters' END,
     CASE WHEN rolname ~ '^pg_.*_(server_.*|all_data)$|^(rds_|cloudsql)(iam.*|ad|superuser|replication)$' THEN rolname::text END
 ]) AS danger WHERE danger IS NOT NULL
 """

@@ -31,7 +31,7 @@ from ..decision import Decision, Differences
 from ..diff.roles.memberships import make_removal
 from ..diff.roles.retirements import find_owners
 from ..diff.scope import COMPLETE
-from .delegation import SERVER_CONTROL, Delegation, list_restricted_grantees
+from .delegation import DATA_ACCESS, Delegation, list_restricted_grantees
 from .runners import RunnerFinder, name_superuser
 from .statements import create_as_admin, is_printable, list_roles, list_subjects, plan_for_others, select_changes
 
@@ -216,8 +216,8 @@ class Advisor:
     def _find_withheld(self, changes: Sequence[Change]) -> tuple[set[RoleRef], tuple[str, ...]]:
         """Return the roles that the changes make too dangerous for the admin login, and a note about the other ones.
 
-        It keeps an existing role, or one with a password or an expiry, because it may have to disable that role. Only
-        control of the server outweighs that.
+        If a role gains only ``DATA_ACCESS``, and exists already or has a password or an expiry, the admin login keeps
+        it, because it may have to disable that role.
         """
         after = self._decision.after
         desired = self._decision.desired
@@ -237,7 +237,7 @@ class Advisor:
             entry = desired.roles.get(role.name)
             is_needed = role.ref not in created or role.name in expiring
             is_needed |= entry is None or bool(entry.password or entry.managed_password or entry.temporary_access)
-            if (role.name, admin.name) in desired.memberships or (is_needed and not dangers & SERVER_CONTROL):
+            if (role.name, admin.name) in desired.memberships or (is_needed and dangers <= DATA_ACCESS):
                 shared.append(f'"{role.name}" ({", ".join(sorted(dangers))})')
             else:
                 withheld.add(role.ref)

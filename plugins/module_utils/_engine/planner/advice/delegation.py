@@ -32,8 +32,8 @@ _HARMLESS_GROUPS = API_ROLES | {
     "pg_use_reserved_connections",
 }
 
-#: The dangers that amount to control of the server.
-SERVER_CONTROL = SERVER_ACCESS_ROLES | {"SUPERUSER"}
+#: The dangers that concern only data. Any other could give control of the server, or change how a login authenticates.
+DATA_ACCESS = frozenset({"BYPASSRLS", "REPLICATION", "pg_maintain", "pg_read_all_data", "pg_write_all_data"})
 
 
 def list_restricted_grantees(changes: Sequence[Change]) -> set[int]:
@@ -97,7 +97,7 @@ class Delegation:
         held = {state.ref(oid).name for oid in memberships.find_groups(admin)} & MARKER_GROUPS
         for start in starts:
             held |= self._list_dangers(state, memberships.find_settable(start), memberships.find_reached(start)[1])
-        return held - SERVER_CONTROL
+        return held - SERVER_ACCESS_ROLES - {"SUPERUSER"}
 
     def _list_dangers(self, state: Snapshot, settable: Iterable[int], usable: Iterable[int]) -> set[str]:
         dangers: set[str] = set()

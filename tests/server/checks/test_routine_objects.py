@@ -72,9 +72,12 @@ def test_only_a_retirement_survives_a_widened_group(db: Database, options: dict[
     assert db.reconcile(PLANS["retire"], plan=digests["retire"], **options).changed
 
 
-def test_approval_does_not_cover_a_new_table_for_the_heir(db: Database) -> None:
+@pytest.mark.parametrize(
+    "setup", ["ALTER DEFAULT PRIVILEGES FOR ROLE leaver GRANT ALL ON TABLES TO PUBLIC", "GRANT leaver TO heir"]
+)
+def test_approval_does_not_cover_a_new_table_for_the_heir(db: Database, setup: str) -> None:
     db.sql("CREATE ROLE heir; CREATE ROLE leaver; CREATE SCHEMA scratch AUTHORIZATION leaver CREATE TABLE notes ()")
-    db.sql("ALTER DEFAULT PRIVILEGES FOR ROLE leaver GRANT ALL ON TABLES TO PUBLIC")
+    db.sql(setup)
     manifest = "retirements: [{role: leaver, reassign_owned_to: heir}]"
     digest = db.reconcile(manifest, check=True).plan_digest
     db.sql("SET ROLE leaver; CREATE TABLE scratch.door (); RESET ROLE")

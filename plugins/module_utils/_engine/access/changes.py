@@ -61,6 +61,7 @@ class AccessChange(NamedTuple):
         no_policy: Whether the gain is on tables whose row security has no permissive policy for the roles.
         grant_option: Whether the change concerns the grant option rather than the privileges.
         owner: For privileges on existing objects, their owner after the plan.
+        transferred: Whether that is a new owner.
     """
 
     lost: bool
@@ -74,6 +75,7 @@ class AccessChange(NamedTuple):
     no_policy: bool = False
     grant_option: bool = False
     owner: RoleSet = 0
+    transferred: bool = False
 
 
 class Transition(NamedTuple):

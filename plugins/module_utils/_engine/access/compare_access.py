@@ -66,8 +66,10 @@ def compare_access(before: EffectiveAccess, after: EffectiveAccess) -> list[Acce
             if same_schema_access and _is_pair_unchanged(pair, regrouped):
                 continue
             owner = pair.after.group.owner if pair.after.group else 0
+            transferred = bool(pair.before.group and pair.before.group.owner != owner)
             for change in _compare_privileges(before, after, pair):
-                changes.extend(_split_by_policy(after, change._replace(owner=owner), pair.after))
+                change = change._replace(owner=owner, transferred=transferred)
+                changes.extend(_split_by_policy(after, change, pair.after))
             changes.extend(change._replace(owner=owner) for change in _compare_grant_options(before, after, pair))
             changes.extend(_compare_row_visibility(before, after, pair))
     changes.extend(compare_defaults(before, after, regrouped, unchanged_schemas))

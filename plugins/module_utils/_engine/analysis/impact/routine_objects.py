@@ -27,6 +27,10 @@ def omit_routine_objects(
     """
     future = group_by((each for each in changes if each.creator), lambda each: _make_key(each, each.key.schema))
     for change in changes:
+        if change.transferred:
+            # Code in these objects will run as the new owner, even if it inherits them today and so gains nothing.
+            yield change
+            continue
         roles = change.roles & (after.roles.all | PUBLIC_BIT)
         schema = change.key.schema
         if change.creator or not schema or is_system_schema(schema):

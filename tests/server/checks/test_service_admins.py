@@ -205,6 +205,16 @@ def test_verification_tolerates_only_two_differences(service: Service, extra: st
     assert (result.error_code, "bob" in db.roles()) == (None if is_tolerated else "not_converged", is_tolerated)
 
 
+@pytest.mark.each_version
+@pytest.mark.parametrize("extra", ["GRANT readers TO master WITH ADMIN OPTION", "GRANT rds_superuser TO bob"])
+def test_verification_tolerates_no_further_membership_of_existing_roles(service: Service, extra: str) -> None:
+    db = service(RDS)
+    db.sql("CREATE ROLE readers; CREATE ROLE bob LOGIN", f"ALTER ROLE master SET imitation.after = $${extra}$$")
+    before = db.edges()
+    assert db.reconcile(MEMBER, login_user="master").error_code == "not_converged"
+    assert db.edges() == before
+
+
 @since_16
 @pytest.mark.parametrize("group", ["rds_iam", "staff"])
 def test_iam_login_is_created_unless_it_locks_out_its_creator(service: Service, group: str) -> None:

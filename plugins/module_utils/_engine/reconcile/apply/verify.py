@@ -88,7 +88,10 @@ def verify_plan(
     if not differences:
         return outcome
 
-    triggered = _identify(differences) - _find_concurrent_changes(db, before, predicted) if triggers else set()
+    # A service can extend a statement just as an event trigger can.
+    triggered = set()
+    if triggers or before.server.is_service_admin:
+        triggered = _identify(differences) - _find_concurrent_changes(db, before, predicted)
     rejected, unplanned = _attribute(differences, before, predicted, triggered)
     rejected += goal.select_fatal(_select_preventable(unplanned, before, triggers))
     if rejected and before.server.is_service_admin and not triggers:

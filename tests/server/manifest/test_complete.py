@@ -540,6 +540,14 @@ def test_schema_with_the_name_of_the_store_is_drift(db: Database, admin_login: A
     assert repository.is_green({"roles": [ANN]}) == is_state_db
 
 
+def test_schema_with_the_name_of_timescaledbs_is_ordinary(db: Database, repository: Repository) -> None:
+    repository.apply({"roles": [ANN]})
+    db.sql("CREATE SCHEMA _timescaledb_internal; GRANT USAGE ON SCHEMA _timescaledb_internal TO ann")
+    assert not repository.is_green({"roles": [ANN]})
+    repository.apply({"roles": [ANN]})
+    assert not db.value("SELECT has_schema_privilege('ann', '_timescaledb_internal', 'USAGE')")
+
+
 @pytest.mark.parametrize("listed", ["dbt", "db*"])
 @pytest.mark.parametrize("in_shared", [False, True])
 def test_listed_schema_cannot_be_ignored(db: Database, repository: Repository, listed: str, in_shared: bool) -> None:

@@ -135,7 +135,8 @@ def extend_to_cluster(desired: DesiredState, scope: Scope, snapshot: Snapshot) -
         if name in scope.schemas:
             continue
         # TimescaleDB copies privileges to its internal objects, and the chunks among them follow their parents.
-        if name in (STORE_SCHEMA, TIMESCALEDB_SCHEMA) or not desired.part.has_local_objects:
+        is_timescaledb = name == TIMESCALEDB_SCHEMA and schema.oid in snapshot.extension_schemas
+        if name == STORE_SCHEMA or is_timescaledb or not desired.part.has_local_objects:
             ignored.add(name)
         elif is_system_schema(name):
             built_in.add(name)

@@ -89,9 +89,8 @@ def verify_plan(
         return outcome
 
     # A service can extend a statement just as an event trigger can.
-    triggered = set()
-    if triggers or before.server.is_service_admin:
-        triggered = _identify(differences) - _find_concurrent_changes(db, before, predicted)
+    may_extend = triggers or before.server.is_service_admin
+    triggered = _identify(differences) - _find_concurrent_changes(db, before, predicted) if may_extend else set()
     rejected, unplanned = _attribute(differences, before, predicted, triggered)
     rejected += goal.select_fatal(_select_preventable(unplanned, before, triggers))
     if rejected and before.server.is_service_admin and not triggers:

@@ -32,6 +32,9 @@ _HARMLESS_GROUPS = API_ROLES | {
     "pg_use_reserved_connections",
 }
 
+#: The role attributes that bypass privileges.
+DANGEROUS_ATTRIBUTES = ("superuser", "replication", "bypassrls")
+
 #: The dangers that concern only data. Any other could give control of the server, or change how a login authenticates.
 DATA_ACCESS = frozenset({"BYPASSRLS", "REPLICATION", "pg_maintain", "pg_read_all_data", "pg_write_all_data"})
 
@@ -74,6 +77,10 @@ class Delegation:
         return True  # createrole_self_grant concerns only roles that the admin login will administer anyway.
 
     def find_dangers(self, role: str) -> set[str]:
+        """Return those of a role's dangers that the admin login lacks."""
+        return self.find_all_dangers(role) - self._held
+
+    def find_all_dangers(self, role: str) -> set[str]:
         """Return the dangerous attributes and groups that membership in a role leads to, whatever its options."""
         dangers = set()
         for state, memberships in self._sides:
@@ -82,7 +89,7 @@ class Delegation:
                 dangers |= self._list_dangers(state, groups, groups)
                 if not self._new_grantees.isdisjoint(groups):
                     dangers.add("privileges in pg_catalog or on parameters")
-        return dangers - self._held
+        return dangers
 
     @cached_property
     def _sides(self) -> list[tuple[Snapshot, Memberships]]:
@@ -90,19 +97,24 @@ class Delegation:
 
     @cached_property
     def _held(self) -> set[str]:
-        state, memberships = self._sides[0]
+        """The dangerous access that the admin login has and keeps. Being able to become a superuser justifies none."""
+        return self._list_held(*self._sides[0]) & self._list_held(*self._sides[1])
+
+    def _list_held(self, state: Snapshot, memberships: Memberships) -> set[str]:
         admin = state.server.current_user
         # Before PostgreSQL 16, CREATEROLE can join nearly any role, which is no reason to suggest that.
         starts = {admin, *(memberships.find_self_grantable(admin) if state.server.version >= 16 else ())}
         held = {state.ref(oid).name for oid in memberships.find_groups(admin)} & MARKER_GROUPS
+        superusers = {role.oid for role in state.roles.values() if role.superuser}
         for start in starts:
-            held |= self._list_dangers(state, memberships.find_settable(start), memberships.find_reached(start)[1])
-        return held - SERVER_ACCESS_ROLES - {"SUPERUSER"}
+            settable = memberships.find_settable(start) - superusers
+            held |= self._list_dangers(state, settable, memberships.find_reached(start)[1])
+        return held - SERVER_ACCESS_ROLES
 
     def _list_dangers(self, state: Snapshot, settable: Iterable[int], usable: Iterable[int]) -> set[str]:
         dangers: set[str] = set()
         for role in filter(None, map(state.roles.get, settable)):
-            dangers.update(name.upper() for name in ("superuser", "replication", "bypassrls") if getattr(role, name))
+            dangers.update(name.upper() for name in DANGEROUS_ATTRIBUTES if getattr(role, name))
         for name in {state.ref(oid).name for oid in usable} - _HARMLESS_GROUPS:
             if is_predefined(name) or state.is_provider(name) or name in self._read_restricted():
                 dangers.add(name)

@@ -1604,9 +1604,19 @@ planner/advice/advisor.py:
     tests: tests/server/checks/test_suggested_sql.py::test_sql_creates_no_superuser_that_should_expire
   - fault: The SQL gives a leaver dangerous access
     in: Advisor.hand_over
-    replace: "self._list_leaving(state, raised)"
+    replace: "self._list_dangerous_paths(changes, state)"
     with: "()"
     tests: tests/server/checks/test_suggested_sql.py::test_leaver_gains_no_dangerous_access_before_the_apply
+  - fault: The SQL revokes a leftover before its replacement exists
+    in: Advisor.list_waiting
+    replace: "waiting.append(role.name)"
+    with: pass
+    tests: tests/server/checks/test_suggested_sql.py::test_leftover_is_removed_only_after_its_replacement
+  - fault: The admin login keeps a role that can read the server's files
+    in: Advisor._find_withheld
+    replace: "dangers <= DATA_ACCESS"
+    with: "True"
+    tests: tests/server/checks/test_suggested_sql.py::test_admin_login_keeps_no_role_with_restricted_privileges
   - fault: The SQL suggests a grant that the next run revokes
     in: Advisor._can_grant
     replace: "self._would_be_revoked(grant)"
@@ -1659,6 +1669,11 @@ analysis/impact/routine_objects.py:
     replace: defaults and not change.lost
     with: "False"
     tests: tests/server/checks/test_routine_objects.py::test_unrelated_default_privileges_do_not_widen_an_approval
+  - fault: An approval covers a leaver's new table
+    in: omit_routine_objects
+    replace: change.transferred
+    with: "False"
+    tests: tests/server/checks/test_routine_objects.py::test_approval_does_not_cover_a_new_table_for_the_heir
   - fault: A new partition makes an approval stale
     in: omit_routine_objects
     replace: remaining &= ~default.roles

@@ -18,6 +18,7 @@ from tests.support.state_store import SOON, AdminLogin, pass_expiries
 from tests.support.summaries import grant
 
 WILDCARD = {"roles": [{"name": "app", "login": True}], "grants": [grant("app", "SELECT", "public")]}
+TABLE = {"type": "table", "schema": "public", "name": "t"}
 
 
 def is_member(db: Database, member: str, group: str) -> bool:
@@ -79,11 +80,12 @@ def test_password_is_left_to_the_next_apply(db: Database) -> None:
     [
         {"assertions": [{"role": "app", "may_not": "read"}]},
         {"grants": [{**grant("app", "SELECT", "public", "t"), "until": "2099-01-01"}]},
+        {"grants": [{**grant("PUBLIC", "SELECT", "public", "t"), "until": "2099-01-01"}]},
     ],
 )
 def test_sql_bypasses_no_assertion_or_expiry(db: Database, more: dict[str, Any]) -> None:
     admin = db.create_admin()
-    db.sql("CREATE TABLE t ()")
+    db.sql("CREATE TABLE t (); GRANT CREATE ON DATABASE postgres TO adm")
     assert 'GRANT SELECT ON TABLE "public"."t" TO "app"' in list_suggested(db.reconcile(WILDCARD, **admin))
     result = db.reconcile({**WILDCARD, **more}, **admin)
     assert result.failed and list_suggested(result) == []
@@ -295,3 +297,106 @@ def test_sql_adds_no_undeclared_privilege_to_a_listed_schema(db: Database) -> No
     manifest = {"roles": [{"name": "app"}], "schemas": [{"name": "s"}], "grants": [grant("app", "SELECT", "s", "t")]}
     paste(db, db.reconcile(manifest, **admin))
     db.changes_nothing(manifest)
+
+
+@pytest.mark.versions(min=16)
+@pytest.mark.parametrize("route", ["superuser", "retired role"])
+def test_access_that_the_admin_login_loses_justifies_no_other(db: Database, route: str) -> None:
+    options = {**db.create_admin(), "databases": {db.name: {}, "postgres": {}}}
+    db.sql("CREATE ROLE backup LOGIN REPLICATION; CREATE ROLE plain")
+    manifest: dict[str, Any] = {"roles": [{"name": "backup", "login": True, "replication": True}, {"name": "plain"}]}
+    if route == "superuser":
+        db.sql("GRANT postgres TO adm")
+    else:
+        db.sql("CREATE ROLE cdc REPLICATION ADMIN adm")
+        manifest["retirements"] = [{"role": "cdc"}]
+    paste(db, db.reconcile(manifest, check=True, **options))
+    administered = db.query("SELECT roleid::regrole::text FROM pg_auth_members WHERE member = 'adm'::regrole")
+    assert ("plain",) in administered and ("backup",) not in administered
+
+
+@pytest.mark.versions(min=16)
+@pytest.mark.parametrize("scope", ["login_db", "databases"])
+@pytest.mark.parametrize("leftover", ["old", "SELECT ON t"])
+@pytest.mark.parametrize("replacement", ["membership", "privilege"])
+def test_leftover_is_removed_only_after_its_replacement(
+    db: Database, replacement: str, leftover: str, scope: str
+) -> None:
+    options = db.create_admin()
+    db.sql(
+        "SET ROLE adm; CREATE ROLE old; CREATE ROLE new; CREATE ROLE app LOGIN; RESET ROLE",
+        "CREATE TABLE t (); CREATE TABLE u (); ALTER TABLE u OWNER TO adm",
+        f"GRANT SELECT ON t TO old, new; GRANT {leftover} TO app",
+    )
+    groups = ["new"] if replacement == "membership" else []
+    manifest = {"roles": [{"name": "old"}, {"name": "new"}, {"name": "app", "login": True, "member_of": groups}]}
+    own = {"schemas": [{"name": "public"}], "grants": [grant(["old", "new"], "SELECT", "public", "t")]}
+    if replacement == "privilege":
+        own["grants"].append(grant("app", "SELECT", "public", "u"))
+    options |= {"databases": {db.name: own, "postgres": {}}, "login_db": "postgres"} if scope == "databases" else own
+
+    plan = db.reconcile(manifest, check=True, **options)
+    assert plan.find_findings("leftover") and list_suggested(plan) == []
+    paste(db, db.reconcile(manifest, approve=True, **options))
+    assert not db.reconcile(manifest, **options).failed
+    db.connect("app").execute("TABLE t" if replacement == "membership" else "TABLE u")
+
+
+@pytest.mark.parametrize(
+    "entry",
+    [
+        {"grants": [{"role": "PUBLIC", "privileges": "SELECT", "object": TABLE, "state": "absent"}]},
+        {"retirements": [{"role": "old", "drop_owned": True}]},
+    ],
+)
+def test_login_that_waits_for_the_apply_is_named(db: Database, entry: dict[str, Any]) -> None:
+    admin = db.create_admin()
+    db.sql(
+        "SET ROLE adm; CREATE ROLE old; CREATE ROLE new; CREATE ROLE app LOGIN IN ROLE old; CREATE ROLE bi LOGIN",
+        "RESET ROLE; CREATE TABLE t (); GRANT SELECT ON t TO PUBLIC, old, new",
+    )
+    script = db.reconcile({"memberships": [{"role": "new", "members": "app"}], **entry}, **admin).suggested_sql
+    comments = "".join(line for line in script.splitlines() if line.startswith("--"))
+    assert '"app"' in comments and '"bi"' not in comments
+
+
+@pytest.mark.versions(min=16)
+def test_admin_login_keeps_a_group_that_loses_its_way_to_the_server(db: Database) -> None:
+    admin = db.create_admin()
+    db.sql("CREATE ROLE admins ROLE adm; CREATE ROLE dba ADMIN admins")
+    manifest = "roles: [{name: dba, member_of: pg_read_server_files}]"
+    paste(db, db.reconcile(manifest, **admin))
+    db.changes_nothing(manifest, **admin)
+    assert is_member(db, "adm", "admins") and not is_member(db, "adm", "dba")
+
+
+@pytest.mark.each_version
+def test_expired_superuser_is_disabled_by_the_sql(db: Database) -> None:
+    admin = db.create_admin()
+    db.sql("GRANT CREATE ON DATABASE postgres TO adm")
+    assert db.reconcile({"roles": [{"name": "ann", "login": True, "until": SOON}]}, **admin).changed
+    db.sql("ALTER ROLE ann SUPERUSER")
+    pass_expiries(db)
+    paste(db, db.reconcile({}, reconciliation_mode="expired_only", **admin))
+    assert db.attribute("ann", "rolcanlogin") is False
+
+
+@pytest.mark.versions(min=16)
+def test_new_member_gains_no_dangerous_access_that_its_group_is_losing(db: Database) -> None:
+    admin = db.create_admin()
+    db.sql(
+        "CREATE ROLE backup REPLICATION ADMIN adm; CREATE ROLE etl BYPASSRLS",
+        "SET ROLE adm; GRANT backup TO etl; CREATE ROLE intern LOGIN; RESET ROLE",
+    )
+    manifest = "roles: [{name: etl, bypassrls: true, member_of: []}, {name: intern, login: true, member_of: etl}]"
+    paste(db, db.reconcile(manifest, **admin))
+    assert is_member(db, "intern", "etl") and not is_member(db, "intern", "backup")
+
+
+def test_expiry_on_another_table_does_not_withhold_the_sql(db: Database) -> None:
+    admin = db.create_admin()
+    db.sql("GRANT CREATE ON DATABASE postgres TO adm; CREATE TABLE t (); CREATE TABLE u (); ALTER TABLE u OWNER TO adm")
+    grants = [grant("app", "SELECT", "public", "t"), {**grant("app", "SELECT", "public", "u"), "until": SOON}]
+    paste(db, db.reconcile({**WILDCARD, "grants": grants}, **admin))
+    assert db.query("SELECT has_table_privilege('app', unnest('{t,u}'::text[]), 'SELECT')") == [(True,), (False,)]
+    assert db.reconcile({**WILDCARD, "grants": grants}, **admin).changed

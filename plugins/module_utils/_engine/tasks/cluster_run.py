@@ -31,7 +31,7 @@ from ..common.problem_summary import summarize_problems
 from ..common.verifiers import matches
 from ..db.database import Database
 from ..db.signals import Interrupted
-from ..model.changes import TEMPLATE, SetPassword, select_sent_passwords
+from ..model.changes import TEMPLATE, Grant, SetPassword, select_sent_passwords
 from ..model.options import AssumedChanges, Mode, Options, PartOptions, PasswordOptions
 from ..model.parts import CLUSTER, ClusterPart, DatabasePart
 from ..model.policy import DesiredRole, Policy
@@ -206,6 +206,14 @@ class ClusterRun:
             journal.scripts = [script for script in journal.scripts if script.database not in repeated]
             previews.update(self._read(db, store, creators[1:], partial(_preview_database, first, creation)))
         ordered = [previews[run] for run in runs if run in previews]
+
+        # The cluster part's suggested SQL can remove access that these grants replace.
+        grants = tuple(grant for each in ordered for grant in select(each.outcome.plan.changes, Grant))
+        has_advice = first.outcome.plan.leftovers or first.outcome.verdict.problems
+        if grants and has_advice and self._task.request.check_mode:
+            scripts = list(journal.scripts)
+            first = _preview(cluster, first.goal, db, store, first.options, replace(first.part, following=grants))
+            journal.scripts = scripts
         return [first, *(each._replace(db=replace(each.db, journal=journal)) for each in ordered)]
 
     def _reject(self, db: Database, store: Store, first: _Preview, creation: Sequence[CreateStore]) -> Failure:

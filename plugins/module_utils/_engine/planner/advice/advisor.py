@@ -17,7 +17,7 @@ from functools import cached_property
 
 from ...common.findings import Finding, join_names
 from ...common.grouping import select
-from ...common.privileges import BOOTSTRAP_OID
+from ...common.privileges import BOOTSTRAP_OID, PUBLIC, PUBLIC_OID
 from ...common.remedies import MissingMembership, MissingPrivilege, MissingSelfGrant, Prerequisite, Stage, Step
 from ...model import changes as model
 from ...model.changes import Change
@@ -31,7 +31,7 @@ from ..decision import Decision, Differences
 from ..diff.roles.memberships import make_removal
 from ..diff.roles.retirements import find_owners
 from ..diff.scope import COMPLETE
-from .delegation import DATA_ACCESS, Delegation, list_restricted_grantees
+from .delegation import DANGEROUS_ATTRIBUTES, DATA_ACCESS, Delegation, list_restricted_grantees
 from .runners import RunnerFinder, name_superuser
 from .statements import create_as_admin, is_printable, list_roles, list_subjects, plan_for_others, select_changes
 
@@ -131,14 +131,17 @@ class Advisor:
     def loses_expiry(self, changes: Sequence[Change]) -> bool:
         """Return whether handing these changes over could create access whose expiry the admin login cannot enforce."""
         withheld = {role.name for role in self._find_withheld(changes)[0]}
-        grants = {(each.grantee.name, each.target.schema or "") for each in select(changes, model.Grant)}
+        grants: set[tuple[str, str, str]] = set()
+        for grant in select(changes, model.Grant):
+            grantee = PUBLIC if grant.grantee.oid == PUBLIC_OID else grant.grantee.name
+            grants.update((grantee, grant.target.schema or "", item.label) for item in grant.target.objects)
         members = {(each.member.name, each.group.name) for each in select(changes, model.AddMember)}
         for subject in self._expiring:
             if subject.kind == ROLE and subject.role in withheld:
                 return True
             if subject.kind == MEMBERSHIP and (subject.name in withheld or (subject.role, subject.name) in members):
                 return True
-            if subject.is_privilege and (subject.role, subject.schema) in grants:
+            if subject.is_privilege and (subject.role, subject.schema, subject.name) in grants:
                 return True
         return False
 
@@ -161,11 +164,7 @@ class Advisor:
                 if row.member in state.running_as and state.ref(row.group) in withheld:
                     changes.append(make_removal(row, state))
 
-        # Otherwise, a member that the plan removes would have its group's new access until the next apply.
-        raised = {
-            oid for oid in _list_raised(changes) if self._delegation.find_dangers(self._decision.after.ref(oid).name)
-        }
-        for row in self._list_leaving(state, raised):
+        for row in self._list_dangerous_paths(changes, state):
             removal = make_removal(row, state)
             planned_removals = select_changes(differences.members, [removal]) or [removal]
             changes = [*changes, *(each for each in planned_removals if each not in changes)]
@@ -191,16 +190,40 @@ class Advisor:
             return []
         return [step._replace(notes=notes) for step in (*steps, *planned)]
 
+    def list_waiting(self, changes: Sequence[Change], planned: Sequence[Change]) -> list[str]:
+        """Return the logins that lose access through these changes, and gain some only with the rest of the plan."""
+        selected = set(map(id, changes))
+        losing = set(map(_get_loser, changes))
+        gaining = {_get_gainer(change) for change in planned if id(change) not in selected}
+        before, after = Memberships(self._before), Memberships(self._decision.after)
+        waiting = []
+        for role in self._decision.after.roles.values():
+            if role.login and role.oid > 0 and role.oid != BOOTSTRAP_OID and role.oid not in self._before.running_as:
+                loses = losing & {PUBLIC_OID, *before.find_groups(role.oid)}
+                if loses and gaining & {PUBLIC_OID, *after.find_groups(role.oid)}:
+                    waiting.append(role.name)
+        return sorted(waiting)
+
+    def _list_dangerous_paths(self, changes: Sequence[Change], state: Snapshot) -> list[Membership]:
+        """Return the memberships that the plan removes, and that would pass on dangerous access after the changes."""
+
+        def is_dangerous(oid: int) -> bool:
+            return bool(self._delegation.find_all_dangers(self._decision.after.ref(oid).name))
+
+        memberships = Memberships(state)
+        joined = {oid for each in select(changes, model.AddMember) for oid in memberships.find_groups(each.group.oid)}
+        above = [row for row in self._list_removed(state) if row.member in joined and is_dangerous(row.group)]
+        return above + self._list_leaving(state, set(filter(is_dangerous, _list_raised(changes))))
+
     def _list_leaving(self, state: Snapshot, groups: Set[int]) -> list[Membership]:
         """Return the memberships that lead to any of these groups, and that the plan removes."""
+        memberships = Memberships(state)
+        return [row for row in self._list_removed(state) if not groups.isdisjoint(memberships.find_groups(row.group))]
+
+    def _list_removed(self, state: Snapshot) -> list[Membership]:
         remaining = {(row.group, row.member) for row in self._decision.after.memberships}
         removed = [row for row in state.memberships if (row.group, row.member) not in remaining]
-        memberships = Memberships(state)
-        return [
-            row
-            for row in removed
-            if row.member not in state.running_as and not groups.isdisjoint(memberships.find_groups(row.group))
-        ]
+        return [row for row in removed if row.member not in state.running_as]
 
     def _note_leaving(self, changes: Sequence[Change]) -> tuple[str, ...]:
         """Name the leaving members that share ordinary new access. Removing them early could cause an outage."""
@@ -214,12 +237,16 @@ class Advisor:
         return (f"Apply right afterward. Until then, members that the plan removes gain access too: {names}.",)
 
     def _find_withheld(self, changes: Sequence[Change]) -> tuple[set[RoleRef], tuple[str, ...]]:
-        """Return the roles that the changes make too dangerous for the admin login, and a note about the other ones.
+        """Return the roles that the changes make too dangerous for the admin login, and notes for the reviewer.
 
         If a role gains only ``DATA_ACCESS``, and exists already or has a password or an expiry, the admin login keeps
         it, because it may have to disable that role.
         """
+        # The plan keeps its leftovers, but these changes can remove some.
+        removals = [each for each in select(changes, model.RemoveMember) if not (each.option or each.replaced)]
+        removed = {(each.group.oid, each.member.oid, each.grantor and each.grantor.oid) for each in removals}
         after = self._decision.after
+        after = replace(after, memberships=tuple(row for row in after.memberships if row.key not in removed))
         desired = self._decision.desired
         raised = _list_raised(changes)
         created = {change.role for change in select(self._decision.differences.roles, model.CreateRole)}
@@ -241,8 +268,15 @@ class Advisor:
                 shared.append(f'"{role.name}" ({", ".join(sorted(dangers))})')
             else:
                 withheld.add(role.ref)
-        notes = (f'"{admin.name}" manages these roles, so it can use their access: {join_names(shared)}.',)
-        return withheld, notes if shared else ()
+        notes = []
+        if shared:
+            notes.append(f'"{admin.name}" manages these roles, so it can use their access: {join_names(shared)}.')
+        if withheld:
+            names = join_names(sorted(f'"{role.name}"' for role in withheld))
+            notes.append(
+                f'"{admin.name}" must not have the access of these roles, so it will not manage them: {names}.'
+            )
+        return withheld, tuple(notes)
 
     def _would_be_revoked(self, grant: MissingPrivilege) -> bool:
         """Return whether the manifest manages the object, so that the next run could revoke an undeclared grant."""
@@ -266,8 +300,31 @@ class Advisor:
 def _list_raised(changes: Sequence[Change]) -> set[int]:
     """Return the OIDs of the roles to which the changes can give dangerous access."""
     raised = {change.member.oid for change in select(changes, model.AddMember)}
-    raised.update(change.role.oid for change in changes if isinstance(change, (model.CreateRole, model.AlterRole)))
+    raised.update(change.role.oid for change in select(changes, model.CreateRole))
+    for change in select(changes, model.AlterRole):
+        if any(map(change.attributes.get, DANGEROUS_ATTRIBUTES)):
+            raised.add(change.role.oid)
     return raised | list_restricted_grantees(changes)
+
+
+def _get_loser(change: Change) -> int | None:
+    """Return the OID of the role from which a change can take access."""
+    if isinstance(change, model.Revoke):
+        return change.grantee.oid
+    if isinstance(change, model.RemoveMember):
+        return change.member.oid
+    if isinstance(change, (model.AlterOwner, model.AlterSchemaOwner)):
+        return change.before.oid
+    if isinstance(change, model.AlterRole) and not all(change.attributes.values()):
+        return change.role.oid
+    return change.role.oid if isinstance(change, model.DropRole) else None
+
+
+def _get_gainer(change: Change) -> int | None:
+    """Return the OID of the role to which a change grants a privilege or a membership."""
+    if isinstance(change, model.AddMember):
+        return change.member.oid
+    return change.grantee.oid if isinstance(change, model.Grant) else None
 
 
 def _get_authority(change: Change) -> RoleRef | None:

@@ -163,7 +163,7 @@ class NodeReader:
                 keys_are_valid = False
             elif key in lines_by_key:
                 message = f"duplicate key {show_value(key)} (lines {lines_by_key[key]} and {line})"
-                self._reject(join_key(path, key), message, "Remove one of them.")
+                self._reject(join_key(path, key), message, "Merge their values under one key.")
             else:
                 lines_by_key[key] = line
                 pairs.append((key_node, value_node))

@@ -65,9 +65,9 @@ def note_undeclared_roles(desired: DesiredState, state: Snapshot, recorded: Iter
 
     undeclared.sort(key=lambda role: (not role.superuser, role.name))
     labels = [quote_role(role.name) + (" (superuser)" if role.superuser else "") for role in undeclared]
-    message = (
-        f"undeclared roles: {join_names(labels, most=_MAX_NAMES)}. Add each to roles, retirements or ignore_roles."
-    )
+    # An entry with only the name would reset the attributes, including LOGIN.
+    advice = "Copy each role's entries from an export, retire it, or add it to ignore_roles."
+    message = f"undeclared roles: {join_names(labels, most=_MAX_NAMES)}. {advice}"
     return [Finding.info("roles_undeclared", message, roles=[role.name for role in undeclared])]
 
 

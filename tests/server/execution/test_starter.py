@@ -611,6 +611,7 @@ def test_new_service_is_reachable_through_pgbouncer(server: Cluster, runner: Run
 def test_assertions_find_what_the_reader_gets_from_public(db: Database, project: Project) -> None:
     project.follow_readme(3)
     project.follow_readme(4)
+    db.connect(dbname="shop").execute("CREATE EXTENSION pg_stat_statements")
     assert project.run_job("gitlab", "drift"), project.output
     owner = db.connect("etl", dbname="warehouse")
     owner.execute(
@@ -621,3 +622,17 @@ def test_assertions_find_what_the_reader_gets_from_public(db: Database, project:
     assert 'role "access_reader"' in project.output
     owner.execute("REVOKE EXECUTE ON FUNCTION imports.peek FROM PUBLIC")
     assert project.run_job("gitlab", "drift"), project.output
+
+
+@pytest.mark.slow(ci=False)
+def test_early_revocation_reaches_the_cluster_that_it_names(db: Database, project: Project) -> None:
+    project.follow_readme(3)
+    request = {"user": "carol-example", "group": "shop_editor", "duration": "2h", "reason": "INC-1"}
+    assert project.run_job("gitlab", "on-call", **request), project.output
+    is_member = "SELECT pg_has_role('carol', 'shop_editor', 'MEMBER')"
+    assert db.value(is_member)
+
+    project.edit("inventory.yml", "production.db.example.com", str(db.server.socket_directory))
+    project.admin["PGHOST"] = "/nonexistent"
+    project.follow_readme("Request on-call access")
+    assert not db.value(is_member)

@@ -117,11 +117,9 @@ class RunnerFinder:
             return None
         if self._service_admins:
             return self._service_admins[0]
-        if self._state.server.version >= 16:
-            # The grantor's ADMIN OPTION must be inherited (select_best_admin in acl.c).
-            return self._find_with_privileges_of(self._admins_by_group[group])
-        if self._creators:
+        if self._state.server.version < 16 and self._creators:
             return self._creators[0]
+        # The grantor's ADMIN OPTION must be inherited (select_best_admin in acl.c).
         return self._find_with_privileges_of(self._admins_by_group[group])
 
     def _find_for_alteration(self, role: int | None, attribute: str) -> int | None:

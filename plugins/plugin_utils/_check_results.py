@@ -47,7 +47,7 @@ _RESOLUTIONS = {
     "database_unplanned": 'Fix the errors after "could not be planned".',
     "database_missing": "Create the database, declare its database_owner, or delete its manifest.",
     "assertion_failed": "Remove the access that violates the assertion, or exempt it with allow or object.except.",
-    "roles_undeclared": "Copy the entries of each undeclared role from an export, retire it, or add it to ignore_roles.",
+    "roles_undeclared": "Copy each undeclared role's entries from an export, retire it, or add it to ignore_roles.",
     "access_undeclared": "Declare the undeclared access, or remove it as its hint says.",
     "databases_undeclared": "Give each undeclared database a manifest, or add it to exclude_databases.",
     "database_owner_differs": "Correct database_owner, or change the owner of the database.",

@@ -6,6 +6,7 @@
 
 from __future__ import annotations
 
+import re
 from pathlib import Path
 from typing import Any
 
@@ -248,9 +249,10 @@ def test_membership_in_a_dangerous_group_still_expires(db: Database, admin_login
     assert not db.reconcile({}, reconciliation_mode="expired_only", **admin).failed and not is_member(db, "app", "g")
 
 
-def test_sql_creates_no_superuser_that_should_expire(db: Database) -> None:
+@pytest.mark.parametrize("setup", ["SELECT", "CREATE ROLE dba SUPERUSER NOLOGIN"])
+def test_sql_creates_no_superuser_that_should_expire(db: Database, setup: str) -> None:
     admin = db.create_admin()
-    db.sql("GRANT CREATE ON DATABASE postgres TO adm")
+    db.sql("GRANT CREATE ON DATABASE postgres TO adm", setup)
     result = db.reconcile({"roles": [{"name": "dba", "login": True, "superuser": True, "until": SOON}]}, **admin)
     assert result.failed and not [sql for sql in list_suggested(result) if '"dba"' in sql]
 
@@ -400,3 +402,48 @@ def test_expiry_on_another_table_does_not_withhold_the_sql(db: Database) -> None
     paste(db, db.reconcile({**WILDCARD, "grants": grants}, **admin))
     assert db.query("SELECT has_table_privilege('app', unnest('{t,u}'::text[]), 'SELECT')") == [(True,), (False,)]
     assert db.reconcile({**WILDCARD, "grants": grants}, **admin).changed
+
+
+@pytest.mark.versions(min=16)
+def test_postponed_leftover_gains_no_dangerous_access(db: Database) -> None:
+    admin = db.create_admin()
+    db.sql("CREATE ROLE g; CREATE ROLE new ADMIN adm; CREATE ROLE eve LOGIN IN ROLE g")
+    roles = [
+        {"name": "g", "member_of": "pg_execute_server_program"},
+        {"name": "eve", "login": True, "member_of": "new"},
+    ]
+    result = db.reconcile({"roles": roles}, **admin)
+    paste(db, result)
+    assert is_member(db, "g", "pg_execute_server_program") and not is_member(db, "eve", "g")
+    assert re.search(r'^--.*"eve"', result.suggested_sql, re.M)
+
+
+@pytest.mark.versions(min=16)
+@pytest.mark.parametrize("obstacle", ["cluster", "database"])
+def test_rejected_apply_does_not_suggest_revoking_a_leftover_early(db: Database, obstacle: str) -> None:
+    admin = db.create_admin()
+    db.sql(
+        "SET ROLE adm; CREATE ROLE old; CREATE ROLE new; CREATE ROLE app LOGIN; RESET ROLE; GRANT old TO app",
+        "CREATE TABLE t (); CREATE TABLE u (); ALTER TABLE u OWNER TO adm; GRANT SELECT ON u TO old, new",
+    )
+    roles: list[dict[str, Any]] = [{"name": "old"}, {"name": "new"}]
+    if obstacle == "cluster":
+        roles += [{"name": "app", "login": True}, {"name": "bi", "member_of": "pg_read_all_data"}]
+        grants = [grant("app", "SELECT", "public", "u")]
+    else:
+        roles += [{"name": "app", "login": True, "member_of": "new"}]
+        grants = [grant("old", "SELECT", "public", "t")]
+    databases = {db.name: {"grants": grants}, "postgres": {}}
+    paste(db, db.reconcile({"roles": roles}, databases=databases, login_db="postgres", **admin))
+    db.connect("app").execute("TABLE u")
+
+
+@pytest.mark.versions(min=16)
+def test_grant_to_the_group_that_a_login_leaves_postpones_nothing(db: Database) -> None:
+    admin = db.create_admin()
+    db.sql(
+        "CREATE ROLE old ADMIN adm; CREATE ROLE app LOGIN IN ROLE old; CREATE TABLE t (); ALTER TABLE t OWNER TO adm"
+    )
+    manifest = {"roles": [{"name": "old"}], "grants": [grant("old", "INSERT", "public", "t")]}
+    paste(db, db.reconcile(manifest, check=True, **admin))
+    assert not is_member(db, "app", "old")

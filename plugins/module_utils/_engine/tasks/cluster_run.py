@@ -206,15 +206,20 @@ class ClusterRun:
             journal.scripts = [script for script in journal.scripts if script.database not in repeated]
             previews.update(self._read(db, store, creators[1:], partial(_preview_database, first, creation)))
         ordered = [previews[run] for run in runs if run in previews]
-
-        # The cluster part's suggested SQL can remove access that these grants replace.
-        grants = tuple(grant for each in ordered for grant in select(each.outcome.plan.changes, Grant))
-        has_advice = first.outcome.plan.leftovers or first.outcome.verdict.problems
-        if grants and has_advice and self._task.request.check_mode:
-            scripts = list(journal.scripts)
-            first = _preview(cluster, first.goal, db, store, first.options, replace(first.part, following=grants))
-            journal.scripts = scripts
+        first = self._complete_advice(db, store, first, ordered)
         return [first, *(each._replace(db=replace(each.db, journal=journal)) for each in ordered)]
+
+    def _complete_advice(self, db: Database, store: Store, first: _Preview, others: Sequence[_Preview]) -> _Preview:
+        """Preview the cluster part again if its suggested SQL may remove access that the databases' grants replace."""
+        grants = tuple(grant for each in others for grant in select(each.outcome.plan.changes, Grant))
+        if not (grants and (first.outcome.plan.leftovers or first.outcome.verdict.problems)):
+            return first
+        journal = self._task.journal
+        scripts = list(journal.scripts)
+        repeated = _preview(first.run, first.goal, db, store, first.options, replace(first.part, following=grants))
+        journal.scripts = scripts
+        # The databases were planned on top of the first preview.
+        return repeated._replace(part=first.part) if repeated.outcome.digest == first.outcome.digest else first
 
     def _reject(self, db: Database, store: Store, first: _Preview, creation: Sequence[CreateStore]) -> Failure:
         """Return the failure for the cluster part's errors, with the privileges that the databases lack."""
@@ -227,6 +232,8 @@ class ClusterRun:
             runs = self._select_readable(self.runs[1:])
             results = read_databases(self._task, db, store, runs, partial(_preview_database, first, creation))
             journal.scripts = scripts
+            previews = [result for result in results if not isinstance(result, Failure)]
+            errors = list(self._complete_advice(db, store, first, previews).outcome.verdict.errors or errors)
             for run, result in zip(runs, results):
                 if isinstance(result, Failure) and not is_local(result):
                     return result  # The suggested SQL must not bypass an assertion.

@@ -145,13 +145,20 @@ class Advisor:
                 return True
         return False
 
-    def hand_over(self, changes: Sequence[Change], differences: Differences, preceding: Sequence[Change]) -> list[Step]:
+    def hand_over(
+        self,
+        changes: Sequence[Change],
+        differences: Differences,
+        preceding: Sequence[Change],
+        planned: Sequence[Change],
+    ) -> list[Step]:
         """Return the steps with which someone else makes these changes.
 
         Args:
             changes: The result of ``select_changes``.
             differences: All differences of the plan.
             preceding: The changes of the cluster part, which may create roles too.
+            planned: All changes of the task that are known and not committed.
         """
         state = differences.before
         withheld, notes = self._find_withheld(changes)
@@ -168,7 +175,7 @@ class Advisor:
             removal = make_removal(row, state)
             planned_removals = select_changes(differences.members, [removal]) or [removal]
             changes = [*changes, *(each for each in planned_removals if each not in changes)]
-        notes += self._note_leaving(changes)
+        notes += self._note_leaving(changes) + self._note_waiting(changes, planned)
         roles = {each.owner for each in self._creations}.union(*map(list_roles, changes))
         steps = []
         first: list[Change] = []
@@ -185,17 +192,18 @@ class Advisor:
             Step(Stage.PLAN, (each.text,), name_superuser(state), in_transaction=False) for each in self._creations
         ]
         others = [change for change in changes if is_printable(change) and not isinstance(change, model.CreateRole)]
-        planned = plan_for_others([*first, *others], differences, Stage.PLAN)
-        if others and not planned:
+        handed = plan_for_others([*first, *others], differences, Stage.PLAN)
+        if others and not handed:
             return []
-        return [step._replace(notes=notes) for step in (*steps, *planned)]
+        return [step._replace(notes=notes) for step in (*steps, *handed)]
 
     def list_waiting(self, changes: Sequence[Change], planned: Sequence[Change]) -> list[str]:
         """Return the logins that lose access through these changes, and gain some only with the rest of the plan."""
         selected = set(map(id, changes))
         losing = set(map(_get_loser, changes))
         gaining = {_get_gainer(change) for change in planned if id(change) not in selected}
-        before, after = Memberships(self._before), Memberships(self._decision.after)
+        before = Memberships(self._before)
+        after = Memberships(_remove_memberships(self._decision.after, changes))
         waiting = []
         for role in self._decision.after.roles.values():
             if role.login and role.oid > 0 and role.oid != BOOTSTRAP_OID and role.oid not in self._before.running_as:
@@ -221,7 +229,9 @@ class Advisor:
         return [row for row in self._list_removed(state) if not groups.isdisjoint(memberships.find_groups(row.group))]
 
     def _list_removed(self, state: Snapshot) -> list[Membership]:
-        remaining = {(row.group, row.member) for row in self._decision.after.memberships}
+        """Return the memberships that the plan removes, or leaves as leftovers."""
+        after = _remove_memberships(self._decision.after, [each.change for each in self._decision.plan.leftovers])
+        remaining = {(row.group, row.member) for row in after.memberships}
         removed = [row for row in state.memberships if (row.group, row.member) not in remaining]
         return [row for row in removed if row.member not in state.running_as]
 
@@ -236,17 +246,20 @@ class Advisor:
         names = join_names(sorted({f'"{state.ref(row.member).name}"' for row in rows}))
         return (f"Apply right afterward. Until then, members that the plan removes gain access too: {names}.",)
 
+    def _note_waiting(self, changes: Sequence[Change], planned: Sequence[Change]) -> tuple[str, ...]:
+        waiting = [f'"{name}"' for name in self.list_waiting(changes, planned)]
+        if not waiting:
+            return ()
+        return (f"Until the plan is applied, these logins can lack access that they need: {join_names(waiting)}.",)
+
     def _find_withheld(self, changes: Sequence[Change]) -> tuple[set[RoleRef], tuple[str, ...]]:
         """Return the roles that the changes make too dangerous for the admin login, and notes for the reviewer.
 
         If a role gains only ``DATA_ACCESS``, and exists already or has a password or an expiry, the admin login keeps
         it, because it may have to disable that role.
         """
-        # The plan keeps its leftovers, but these changes can remove some.
-        removals = [each for each in select(changes, model.RemoveMember) if not (each.option or each.replaced)]
-        removed = {(each.group.oid, each.member.oid, each.grantor and each.grantor.oid) for each in removals}
-        after = self._decision.after
-        after = replace(after, memberships=tuple(row for row in after.memberships if row.key not in removed))
+        paths = [make_removal(row, self._before) for row in self._list_dangerous_paths(changes, self._before)]
+        after = _remove_memberships(self._decision.after, [*changes, *paths])
         desired = self._decision.desired
         raised = _list_raised(changes)
         created = {change.role for change in select(self._decision.differences.roles, model.CreateRole)}
@@ -302,9 +315,16 @@ def _list_raised(changes: Sequence[Change]) -> set[int]:
     raised = {change.member.oid for change in select(changes, model.AddMember)}
     raised.update(change.role.oid for change in select(changes, model.CreateRole))
     for change in select(changes, model.AlterRole):
-        if any(map(change.attributes.get, DANGEROUS_ATTRIBUTES)):
+        if any(map(change.attributes.get, (*DANGEROUS_ATTRIBUTES, "login"))):
             raised.add(change.role.oid)
     return raised | list_restricted_grantees(changes)
+
+
+def _remove_memberships(state: Snapshot, changes: Sequence[Change]) -> Snapshot:
+    """Return the snapshot without the memberships that the changes revoke. A plan's prediction keeps its leftovers."""
+    removals = [each for each in select(changes, model.RemoveMember) if not (each.option or each.replaced)]
+    removed = {(each.group.oid, each.member.oid, each.grantor and each.grantor.oid) for each in removals}
+    return replace(state, memberships=tuple(row for row in state.memberships if row.key not in removed))
 
 
 def _get_loser(change: Change) -> int | None:

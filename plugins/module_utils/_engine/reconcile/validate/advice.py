@@ -16,7 +16,7 @@ from ...catalog.cluster import query_built_in_grantees, query_restricted_grantee
 from ...catalog.databases import list_databases
 from ...catalog.hba_rules import read_hba_rules
 from ...common.driver import Connection
-from ...common.findings import FINGERPRINT_KEY_MISSING, INSUFFICIENT_PRIVILEGE, Finding, collect_steps, join_names
+from ...common.findings import FINGERPRINT_KEY_MISSING, INSUFFICIENT_PRIVILEGE, Finding, collect_steps
 from ...common.grouping import select
 from ...common.remedies import Stage
 from ...db.queries import read
@@ -95,7 +95,9 @@ def add_advice(
     # Revoking a leftover before the plan has granted its replacement would cause an outage.
     preceding = inspection.preceding.changes
     planned = [*preceding, *differences.changes, *(options.part.following if options.part else ())]
-    postponed = bool(changes and (problems or options.mode.is_check_mode) and advisor.list_waiting(changes, planned))
+    # An apply does not repeat the preview of a part without changes.
+    is_final = commits or (options.mode is Mode.PREVIEW and not (outcome.changed or problems))
+    postponed = bool(changes and not is_final and advisor.list_waiting(changes, planned))
     changes = [] if postponed else changes
 
     unresolved = [each for each in problems if each not in resolved and not each.remedy.steps]
@@ -105,10 +107,10 @@ def add_advice(
         reasons.update(dict.fromkeys(unresolved, _EXPIRY))
         hands_over = False
     changes = all_changes if hands_over else changes
-    steps = advisor.hand_over(changes, differences, preceding) if changes or hands_over else []
+    steps = advisor.hand_over(changes, differences, preceding, planned) if changes or hands_over else []
     if hands_over and steps:
         resolved.update(each for each in unresolved if each.code == INSUFFICIENT_PRIVILEGE)
-        notes = _list_notes(changes, guards, advisor.list_waiting(changes, planned))
+        notes = _list_notes(changes, guards)
         steps = [step._replace(notes=(*step.notes, *notes)) for step in steps]
     advisor.steps += steps
 
@@ -157,11 +159,8 @@ def _list_expiring(proposal: Proposal) -> set[Subject]:
     return planned | {each.subject for each in proposal.inspection.records.expiries if not each.revoked}
 
 
-def _list_notes(changes: Sequence[Change], guards: Sequence[Finding], waiting: Sequence[str]) -> list[str]:
+def _list_notes(changes: Sequence[Change], guards: Sequence[Finding]) -> list[str]:
     notes = list(dict.fromkeys(f"The plan stops at a guard: {guard.brief or guard.message}." for guard in guards))
-    if waiting:
-        names = join_names([f'"{name}"' for name in waiting])
-        notes.append(f"Apply right afterward. Until then, these logins can lack access that they need: {names}.")
     if any(grant.target.schema and not grant.target.extension for grant in select(changes, Grant)):
         notes.append(_NEW_OWNER)
     if {each.role for each in select(changes, DropOwned)} - {each.role for each in select(changes, ReassignOwned)}:

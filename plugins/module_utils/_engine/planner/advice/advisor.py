@@ -17,11 +17,13 @@ from functools import cached_property
 
 from ...common.findings import Finding, join_names
 from ...common.grouping import select
-from ...common.privileges import BOOTSTRAP_OID, PUBLIC, PUBLIC_OID
+from ...common.privileges import BOOTSTRAP_OID, PUBLIC_OID
 from ...common.remedies import MissingMembership, MissingPrivilege, MissingSelfGrant, Prerequisite, Stage, Step
 from ...model import changes as model
+from ...model.change_kinds.privileges import name_grantee
 from ...model.changes import Change
 from ...model.memberships import Memberships
+from ...model.prediction.memberships import get_row_key
 from ...model.prediction.predict import predict
 from ...model.records import MEMBERSHIP, ROLE, Subject
 from ...model.snapshot import Membership, RoleRef, Snapshot
@@ -133,7 +135,7 @@ class Advisor:
         withheld = {role.name for role in self._find_withheld(changes)[0]}
         grants: set[tuple[str, str, str]] = set()
         for grant in select(changes, model.Grant):
-            grantee = PUBLIC if grant.grantee.oid == PUBLIC_OID else grant.grantee.name
+            grantee = name_grantee(grant.grantee)
             grants.update((grantee, grant.target.schema or "", item.label) for item in grant.target.objects)
         members = {(each.member.name, each.group.name) for each in select(changes, model.AddMember)}
         for subject in self._expiring:
@@ -322,8 +324,7 @@ def _list_raised(changes: Sequence[Change]) -> set[int]:
 
 def _remove_memberships(state: Snapshot, changes: Sequence[Change]) -> Snapshot:
     """Return the snapshot without the memberships that the changes revoke. A plan's prediction keeps its leftovers."""
-    removals = [each for each in select(changes, model.RemoveMember) if not (each.option or each.replaced)]
-    removed = {(each.group.oid, each.member.oid, each.grantor and each.grantor.oid) for each in removals}
+    removed = {get_row_key(each) for each in select(changes, model.RemoveMember) if not (each.option or each.replaced)}
     return replace(state, memberships=tuple(row for row in state.memberships if row.key not in removed))
 
 

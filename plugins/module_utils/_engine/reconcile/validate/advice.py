@@ -92,11 +92,11 @@ def add_advice(
     leftovers = [change for change, reason in final.plan.leftovers if not advisor.can_remove(reason)]
     removals = [change for change in differences.changes if removes_undeclared(change) or change.compensating]
     changes = select_changes(removals, leftovers)
-    # Revoking a leftover before the plan has granted its replacement would cause an outage.
     preceding = inspection.preceding.changes
     planned = [*preceding, *differences.changes, *(options.part.following if options.part else ())]
     # An apply does not repeat the preview of a part without changes.
     is_final = commits or (options.mode is Mode.PREVIEW and not (outcome.changed or problems))
+    # Revoking a leftover before the plan has granted its replacement would cause an outage.
     postponed = bool(changes and not is_final and advisor.list_waiting(changes, planned))
     changes = [] if postponed else changes
 

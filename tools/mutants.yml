@@ -1673,7 +1673,7 @@ analysis/impact/routine_objects.py:
     in: omit_routine_objects
     replace: change.transferred
     with: "False"
-    tests: tests/server/checks/test_routine_objects.py::test_approval_does_not_cover_a_new_table_for_the_heir
+    tests: tests/server/checks/test_routine_objects.py::test_approval_does_not_cover_a_new_table_for_the_new_owner
   - fault: A new partition makes an approval stale
     in: omit_routine_objects
     replace: remaining &= ~default.roles

@@ -217,7 +217,7 @@ class DatabaseBuilder:
             words = [
                 word
                 for word in ("LOGIN", "NOINHERIT", "CREATEDB", "CREATEROLE", "BYPASSRLS", "REPLICATION", "CONNECTION LIMIT 3",
-                             "VALID UNTIL '2040-01-02 03:04:05.678901+02'")
+                             "VALID UNTIL '2090-01-02 03:04:05.678901+02'")
                 if _maybe(self.draw, 6)
             ]  # fmt: skip
             if _maybe(self.draw, 20):
@@ -602,7 +602,7 @@ class ManifestWriter:
         else:
             for attribute, value in (("login", True), ("login", False), ("inherit", False), ("createdb", True),
                                      ("createrole", True), ("connection_limit", 0), ("superuser", False),
-                                     ("password_valid_until", "2040-01-02 03:04:05.678901+02:00"),
+                                     ("password_valid_until", "2090-01-02 03:04:05.678901+02:00"),
                                      ("comment", "a \\ 'b'"), ("comment", "")):  # fmt: skip
                 if _maybe(self.draw, 7):
                     role[attribute] = value

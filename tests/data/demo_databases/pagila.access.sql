@@ -10,7 +10,7 @@ CREATE ROLE pagila_readonly;
 CREATE ROLE pagila_readwrite;
 CREATE ROLE pagila_reporting;
 CREATE ROLE pagila_app LOGIN PASSWORD 'not a real one' CONNECTION LIMIT 40;
-CREATE ROLE maria LOGIN VALID UNTIL '2027-01-31 23:59:59+01';
+CREATE ROLE maria LOGIN VALID UNTIL '2097-01-31 23:59:59+01';
 CREATE ROLE etl LOGIN CREATEDB;
 ALTER ROLE maria SET search_path = reporting, public;
 ALTER ROLE maria SET statement_timeout = '5min';

@@ -82,7 +82,7 @@ def test_approval_covers_only_the_losses_that_were_shown(shop: Database) -> None
 
 
 def test_revoking_connect_from_public_is_guarded(db: Database) -> None:
-    """A connected exporter and a login that keeps its privileges would be unable to reconnect (fault B1)."""
+    """A connected exporter and a login that keeps its privileges would be unable to reconnect."""
     db.sql(
         "CREATE ROLE exporter LOGIN IN ROLE pg_monitor; CREATE ROLE etl LOGIN; CREATE ROLE idle LOGIN; CREATE SCHEMA s"
     )
@@ -111,7 +111,7 @@ def test_revoking_connect_from_public_is_guarded(db: Database) -> None:
 
 
 def test_pooler_keeps_its_function(db: Database) -> None:
-    """An operator's pooler looks up passwords with a function that no manifest mentions (fault B4)."""
+    """An operator's pooler looks up passwords with a function that no manifest mentions."""
     db.sql(
         "CREATE ROLE pooler LOGIN; CREATE TABLE public.t (a int)",
         "CREATE FUNCTION public.find_user(name text) RETURNS text LANGUAGE sql SECURITY DEFINER"
@@ -127,7 +127,7 @@ def test_pooler_keeps_its_function(db: Database) -> None:
 
 
 def test_grants_for_pgaudit_are_kept(shop: Database) -> None:
-    """The privileges of the role in pgaudit.role determine what is logged (fault B4)."""
+    """The privileges of the role in pgaudit.role determine what is logged."""
     shop.sql("CREATE ROLE auditor; GRANT DELETE ON s.t TO auditor; GRANT USAGE ON SCHEMA s TO auditor")
     shop.sql(f"ALTER DATABASE {shop.name} SET pgaudit.role = 'auditor'")
     result = shop.converge(MANIFEST, approve=True)
@@ -140,7 +140,7 @@ def test_grants_for_pgaudit_are_kept(shop: Database) -> None:
 
 @pytest.mark.versions(max=15)
 def test_membership_that_changes_the_authentication_method_is_guarded(db: Database) -> None:
-    """Amazon RDS accepts only token authentication from direct and indirect members of rds_iam (fault B3)."""
+    """Amazon RDS accepts only token authentication from direct and indirect members of rds_iam."""
     db.sql("CREATE ROLE rds_iam; CREATE ROLE ann LOGIN; CREATE ROLE master LOGIN CREATEROLE; CREATE ROLE staff")
 
     def declare(*members: str) -> str:
@@ -166,7 +166,7 @@ def test_pg_hba_conf_is_read(db: Database) -> None:
 
 
 def test_hidden_admin_option_is_removed(db: Database) -> None:
-    """ADMIN OPTION alone would let joe add himself to a group that is declared to have no members (fault A10)."""
+    """ADMIN OPTION alone would let joe add himself to a group that is declared to have no members."""
     db.sql("CREATE ROLE team; CREATE ROLE joe LOGIN")
     db.sql(f"GRANT team TO joe WITH {'ADMIN TRUE, INHERIT FALSE, SET FALSE' if db.version >= 16 else 'ADMIN OPTION'}")
     manifest = "roles: [{name: team}, {name: joe, login: true}]\nmemberships: [{role: team, members: []}]"

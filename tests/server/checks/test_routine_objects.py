@@ -73,12 +73,14 @@ def test_only_a_retirement_survives_a_widened_group(db: Database, options: dict[
 
 
 @pytest.mark.parametrize(
-    "setup", ["ALTER DEFAULT PRIVILEGES FOR ROLE leaver GRANT ALL ON TABLES TO PUBLIC", "GRANT leaver TO heir"]
+    "setup", ["ALTER DEFAULT PRIVILEGES FOR ROLE leaver GRANT ALL ON TABLES TO PUBLIC", "GRANT leaver TO new_owner"]
 )
-def test_approval_does_not_cover_a_new_table_for_the_heir(db: Database, setup: str) -> None:
-    db.sql("CREATE ROLE heir; CREATE ROLE leaver; CREATE SCHEMA scratch AUTHORIZATION leaver CREATE TABLE notes ()")
+def test_approval_does_not_cover_a_new_table_for_the_new_owner(db: Database, setup: str) -> None:
+    db.sql(
+        "CREATE ROLE new_owner; CREATE ROLE leaver; CREATE SCHEMA scratch AUTHORIZATION leaver CREATE TABLE notes ()"
+    )
     db.sql(setup)
-    manifest = "retirements: [{role: leaver, reassign_owned_to: heir}]"
+    manifest = "retirements: [{role: leaver, reassign_owned_to: new_owner}]"
     digest = db.reconcile(manifest, check=True).plan_digest
     db.sql("SET ROLE leaver; CREATE TABLE scratch.door (); RESET ROLE")
     assert db.reconcile(manifest, plan=digest).error_code == "not_approved"

@@ -33,7 +33,7 @@ grants: [{role: billing_app, privileges: SELECT, object: {type: table, schema: p
 """
 CLUSTER = """
 roles:
-  - {name: heir, external: true}
+  - {name: new_owner, external: true}
   - {name: readers}
   - {name: fixer, temporary_access: {eligible: dana, max_duration: 8h}}
   - {name: bob, login: true}
@@ -42,7 +42,7 @@ roles:
 memberships:
   - {role: billing_owner, members: master}
   - {role: readers, members: [{name: eve, admin: true}]}
-retirements: [{role: leaver, reassign_owned_to: heir}]
+retirements: [{role: leaver, reassign_owned_to: new_owner}]
 """
 ON_CALL = "roles: [{name: dana, login: true}, {name: fixer, temporary_access: {eligible: dana, max_duration: 8h}}]"
 REQUEST: dict[str, Any] = {"group": "fixer", "member": "dana", "duration": "1h", "reason": "outage"}
@@ -70,11 +70,12 @@ def list_groups(db: Database, member: str) -> set[str]:
 @each_behavior
 def test_everyday_jobs(service: Service, imitation: Imitation, tmp_path: Path) -> None:
     db = service(imitation)
-    as_master(db, "CREATE ROLE readers; CREATE ROLE heir; GRANT CREATE ON SCHEMA public TO heir")
+    as_master(db, "CREATE ROLE readers; CREATE ROLE new_owner; GRANT CREATE ON SCHEMA public TO new_owner")
     as_master(db, ";".join(f"CREATE ROLE {name} LOGIN" for name in ("bob", "eve", "leaver", "reviewer")))
     as_master(
         db,
-        "GRANT readers TO bob, eve, leaver; GRANT heir TO master" + " WITH INHERIT TRUE, SET TRUE" * (db.version >= 16),
+        "GRANT readers TO bob, eve, leaver; GRANT new_owner TO master"
+        + " WITH INHERIT TRUE, SET TRUE" * (db.version >= 16),
     )
     db.sql("CREATE TABLE notes (); ALTER TABLE notes OWNER TO leaver")
     if db.version >= 16:
@@ -228,9 +229,9 @@ def test_iam_login_is_created_unless_it_locks_out_its_creator(service: Service, 
 @since_16
 def test_transient_membership_is_never_committed(service: Service) -> None:
     db = service(RDS)
-    db.sql("CREATE ROLE leaver; CREATE ROLE heir ROLE master; CREATE TABLE t (); ALTER TABLE t OWNER TO leaver")
+    db.sql("CREATE ROLE leaver; CREATE ROLE new_owner ROLE master; CREATE TABLE t (); ALTER TABLE t OWNER TO leaver")
     db.sql("ALTER ROLE master SET imitation.ignore = 'REVOKE'")
-    manifest = "retirements: [{role: leaver, reassign_owned_to: heir}]"
+    manifest = "retirements: [{role: leaver, reassign_owned_to: new_owner}]"
     db.fails(manifest, "not_converged", check_too=False, login_user="master", databases={"postgres": {}})
 
 

@@ -93,14 +93,17 @@ def test_sql_bypasses_no_assertion_or_expiry(db: Database, more: dict[str, Any])
 
 
 def test_retirement_keeps_what_the_role_creates_before_the_paste(db: Database) -> None:
-    db.sql("CREATE ROLE leaver LOGIN; CREATE ROLE heir; CREATE TABLE t (); GRANT SELECT ON t TO leaver")
-    options = {**db.create_admin("leaver", "heir"), "databases": {"postgres": {}}, "login_db": "postgres"}
+    db.sql("CREATE ROLE leaver LOGIN; CREATE ROLE new_owner; CREATE TABLE t (); GRANT SELECT ON t TO leaver")
+    options = {**db.create_admin("leaver", "new_owner"), "databases": {"postgres": {}}, "login_db": "postgres"}
     process = db.connect("leaver").info.backend_pid
-    result = db.reconcile("retirements: [{role: leaver, reassign_owned_to: heir, terminate_sessions: true}]", **options)
+    result = db.reconcile(
+        "retirements: [{role: leaver, reassign_owned_to: new_owner, terminate_sessions: true}]", **options
+    )
     db.sql("CREATE TABLE late (); ALTER TABLE late OWNER TO leaver")
     paste(db, result)
     assert (
-        db.value("SELECT tableowner FROM pg_tables WHERE tablename = 'late'") == "heir" and "leaver" not in db.roles()
+        db.value("SELECT tableowner FROM pg_tables WHERE tablename = 'late'") == "new_owner"
+        and "leaver" not in db.roles()
     )
     assert f"[{process}] leaver@{db.name} FATAL" in db.server.log
 

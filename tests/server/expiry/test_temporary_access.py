@@ -532,7 +532,7 @@ def test_run_with_several_databases_lists_retained_objects(shop: Database) -> No
 
 def test_grant_and_revocation_ignore_expired_entries(shop: Database) -> None:
     """Each of the two tasks changes one membership, even if other access has expired."""
-    line = "  - {role: bob, privileges: SELECT, object: {type: table, schema: shop, name: orders}, until: '2030-01-01'}"
+    line = "  - {role: bob, privileges: SELECT, object: {type: table, schema: shop, name: orders}, until: '2090-01-01'}"
     assert not reconcile(shop, MANIFEST + line).failed
     shop.sql("UPDATE role_reconcile.entry_expiry SET until = now()")
     assert len(grant(shop).sql) == 1

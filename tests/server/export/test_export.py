@@ -31,7 +31,7 @@ def get_roles(result: Result) -> dict[str, Any]:
 def test_roles_are_exported_with_their_differences_from_the_defaults(db: Database, tmp_path: Path) -> None:
     db.sql(
         "CREATE ROLE plain",
-        "CREATE ROLE app LOGIN CREATEDB NOINHERIT CONNECTION LIMIT 0 VALID UNTIL '2031-02-03 04:05:06.7+02'",
+        "CREATE ROLE app LOGIN CREATEDB NOINHERIT CONNECTION LIMIT 0 VALID UNTIL '2091-02-03 04:05:06.7+02'",
         "COMMENT ON ROLE app IS 'Order service: it''s \"live\"'",
         "ALTER ROLE app SET search_path = \"$user\", 'A b', public",
         "ALTER ROLE app SET work_mem = '8MB'; ALTER ROLE app SET password_encryption = 'md5'",
@@ -44,7 +44,7 @@ def test_roles_are_exported_with_their_differences_from_the_defaults(db: Databas
         "createdb": True,
         "inherit": False,
         "connection_limit": 0,
-        "password_valid_until": "2031-02-03T02:05:06.700000Z",
+        "password_valid_until": "2091-02-03T02:05:06.700000Z",
         "config": {"password_encryption": "md5", "search_path": '"$user", "A b", public', "work_mem": "8MB"},
     }
     assert get_roles(result).keys() == {"plain", "app"}

@@ -58,7 +58,7 @@ FITTING: dict[str, Any] = {
     "schemas": [{"name": "inv", "owner": "app_owner", "profiles": ["editor"]}, {"name": "new"}],
     "roles": [
         {"name": "app_owner", "comment": "Owns things"},
-        {"name": "app", "login": True, "connection_limit": 5, "password_valid_until": "2037-01-31T23:59:59Z", "config": {"work_mem": "8MB"}},
+        {"name": "app", "login": True, "connection_limit": 5, "password_valid_until": "2097-01-31T23:59:59Z", "config": {"work_mem": "8MB"}},
         {"name": "legacy", "external": True, "privilege_reconciliation": "additive"},
         {"name": "fresh", "password": "Pa55-word-of-fresh", "createdb": True, "member_of": ["app_owner"]},
     ],

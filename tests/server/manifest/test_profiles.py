@@ -42,7 +42,7 @@ def test_new_schemas_and_their_profiles_need_one_run(db: Database) -> None:
     manifest = """
         profiles: {rw: {grants: [{privileges: SELECT, object: {type: table, name: "*"}}]}}
         schemas: [{name: s, owner: o, profiles: rw}, {name: t, owner: p, profiles: rw}]
-        roles: [{name: o}, {name: p, comment: new}, {name: u, login: true, password_valid_until: "2031-01-01T00:00:00Z"}]
+        roles: [{name: o}, {name: p, comment: new}, {name: u, login: true, password_valid_until: "2091-01-01T00:00:00Z"}]
         memberships: [{role: s_rw, members: [{name: u, admin: true}, t_rw]}]
         grants: [{role: u, privileges: ALL, object: {type: database}}]
         default_privileges: [{owner: u, grant: [{role: PUBLIC, privileges: EXECUTE, on_type: function, state: absent}]}]

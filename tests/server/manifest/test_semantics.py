@@ -413,8 +413,8 @@ def test_entries_without_effect_are_counted(db: Database) -> None:
 def test_invalid_expiries_are_refused(db: Database) -> None:
     line = "grants: [{role: web, privileges: CONNECT, object: {type: database}, until: %s}]"
     db.fails(line % "4h", "manifest_invalid", "grants[0].until", "2026-12-22T18:00+01:00")
-    db.fails(line % "'2027-01-31', exclusive: true", "manifest_invalid", "exclusive", "cannot be combined with until")
-    member = "memberships: [{role: editor, members: {name: web, inherit: false, until: '2027-01-31'}}]"
+    db.fails(line % "'2097-01-31', exclusive: true", "manifest_invalid", "exclusive", "cannot be combined with until")
+    member = "memberships: [{role: editor, members: {name: web, inherit: false, until: '2097-01-31'}}]"
     db.fails(member, "manifest_invalid", "inherit", "cannot be false with until")
 
 
@@ -541,10 +541,10 @@ grants:
 
 def test_expiries_of_deleted_entries_block_nothing(db: Database) -> None:
     db.sql("CREATE SCHEMA s; CREATE TABLE s.t (id int); CREATE ROLE g; CREATE ROLE a LOGIN")
-    line = "  - {role: a, privileges: %s, object: {type: table, schema: s, name: t}, until: '2030-01-01'}"
+    line = "  - {role: a, privileges: %s, object: {type: table, schema: s, name: t}, until: '2090-01-01'}"
     assert not db.reconcile("grants:\n" + line % "[SELECT, UPDATE]").failed
     # One of the privileges no longer expires.
-    assert not db.reconcile("grants:\n" + (line % "SELECT").replace(", until: '2030-01-01'", "")).failed
+    assert not db.reconcile("grants:\n" + (line % "SELECT").replace(", until: '2090-01-01'", "")).failed
     pass_expiries(db)
     session = db.connect("a")
     result = db.reconcile("roles: [{name: x}]", check=True)
@@ -566,8 +566,8 @@ def test_deleted_entry_with_patterns_still_expires(db: Database, ignored: str) -
 {ignored}
 schemas: [{{name: "s*"}}]
 grants:
-  - {{role: a, privileges: SELECT, object: {{type: table, schema: "s*", name: t}}, until: "2030-01-01"}}
-  - {{role: a, privileges: CREATE, object: {{type: database, name: {other}}}, until: "2030-01-01"}}
+  - {{role: a, privileges: SELECT, object: {{type: table, schema: "s*", name: t}}, until: "2090-01-01"}}
+  - {{role: a, privileges: CREATE, object: {{type: database, name: {other}}}, until: "2090-01-01"}}
   - {{role: a, privileges: TRUNCATE, object: {{type: table, schema: "s*", name: t}}}}
   - {{role: b, privileges: SELECT, object: {{type: table, schema: s1, name: t}}}}
 """
@@ -587,7 +587,7 @@ grants:
 @pytest.mark.versions(min=16)
 def test_expiry_that_the_login_cannot_enforce_stays_recorded(db: Database) -> None:
     db.sql("CREATE ROLE g; CREATE ROLE a LOGIN; CREATE ROLE x")
-    assert not db.reconcile("memberships: [{role: g, members: [{name: a, until: '2030-01-01'}]}]").failed
+    assert not db.reconcile("memberships: [{role: g, members: [{name: a, until: '2090-01-01'}]}]").failed
     pass_expiries(db)
     admin = db.create_admin("a", "x")
     db.state.execute("GRANT USAGE ON SCHEMA role_reconcile TO adm")
@@ -608,7 +608,7 @@ def test_expired_role_regains_nothing(db: Database, between: bool) -> None:
     """With ``between``, another run enforces the expiry before the entry is deleted."""
     member = "memberships: [{role: g, members: [a]}]"
     line = "roles: [{name: g}, {name: a, login: true, until: '%s'}]\n" + member
-    assert not db.reconcile(line % "2030-01-01").failed
+    assert not db.reconcile(line % "2090-01-01").failed
     pass_expiries(db)
     if between:
         moment = "2020-01-01"
@@ -618,7 +618,7 @@ def test_expired_role_regains_nothing(db: Database, between: bool) -> None:
 
 
 def test_role_whose_entry_was_deleted_can_be_retired(db: Database) -> None:
-    assert not db.reconcile("roles: [{name: a, login: true, until: '2030-01-01'}]").failed
+    assert not db.reconcile("roles: [{name: a, login: true, until: '2090-01-01'}]").failed
     pass_expiries(db)
     for _run in range(2):
         assert not db.reconcile("retirements: [{role: a, drop_owned: true}]").failed
@@ -627,7 +627,7 @@ def test_role_whose_entry_was_deleted_can_be_retired(db: Database) -> None:
 
 def test_expiry_record_follows_the_role_rather_than_its_name(db: Database) -> None:
     db.sql("CREATE ROLE g; CREATE ROLE a LOGIN; CREATE ROLE b LOGIN")
-    members = "[{name: a, until: '2030-01-01'}, {name: b, until: '2030-01-01'}]"
+    members = "[{name: a, until: '2090-01-01'}, {name: b, until: '2090-01-01'}]"
     assert not db.reconcile(f"memberships: [{{role: g, members: {members}}}]").failed
     db.sql("ALTER ROLE a RENAME TO c; DROP ROLE b; CREATE ROLE b LOGIN; GRANT g TO b")
     pass_expiries(db)

@@ -113,9 +113,9 @@ def test_temporary_membership_needs_attention_whenever_it_is_prolonged(db: Datab
 
 
 def test_new_role_that_takes_over_existing_objects_needs_attention(db: Database) -> None:
-    roles = [{"name": "heir"}, {**ANN, "member_of": "heir"}]
-    plan = db.reconcile({"roles": roles, "schemas": [{"name": "s", "owner": "heir"}]}, check=True)
-    assert sorted(list_exposed(plan)) == [["ann"], ["ann", "heir"]]
+    roles = [{"name": "new_owner"}, {**ANN, "member_of": "new_owner"}]
+    plan = db.reconcile({"roles": roles, "schemas": [{"name": "s", "owner": "new_owner"}]}, check=True)
+    assert sorted(list_exposed(plan)) == [["ann"], ["ann", "new_owner"]]
 
 
 @pytest.mark.each_version

@@ -261,7 +261,7 @@ def test_undo_restores_global_and_schema_default_privileges(table: Database, out
 
 def test_undo_restores_attributes_settings_and_comments(db: Database, output: OutputFiles) -> None:
     db.sql(
-        "CREATE ROLE a LOGIN CREATEDB NOINHERIT CONNECTION LIMIT 3 VALID UNTIL '2031-02-03 04:05:06.789+02'",
+        "CREATE ROLE a LOGIN CREATEDB NOINHERIT CONNECTION LIMIT 3 VALID UNTIL '2091-02-03 04:05:06.789+02'",
         "ALTER ROLE a SET search_path = \"A b\", \"$user\", public", "ALTER ROLE a SET work_mem = '4MB'",
         "ALTER ROLE a SET my.own = 'it''s'", "ALTER ROLE a SET DateStyle = 'German, DMY'",
         "COMMENT ON ROLE a IS E'two\\nlines \\\\ and ''quotes'''",
@@ -274,7 +274,7 @@ def test_undo_restores_attributes_settings_and_comments(db: Database, output: Ou
                 "name": "b",
                 "comment": "new",
                 "config": {},
-                "password_valid_until": "2031-01-01T00:00:00Z",
+                "password_valid_until": "2091-01-01T00:00:00Z",
                 "superuser": True,
             },
         ]

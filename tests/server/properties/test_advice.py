@@ -39,7 +39,7 @@ def create_cluster(db: Database, random: Random) -> None:
         # A new member of rds_iam would lock out its creator, which no SQL resolves.
         group = random.choice(GROUPS[:-1] if owner == "o1" else GROUPS)
         db.sql(f"CREATE ROLE {owner} IN ROLE {group}")
-    for name in ("team", "ann", "leaver", "heir"):
+    for name in ("team", "ann", "leaver", "new_owner"):
         db.sql(f"SET ROLE {random.choice(['adm', 'NONE'])}; CREATE ROLE {name}; RESET ROLE")
     db.sql(f"GRANT team TO {random.choice(['ann', 'leaver'])}; GRANT {random.choice(GROUPS[:-1])} TO leaver")
     for name in (db.name, "other's db"):
@@ -60,15 +60,15 @@ def test_one_paste_leads_to_a_passing_run(db: Database, seed: int) -> None:
     manifest: dict[str, Any] = {
         "roles": [
             {"name": "team"},
-            {"name": "heir"},
+            {"name": "new_owner"},
             *({"name": name, **random.choice(EXTRAS)} for name in ("ann", "app")),
         ],
         "memberships": [{"role": "team", "members": random.choice(["ann", "app"])}],
-        "retirements": random.choice([[], [{"role": "leaver", "reassign_owned_to": "heir"}]]),
+        "retirements": random.choice([[], [{"role": "leaver", "reassign_owned_to": "new_owner"}]]),
     }
     databases = {}
     for name in (db.name, "other's db"):
-        schema = random.choice([{}, {}, {"owner": "heir", "enforce_owner": True}])
+        schema = random.choice([{}, {}, {"owner": "new_owner", "enforce_owner": True}])
         schemas = [{"name": "s", **schema}, {"name": "fresh", "owner": random.choice(OWNERS)}]
         databases[name] = {
             "schemas": schemas,

@@ -129,7 +129,7 @@ class Disturber(threading.Thread):
             [
                 [f"ALTER ROLE {role} CONNECTION LIMIT {limit}"],
                 [f"ALTER ROLE {role} {pick(('CREATEDB', 'NOINHERIT', 'BYPASSRLS', 'CREATEROLE'))}"],
-                [f"ALTER ROLE {role} VALID UNTIL '2031-01-01'", f"COMMENT ON ROLE {role} IS 'by hand {limit}'"],
+                [f"ALTER ROLE {role} VALID UNTIL '2091-01-01'", f"COMMENT ON ROLE {role} IS 'by hand {limit}'"],
                 [f"ALTER ROLE {pick(('load_app', 'load_report'))} PASSWORD 'by hand {limit}'"],
                 [f"ALTER ROLE load_report SET work_mem = '{16 + limit}MB'"],
                 ["GRANT load_writers TO load_report"],

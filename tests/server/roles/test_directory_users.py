@@ -129,7 +129,7 @@ def test_application_mistaken_for_a_directory_user_keeps_its_login(db: Database)
 
 def test_earlier_login_expiry_does_not_disable_a_directory_user(db: Database) -> None:
     """The user was a contractor for a few months and has since been added to the directory."""
-    contract = "roles: [{name: alice, login: true, until: '2030-01-01', reason: A project}]"
+    contract = "roles: [{name: alice, login: true, until: '2090-01-01', reason: A project}]"
     assert not db.reconcile(contract).failed
     pass_expiries(db)
     assert not db.reconcile(build_manifest("alice"), approve=True).failed

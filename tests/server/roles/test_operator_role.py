@@ -44,13 +44,13 @@ def test_documented_example_works(db: Database) -> None:
         "name": "test_role",
         "comment": "A test role",
         "createdb": True,
-        "password_valid_until": "2036-12-31T23:59:59Z",
+        "password_valid_until": "2096-12-31T23:59:59Z",
         "password": "securepassword",
     }
     db.converge({"roles": [role]}, **KEY)
     assert db.logs_in("test_role", "securepassword")
     assert db.attribute("test_role", "rolcreatedb") is True
-    assert db.value("SELECT rolvaliduntil = '2036-12-31 23:59:59+00' FROM pg_roles WHERE rolname = 'test_role'")
+    assert db.value("SELECT rolvaliduntil = '2096-12-31 23:59:59+00' FROM pg_roles WHERE rolname = 'test_role'")
     assert db.value("SELECT shobj_description('test_role'::regrole, 'pg_authid')") == "A test role"
     assert db.converge({"roles": [{**role, "password_valid_until": "infinity"}]}, **KEY).sql == [
         "ALTER ROLE \"test_role\" VALID UNTIL 'infinity'"

@@ -61,7 +61,7 @@ def test_infinity_removes_an_expiry(db: Database, want: str, have: str | None) -
 
 @pytest.mark.parametrize(
     "value",
-    ["2030-01-31T23:59:59+01:00", "2030-01-31T22:59:59Z", "2030-01-31 22:59:59.000001+00", "2030-01-31T17:59:59-05"],
+    ["2090-01-31T23:59:59+01:00", "2090-01-31T22:59:59Z", "2090-01-31 22:59:59.000001+00", "2090-01-31T17:59:59-05"],
 )
 def test_expiry_does_not_depend_on_the_sessions_time_zone(db: Database, value: str) -> None:
     db.sql(
@@ -71,7 +71,7 @@ def test_expiry_does_not_depend_on_the_sessions_time_zone(db: Database, value: s
     result = db.converge({"roles": [{"name": "r", "password_valid_until": value}]}, login_user="ex")
     assert result.changed
     assert db.value("SELECT rolvaliduntil = %s::timestamptz FROM pg_roles WHERE rolname = 'r'", value) is True
-    result = db.converge({"roles": [{"name": "r", "password_valid_until": "2031-01-01T00:00:00Z"}]}, login_user="ex")
+    result = db.converge({"roles": [{"name": "r", "password_valid_until": "2091-01-01T00:00:00Z"}]}, login_user="ex")
     assert len(result.sql) == 1
 
 

@@ -31,7 +31,7 @@ _TEXTS = (
       - {name: [Odd Schema, "tenant_*"], profiles: editor}
     roles:
       - {name: app_owner, comment: Owns things, password_valid_until: infinity, connection_limit: 5}
-      - {name: app, login: true, connection_limit: -1, password_valid_until: "2027-01-31T23:59:59+01:00"}
+      - {name: app, login: true, connection_limit: -1, password_valid_until: "2097-01-31T23:59:59+01:00"}
       - {name: legacy, external: true, privilege_reconciliation: additive}
     memberships:
       - {role: inv_editor, members: [{name: app, admin: true, inherit: true, set: true}], exclusive: true}
@@ -62,7 +62,7 @@ _TEXTS = (
         password_encryption: server
         managed_password: true
         state_reader: true
-        password_valid_until: "2030-01-01T00:00:00Z"
+        password_valid_until: "2090-01-01T00:00:00Z"
       - {name: plain, comment: "", config: {}, database_config: {work_mem: 8MB}}
       - {name: app, login: false, member_of: [plain, {name: admin, admin: false, inherit: true, set: true}]}
       - {name: pg_monitor, external: true, member_of: plain}
@@ -74,22 +74,22 @@ _TEXTS = (
       timed:
         grants:
           - {privileges: SELECT, object: {type: table, name: "*"}, exclusive: true, reason: Only they}
-          - {privileges: INSERT, object: {type: table, name: t}, until: "2030-01-01", reason: A test}
+          - {privileges: INSERT, object: {type: table, name: t}, until: "2090-01-01", reason: A test}
     schemas: [{name: inv, profiles: timed}]
     roles:
-      - {name: app, login: true, until: "2030-01-01T18:00+01:00", reason: A project}
+      - {name: app, login: true, until: "2090-01-01T18:00+01:00", reason: A project}
       - {name: reader}
-      - {name: other, member_of: {name: reader, until: "2030-01-01", reason: A project}}
+      - {name: other, member_of: {name: reader, until: "2090-01-01", reason: A project}}
       - {name: editor, temporary_access: {eligible: people, max_duration: 8h}}
       - {name: people}
     memberships:
-      - {role: reader, members: {name: app, until: "2030-01-01", reason: A project}}
+      - {role: reader, members: {name: app, until: "2090-01-01", reason: A project}}
       - {role: people, members: [alice, bob], manage_logins: true, terminate_sessions: true, except: app}
     grants:
       - {role: app, privileges: SELECT, object: {type: table, schema: inv, name: t}, exclusive: true, reason: Only it}
-      - {role: reader, privileges: SELECT, object: {type: table, schema: inv, name: t}, until: "2030-01-01", if_exists: true}
+      - {role: reader, privileges: SELECT, object: {type: table, schema: inv, name: t}, until: "2090-01-01", if_exists: true}
     assertions:
-      - {only: [{name: app, until: "2030-01-01", reason: A test}, reader], may: write, object: {type: table, schema: inv, name: "*", except: log},
+      - {only: [{name: app, until: "2090-01-01", reason: A test}, reader], may: write, object: {type: table, schema: inv, name: "*", except: log},
          allow: {type: function, schema: api, name: "*", except: f}}
       - {only: postgres, is: superuser}
       - {role: reader, may_not: own}
@@ -139,7 +139,7 @@ _OTHERS = (
     schemas: [{name: inv, owner: app_owner, profiles: [editor], role_pattern: "{schema}_{profile}"}, {name: other}]
     roles:
       - {name: app_owner, comment: Owns things, connection_limit: 5, config: {work_mem: 8MB}, createdb: true}
-      - {name: app, login: true, password: {from_env: APP_PASSWORD}, password_valid_until: "2027-01-31T23:59:59Z"}
+      - {name: app, login: true, password: {from_env: APP_PASSWORD}, password_valid_until: "2097-01-31T23:59:59Z"}
       - {name: legacy, external: true, preserve_undeclared_grants: true}
     memberships: [{role: inv_editor, members: [{name: app, admin: true, inherit: true}], exclusive: true}]
     grants:
@@ -161,7 +161,7 @@ _OTHERS = (
       comment: Order service
       passwordSecretRef: {name: app-secret}
       passwordEncryption: server
-      flags: {createdb: true, inherit: false, connectionLimit: 5, validUntil: "2027-01-31T23:59:59Z", inRole: [pg_monitor]}
+      flags: {createdb: true, inherit: false, connectionLimit: 5, validUntil: "2097-01-31T23:59:59Z", inRole: [pg_monitor]}
     """,
     """
     apiVersion: postgresql.aboutbits.it/v1

@@ -119,7 +119,8 @@ PYTHON = toolchain.require_python()
 OLDEST_SERVER = servers.SUPPORTED[0]
 
 CORES = read_core_releases()
-RUNNABLE_CORES = [core for core in CORES if toolchain.find_python(core.python_minors)]
+#: With a Python that is newer than any release supports, the development environment has the newest release.
+RUNNABLE_CORES = [core for core in CORES if toolchain.find_python(core.python_minors)] or CORES[-1:]
 
 
 # Helpers

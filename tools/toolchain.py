@@ -18,9 +18,13 @@ from functools import cache
 from pathlib import Path
 
 from layout import BUILD
+from lockfiles import read_core_releases
 
-#: The minor versions of Python 3 that can run the tools. Python 3.9 only runs the modules.
-PYTHON_MINORS = range(10, 15)
+#: The minor versions of Python 3 that a locked ansible-core supports. Python 3.9 only runs the modules.
+PYTHON_MINORS = range(10, read_core_releases()[-1].python_minors.stop)
+
+#: Later versions are a last resort, because the locked packages may have no wheels for them.
+_NEWER_MINORS = range(PYTHON_MINORS.stop, 40)
 
 #: uv does not read pip's configuration, so these settings are passed as environment variables.
 _UV_VARIABLES = {"index-url": "UV_DEFAULT_INDEX", "extra-index-url": "UV_INDEX", "cert": "SSL_CERT_FILE"}
@@ -46,12 +50,12 @@ def build_search_path() -> str:
 
 def _list_pyenv_directories(pyenv_root: Path) -> list[str]:
     directories: list[Path] = []
-    for minor in (*reversed(PYTHON_MINORS), 9):
+    for minor in (*reversed(PYTHON_MINORS), *_NEWER_MINORS, 9):
         directories += sorted(pyenv_root.glob(f"versions/3.{minor}.*/bin"), reverse=True)
     return list(map(str, directories))
 
 
-def find_python(minors: range = PYTHON_MINORS) -> str | None:
+def find_python(minors: range) -> str | None:
     """Return the newest interpreter among these minor versions of Python 3 that can create virtual environments."""
     for minor in reversed(minors):
         python = _find_interpreter(minor)
@@ -61,8 +65,8 @@ def find_python(minors: range = PYTHON_MINORS) -> str | None:
 
 
 def require_python() -> str:
-    """Return the newest interpreter that can run the tools, or exit if there is none."""
-    python = find_python()
+    """Return the newest supported interpreter, or else a newer one. Exit if there is neither."""
+    python = find_python(PYTHON_MINORS) or find_python(_NEWER_MINORS)
     if python is None:
         raise SystemExit("could not find Python 3.10 or later with the venv and ensurepip modules")
     return python

@@ -37,7 +37,7 @@ _DEFAULTS = {
     "BENCH_ROUNDS": "3",
     "BENCH_SHAPES": (
         "tenants:200,tenants:2000,logins:500,logins:5000,acls:1000,acls:5000,acls:10000,tables:50000,"
-        "databases:50,services:20,services:20@40,hosts:50,passwords:500,module:20,reports:20"
+        "revokes:300,revokes:3000,databases:50,services:20,services:20@40,hosts:50,passwords:500,module:20,reports:20"
     ),
     "BENCH_SIZES": "10x10,10x10@40,2x10x20@40,100x100",
     "BENCH_TOOLS": ",".join(OTHER_TOOLS),

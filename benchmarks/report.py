@@ -30,7 +30,12 @@ _SHAPE_RUNS = ("plan", "first apply", "no-op", "one change")
 _TOOL_RUNS = ("plan", "first apply", "no-op")
 
 #: What the size of a shape counts, unless its name says so.
-_UNITS = {"acls": "distinct ACLs", "module": "tables, as a module", "reports": "tables, as a module with `output_dir`"}
+_UNITS = {
+    "revokes": "revoked memberships, with CREATEROLE",
+    "acls": "distinct ACLs",
+    "module": "tables, as a module",
+    "reports": "tables, as a module with `output_dir`",
+}
 
 #: CPU time may grow this much faster than the size of a shape, and still count as linear.
 _LINEAR = 1.2

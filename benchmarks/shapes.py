@@ -33,6 +33,7 @@ class Shape:
         own_manifests: Further entries for individual databases, by name.
         options: Further options of the task.
         on_managed_host: Whether the task runs as a module. Otherwise, it runs in the controller's worker.
+        setup: Further statements for a superuser to run once the tables exist.
     """
 
     tables: dict[str, list[str]]
@@ -42,6 +43,7 @@ class Shape:
     own_manifests: dict[str, dict[str, Any]] = field(default_factory=dict)
     options: dict[str, Any] = field(default_factory=dict)
     on_managed_host: bool = False
+    setup: list[str] = field(default_factory=list)
 
     @property
     def databases(self) -> list[str]:
@@ -59,7 +61,7 @@ class Shape:
         statements.append("SET ROLE migrator")
         for schema, names in self.tables.items():
             statements.extend(f"CREATE TABLE {schema}.{name} (a int, b int)" for name in names)
-        return statements
+        return [*statements, "RESET ROLE", *self.setup]
 
 
 def _grant(
@@ -112,6 +114,22 @@ def build_logins(size: int) -> Shape:
     chooser = random.Random(1)  # noqa: S311 - every run must get the same memberships
     for number in range(size):
         shape.manifest["roles"].append({"name": f"u{number}", "login": True, "member_of": chooser.sample(groups, 3)})
+    return shape
+
+
+def build_revokes(size: int) -> Shape:
+    """Return a shape in which an admin login with CREATEROLE removes the logins that it has created from a group."""
+    shape = _build_base(2, 20)
+    logins = [f"u{number}" for number in range(size)]
+    shape.setup = [
+        "CREATE ROLE access_admin LOGIN CREATEROLE IN ROLE migrator",
+        "SET ROLE access_admin",
+        "CREATE ROLE staff",
+    ]
+    shape.setup += [f"CREATE ROLE {login} LOGIN IN ROLE staff" for login in logins]
+    shape.manifest["roles"] += [{"name": "staff"}, *({"name": login, "login": True} for login in logins)]
+    shape.manifest["memberships"] = [{"role": "staff", "members": []}]
+    shape.options.update(login_user="access_admin", max_member_removals=size)
     return shape
 
 
@@ -188,6 +206,7 @@ def build_reports(size: int) -> Shape:
 SHAPES: dict[str, Callable[[int], Shape]] = {
     "tenants": build_tenants,
     "logins": build_logins,
+    "revokes": build_revokes,
     "acls": build_acls,
     "tables": build_tables,
     "databases": build_databases,

@@ -13,11 +13,12 @@ from dataclasses import replace
 from functools import cached_property
 
 from ....access.grants import Grants
+from ....common.grouping import group_by
 from ....common.privileges import BOOTSTRAP_OID
 from ....model.changes import AddMember, Change, Grant, RemoveMember, TransientUsage
 from ....model.memberships import Memberships
 from ....model.prediction.predict import predict
-from ....model.snapshot import RoleRef, Snapshot
+from ....model.snapshot import Membership, RoleRef, Snapshot
 
 
 class Authority(Memberships):
@@ -87,7 +88,13 @@ class Authority(Memberships):
             return False
         if self._is_assumed_admin(role, group):
             return True
-        return any(self.find_admin_rows(member, group) for member in self.find_groups(role))
+        # An admin login is a member of every role that it has created, whereas a group has few administrators.
+        groups = self.find_groups(role)
+        return any(row.member in groups for row in self._admin_rows_by_group.get(group, ()))
+
+    @cached_property
+    def _admin_rows_by_group(self) -> dict[int, list[Membership]]:
+        return group_by([row for row in self._state.memberships if row.admin], lambda row: row.group)
 
     def find_best_admin(self, role: int, group: int) -> int | None:
         grantor = super().find_best_admin(role, group)

@@ -107,14 +107,20 @@ def _authorize_revokes(changes: Sequence[RemoveMember], state: Snapshot, authori
     denied = []
     for change in changes:
         problem = _check_change(change, state, authority)
-        if problem is not None:
+        if problem is None:
+            allowed.append(change)
+        else:
             denied.append(DeniedChange(change, problem))
-            continue
-        allowed.append(change)
-        # Rebuilding the authority is expensive, so do it only if the revoke can affect the admin login.
-        if change.member.oid in authority.find_groups(state.server.current_user):
-            authority = authority.with_changes([change])
-    return AuthorizedMemberships(list(changes), denied, authority.with_changes(allowed))
+
+    # Rebuilding the authority after each revoke would take quadratic time. Revokes only reduce it, so those that are
+    # still allowed after all of them are allowed at any point. Otherwise, bisect to find where a permission is lost.
+    after = authority.with_changes(allowed)
+    if len(changes) == 1 or all(_check_change(change, state, after) is None for change in allowed):
+        return AuthorizedMemberships(list(changes), denied, after)
+    middle = len(changes) // 2
+    first = _authorize_revokes(changes[:middle], state, authority)
+    second = _authorize_revokes(changes[middle:], state, first.authority)
+    return AuthorizedMemberships(list(changes), first.denied + second.denied, second.authority)
 
 
 def _check_change(change: AddMember | RemoveMember, state: Snapshot, authority: Authority) -> Finding | None:

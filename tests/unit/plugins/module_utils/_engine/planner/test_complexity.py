@@ -27,6 +27,7 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.
     Change,
     Grant,
     Plan,
+    RemoveMember,
     Revoke,
     SkippedChange,
     Target,
@@ -40,6 +41,12 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.output
 )
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.checks.feasibility import (
     _find_invalid_names,
+)
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.checks.permissions.authority import (
+    Authority,
+)
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.checks.permissions.memberships import (
+    authorize_members,
 )
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.diff.filters import (
     FilterContext,
@@ -210,6 +217,35 @@ def compiling(number: int) -> Callable[[], object]:
 @pytest.mark.parametrize("work", [compiling, planning, guarding])
 def test_work_grows_linearly_with_the_tenants(work: Callable[[int], Callable[[], object]]) -> None:
     assert calls(work(200)) <= 5.2 * calls(work(40))
+
+
+def revoking(number: int, loses_authority: bool) -> Callable[[], object]:
+    """Empty a group whose members the admin login has created. Halfway through, it can lose its ADMIN OPTION."""
+    world = World(admin_login="adm")
+    admin, staff, boss = world.role("adm", createrole=True), world.role("staff"), world.role("boss")
+    world.member("adm", "boss", admin=True)
+    world.member("boss", "staff", admin=True)
+    changes = []
+    for at in range(number):
+        member = world.role(f"u{at}")
+        world.member("adm", member.name, admin=True, inherit=False)
+        world.member(member.name, "staff", by="adm")
+        changes.append(RemoveMember(staff, member, admin, late=2 * at))
+    expected = []
+    if loses_authority:
+        expected = changes[number // 2 :]
+        changes.append(RemoveMember(boss, admin, world.ref("postgres"), names_grantor=False, late=number - 1))
+    state = world.state
+
+    def authorize() -> None:
+        assert [each.change for each in authorize_members(changes, state, Authority(state)).denied] == expected
+
+    return authorize
+
+
+@pytest.mark.parametrize("loses_authority", [False, True])
+def test_revoking_memberships_is_not_quadratic(loses_authority: bool) -> None:
+    assert calls(revoking(200, loses_authority)) <= 7 * calls(revoking(40, loses_authority))
 
 
 def test_one_change_does_not_compare_the_default_privileges_of_other_tenants(monkeypatch: pytest.MonkeyPatch) -> None:

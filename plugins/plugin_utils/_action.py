@@ -247,11 +247,11 @@ class CollectionAction(ActionBase):  # type: ignore[misc]
             result["summary"] = [label + result["summary"][0], *result["summary"][1:]]
         if self._task.no_log:
             return
-        show(*result["summary"], colored=True)
+        show(*result["summary"], colored=True, label=label)
         # Ansible shows a diff only if the task has changed something.
         for diff in result.get("diff", ()):
             if "suppressed" in diff:
-                show(*diff["suppressed"].splitlines())
+                show(*diff["suppressed"].splitlines(), label=label)
 
 
 def _trim_failure(result: Mapping[str, Any]) -> dict[str, Any]:

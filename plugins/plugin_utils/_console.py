@@ -12,6 +12,7 @@ Everything that the controller prints goes through this file, except for warning
 from __future__ import annotations
 
 import os
+from collections.abc import Iterable, Iterator
 
 from ansible import constants, context
 from ansible.plugins.loader import callback_loader
@@ -29,24 +30,44 @@ _TEXT_CALLBACKS = {
     "community.general": ("counter_enabled", "default_without_diff", "tasks_only", "timestamp", "unixy", "yaml"),
 }
 
+#: In AWX, each message is an event, of which a job's page shows only the first 1,024 characters by default.
+_AWX_MESSAGE_SIZE = 1000
 
-def show(*lines: str, colored: bool = False) -> None:
+
+def show(*lines: str, colored: bool = False, label: str = "") -> None:
     """Print lines on standard output if the stdout callback prints text too, and otherwise on standard error.
 
-    Invisible characters are escaped, because a line can come from a managed host.
+    Invisible characters are escaped, because a line can come from a managed host. In AWX, a long text takes
+    several messages. Another host's can come in between, so each continuation begins with ``label``, if there is one.
     """
     texts = [escape_invisible(line) for line in lines]
-    Display().display("\n".join(map(_colorize, texts) if colored else texts), stderr=not _callback_prints_text())
+    if colored:
+        texts = list(map(_colorize, texts))
+    messages = _split_for_awx(texts, escape_invisible(label)) if _is_awx() else ["\n".join(texts)]
+    for message in messages:
+        Display().display(message, stderr=not _callback_prints_text())
+
+
+def _split_for_awx(lines: Iterable[str], label: str) -> Iterator[str]:
+    """Yield messages of whole lines. A line that is too long by itself gets a message of its own."""
+    message = ""
+    for line in lines:
+        # The job's terminal adds a carriage return to each line.
+        if message and len(message) + message.count("\n") + len(line) > _AWX_MESSAGE_SIZE:
+            yield message
+            message = f"{label}(continued)\n" if label else ""
+        message += f"{line}\n"
+    yield message
 
 
 def show_sql(script: str, label: str = "") -> None:
     """Print the ``suggested_sql`` of a result as it is, so that it can be pasted."""
-    show("", f"-- {label}Suggested SQL", *script.split("\n"), "")
+    show("", f"-- {label}Suggested SQL", *script.split("\n"), label=f"-- {label}" if label else "")
 
 
 def prints_results_as_yaml() -> bool:
-    """Return whether Ansible prints a failed result with its line breaks and without escapes."""
-    if not _callback_prints_text():
+    """Return whether Ansible prints a failed result in full, with its line breaks and without escapes."""
+    if _is_awx() or not _callback_prints_text():
         return False
     callback = callback_loader.get("ansible.builtin.default")
     return bool(
@@ -71,11 +92,15 @@ def show_verbose(text: str, host: str) -> None:
         show(f"<{host}> {text}")
 
 
+def _is_awx() -> bool:
+    return str(constants.DEFAULT_STDOUT_CALLBACK) == "awx_display"
+
+
 def _callback_prints_text() -> bool:
     if context.CLIARGS.get("one_line"):
         return False
     callback = str(constants.DEFAULT_STDOUT_CALLBACK)
-    if callback == "awx_display":
+    if _is_awx():
         # The callback of ansible-runner and AWX extends the one that the user has chosen.
         callback = os.environ.get("ORIGINAL_STDOUT_CALLBACK") or "default"
     collection, _dot, name = callback.rpartition(".")

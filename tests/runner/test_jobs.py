@@ -223,3 +223,17 @@ def test_refused_secret_is_not_shown(
     job = controller.run(dataclasses.replace(planning, check=False, verbosity=5, variables={}))
     assert job.status == "failed", job.output
     assert not find_leaks([*secret_values, secret_values.login[::-1]], job.seen)
+
+
+@pytest.mark.slow
+def test_job_page_shows_every_line_of_the_plan_and_the_sql(
+    controller: Controller, db: Database, planning: Template
+) -> None:
+    db.sql("ALTER ROLE access_admin NOSUPERUSER CREATEROLE")
+    roles = [{"name": f"replica_{number}", "replication": True, "connection_limit": number} for number in range(40)]
+    variables = {"own_manifest": {"roles": roles}, "own_passwords": {}}
+    job = controller.run(dataclasses.replace(planning, variables=variables, hosts={"staging": {}}))
+    page = "\n".join(event["stdout"][:1024] for event in job.events)
+    for lines in (job.result["summary"], job.result["suggested_sql"].splitlines()):
+        assert len("".join(lines)) > 1024
+        assert [line for line in lines if line not in page] == []

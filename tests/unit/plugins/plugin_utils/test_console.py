@@ -57,3 +57,15 @@ def test_no_other_plugin_prints() -> None:
 def test_line_from_a_managed_host_cannot_control_the_terminal(capsys: pytest.CaptureFixture[str]) -> None:
     _console.show("first\x1b[2K\nforged", "second")
     assert "".join(capsys.readouterr()) == "first\\u001b[2K\\nforged\nsecond\n"
+
+
+@pytest.mark.parametrize("callback", ["default", "awx_display"])
+def test_only_awx_gets_sql_in_parts_that_name_the_host(
+    monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str], callback: str
+) -> None:
+    monkeypatch.setattr(constants, "DEFAULT_STDOUT_CALLBACK", callback)
+    script = "\n\n".join(f"DROP ROLE r{number};" for number in range(300))
+    _console.show_sql(script, "[staging] ")
+    parts = capsys.readouterr().out.split("-- [staging] (continued)\n")
+    assert "".join(parts) == f"\n-- [staging] Suggested SQL\n{script}\n"
+    assert (max(map(len, parts)) < 1024) == (callback == "awx_display")

@@ -92,8 +92,9 @@ def test_role_examples_run(name: str, playbooks: Playbooks, tmp_path: Path) -> N
         again = playbooks.run(play, address=address, variables=SECRETS)
     assert again.code == 0, again.output
     assert (again.changed, len(controller.writes)) == ({}, made)
-    assert controller.posted("credentials", "PostgreSQL access")["inputs"]["password"] == "s3cret"
-    assert controller.posted("credentials", "PostgreSQL access")["inputs"]["ca"] == CERTIFICATE.strip()
+    inputs = controller.posted("credentials", "PostgreSQL access to production")["inputs"]
+    assert inputs["password"] == "s3cret"
+    assert inputs["ca"] == CERTIFICATE.strip()
 
 
 @pytest.mark.parametrize("name", TASKS)

@@ -28,6 +28,8 @@ docs/reference/manifest.md:
 docs/how-to/passwords.md:
   "# managed-passwords.yml": {by: tests/server/execution/test_operations_recipes.py}
   "# rotation.yml": {by: tests/server/execution/test_operations_recipes.py}
+docs/how-to/stop-using.md:
+  "*": {by: tests/server/roles/test_unmanageable_roles.py}
 docs/how-to/vault.md:
   "# access/vault.yml": {by: tests/server/execution/test_operations_recipes.py}
 docs/how-to/security-audit.md:

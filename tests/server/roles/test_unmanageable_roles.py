@@ -10,9 +10,11 @@ import re
 from typing import Any
 
 import pytest
+import yaml
 
 from tests.support.harness import Cluster, Database, Runner, paste, start_another_server
 from tests.support.harness.results import Result
+from tests.support.playbooks import read_fences
 from tests.support.state_store import EXPIRED_ONLY
 from tests.support.upgrades import select_findings, upgraded
 
@@ -242,3 +244,17 @@ def test_the_sql_for_many_roles_is_complete(db: Database) -> None:
     finding = get_warning(db.reconcile(manifest, login_user="adm"))
     paste(db, finding["sql"])
     assert db.reconcile(manifest, login_user="adm").warnings == []
+
+
+@SINCE_16
+def test_memberships_survive_the_retirement_of_a_repaired_admin_login(db: Database) -> None:
+    db.sql("CREATE ROLE team; CREATE ROLE ann LOGIN IN ROLE team; CREATE ROLE app_owner")
+    db.create_admin()
+    assert "DROP OWNED" in repair(db, TEAM)["sql"]
+    db.sql("SET ROLE adm; CREATE ROLE later IN ROLE team; RESET ROLE; ALTER ROLE adm RENAME TO access_admin")
+
+    (playbook,) = [fence for fence in read_fences("how-to/stop-using.md") if fence.file == "retire-admin.yml"]
+    options = yaml.safe_load(playbook.text)[0]["tasks"][0]["pg_access.reconcile.pg_role_reconcile"]
+    result = db.reconcile(options.pop("manifest"), **options)
+    assert not result.failed, result.msg
+    assert "access_admin" not in db.roles() and db.members("team") == {"ann", "later"}

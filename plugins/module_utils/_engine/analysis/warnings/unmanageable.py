@@ -161,7 +161,12 @@ def _compose_repair(gaps: _Gaps, desired: DesiredState, state: Snapshot) -> Reme
     if rooted:
         steps = [step._replace(run_as=name_superuser(state)) for step in steps]
     regrants = _plan_regrants(gaps.rows, granted, state, authority)
-    steps += [Step(Stage.REPAIRS, (each.text,), f'"{admin.name}"') for each in compose_membership_grants(regrants)]
+    notes = (
+        f'"{admin.name}" becomes the grantor of these memberships, so DROP OWNED on that role would revoke them.',
+        "To drop it and keep them, list it under retirements in a run as a superuser.",
+    )
+    for statement in compose_membership_grants(regrants):
+        steps.append(Step(Stage.REPAIRS, (statement.text,), f'"{admin.name}"', notes=notes))
 
     rows = sorted(gaps.rows, key=lambda row: (state.ref(row.group).name, state.ref(row.grantor).name))
     for (group, grantor), revoked in group_by(rows, lambda row: (row.group, row.grantor)).items():

@@ -407,9 +407,9 @@ def test_roles_that_would_lose_their_last_admin_cause_a_warning(db: Database) ->
     options = db.create_admin("old")
     db.sql("GRANT old TO adm WITH INHERIT TRUE; GRANT pg_signal_backend TO adm")
     manifest = {"retirements": [{"role": "old", "drop_owned": True, "terminate_sessions": True}]}
-    words = 'only a superuser can manage made after this plan. Grant ADMIN OPTION to "adm" first.'
+    words = "only a superuser can manage made after this plan"
     planned = db.reconcile(manifest, check=True, **options)
-    assert any(words in text for text in planned.warnings), planned
+    assert any(text.endswith(words) for text in planned.warnings), planned
     db.sql("GRANT made TO adm WITH ADMIN OPTION")
     assert not any(words in text for text in db.reconcile(manifest, check=True, **options).warnings)
 

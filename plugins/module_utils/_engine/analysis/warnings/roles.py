@@ -240,7 +240,7 @@ def _warn_about_last_admin(changes: Sequence[Change], snapshot: Snapshot) -> lis
     return [
         Finding.warning(
             "last_admin_dropped",
-            f'only a superuser can manage {names} after this plan. Grant ADMIN OPTION to "{login.name}" first.',
+            f"only a superuser can manage {names} after this plan",
             roles=sorted(orphaned),
         )
     ]

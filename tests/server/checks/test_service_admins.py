@@ -67,7 +67,10 @@ def list_groups(db: Database, member: str) -> set[str]:
 
 
 @pytest.mark.each_version
-@each_behavior
+@pytest.mark.parametrize(
+    "imitation",
+    [pytest.param(each, id=name, marks=[pytest.mark.smoke] if each is RDS else []) for name, each in BEHAVIORS.items()],
+)
 def test_everyday_jobs(service: Service, imitation: Imitation, tmp_path: Path) -> None:
     db = service(imitation)
     as_master(db, "CREATE ROLE readers; CREATE ROLE new_owner; GRANT CREATE ON SCHEMA public TO new_owner")

@@ -263,7 +263,26 @@ model/change_kinds/memberships.py:
     with: only_adds = True
     tests: tests/unit/plugins/module_utils/_engine/planner/diff/test_filters.py::test_each_mode_skips_the_documented_changes
 
+model/snapshot.py:
+  - fault: A login hides behind a provider's name on any server
+    in: is_provider
+    replace: self.service or oid is None
+    with: "True"
+    tests: tests/server/checks/test_provider_roles.py::test_login_with_a_providers_name_is_ordinary_on_another_server
+
+planner/checks/permissions/memberships.py:
+  - fault: A revoke is allowed although an earlier one has removed the permission for it
+    in: _authorize_revokes
+    replace: len(changes) == 1
+    with: "True"
+    tests: tests/unit/plugins/module_utils/_engine/planner/test_complexity.py::test_revoking_memberships_is_not_quadratic
+
 planner/diff/scope.py:
+  - fault: A schema of the admin group is left out of the drift check
+    in: belongs_to_provider
+    replace: " | ADMIN_GROUPS"
+    with: ""
+    tests: tests/server/checks/test_provider_roles.py::test_schema_of_the_admin_group_is_the_customers
   - fault: A complete manifest revokes the privileges in a schema that it ignores
     in: extend_to_cluster
     replace: matches_any(name, desired.ignore_schemas)

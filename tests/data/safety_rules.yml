@@ -955,8 +955,10 @@ drift:
       an ignored schema: {sql: "GRANT INSERT ON s.t TO ann; ALTER DEFAULT PRIVILEGES FOR ROLE owner IN SCHEMA s GRANT SELECT ON TABLES TO ann", manifest: {ignore_schemas: [s]}}
       the schema of a provider: {sql: "CREATE ROLE rdsadmin; CREATE SCHEMA x AUTHORIZATION rdsadmin; GRANT USAGE ON SCHEMA x TO ann"}
       the schema of TimescaleDB:
-        sql: CREATE SCHEMA _timescaledb_internal; ALTER EXTENSION plpgsql ADD SCHEMA _timescaledb_internal; GRANT USAGE ON SCHEMA _timescaledb_internal TO ann
-      a provider: {sql: "CREATE ROLE rdsadmin LOGIN IN ROLE team; GRANT INSERT ON s.t TO rdsadmin"}
+        sql: >-
+          CREATE EXTENSION tcn; UPDATE pg_extension SET extname = 'timescaledb' WHERE extname = 'tcn';
+          CREATE SCHEMA _timescaledb_internal; ALTER EXTENSION timescaledb ADD SCHEMA _timescaledb_internal; GRANT USAGE ON SCHEMA _timescaledb_internal TO ann
+      a provider: {sql: "CREATE ROLE rdsadmin IN ROLE team; GRANT INSERT ON s.t TO rdsadmin"}
       a provider in a listed schema: {sql: "CREATE ROLE rdsadmin; GRANT INSERT ON s.t TO rdsadmin", manifest: {schemas: [{name: s}]}}
       a default privilege for a provider: {sql: *provider}
       a default privilege of a provider in a listed schema:

@@ -31,6 +31,7 @@ CREATE ROLE bi LOGIN; CREATE SCHEMA s; CREATE TABLE s.metrics (at int, value int
 CREATE EXTENSION tcn; CREATE SCHEMA _timescaledb_internal; GRANT USAGE ON SCHEMA _timescaledb_internal TO PUBLIC;
 CREATE TABLE _timescaledb_internal.job_stat (id int); GRANT SELECT ON _timescaledb_internal.job_stat TO PUBLIC;
 ALTER EXTENSION tcn ADD SCHEMA _timescaledb_internal; ALTER EXTENSION tcn ADD TABLE _timescaledb_internal.job_stat;
+UPDATE pg_extension SET extname = 'timescaledb' WHERE extname = 'tcn';
 CREATE TABLE _timescaledb_internal._hyper_1_1_chunk () INHERITS (s.metrics);
 CREATE TABLE _timescaledb_internal._hyper_1_2_chunk () INHERITS (s.metrics);
 CREATE TABLE _timescaledb_internal.compress_hyper_2_3_chunk (data bytea);

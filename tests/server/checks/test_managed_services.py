@@ -7,11 +7,13 @@
 from __future__ import annotations
 
 import re
+from collections.abc import Callable
 from typing import Any, NamedTuple
 
 import pytest
 
 from tests.support.harness import Database, list_suggested, paste
+from tests.support.services import CREATOR_IS_MEMBER, Imitation
 from tests.support.summaries import grant
 
 
@@ -286,6 +288,7 @@ def test_administrator_of_a_service_manages_everything(db: Database, service: Se
 def test_memberships_granted_by_the_provider_are_kept(db: Database, service: Service) -> None:
     """This includes managed groups and groups with the provider's roles as members."""
     imitate_service(db, service)
+    db.sql(f"ALTER ROLE {service.superuser} NOLOGIN NOSUPERUSER")  # Otherwise, it is ordinary on a stock server.
     db.converge("roles: [{name: app}, {name: dba}]", login_user="master")
     db.sql(f"GRANT app TO {service.administrators}, {service.superuser}; GRANT {service.administrators} TO dba")
     before = db.edges()
@@ -392,8 +395,8 @@ def test_untouched_export_reports_nothing_about_the_provider(db: Database) -> No
     assert result.summary[1:] == [] and {item["reason"] for item in result.skipped_changes} == {"provider"}
 
 
-def test_provider_login_is_reported_only_once_it_owns_something(db: Database) -> None:
-    imitate_service(db, Service("cloudsqladmin", "cloudsqlsuperuser", "cloudsqliamuser"))
+def test_provider_login_is_reported_only_once_it_owns_something(service: Callable[[Imitation], Database]) -> None:
+    db = service(CREATOR_IS_MEMBER)
     db.sql("CREATE ROLE cloudsqlagent LOGIN IN ROLE cloudsqlsuperuser; CREATE SCHEMA s AUTHORIZATION cloudsqlsuperuser")
     manifest = {"roles": [{"name": "bi"}], "schemas": [{"name": "s"}], "grants": [grant("bi", "SELECT", "s")]}
 

@@ -110,3 +110,33 @@ def test_known_service_gets_sql_for_the_customers_logins(service: Service) -> No
 
     result = db.reconcile("roles: [{name: app, replication: true}]", login_user="master")
     assert result.suggested_sql.startswith("-- Only the provider") and "superuser" not in result.problems[0]["hint"]
+
+
+def test_login_with_a_providers_name_is_ordinary_on_another_server(db: Database, admin_login: Any) -> None:
+    db.sql("CREATE ROLE neon_service LOGIN; CREATE ROLE rdstopmgr SUPERUSER; CREATE ROLE rds_password")
+    login = admin_login("neon_service")
+    assert list_roles(run_complete(db, {}, {}, **login), "roles_undeclared") == {"neon_service", "rdstopmgr"}
+
+    # Each of the ways out that the note names works.
+    export = db.run_export(databases=["*"], exclude_databases=["postgres"], **login)
+    result = run_complete(db, export.manifest, export.databases[db.name]["manifest"], **login)
+    assert (result.sql, list_roles(result, "roles_undeclared")) == ([], set())
+    result = run_complete(db, {"retirements": [{"role": "neon_service"}], "ignore_roles": ["rdstopmgr"]}, {}, **login)
+    assert "neon_service" not in db.roles() and list_roles(result, "roles_undeclared") == set()
+
+
+def test_login_of_the_provider_is_accounted_for_on_its_service(service: Service) -> None:
+    db = service(RDS)
+    db.sql("CREATE ROLE rdstopmgr LOGIN")
+    assert list_roles(run_complete(db, {}, {}), "roles_undeclared") == {"master"}
+
+
+def test_schema_of_the_admin_group_is_the_customers(service: Service) -> None:
+    db = service(RDS)
+    db.sql("CREATE SCHEMA sales AUTHORIZATION rds_superuser CREATE TABLE payments ()")
+    db.sql("GRANT USAGE ON SCHEMA sales TO PUBLIC; GRANT ALL ON sales.payments TO PUBLIC")
+    plan = run_complete(db, {}, {}, login_user="master", check=True)
+    assert any("payments" in statement for statement in plan.sql), plan.summary
+    export = db.run_export(databases=["*"], exclude_databases=["postgres"], login_user="master")
+    result = run_complete(db, export.manifest, export.databases[db.name]["manifest"], login_user="master")
+    assert (result.sql, list_roles(result, "access_undeclared")) == ([], set())

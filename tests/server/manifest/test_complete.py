@@ -540,6 +540,15 @@ def test_schema_with_the_name_of_the_store_is_drift(db: Database, admin_login: A
     assert repository.is_green({"roles": [ANN]}) == is_state_db
 
 
+def test_another_extension_cannot_pose_as_timescaledb(db: Database, repository: Repository) -> None:
+    repository.apply({"roles": [ANN]})
+    db.sql("CREATE SCHEMA _timescaledb_internal CREATE TABLE copied ()")
+    db.sql("CREATE EXTENSION tcn; ALTER EXTENSION tcn ADD SCHEMA _timescaledb_internal")
+    assert repository.is_green({"roles": [ANN]})
+    db.sql("GRANT SELECT ON _timescaledb_internal.copied TO ann")
+    assert not repository.is_green({"roles": [ANN]})
+
+
 def test_schema_with_the_name_of_timescaledbs_is_ordinary(db: Database, repository: Repository) -> None:
     repository.apply({"roles": [ANN]})
     db.sql("CREATE SCHEMA _timescaledb_internal; GRANT USAGE ON SCHEMA _timescaledb_internal TO ann")

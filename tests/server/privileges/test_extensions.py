@@ -111,7 +111,7 @@ def test_row_security_assertion_covers_extension_tables_only_by_name(db: Databas
 
 def test_access_assertion_follows_paths_through_extension_objects(db: Database) -> None:
     db.sql(TIMESCALEDB, "CREATE VIEW _timescaledb_internal.peek AS TABLE s.metrics")
-    db.sql("ALTER EXTENSION tcn ADD VIEW _timescaledb_internal.peek")
+    db.sql("ALTER EXTENSION timescaledb ADD VIEW _timescaledb_internal.peek")
     db.sql(f"GRANT SELECT ON _timescaledb_internal.peek, {CHUNKS[0]} TO bi")
     warnings = "\n".join(db.reconcile("assertions: [{role: bi, may_not: read, object: {schema: s}}]").warnings)
     assert "_timescaledb_internal.peek, a view of s.metrics" in warnings

@@ -19,10 +19,10 @@ from ..model.snapshot import Snapshot
 # extension and is not a member (CreateExtensionInternal in extension.c), so only that file tells it from a schema that
 # the user chose. Reading the control files is slow, and CASE avoids it unless an extension may have such a schema.
 _SCHEMAS = """
-SELECT objid::int8 FROM pg_depend
+SELECT objid::int8, e.extname::text FROM pg_depend JOIN pg_extension AS e ON e.oid = refobjid
 WHERE classid = 'pg_namespace'::regclass AND refclassid = 'pg_extension'::regclass AND deptype = 'e'
 UNION
-SELECT n.oid::int8 FROM pg_extension AS e JOIN pg_namespace AS n ON n.oid = e.extnamespace
+SELECT n.oid::int8, e.extname::text FROM pg_extension AS e JOIN pg_namespace AS n ON n.oid = e.extnamespace
 WHERE CASE WHEN NOT e.extrelocatable AND n.nspname NOT IN ('pg_catalog', 'public')
            THEN (e.extname, n.nspname) IN (SELECT name, schema FROM pg_available_extension_versions()) END
 """
@@ -43,10 +43,10 @@ def add_extension_schemas(connection: Connection, snapshot: Snapshot) -> Snapsho
     return replace(snapshot, extension_schemas=read(connection, query_extension_schemas()))
 
 
-def query_extension_schemas() -> Reader[frozenset[int]]:
+def query_extension_schemas() -> Reader[dict[int, str]]:
     """Return the value of ``Snapshot.extension_schemas``."""
     (rows,) = yield [(_SCHEMAS, ())]
-    return frozenset(oid for (oid,) in rows)
+    return dict(rows)
 
 
 def read_extensions_naming(

@@ -28,7 +28,7 @@ class Service(NamedTuple):
         name: Its name in messages.
         superuser: The superuser by which it is recognized.
         admin_group: The group that the customer's administrators get instead of SUPERUSER.
-        roles: The provider's other roles. They count on any server, because a restored dump brings them along.
+        roles: The provider's other roles. Those without LOGIN and SUPERUSER count on any server.
         common_roles: Those whose names are in use elsewhere too. They count only on this service.
         marker_groups: The groups that decide how their members authenticate, whatever pg_hba.conf shows.
         databases: The databases that the provider creates for its own use.

@@ -156,7 +156,7 @@ class ChildGrants:
         """Split a group's objects by the privileges that they share with their ancestors."""
         schema = self._get_schema(group)
         is_relation = group.kind in ("table", "view")
-        is_internal = is_relation and schema == TIMESCALEDB_SCHEMA and group.schema in self._state.extension_schemas
+        is_internal = is_relation and self._state.is_timescaledb_schema(group.schema)
         has_children = group.kind == "table" and self._inheritance.get_families_in(schema)
         if group.extension or not (has_children or is_internal):
             yield Copies(list(objects), privileges, ())

@@ -22,7 +22,7 @@ from ..common.timestamps import EPOCH, INFINITY, Timestamp
 from .acl import Acl
 from .code_use import CodeUse
 from .dependencies import OpenSession, RoleDependencies
-from .inheritance import Inheritance
+from .inheritance import TIMESCALEDB_SCHEMA, Inheritance
 from .initial_privileges import InitialPrivilege
 from .object_id import ObjectId
 
@@ -486,7 +486,7 @@ class Snapshot:
         unreadable_databases: The reason for each such database that could not be read, by name.
         uninspected: Privileges outside the managed schemas. They are read only if the run reports them.
         inheritance: The partitions and inheritance children in all schemas.
-        extension_schemas: The OIDs of the schemas that belong to an extension. They are read only to expand schema
+        extension_schemas: The extensions that schemas belong to, by schema OID. They are read only to expand schema
             patterns, to evaluate assertions, to export, and for a complete manifest.
         initial_privileges: What initdb and extension scripts have granted. It is read only for a complete manifest.
         system_grantees: The name of a system schema and the OID of a role, or of PUBLIC, that has been granted more
@@ -514,7 +514,7 @@ class Snapshot:
     stray_objects: tuple[StrayObjects, ...] = ()
     subscribed_tables: tuple[SubscribedTable, ...] = ()
     inheritance: Inheritance = field(default_factory=Inheritance, compare=False)
-    extension_schemas: frozenset[int] = frozenset()
+    extension_schemas: Mapping[int, str] = field(default_factory=dict)
     initial_privileges: frozenset[InitialPrivilege] = frozenset()
     system_grantees: frozenset[tuple[str, int]] = frozenset()
     database_owners: Mapping[str, int] = field(default_factory=dict)
@@ -535,7 +535,18 @@ class Snapshot:
 
     def is_provider(self, name: str) -> bool:
         """Return whether a role with this name counts as a provider's in this cluster. It need not exist."""
-        return is_provider_role(name, self.service)
+        if not is_provider_role(name, self.service):
+            return False
+        oid = self.role_oid(name)
+        if self.service or oid is None:
+            return True
+        # A restored dump brings a provider's groups to other servers, but the provider does not log in to those.
+        return not (self.roles[oid].login or self.roles[oid].superuser)
+
+    def is_timescaledb_schema(self, oid: int | None) -> bool:
+        """Return whether a schema is TimescaleDB's internal one. This needs ``extension_schemas``."""
+        schema = self.schema_named(TIMESCALEDB_SCHEMA)
+        return schema is not None and schema.oid == oid and self.extension_schemas.get(oid) == "timescaledb"
 
     def role_oid(self, name: str) -> int | None:
         """Return the OID of the role with this name, or None if there is none."""

@@ -20,13 +20,13 @@ from .scope import Scope
 
 
 def check_provider_roles(changes: Iterable[Change], policy: Policy, snapshot: Snapshot) -> list[Finding]:
-    """Return a problem for each provider role that would be retired, or get LOGIN or SUPERUSER.
+    """Return a problem for each provider role that would be retired on a service, or get LOGIN or SUPERUSER.
 
-    No drift check reports such a role, so it would outlive its entry unnoticed.
+    On a service, no drift check reports such a login. Elsewhere, such a superuser can make the server pass for one.
     """
     problems = []
     for name, retirement in policy.retirements.items():
-        if snapshot.is_provider(name):
+        if snapshot.service and snapshot.is_provider(name):
             message = f'role "{name}" belongs to a managed service and cannot be retired'
             problems.append(Finding(path=f"{retirement.source}.role", role=name, message=message))
     for change in changes:

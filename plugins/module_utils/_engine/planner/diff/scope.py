@@ -20,9 +20,8 @@ from ...common.privileges import (
     is_predefined,
     is_system_schema,
 )
-from ...common.services import CUSTOMER_GROUPS
+from ...common.services import ADMIN_GROUPS, CUSTOMER_GROUPS
 from ...model.desired_state import DesiredState
-from ...model.inheritance import TIMESCALEDB_SCHEMA
 from ...model.policy import DesiredRole, Policy
 from ...model.snapshot import Schema, Snapshot
 
@@ -135,8 +134,7 @@ def extend_to_cluster(desired: DesiredState, scope: Scope, snapshot: Snapshot) -
         if name in scope.schemas:
             continue
         # TimescaleDB copies privileges to its internal objects, and the chunks among them follow their parents.
-        is_timescaledb = name == TIMESCALEDB_SCHEMA and schema.oid in snapshot.extension_schemas
-        if name == STORE_SCHEMA or is_timescaledb or not desired.part.has_local_objects:
+        if name == STORE_SCHEMA or snapshot.is_timescaledb_schema(schema.oid) or not desired.part.has_local_objects:
             ignored.add(name)
         elif is_system_schema(name):
             built_in.add(name)
@@ -167,7 +165,7 @@ def belongs_to_provider(schema: Schema, snapshot: Snapshot) -> bool:
     """Return whether a cloud service manages a schema."""
     owner = snapshot.ref(schema.owner).name
     # Several services own public, which holds the application's tables.
-    return schema.name != "public" and snapshot.is_provider(owner) and owner not in CUSTOMER_GROUPS
+    return schema.name != "public" and snapshot.is_provider(owner) and owner not in CUSTOMER_GROUPS | ADMIN_GROUPS
 
 
 def _fill_omitted_keys(role: DesiredRole) -> DesiredRole:

@@ -20,7 +20,7 @@ from tests.support.services import RDS, REFUSE_WAL_POSITION, imitate
 _NAMES = "SELECT rolname FROM pg_roles UNION ALL SELECT datname FROM pg_database ORDER BY 1"
 
 
-def check_server(server: servers.Server, setup: str, grantor: str) -> None:
+def check_server(server: servers.Server, setup: str, grantor: str, verdict: str) -> None:
     def run_sql(script: str) -> list[tuple[str]]:
         with psycopg.connect(
             host=server.socket_directory, port=server.port, user="postgres", dbname="template1"
@@ -38,6 +38,8 @@ def check_server(server: servers.Server, setup: str, grantor: str) -> None:
         print(done.stdout)
         assert done.returncode == status and run_sql("SELECT") == names
     assert f"Recorded grantor: {grantor}\n" in done.stdout
+    assert f"Creating the admin login: {verdict}" in done.stdout
+    assert f"Making it a member of the administrator: {verdict}" in done.stdout
 
 
 def main() -> None:
@@ -47,11 +49,16 @@ def main() -> None:
 
     stock = servers.start(servers.DEFAULT)
     check_server(
-        stock, "CREATE ROLE master LOGIN CREATEROLE CREATEDB IN ROLE pg_signal_backend, pg_read_all_stats", "master"
+        stock,
+        "CREATE ROLE master LOGIN CREATEROLE CREATEDB IN ROLE pg_signal_backend, pg_read_all_stats",
+        "master",
+        "refused",
     )
     rds = servers.start(servers.DEFAULT)
     imitate(rds, RDS)
-    check_server(rds, f"{REFUSE_WAL_POSITION}; ALTER ROLE ALL SET imitation.refuse = 'FROM pg_authid'", "rdsadmin")
+    check_server(
+        rds, f"{REFUSE_WAL_POSITION}; ALTER ROLE ALL SET imitation.refuse = 'FROM pg_authid'", "rdsadmin", "allowed"
+    )
 
 
 if __name__ == "__main__":

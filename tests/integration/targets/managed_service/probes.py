@@ -9,11 +9,14 @@ from __future__ import annotations
 from typing import Any
 
 import psycopg
+from psycopg import sql
 
 _ROWS = """SELECT member::regrole || ' from ' || grantor::regrole || ' ' || (to_jsonb(m) - '{oid,roleid,member,grantor}'::text[])
 FROM pg_auth_members AS m WHERE roleid = 'probe_group'::regrole"""
 _ROLES = "CREATE ROLE probe_group; CREATE ROLE probe_member"
 _GRANT = f"{_ROLES}; GRANT probe_group TO probe_member"
+_ADMIN_GROUP = """SELECT min(rolname::text) FROM pg_roles
+WHERE rolname IN ('rds_superuser', 'cloudsqlsuperuser', 'alloydbsuperuser')"""
 
 _PROBES = {
     "Version": "SHOW server_version",
@@ -56,7 +59,17 @@ _PROBES = {
 
 def print_answers(admin: psycopg.Connection[Any]) -> None:
     """Print a line for each probe, with the rows of its last statement or with the server's error."""
-    for question, script in _PROBES.items():
+    ((group,),) = admin.execute(_ADMIN_GROUP)
+    create = (
+        f"CREATE ROLE probe_admin LOGIN CREATEROLE CREATEDB IN ROLE {group or 'pg_signal_backend, pg_read_all_stats'}"
+    )
+    administrator = sql.Identifier(admin.info.user).as_string(admin)
+    probes = {
+        "Creating the admin login": create,
+        "Making it a member of the administrator": f"{create}; GRANT {administrator} TO probe_admin",
+        **_PROBES,
+    }
+    for question, script in probes.items():
         try:
             with admin.transaction(force_rollback=True):
                 for statement in script.split(";"):

@@ -115,6 +115,8 @@ class Project:
                 manifest[key] = manifest[key] + items if key in manifest else items
             (self.path / name).write_text(yaml.safe_dump(manifest), encoding="utf-8")
         for command in re.findall(r"^\$ (.*)", section, re.M):
+            if command.startswith(("python3 -m venv", "export ", "read ")):
+                continue  # Each command gets a new shell, with the test's variables.
             if command.endswith("--check"):
                 self.run(command, **self.admin, **SECRETS)
                 self.paste_any_sql()
@@ -183,6 +185,26 @@ def project(db: Database, tmp_path: Path) -> Project:
     copy = Project(db, tmp_path)
     copy.follow_readme(1)
     return copy
+
+
+@pytest.mark.slow
+def test_setup_works_in_one_shell_on_a_server_that_checks_passwords(
+    server: Cluster, runner: Runner, tmp_path: Path
+) -> None:
+    with start_another_server(server.version) as cluster:
+        db = Database(cluster, runner)
+        password = SECRETS["ADMIN_PASSWORD"]
+        db.sql(CREATE_ADMIN_LOGIN, f"ALTER ROLE access_admin PASSWORD '{password}'")
+        db.sql("ALTER DATABASE postgres OWNER TO access_admin", f"ALTER DATABASE {db.name} OWNER TO access_admin")
+        project = Project(db, tmp_path)
+        project.edit("inventory.yml", db.server.socket_directory, "127.0.0.1")
+        project.edit("inventory.yml", f"[{db.name}, ", "[")
+
+        steps = README[README.index("$ export PGHOST") : README.index("## 4.")]
+        commands = re.findall(r"^\$ (.*)", steps, re.M) + re.findall(r"`([^`]* drift.yml [^`]*)`", steps)
+        script = "\n".join(commands).replace("staging.db.example.com", "127.0.0.1").replace("5432", str(db.server.port))
+        assert project.run(f"set -e; yes {password} | {{ {script}; }}"), project.output
+        assert "No drift" in project.output
 
 
 @pytest.mark.slow
@@ -469,6 +491,7 @@ def test_export_replaces_the_sample(db: Database, project: Project) -> None:
 
     shop.execute("DROP TABLE password_resets")
     project.follow_readme(2)
+    project.edit("access/cluster.yml", "- {name: access_reader, login", "# ")
     project.edit("access/databases/shop.yml", "name: orders", 'name: "*"')
     project.follow_readme(3)
     shop.execute("CREATE TABLE purchases ()")
@@ -488,7 +511,15 @@ def test_starter_works_on_a_service(
     db.connect(dbname="template1").execute(f"ALTER SCHEMA public OWNER TO {imitation.admin_group}").connection.close()
     guide = (CHECKOUT / "docs/how-to/managed-services.md").read_text(encoding="utf-8")
     (create,) = re.findall(r"^CREATE ROLE .*", guide, re.M)
-    db.connect("master").execute(create.replace("rds_superuser", imitation.admin_group))
+    (join,) = re.findall(r"^GRANT .*", guide, re.M)
+    with db.connect("master") as master:
+        master.execute(create.replace("rds_superuser", imitation.admin_group))
+        try:
+            master.execute(join.replace("postgres", "master"))
+        except (psycopg.errors.InsufficientPrivilege, psycopg.errors.InvalidGrantOperation):
+            # The guide then uses the administrator. Renaming it saves replacing its name in every example.
+            master.execute("DROP ROLE access_admin")
+            db.sql("ALTER ROLE master RENAME TO access_admin")
     project = Project(db, tmp_path)
     project.edit("inventory.yml", f"[{db.name}, ", "[")
     for section in (1, 2, 3, "Add a service"):
@@ -581,8 +612,12 @@ def test_new_service_is_reachable_through_pgbouncer(server: Cluster, runner: Run
                 "GRANT USAGE ON SCHEMA pool TO pgbouncer"
             )
         project = Project(db, tmp_path)
-        for section in (1, 2, 3):
-            project.follow_readme(section)
+        project.follow_readme(1)
+        project.follow_readme(2)
+        project.edit("access/cluster.yml", "- {name: pgbouncer, login", "# ")
+        project.edit("access/cluster.yml", "\nroles:", "\nignore_roles: [pgbouncer]\nroles:")
+        project.follow_readme(3)
+        assert db.members("pgbouncer") == set()
         (export,) = [command for command in list_commands("cluster.md") if "template1" in command]
         assert project.run(export, **project.admin), project.output
         exported = yaml.safe_load((project.path / "scratch/databases/template1.yml").read_bytes())

@@ -140,3 +140,8 @@ def test_schema_of_the_admin_group_is_the_customers(service: Service) -> None:
     export = db.run_export(databases=["*"], exclude_databases=["postgres"], login_user="master")
     result = run_complete(db, export.manifest, export.databases[db.name]["manifest"], login_user="master")
     assert (result.sql, list_roles(result, "access_undeclared")) == ([], set())
+
+
+def test_ordinary_login_cannot_become_the_superuser_of_a_service(db: Database) -> None:
+    db.sql("CREATE ROLE supabase_admin LOGIN")
+    db.fails("roles: [{name: supabase_admin, login: true, superuser: true}]", "manifest_invalid", "supabase_admin")

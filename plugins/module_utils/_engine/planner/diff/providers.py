@@ -13,6 +13,7 @@ from collections.abc import Collection, Iterable, Mapping
 
 from ...common.display_names import quote_role
 from ...common.findings import Finding, join_names
+from ...common.services import is_provider_role
 from ...model.changes import AlterRole, Change, CreateRole, Revoke, RevokeDefault, SkippedChange
 from ...model.policy import Policy
 from ...model.snapshot import Snapshot
@@ -30,7 +31,7 @@ def check_provider_roles(changes: Iterable[Change], policy: Policy, snapshot: Sn
             message = f'role "{name}" belongs to a managed service and cannot be retired'
             problems.append(Finding(path=f"{retirement.source}.role", role=name, message=message))
     for change in changes:
-        if not isinstance(change, (CreateRole, AlterRole)) or not snapshot.is_provider(change.role.name):
+        if not isinstance(change, (CreateRole, AlterRole)) or not is_provider_role(change.role.name, snapshot.service):
             continue
         if change.attributes.get("login") or change.attributes.get("superuser"):
             name = change.role.name

@@ -11,7 +11,7 @@ from __future__ import annotations
 from collections import defaultdict
 
 from ....common.privileges import is_predefined
-from ....common.services import API_ROLES
+from ....common.services import API_ROLES, is_provider_role
 from ....model.changes import AlterRole
 from ....model.policy import Policy
 from ....model.snapshot import Snapshot
@@ -30,7 +30,8 @@ def find_unusable_users(policy: Policy, snapshot: Snapshot) -> dict[str, str]:
     enablings = []
     for name, source in listed.items():
         oid = snapshot.role_oid(name)
-        if is_predefined(name) or ((snapshot.is_provider(name) or name in API_ROLES) and name not in policy.roles):
+        is_reserved = is_provider_role(name, snapshot.service) or name in API_ROLES
+        if is_predefined(name) or (is_reserved and name not in policy.roles):
             reasons[name] = "the name belongs to PostgreSQL or a managed service"
         elif name in policy.retirements:
             reasons[name] = f"{policy.retirements[name].source} retires that role"

@@ -265,7 +265,7 @@ model/change_kinds/memberships.py:
 
 model/snapshot.py:
   - fault: A login hides behind a provider's name on any server
-    in: is_provider
+    in: Snapshot.is_provider
     replace: self.service or oid is None
     with: "True"
     tests: tests/server/checks/test_provider_roles.py::test_login_with_a_providers_name_is_ordinary_on_another_server

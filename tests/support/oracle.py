@@ -861,12 +861,13 @@ def _find_declaration(
 
 
 def _is_withheld(rules: list[Rule], key: Key, parent: Key | None) -> bool:
-    """Return whether only ``except`` keeps a grant from an object or its parent, which overrides default privileges."""
+    """Return whether ``except`` or ``columns`` keeps a grant from an object or its parent, despite default privileges."""
     if parent is not None and _is_withheld(rules, parent, None):
         if not any(r.present and r.column is None and r.is_about(parent) for r in rules):
             return True
     grants = [r for r in rules if r.present and replace(r, excepted=()).is_about(key)]
-    return any(not r.is_about(key) or r.excepts(parent) for r in grants)
+    narrowed = any(r.column is not None and "*" not in r.name for r in grants)
+    return narrowed or any(not r.is_about(key) or r.excepts(parent) for r in grants)
 
 
 def _is_excepted(rules: list[Rule], key: Key, column: str | None, parent: Key | None) -> bool:

@@ -161,3 +161,30 @@ def test_error_for_a_missing_object_suggests_if_exists(db: Database) -> None:
         result = db.reconcile(manifest)
         assert result.error_code == "object_missing"
         assert "if_exists: true" in result.msg
+        assert "dropped" in result.problems[0]["hint"]
+
+
+@pytest.mark.parametrize("if_exists", [False, True])
+def test_rename_in_one_tenant_revokes_nothing(db: Database, if_exists: bool) -> None:
+    db.sql("CREATE SCHEMA s2; CREATE TABLE s2.t ()")
+    target: dict[str, Any] = {"type": "table", "schema": "s*", "name": ["t"]}
+    manifest = {**declare("", object=target, if_exists=if_exists), "schemas": [{"name": "s*"}]}
+    db.reconcile(manifest)
+    db.sql("ALTER TABLE s2.t RENAME TO renamed")
+    db.fails(manifest, "object_missing", "s2.renamed")
+    target["name"].append("renamed")
+    db.changes_nothing(manifest)
+
+
+def test_pending_table_blocks_only_the_undeclared_loss_of_its_own_privilege(db: Database) -> None:
+    db.reconcile(declare("t"))
+    manifest = declare("new")
+    db.fails(manifest, "object_missing", "s.t", "state: absent")
+    overridden = [{"name": "app", "login": True, "privilege_reconciliation": "additive"}]
+    assert db.reconcile({**manifest, "roles": overridden}).suppressed_revoke_count
+
+    db.sql("GRANT UPDATE ON s.t TO app; CREATE SCHEMA s2; CREATE TABLE s2.u (); GRANT SELECT ON s2.u TO app")
+    manifest["schemas"].append({"name": "s2"})
+    manifest["grants"] += declare("t", state="absent")["grants"]
+    assert not db.reconcile(manifest).failed
+    assert db.query("SELECT FROM information_schema.table_privileges WHERE grantee = 'app'") == []

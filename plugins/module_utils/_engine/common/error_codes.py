@@ -18,7 +18,7 @@ ERROR_CODES: Mapping[str, tuple[str, str]] = {
     ),
     "object_missing": (
         "The manifest names a role or object that does not exist or has a different type.",
-        "Correct the name, create the object first, or set `if_exists` on the grant entry.",
+        "Correct or delete the name, create the object first, or set `if_exists` on the grant entry.",
     ),
     "unsafe_plan": (
         "A [guard](guards.md) stopped the plan, for example because logins would lose access that they may need.",

@@ -123,8 +123,9 @@ _GRANT_MODIFIERS: Options = {
         " O(roles[].privilege_reconciliation=additive), and undeclared predefined and cloud service roles."
     ),
     "if_exists": flag(
-        "Whether to skip and report the objects and columns that do not exist yet, instead of failing. The entry still"
-        " applies to those that exist."
+        "Whether to skip and report the objects and columns that do not exist, instead of failing. The entry still"
+        " applies to those that exist. A missing name remains an error if the role would lose the same privilege in"
+        " that schema or under that name, as it would after a rename."
     ),
     "with_grant_option": _WITH_GRANT_OPTION,
     "state": STATE,

@@ -60,7 +60,7 @@ class DesiredPrivileges:
         tolerated: The privileges that it may keep but does not receive, because an entry grants them on a parent table.
         tolerated_option: The ``tolerated`` privileges whose grant option it may keep too.
         excepted: The privileges that ``except`` withholds on this table or on a parent, and that no entry grants.
-        ruled_out: The privileges that no default privilege permits, because of ``except`` or a parent table's entries.
+        ruled_out: The privileges that no default privilege permits, because of ``except``, ``columns`` or a parent.
         sources: The source locations of the entries for each privilege.
     """
 
@@ -106,7 +106,7 @@ class BoundEntry(NamedTuple):
         expired: Whether the entry revokes the privileges because they have expired.
         recorded: Whether the entry enforces an expiry from the state store, where columns have their own records.
         tolerated: Whether the entry only exempts a child table from the recorded expiry of its parent.
-        ruled_out: Whether the entry only keeps default privileges from permitting the privileges on excepted objects.
+        ruled_out: Whether the entry only keeps default privileges from permitting the privileges.
     """
 
     grantees: tuple[int, ...]
@@ -205,6 +205,13 @@ def _deny_option(wanted: DesiredPrivileges, entry: BoundEntry) -> None:
         wanted.sources.setdefault(privilege, [entry.source])
 
 
+class UnresolvedEntry(NamedTuple):
+    """An entry whose name was not found, and the problem that ``if_exists`` or a schema pattern has excused."""
+
+    entry: GrantEntry
+    problem: Finding
+
+
 @dataclass(frozen=True)
 class BoundEntries:
     """A manifest's grant entries, indexed by the objects that they apply to.
@@ -218,6 +225,7 @@ class BoundEntries:
         columns: The columns that entries name, by object kind and schema.
         skipped: The changes that entries with ``if_exists`` cannot make yet.
         unbound: The entries with ``if_exists`` that apply to nothing, and therefore imply nothing either.
+        unresolved: The entries that are errors only if their objects appear to have been renamed.
         warnings: The warnings about names that have become ambiguous.
     """
 
@@ -229,6 +237,7 @@ class BoundEntries:
     columns: Mapping[tuple[str, str], set[str]] = field(default_factory=dict)
     skipped: Sequence[SkippedEntry] = ()
     unbound: Set[GrantEntry] = frozenset()
+    unresolved: Sequence[UnresolvedEntry] = ()
     warnings: Sequence[Finding] = ()
     _combined: dict[tuple[Indexes, Indexes], Grantees] = field(default_factory=dict, compare=False)
 

@@ -322,7 +322,10 @@ def test_entry_for_a_missing_object_suggests_existing_ones(grant: Any, message: 
     problem = only_problem(world, grant)
     assert (problem.code, problem.message) == ("object_missing", message)
     if hint and message.endswith("does not exist"):
-        advice = "If it was renamed, use its new name. If a pending migration creates it, set if_exists: true."
+        advice = (
+            "If it was dropped, delete the name. If it was renamed, use its new name. "
+            "If a pending migration creates it, set if_exists: true."
+        )
         assert problem.hint == f"{hint} {advice}"
     elif hint:
         assert problem.hint == hint

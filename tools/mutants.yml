@@ -1339,6 +1339,23 @@ planner/diff/privileges/binding.py:
     replace: if missing_columns and existing
     with: if False
     tests: tests/server/privileges/test_if_exists.py::test_pending_column_does_not_cost_the_existing_ones
+  - fault: A rename in one tenant's schema revokes
+    in: _Binder.finish
+    replace: self._unresolved += missing
+    with: pass
+    tests: tests/server/privileges/test_if_exists.py::test_rename_in_one_tenant_revokes_nothing
+
+planner/diff/privileges/renames.py:
+  - fault: A renamed table loses its sequence
+    in: _list_losses_after_rename
+    replace: if "INSERT" in privileges
+    with: if False
+    tests: tests/server/export/test_export_migrations.py::test_rename_fails_at_its_entry_instead_of_revoking
+  - fault: A pending table blocks an explicit revoke
+    in: _index_losses
+    replace: revoke.explicit
+    with: 'False'
+    tests: tests/server/privileges/test_if_exists.py::test_pending_table_blocks_only_the_undeclared_loss_of_its_own_privilege
 
 expiry/planning.py:
   - fault: A grant outlives its expired role

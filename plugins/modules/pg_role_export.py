@@ -78,10 +78,11 @@ options:
   wildcards:
     description:
       - Whether to write C(*) wherever a role has a privilege on all tables, sequences, functions or types of a schema,
-        or on so many that C(except) is shorter than a list. The manifest then remains valid if one of them is renamed or
-        dropped. This never applies in the schema of an extension.
+        or on so many that C(except) is shorter than a list. The manifest then remains valid if one of them is renamed.
+        This never applies in the schema of an extension.
       - B(Such an entry also covers future objects), on which the next run grants the privilege. By default, an export writes
-        C(*) only where default privileges already cover them, and for dated partitions.
+        C(*) only where every existing object has the privilege, a default privilege grants it, and no role of a managed
+        service has default privileges in the schema. It then never writes C(except).
     type: bool
     default: false
   dest:

@@ -66,11 +66,12 @@ def test_object_privileges_are_exported(db: Database, tmp_path: Path) -> None:
     )
     result = db.export(tmp_path, schemas=["s"])
     assert get_entries(result) == [
-        ("PUBLIC", "function", "s", "f", "EXECUTE", "absent"),
+        ("PUBLIC", "function", "s", "f(integer, text)", "EXECUTE", "absent"),
         ("PUBLIC", "schema", None, "s", "USAGE", "absent"),
         ("PUBLIC", "table", "s", "b", "SELECT"),
         ("PUBLIC", "type", "s", "t", "USAGE", "absent"),
         ("r", "function", "s", "f", "EXECUTE"),
+        ("r", "schema", None, "s", "USAGE"),
         ("r", "table", "s", "a", "SELECT"),
         ("r", "table", "s", "b", "SELECT"),
         ("r", "table", "s", "v", "SELECT"),
@@ -108,11 +109,13 @@ def test_wildcard_needs_matching_default_privileges(db: Database, tmp_path: Path
     assert get_entries(result) == [
         ("PUBLIC", "function", "s", "*", "EXECUTE", "absent"),
         ("r", "table", "s", "*", "SELECT"),
-        ("r", "table", "s", "*", "UPDATE", "except", "c"),
-        ("r", "table", "s", "a", "INSERT", "DELETE"),
-        ("r", "table", "s", "b", "INSERT"),
+        ("r", "table", "s", "a", "INSERT", "UPDATE", "DELETE"),
+        ("r", "table", "s", "b", "DELETE", "absent"),
+        ("r", "table", "s", "b", "INSERT", "UPDATE"),
         ("r", "table", "s", "b", "SELECT", "option"),
         ("r", "table", "s", "c", "INSERT"),
+        ("r", "table", "s", "c", "UPDATE", "DELETE", "absent"),
+        ("w", "schema", None, "s", "USAGE"),
         ("w", "sequence", "s", "q", "SELECT"),
     ]
 
@@ -240,7 +243,12 @@ def test_roles_option_limits_the_export(db: Database, tmp_path: Path) -> None:
     assert get_roles(result) == {"app": {"login": True}}
     assert result["manifest"]["memberships"] == [{"role": "team", "members": ["app"]}]
     assert result["manifest"]["schemas"] == [{"name": "s", "owner": "own"}]
-    assert get_entries(result) == [("app", "table", "s", "t", "SELECT"), ("other", "table", "s", "t", "INSERT")]
+    assert get_entries(result) == [
+        ("app", "schema", None, "s", "USAGE"),
+        ("app", "table", "s", "t", "SELECT"),
+        ("other", "schema", None, "s", "USAGE"),
+        ("other", "table", "s", "t", "INSERT"),
+    ]
 
 
 def test_schemas_option_limits_the_export(db: Database, tmp_path: Path) -> None:
@@ -266,7 +274,7 @@ def test_ignored_roles_appear_only_as_patterns(db: Database, tmp_path: Path) -> 
     assert result["manifest"]["ignore_roles"] == ["legacy_*"]
     assert "legacy_1" not in result["yaml"]
     assert "legacy_2" not in result["yaml"]
-    assert get_entries(result) == [("app", "table", "s", "t", "SELECT")]
+    assert get_entries(result) == [("app", "schema", None, "s", "USAGE"), ("app", "table", "s", "t", "SELECT")]
     assert {"name": "s"} in result["manifest"]["schemas"]
 
 
@@ -280,7 +288,11 @@ def test_roles_that_a_manifest_cannot_name_are_skipped(db: Database, tmp_path: P
     result = db.export(tmp_path)
     assert result["manifest"]["ignore_roles"] == ["None", "PUBLIC", "*{ x }}*"]
     assert get_skipped(result, "name") == [("role", name, None) for name in ("None", "PUBLIC", "{{ x }}*")]
-    assert get_entries(result) == [("PUBLIC", "table", "s", "t", "INSERT"), ("app", "table", "s", "t", "INSERT")]
+    assert get_entries(result) == [
+        ("PUBLIC", "schema", None, "s", "USAGE"),
+        ("PUBLIC", "table", "s", "t", "INSERT"),
+        ("app", "table", "s", "t", "INSERT"),
+    ]
     # PUBLIC itself is not affected.
     result["manifest"].pop("grants")
     assert any("FROM PUBLIC" in text for text in db.converge(result["manifest"], approve=True).sql)
@@ -326,7 +338,7 @@ def test_names_that_are_not_utf_8_are_omitted(db: Database, tmp_path: Path) -> N
         result = db.run_export(login_db=other)
         assert not result.failed, result
         assert get_skipped(result, "name") == [("role", "raw_\\udce9", None), ("schema", None, "u")]
-        assert get_entries(result) == [("app", "table", "s", "t", "SELECT")]
+        assert get_entries(result) == [("app", "schema", None, "s", "USAGE"), ("app", "table", "s", "t", "SELECT")]
         file = tmp_path / "access.yml"
         file.write_text(result["yaml"], encoding="utf-8")
         for given in (result["manifest"], [str(file)]):
@@ -590,4 +602,5 @@ def test_comment_marks_creators_that_own_no_table(db: Database, tmp_path: Path) 
             f"ALTER DEFAULT PRIVILEGES IN SCHEMA {schema} GRANT SELECT ON TABLES TO bi",
         )
     db.sql("CREATE TABLE owned.t (); CREATE TABLE marked.t (); ALTER TABLE marked.t OWNER TO app")
-    assert list_commented_entries(db.export(tmp_path)) == [{"name": "marked", "owner": "app", "creators": "postgres"}]
+    schema, _wildcard = list_commented_entries(db.export(tmp_path))
+    assert schema == {"name": "marked", "owner": "app", "creators": "postgres"}

@@ -47,7 +47,7 @@ def test_only_overloaded_routines_have_argument_lists(db: Database, tmp_path: Pa
         db.sql(f"CREATE FUNCTION {routine} {BODY}")
     db.sql("CREATE PROCEDURE s.shared() LANGUAGE sql AS ''; ALTER EXTENSION plpgsql ADD FUNCTION s.extended()")
     db.sql(f"GRANT EXECUTE ON FUNCTION {', '.join(granted)} TO r")
-    names = {entry[3] for entry in get_entries(db.export(tmp_path))}
+    names = {entry[3] for entry in get_entries(db.export(tmp_path)) if entry[1] == "function"}
     assert names == {"single", "shared(integer)", "extended(integer)", "odd(one(integer)"}
 
 

@@ -7,6 +7,8 @@ docs/tutorial/get-started.md:
   "*": {by: tests/server/manifest/test_guides.py}
 docs/how-to/adoption.md:
   "*": {by: tests/server/manifest/test_guides.py}
+docs/reference/export.md:
+  "# exported-shop.yml": {by: tests/server/manifest/test_guides.py}
 docs/how-to/unused-privileges.md:
   "*": {by: tests/server/manifest/test_unused_privileges_guide.py}
 docs/how-to/cluster.md:

@@ -24,6 +24,7 @@ GUIDES = {
         GRANT SELECT ON ALL TABLES IN SCHEMA inventory TO old_dev
     """,
     "how-to/adoption.md": "",
+    "reference/export.md": "",
 }
 
 

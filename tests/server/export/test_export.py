@@ -115,7 +115,6 @@ def test_wildcard_needs_matching_default_privileges(db: Database, tmp_path: Path
         ("r", "table", "s", "b", "SELECT", "option"),
         ("r", "table", "s", "c", "INSERT"),
         ("r", "table", "s", "c", "UPDATE", "DELETE", "absent"),
-        ("w", "schema", None, "s", "USAGE"),
         ("w", "sequence", "s", "q", "SELECT"),
     ]
 

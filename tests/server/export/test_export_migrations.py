@@ -112,7 +112,7 @@ def test_rename_fails_at_its_entry_instead_of_revoking(shop: Shop, case: str) ->
     assert (result.error_code, result.changed) == ("object_missing", False)
     (problem,) = result.problems
     assert renamed in problem["message"]
-    assert f"access.yml:{problem['line']}" in result.msg
+    assert problem["path"].startswith("access.yml: grants[")
     assert problem["object"].removeprefix("s.") in lines[problem["line"] - 1]
 
 

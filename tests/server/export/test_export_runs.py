@@ -302,13 +302,13 @@ def test_manifest_that_is_too_large_for_the_result_is_in_the_file(db: Database, 
     file = tmp_path / "access.yml"
     result = db.run_export(dest=str(file))
     assert (result["manifest"], result["yaml"], result["truncated"]) == ({}, "", True)
-    _usage, line = yaml.safe_load(file.read_text())["grants"]
+    usage, line = yaml.safe_load(file.read_text())["grants"]
     assert len(line["object"]["name"]) == 5000
     (warning,) = result.warnings
     assert str(file) in warning
     assert not db.run_export(dest=str(file)).changed
     whole = db.run_export()
-    assert whole["manifest"]["grants"] == [line]
+    assert whole["manifest"]["grants"] == [usage, line]
     assert "Use the dest option" in whole.warnings[0]
 
 

@@ -24,7 +24,6 @@ GUIDES = {
         GRANT SELECT ON ALL TABLES IN SCHEMA inventory TO old_dev
     """,
     "how-to/adoption.md": "",
-    "reference/export.md": "",
 }
 
 
@@ -80,6 +79,12 @@ def test_guide_shows_real_output(db: Database, tmp_path: Path, guide: str) -> No
             played.check_shows(omit_digest(fence.text))
             shown += 1
     assert shown >= 2
+
+
+def test_reference_shows_a_real_export(db: Database) -> None:
+    setup, _command, exported, *_rest = read_fences("reference/export.md")
+    db.sql(setup.text)
+    assert db.run_export()["yaml"] == exported.text.partition("\n")[2]
 
 
 @pytest.mark.versions(min=18)

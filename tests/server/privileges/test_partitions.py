@@ -208,7 +208,7 @@ def test_export_names_inheritance_children_that_are_more_than_partitions(
         f"CREATE TABLE s.one ({definition}) INHERITS (s.file); CREATE TABLE s.two () INHERITS (s.file)",
         "GRANT USAGE ON SCHEMA s TO bi; GRANT SELECT ON s.file, s.two TO bi",
     )
-    names = [entry[3] for entry in get_entries(db.export(tmp_path))]
+    names = [entry[3] for entry in get_entries(db.export(tmp_path)) if entry[1] == "table"]
     assert names == (["file", "two"] if named else ["file"])
 
 

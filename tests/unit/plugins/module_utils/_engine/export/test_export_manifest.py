@@ -28,15 +28,21 @@ def test_grant_option_is_exported_only_for_its_table() -> None:
     world.table("s", "u", "o", ("a", "SELECT", "o"))
     table = {"type": "table", "schema": "s"}
     assert [line for line in exported(world)["grants"] if line["object"]["type"] == "table"] == [
-        {"role": "a", "privileges": "SELECT", "object": {**table, "name": "t"}, "with_grant_option": True},
-        {"role": "a", "privileges": "SELECT", "object": {**table, "name": "u"}},
+        {
+            "role": "a",
+            "privileges": "SELECT",
+            "object": {**table, "name": "t"},
+            "with_grant_option": True,
+            "if_exists": True,
+        },
+        {"role": "a", "privileges": "SELECT", "object": {**table, "name": "u"}, "if_exists": True},
     ]
 
 
 def test_privilege_revoked_from_public_is_exported_as_absent() -> None:
     world = World()
     world.objects("function", "s", ["f"], "o", arguments="")
-    function = {"type": "function", "schema": "s", "name": "f"}
+    function = {"type": "function", "schema": "s", "name": "f()"}
     line = {"role": "PUBLIC", "privileges": "EXECUTE", "object": function, "state": "absent"}
     assert line in exported(world)["grants"]
 

@@ -462,3 +462,12 @@ def test_diff_shows_only_added_and_removed_members(db: Database) -> None:
     assert shown["after"].splitlines()[1:] == ["  - role: g", "    members:", "      - {name: o, set: false}"]
     assert result.counts["memberships"] == {"added": 0, "altered": 1, "removed": 1}
     assert db.edges() == {build_edge(db, "g", "m"), build_edge(db, "g", "o", set_=False)}
+
+
+@new
+def test_members_leave_a_group_in_one_statement(db: Database) -> None:
+    """A statement for each would take the server quadratic time if the admin login has created the members."""
+    admin = db.create_admin()
+    db.converge("roles: [{name: g}, {name: a, member_of: g}, {name: b, member_of: g}]", **admin)
+    result = db.converge("roles: [{name: g}, {name: a}, {name: b}]", **admin)
+    assert len(result.sql) == 1 and db.members("g") <= {"adm"}

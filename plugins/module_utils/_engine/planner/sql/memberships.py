@@ -9,9 +9,11 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
+from itertools import groupby
 from typing import Any, NamedTuple
 
 from ...common.grouping import group_by
+from ...common.privileges import BOOTSTRAP_OID
 from ...model.changes import AddMember, RemoveMember
 from ...model.quoting import compose
 from ...model.snapshot import MEMBERSHIP_OPTIONS, RoleRef
@@ -35,13 +37,25 @@ def compose_membership_grants(changes: Iterable[AddMember]) -> Iterator[Statemen
 
 
 def compose_membership_revokes(changes: Sequence[RemoveMember]) -> Iterator[Statement]:
-    """Yield one REVOKE for each membership or membership option."""
-    for change in changes:
+    """Yield one REVOKE for each run of changes that differ only in the member. The order is kept.
+
+    After each statement, the server recomputes the admin login's groups, which include every role that it has created.
+    """
+    for _form, run in groupby(changes, _get_revoke_form):
+        similar = tuple(run)
+        change = similar[0]
         template = "REVOKE {} FROM {}"
         if change.option:
             template = f"REVOKE {change.option.upper()} OPTION FOR {{}} FROM {{}}"
-        statement = compose(template, change.group, change.member)
-        yield Statement.of(_add_grantor(statement, change.grantor if change.names_grantor else None), (change,))
+        statement = compose(template, change.group, [each.member for each in similar])
+        yield Statement.of(_add_grantor(statement, change.grantor if change.names_grantor else None), similar)
+
+
+def _get_revoke_form(change: RemoveMember) -> tuple[object, ...]:
+    if change.grantor is None or change.grantor.oid == BOOTSTRAP_OID:
+        # A managed service may refuse to revoke one of its own grants, and the error must be able to say which.
+        return (change,)
+    return change.group, change.option, change.grantor, change.depth, change.late
 
 
 def _get_form(change: AddMember) -> _Form:

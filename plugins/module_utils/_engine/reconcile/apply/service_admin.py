@@ -105,7 +105,7 @@ def _report_ignored(statement: Statement) -> Finding:
 def _report(statement: Statement, message: str, code: str) -> Finding:
     """Return a problem whose hint says how to make the manifest stop asking for a statement."""
     change = statement.changes[0]
-    if not isinstance(change, RemoveMember):
+    if not isinstance(change, RemoveMember) or len(statement.changes) > 1:
         return Finding(message=message, hint=REFUSAL_HINT, code=code)
     member, group = change.member.name, change.group.name
     option = f", with {change.option}: true" if change.option else ""

@@ -225,6 +225,16 @@ common/failure.py:
     tests: tests/unit/plugins/module_utils/_engine/tasks/test_task.py::test_secrets_in_server_messages_are_masked
 
 planner/diff/filters.py:
+  - fault: Granting CONNECT to an ignored login revokes its other access
+    in: is_ignored
+    replace: not policy.declares(name)
+    with: name not in policy.named_roles
+    tests: tests/server/roles/test_ignored_roles.py::test_restricting_connect_leaves_other_access
+  - fault: An ignored login that moves to another group stays in the first
+    in: can_be_ignored
+    replace: member in policy.named_members
+    with: (change.group.name, member) in policy.memberships
+    tests: tests/server/roles/test_ignored_roles.py::test_guard_says_why_the_role_is_not_protected
   - fault: anon keeps DELETE although the manifest grants it only SELECT
     in: _filter_revoke
     replace: ' or grantee.name in context.desired.api_roles'
@@ -433,6 +443,11 @@ analysis/warnings/roles.py:
     tests: tests/unit/plugins/module_utils/_engine/planner/checks/test_drop_blockers.py::test_warning_names_a_single_destroyed_table
 
 analysis/guards/access_loss.py:
+  - fault: An assertion about an undeclared login lifts its guard
+    in: _find_undeclared_roles
+    replace: not policy.declares(role.name)
+    with: role.name not in policy.named_roles
+    tests: tests/server/checks/test_role_references.py::test_reference_does_not_declare_the_external_role_of_another_database
   - fault: An undeclared login loses its privileges without approval
     in: AccessLossGuard._select_undeclared
     replace: "& self._undeclared &"

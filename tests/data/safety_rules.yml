@@ -63,6 +63,26 @@ guards:
         sql: GRANT readers TO ann; ALTER DEFAULT PRIVILEGES FOR ROLE owner IN SCHEMA s GRANT SELECT ON TABLES TO readers
         manifest: {grants: [{role: readers, privileges: SELECT, object: *t}]}
 
+  login that is only referred to loses access:
+    sql: GRANT USAGE ON SCHEMA s TO ann; GRANT SELECT, DELETE ON s.t TO ann
+    manifest: {schemas: [{name: s}]}
+    names: [ann]
+    routes:
+      grantee: {manifest: {grants: [&ann_selects {role: ann, privileges: SELECT, object: *t}]}, says: DELETE}
+      explicit revoke of another privilege: {manifest: {grants: [&no_delete {role: ann, privileges: DELETE, object: *t, state: absent}]}, says: SELECT}
+      ignored grantee: {manifest: {ignore_roles: "*", grants: [*ann_selects]}, says: DELETE}
+      ignored grantee with an exception:
+        manifest: {ignore_roles: ann, grants: [{role: ann, privileges: SELECT, object: {type: table, schema: s, name: "*", except: t}, future: true}]}
+        says: SELECT
+      ignored member that changes groups:
+        sql: GRANT team TO ann
+        manifest: {ignore_roles: "*", roles: [{name: team}], memberships: [{role: parent, members: ann}]}
+        says: team
+    near_misses:
+      an explicit revoke: {manifest: {schemas: [], grants: [*no_delete]}}
+      an explicit revoke from an ignored login: {manifest: {ignore_roles: "*", grants: [*no_delete]}}
+      an external login that matches a pattern: {manifest: {ignore_roles: "*", roles: [{name: ann, external: true}]}}
+
   undeclared login loses CONNECT:
     manifest: {grants: [&closed {role: PUBLIC, privileges: CONNECT, object: {type: database}, state: absent}]}
     names: [ann]
@@ -893,6 +913,7 @@ removals:
     routes:
       schema public of a provider: {sql: "CREATE ROLE rdsadmin; ALTER SCHEMA public OWNER TO rdsadmin; GRANT CREATE ON SCHEMA public TO team", names: [team], admins: [superuser]}
       API role: {sql: "CREATE ROLE supabase_admin SUPERUSER; CREATE ROLE anon; GRANT USAGE ON SCHEMA s TO anon", manifest: {roles: [*ann, {name: anon, external: true}]}, names: [anon]}
+      ignored group that a membership names: {sql: GRANT team TO ann, manifest: {ignore_roles: [team], memberships: [{role: team, members: bob}]}}
       external role: {sql: GRANT CREATE ON DATABASE @DB TO team, manifest: {roles: [*ann, {name: team, external: true}]}, names: [team]}
       listed schema that is also ignored: {sql: GRANT USAGE ON SCHEMA s TO ann, manifest: {schemas: [{name: s}], ignore_schemas: ["*"]}}
       table in the schema of an extension:

@@ -411,36 +411,31 @@ class FlatManifest:
         #: Schemas that have a profile, with the name of the profile's role.
         self.bindings: list[tuple[str, str, str]] = []
         self._read_schemas()
-        #: Every role that the manifest names.
-        self.named = {*self.roles}
-        for schema in manifest.get("schemas") or []:
-            self.named |= {*as_list(schema.get("owner")), *as_list(schema.get("creators"))}
+        #: The creators that entries name, whose default privileges are managed even if they are ignored.
+        self.creators: set[str] = set()
+        for schema in self.schemas.values():
+            self.creators |= {*as_list(schema.get("owner")), *as_list(schema.get("creators"))}
         for name, profile_name, role in self.bindings:
             profile = profiles[profile_name]
             self.roles[role] = {key: profile[key] for key in ("login", "inherit") if key in profile}
-            self.named.add(role)
             for grant in profile.get("grants") or []:
                 self._add_rules(grant, role, name)
         for grant in manifest.get("grants") or []:
             for role in as_list(grant["role"]):
-                self.named.add(role)
                 self._add_rules(grant, role)
         self._discard_overridden_entries()
         for stanza in manifest.get("default_privileges") or []:
-            self.named |= {*as_list(stanza["owner"])}
             for grant in stanza["grant"]:
-                self.named |= {*as_list(grant["role"])}
                 self._add_defaults(stanza, grant)
+        self.creators |= {rule.owner for rule in self.defaults if rule.present}
         self.edges: dict[tuple[str, str], dict[str, Any]] = {}
         self.exclusive: set[str] = set()
         for stanza in manifest.get("memberships") or []:
             for group in as_list(stanza["role"]):
-                self.named.add(group)
                 if stanza.get("exclusive"):
                     self.exclusive.add(group)
                 for entry in as_list(stanza.get("members")):
                     member = entry if isinstance(entry, dict) else {"name": entry}
-                    self.named.add(member["name"])
                     self.edges[group, member["name"]] = member
 
     def _discard_overridden_entries(self) -> None:
@@ -551,12 +546,19 @@ class FlatManifest:
                 self.defaults.append(DefaultRule(_normalize_role(who), privilege, kind, owner, schema, present, option))
 
     def is_ignored(self, role: str) -> bool:
-        """Return whether statements must not mention the role. A role named in the manifest is never ignored."""
+        """Return whether the role matches `ignore_roles`. A declared role never does."""
         patterns = as_list(self.manifest.get("ignore_roles"))
-        return role not in self.named and role != PUBLIC and any(matches(role, pattern) for pattern in patterns)
+        return role not in self.roles and role != PUBLIC and any(matches(role, pattern) for pattern in patterns)
 
-    def is_undeclared(self, role: str) -> bool:
-        return role != PUBLIC and role not in self.named
+    def keeps_privileges(self, role: str, schema: str | None) -> bool:
+        """Return whether `ignore_roles` protects the role on the objects in a schema, or for None on all others."""
+        granted = {rule.schema for rule in self.rules if rule.present and rule.who == role}
+        granted |= {rule.schema for rule in self.defaults if rule.present and rule.who == role}
+        return self.is_ignored(role) and (schema is None or schema not in granted)
+
+    def keeps_groups(self, role: str) -> bool:
+        """Return whether `ignore_roles` protects the role in the manifest's own groups."""
+        return self.is_ignored(role) and all(member != role for _group, member in self.edges)
 
     def is_external(self, role: str) -> bool:
         return role.startswith("pg_") or role == BOOTSTRAP or bool(self.roles[role].get("external"))
@@ -670,7 +672,7 @@ def _expect_membership(
         claimed = group in flat.exclusive or (group in flat.roles and not flat.is_external(group))
         remaining = rows
         may_go = claimed and mode != "additive" and member != admin_login and member != BOOTSTRAP
-        if flat.is_ignored(group) or flat.is_ignored(member) or member.startswith("pg_"):
+        if flat.keeps_groups(member) or member.startswith("pg_"):
             may_go = False
         if may_go:
             remaining = [row for row in rows if row.automatic and creator]
@@ -774,7 +776,7 @@ def _find_excluded_creators(flat: FlatManifest, after: Catalog, schema: str) -> 
     owners = {after.objects["schema", None, schema].owner, *after.find_owners(schema)}
     if "pg_database_owner" in owners:
         owners.add(after.objects["database", None, after.database].owner)
-    return {role for role in after.roles if flat.is_ignored(role)} - owners
+    return {role for role in after.roles if flat.is_ignored(role)} - owners - flat.creators
 
 
 def _find_creators(flat: FlatManifest, after: Catalog, schema: str) -> set[str]:
@@ -1048,7 +1050,6 @@ class AclChange:
                 if (
                     not any(row[:2] == (who, "USAGE") for row in after)
                     and who != owner
-                    and not self.flat.is_ignored(who)
                     and not self.find_declaration(who, "USAGE").absent
                     and not self.after.roles[who]["superuser"]
                 ):
@@ -1077,10 +1078,12 @@ class AclChange:
         if who == self.owner:
             return "keep"
         declaration = self.find_declaration(who, privilege)
-        if self.mode == "additive" or flat.is_ignored(who):
+        if self.mode == "additive":
             return "keep"
         if declaration.absent:
             return "remove"
+        if flat.keeps_privileges(who, self.key[1]):
+            return "keep"
         if not self.managed or privilege in _find_spared(self.after, self.key, self.column, who):
             return "keep"
         decision = "remove"
@@ -1124,7 +1127,7 @@ class AclChange:
             for (grantee, privilege, grantor), option in orphaned.items():
                 row = (grantee, privilege, grantor)
                 self.revoked.add(row)
-                if self.flat.is_ignored(grantee):
+                if self.flat.keeps_privileges(grantee, self.key[1]):
                     # The role keeps its privileges.
                     self.expected.refused.add("dependent_privileges")
                 remaining = [o for other, o in after.items() if other[:2] == (grantee, privilege)]
@@ -1183,8 +1186,6 @@ def _expect_defaults(
                 granted = {e for e in entries if e.grantee == who and e.privilege == privilege}
                 has_option = any(e.grantable for e in granted)
                 replaced: Entries = set()
-                if flat.is_ignored(who):
-                    continue
                 if matching and not absent:
                     if not granted or (option and not has_option and who != owner):
                         if (schema, owner) not in kept_owners:
@@ -1199,7 +1200,7 @@ def _expect_defaults(
                 if absent:
                     entries -= granted
                     continue
-                if flat.is_ignored(owner):
+                if flat.keeps_privileges(who, schema) or (flat.is_ignored(owner) and owner not in flat.creators):
                     continue
                 if schema not in flat.schemas or (who == PUBLIC and privilege in PUBLIC_DEFAULTS.get(kind, ())):
                     continue

@@ -71,24 +71,33 @@ def _merge_memberships(cluster: EntryCollector, declared: EntryCollector) -> Non
 
 def move_roles_to_cluster(policies: Mapping[str, Policy], cluster: EntryCollector) -> dict[str, Policy]:
     """Return the policies with the entries from ``merge_roles`` under ``CLUSTER``, and nowhere else."""
+    # An external role counts as declared only where it is listed. Elsewhere, ignore_roles and the guards protect it.
+    external = _find_external(cluster.roles) - _find_external(policies[CLUSTER].roles)
     moved = {}
     nonmembers: set[str] = set()
     for key, policy in policies.items():
         roles = {
             name: role for name, role in policy.roles.items() if role.is_template or role.database_config is not None
         }
-        moved[key] = replace(_with_roles(policy, EntryCollector()), roles=roles)
+        elsewhere = external - _find_external(policy.roles)
+        moved[key] = replace(_with_roles(policy, EntryCollector()), roles=roles, declared_elsewhere=elsewhere)
         nonmembers |= policy.named_as_nonmember
 
     shared = policies[CLUSTER]
     named_roles = {membership.member: membership.source for membership in cluster.memberships.values()}
     named_roles.update(shared.named_roles)
-    # An external role is declared only where it is named. Elsewhere, ignore_roles and the guards still protect it.
     named_roles.update((name, role.source) for name, role in cluster.roles.items() if not role.external)
     moved[CLUSTER] = replace(
-        _with_roles(shared, cluster), named_roles=named_roles, named_as_nonmember=frozenset(nonmembers)
+        _with_roles(shared, cluster),
+        named_roles=named_roles,
+        named_as_nonmember=frozenset(nonmembers),
+        declared_elsewhere=external,
     )
     return moved
+
+
+def _find_external(roles: Mapping[str, DesiredRole]) -> frozenset[str]:
+    return frozenset(name for name, role in roles.items() if role.external)
 
 
 def _with_roles(policy: Policy, source: EntryCollector) -> Policy:

@@ -13,7 +13,7 @@ from dataclasses import replace
 
 from ..common.display_names import join_roles, quote_name, quote_role
 from ..common.findings import Finding, join_names, truncate_text
-from ..common.grouping import select
+from ..common.grouping import group_by, select
 from ..common.patterns import matches_any
 from ..common.privileges import ACCESS_ATTRIBUTES, BOOTSTRAP_OID, PUBLIC
 from ..common.remedies import Remedy
@@ -23,6 +23,7 @@ from ..model.desired_state import DesiredState
 from ..model.effects import PropertyEffect
 from ..model.records import DirectoryUser
 from ..model.snapshot import Snapshot
+from ..planner.diff.filters import can_be_ignored
 from .impact.grouping import merge_facts
 from .impact.lines import PrivilegeLine
 from .impact.statements import list_statement_facts
@@ -89,18 +90,19 @@ def note_undeclared_access(skipped: Iterable[SkippedChange], desired: DesiredSta
         "default_privileges": select(changes, RevokeDefault),
     }
     for section, revokes in sections.items():
-        for line in _list_lines(revokes):
-            advice = f"Declare it in {section}."
-            if line.form.grant_option:
-                advice = f"Set with_grant_option: true in {section}."
-            notes.append(_note_privileges(line, _make_remedy(advice, line.roles, desired)))
+        for is_ignorable, alike in group_by(revokes, lambda revoke: can_be_ignored(revoke, desired)).items():
+            for line in _list_lines(alike):
+                advice = f"Declare it in {section}."
+                if line.form.grant_option:
+                    advice = f"Set with_grant_option: true in {section}."
+                notes.append(_note_privileges(line, _make_remedy(advice, line.roles if is_ignorable else ())))
 
     for removal in select(changes, RemoveMember):
         member, group = removal.member.name, removal.group.name
-        others = [] if removal.member.oid in state.running_as else [member]
+        ignorable = [member] if can_be_ignored(removal, desired) and removal.member.oid not in state.running_as else []
         membership = f"{removal.option.upper()} OPTION on" if removal.option else "membership in"
         message = f"{quote_role(member)} keeps undeclared {membership} {quote_role(group)}"
-        notes.append(_note_access(message, _make_remedy("Declare it in memberships.", others, desired), [member]))
+        notes.append(_note_access(message, _make_remedy("Declare it in memberships.", ignorable), [member]))
     for reset in select(changes, SetConfig):
         key = "config" if reset.in_database is None else "database_config"
         (effect,) = select(list(reset.describe()), PropertyEffect)
@@ -110,9 +112,12 @@ def note_undeclared_access(skipped: Iterable[SkippedChange], desired: DesiredSta
     return notes
 
 
-def _make_remedy(advice: str, roles: Iterable[str], desired: DesiredState) -> Remedy:
-    """Return a remedy to which ``add_advice`` adds the SQL that removes the access."""
-    others = set(roles).difference(desired.named_roles, CUSTOMER_GROUPS, [PUBLIC])
+def _make_remedy(advice: str, ignorable: Iterable[str]) -> Remedy:
+    """Return a remedy to which ``add_advice`` adds the SQL that removes the access.
+
+    ``ignorable`` are the roles for which ``ignore_roles`` would accept the access.
+    """
+    others = set(ignorable) - CUSTOMER_GROUPS
     return Remedy(advice=f"{advice} {IGNORE_HINT}" if others else advice)
 
 

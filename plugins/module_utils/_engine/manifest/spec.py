@@ -306,7 +306,9 @@ SECTIONS: Options = {
             "in_effect": "none",
             "description": [
                 "Patterns of roles that keep their undeclared access, such as V(*_monitor). The patterns apply to the"
-                " whole manifest. They never match C(PUBLIC), or a role that any entry names.",
+                " whole manifest. They never match C(PUBLIC), or a declared role. A grant on objects in a schema ends"
+                " the protection on that schema's objects, and a membership ends it in the manifest's own groups."
+                " Explicit revokes, expiries and exclusive grants apply to these roles too.",
             ],
         },
         nonempty=False,

@@ -24,6 +24,7 @@ from ..model.changes import AlterRole, Change, Plan, RemoveMember, Revoke, Revok
 from ..model.policy import Policy
 from ..model.snapshot import Snapshot
 from ..planner.checks.permissions.privileges import describe_target
+from ..planner.diff.filters import can_be_ignored
 from ..planner.diff.scope import COMPLETE
 
 #: The error names this many leftovers. Each has a warning too.
@@ -42,7 +43,7 @@ def warn_about_leftovers(plan: Plan, policy: Policy, steps: tuple[Step, ...], *,
         advice = "Declare the access."
         if reason.code != INSUFFICIENT_PRIVILEGE and reason.remedy.advice:
             advice = reason.remedy.advice
-        elif role != "PUBLIC" and role not in policy.named_roles:
+        elif can_be_ignored(change, policy):
             advice = f"Declare the access. {IGNORE_HINT}"
         if postponed:
             advice = "Apply the plan first, which grants other access and then prints the SQL to remove this."

@@ -120,6 +120,8 @@ class ClusterManifest:
             shared,
             roles=roles,
             named_roles=named_roles,
+            api_roles=frozenset(name for each in policies for name in each.api_roles),
+            declared_elsewhere=frozenset(),
             schemas={},
             grants=tuple(dict.fromkeys(grants)),
             default_privileges=(),
@@ -170,6 +172,7 @@ def _add_entries(policy: Policy, other: Policy, report: Report) -> Policy:
         database_owner=merge_database_owners(policy.database_owner, other.database_owner, report),
         named_roles={**other.named_roles, **policy.named_roles},
         api_roles=policy.api_roles | other.api_roles,
+        declared_elsewhere=policy.declared_elsewhere & other.declared_elsewhere,
     )
 
 

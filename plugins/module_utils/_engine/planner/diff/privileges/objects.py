@@ -247,7 +247,10 @@ class _Comparer:
         spared: SparedPrivileges = {}
         if managed:
             spared = self._find_spared(group, subset)
-        exclusive = declared.exclusive.keys()
+        exclusive = set(declared.exclusive)
+        if group.extension:
+            # Wildcards do not match extension members.
+            exclusive &= {privilege for named in declared.named.values() for privilege in named.granted}
         differences = list(
             compare_acl(group.owner, group.acl, wanted, managed, allowed, spared, exclusive, self._additive)
         )

@@ -28,7 +28,6 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planner.diff.filters import (
     FilterContext,
     apply_filters,
-    is_undeclared,
     suppress_revokes,
     wait_for_owner,
 )
@@ -155,12 +154,6 @@ def test_unclaimed_and_unknown_default_privileges_are_reported() -> None:
     case = Case()
     assert case.reason(case.revoke_default("m", claimed=False)) == "unmanaged_default"
     assert case.reason(case.revoke_default("m", kind="letter Z")) == "unknown_kind"
-
-
-def test_public_is_not_undeclared() -> None:
-    policy = read_policy({"roles": declared("m")})
-    assert not is_undeclared(PUBLIC_REF, policy)
-    assert is_undeclared(RoleRef(5, "x"), policy)
 
 
 def test_run_does_not_weaken_its_own_admin_login() -> None:

@@ -118,7 +118,3 @@ class Change:
     def get_subject(self) -> ChangeSubject:
         """Return the role and the object under which the result lists this change."""
         raise NotImplementedError
-
-    def list_named_roles(self) -> Sequence[RoleRef | None]:
-        """Return the roles to check against ``ignore_roles``."""
-        return ()

@@ -8,7 +8,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
 
 from ..effects import (
@@ -31,9 +31,6 @@ class _MembershipChange(Change):
 
     def get_subject(self) -> ChangeSubject:
         return ChangeSubject(self.member, "role", None, self.group.name)
-
-    def list_named_roles(self) -> Sequence[RoleRef | None]:
-        return self.group, self.member, self.grantor
 
 
 @dataclass(frozen=True)

@@ -123,9 +123,6 @@ class Grant(Change):
             return "restores privileges that another statement revokes", ()
         return super().explain()
 
-    def list_named_roles(self) -> Sequence[RoleRef | None]:
-        return (self.grantee,)
-
 
 @dataclass(frozen=True)
 class Revoke(Change):
@@ -175,11 +172,6 @@ class Revoke(Change):
             return "so that another statement can run", ()
         return _explain_revoke(self.explicit, self.sources)
 
-    def list_named_roles(self) -> Sequence[RoleRef | None]:
-        if self.grantor.oid == self.target.owner.oid:
-            return self.grantee, None
-        return self.grantee, self.grantor
-
 
 @dataclass(frozen=True)
 class TransientUsage(Change):
@@ -221,9 +213,6 @@ class _DefaultPrivilegeChange(Change):
 
     def get_subject(self) -> ChangeSubject:
         return ChangeSubject(self.grantee, self.kind, self.schema, None)
-
-    def list_named_roles(self) -> Sequence[RoleRef | None]:
-        return self.owner, self.grantee
 
     def _describe(self, *, granted: bool) -> PrivilegeEffect:
         role = name_grantee(self.grantee)

@@ -66,7 +66,12 @@ docs/how-to/temporary-access.md:
   "# revoke_temporary_access.yml": {by: tests/awx/test_workflows.py}
   "# revoke_expired.yml": {by: tests/awx/test_workflows.py}
   "awx_job_template_temporary_access:": {by: tests/awx/test_role.py}
+docs/reference/guards.md:
+  "grants:":
+    before: ALTER ROLE legacy LOGIN; GRANT USAGE ON SCHEMA sales TO legacy; GRANT DELETE ON sales.orders TO legacy
 docs/reference/what-changes.md:
+  "# A revoke outside managed schemas":
+    before: DO $$ BEGIN EXECUTE format('GRANT CREATE ON DATABASE %I TO analysts', current_database()); END $$
   "# A legacy login that keeps its privileges":
     before: CREATE TABLE inventory.items (id int); GRANT SELECT ON inventory.items TO pgloader_pg
   "schemas: [{name: inventory}]":

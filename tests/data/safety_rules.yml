@@ -51,6 +51,7 @@ guards:
         sql: GRANT readers TO ann
         manifest: {schemas: [], grants: [{role: readers, privileges: SELECT, object: *t, until: "2090-01-01"}]}
         says: once the new expiry passes
+        names: [ann, readers]
     near_misses:
       a role without LOGIN: {sql: GRANT readers TO team}
       a login without CONNECT: {sql: "GRANT readers TO ann; REVOKE CONNECT ON DATABASE @DB FROM PUBLIC"}
@@ -121,11 +122,11 @@ guards:
           roles: [{name: team, inherit: false}]
           memberships: [{role: parent, members: [{name: team, inherit: false}]}]
           ignore_roles: [an*]
-      group loses SET: {manifest: {memberships: [{role: parent, members: [{name: team, set: false}]}]}, versions: from 16}
+      group loses SET: {manifest: {memberships: [{role: parent, members: [{name: team, set: false}]}]}, versions: from 16, names: [ann, team]}
       retired group: {manifest: {retirements: [{role: team}]}}
       retired parent group: {manifest: {retirements: [{role: parent}]}, names: [ann, team]}
       login without CONNECT: {sql: REVOKE CONNECT ON DATABASE @DB FROM PUBLIC, manifest: {roles: [{name: team}]}}
-      new expiry: {manifest: {memberships: [{role: parent, members: [{name: team, until: "2090-01-01"}]}]}}
+      new expiry: {manifest: {memberships: [{role: parent, members: [{name: team, until: "2090-01-01"}]}]}, names: [ann, team]}
     near_misses:
       a declared login: {manifest: {roles: [{name: team}, &ann {name: ann, login: true}]}}
       a retired login: {manifest: {retirements: [{role: team}, {role: ann}]}}
@@ -279,7 +280,7 @@ guards:
       absent CONNECT:
         sql: REVOKE CONNECT ON DATABASE @DB FROM PUBLIC; GRANT CONNECT ON DATABASE @DB TO ann
         manifest: {grants: [{role: ann, privileges: CONNECT, object: {type: database}, state: absent}]}
-      TEMPORARY: {manifest: {grants: [{role: [PUBLIC, readers, team], privileges: TEMPORARY, object: {type: database}, state: absent}]}}
+      TEMPORARY: {manifest: {roles: [*ann, {name: readers, external: true}, {name: team, external: true}], grants: [{role: PUBLIC, privileges: TEMPORARY, object: {type: database}, state: absent}]}}
       CONNECT on another database:
         sql: REVOKE CONNECT ON DATABASE postgres FROM PUBLIC; GRANT CONNECT ON DATABASE postgres TO team
         manifest: {grants: [{role: team, privileges: CONNECT, object: {type: database, name: postgres}, state: absent}]}
@@ -330,7 +331,7 @@ guards:
       loss through a retirement:
         sql: GRANT readers TO team
         manifest: {retirements: [{role: readers, drop_owned: true}], ignore_roles: [ann], grants: [{role: team, privileges: SELECT, object: *t}]}
-        names: [ann]
+        names: [ann, team]
 
   group loses too many members:
     sql: CREATE ROLE m1 IN ROLE team; CREATE ROLE m2 IN ROLE team; CREATE ROLE m3 IN ROLE team
@@ -457,7 +458,7 @@ guards:
       a privilege that only gets another grantor:
         then: GRANT USAGE ON SCHEMA s TO old; GRANT TRIGGER ON s.t TO old WITH GRANT OPTION; SET ROLE old; GRANT TRIGGER ON s.t TO parent; RESET ROLE
         manifest: {grants: [{role: old, privileges: TRIGGER, object: *t, state: absent}, {role: parent, privileges: TRIGGER, object: *t}]}
-      a revoked membership: {sql: GRANT old TO parent, manifest: {memberships: [{role: parent, members: team}, {role: old, members: [], exclusive: true}]}, admins: [superuser]}
+      a revoked membership: {sql: GRANT old TO parent, manifest: {roles: [*team, *ann], memberships: [{role: parent, members: team}, {role: old, members: [], exclusive: true}]}, admins: [superuser]}
       CREATE on a tablespace: {manifest: {grants: [{role: parent, privileges: CREATE, object: {type: tablespace, name: pg_default}}]}, admins: [superuser], versions: before 16}
       a connection limit: {manifest: {roles: [*team, {name: parent, connection_limit: 3}]}, versions: before 16}
       a removed attribute: {then: ALTER ROLE parent CREATEROLE, manifest: {roles: [*team, {name: parent, createrole: false}]}, admins: [superuser], versions: before 16}

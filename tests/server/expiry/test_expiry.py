@@ -64,7 +64,7 @@ def test_approved_grant_cannot_lose_its_expiry(db: Database, admin: dict[str, An
 @pytest.mark.parametrize("until", [PAST, SOON])
 def test_unrecorded_expiry_is_an_ordinary_revoke(db: Database, admin: dict[str, Any], kind: str, until: str) -> None:
     db.converge(declare(kind, None), **admin)
-    manifest = declare(kind, until)
+    manifest = {"roles": [{"name": "ann", "external": True}], **declare(kind, until)}
     for mode in ("additive", "expired_only"):
         assert not db.reconcile(manifest, reconciliation_mode=mode, **admin).changed
     db.fails(manifest, "not_approved", plan={}, check_too=False, **admin)

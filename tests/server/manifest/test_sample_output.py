@@ -97,6 +97,7 @@ def test_stale_plan_after_a_manual_grant(db: Database, tmp_path: Path) -> None:
     db.sql("GRANT USAGE ON SCHEMA sales TO app; GRANT SELECT, TRUNCATE ON sales.orders TO app")
     manifest = """
         schemas: [{name: sales}]
+        roles: [{name: app, login: true}]
         grants: [{role: app, privileges: SELECT, object: {type: table, schema: sales, name: orders}}]
     """
     sample = find_block("how-to/approve-plans.md", "is stale")

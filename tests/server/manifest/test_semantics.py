@@ -233,7 +233,7 @@ def test_referenced_role_must_exist(db: Database) -> None:
 
 
 def test_ignored_roles_keep_their_privileges(db: Database) -> None:
-    """A pattern never matches PUBLIC or a role that the manifest names."""
+    """A pattern never matches PUBLIC or a declared role."""
     db.sql(
         SHOP, "GRANT USAGE ON SCHEMA shop TO old, web, PUBLIC; GRANT SELECT, DELETE ON shop.orders TO old, web, PUBLIC"
     )
@@ -241,6 +241,7 @@ def test_ignored_roles_keep_their_privileges(db: Database) -> None:
         """
         schemas: [{name: shop}]
         ignore_roles: "*"
+        roles: [{name: web, external: true}]
         grants: [{role: web, privileges: SELECT, object: {type: table, schema: shop, name: orders}}]
         """
     )

@@ -327,6 +327,7 @@ def test_short_lived_logins_do_not_make_a_plan_stale(db: Database, pattern: str,
     db.sql('CREATE SCHEMA s; CREATE TABLE s.t (); CREATE ROLE reader; CREATE ROLE "v-1" LOGIN IN ROLE reader')
     db.sql("GRANT USAGE ON SCHEMA s TO reader; GRANT DELETE ON s.t TO reader")
     manifest = {"ignore_roles": pattern, "schemas": [{"name": "s"}], "grants": [grant("reader", "SELECT", "s", "t")]}
+    manifest["roles"] = [{"name": "reader", "external": True}]
     plan = db.reconcile(manifest, check=True)
     assert "  ~ role reader (members: v-1)" in plan.summary
     db.sql(change)

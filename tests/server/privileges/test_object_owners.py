@@ -123,6 +123,7 @@ def test_privileges_are_planned_against_the_rewritten_acls(db: Database, output:
     db.fails(manifest, "unsafe_plan", "old (undeclared) will lose owner privileges on s.t", check_too=False)
 
     manifest["grants"][0]["role"] = ["reader", "old"]
+    manifest["roles"] = [{"name": "old", "external": True}]
     before = read_access(db)
     planned = db.reconcile(manifest, check=True, diff=True)
     assert "~ s.t: owner will change from old to app (takes ACCESS EXCLUSIVE locks)" in list_lines(planned)

@@ -1650,7 +1650,7 @@ tasks/new_database.py:
 planner/advice/advisor.py:
   - fault: The SQL creates a superuser that never expires
     in: Advisor.loses_expiry
-    replace: "subject.role in withheld"
+    replace: "subject.role in unmanageable"
     with: "False"
     tests: tests/server/checks/test_suggested_sql.py::test_sql_creates_no_superuser_that_should_expire
   - fault: The SQL gives a leaver dangerous access
@@ -1664,7 +1664,7 @@ planner/advice/advisor.py:
     with: pass
     tests: tests/server/checks/test_suggested_sql.py::test_leftover_is_removed_only_after_its_replacement
   - fault: The admin login keeps a role that can read the server's files
-    in: Advisor._find_withheld
+    in: Advisor._find_unmanageable
     replace: "dangers <= DATA_ACCESS"
     with: "True"
     tests: tests/server/checks/test_suggested_sql.py::test_admin_login_keeps_no_role_with_restricted_privileges

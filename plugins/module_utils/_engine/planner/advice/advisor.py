@@ -132,16 +132,16 @@ class Advisor:
 
     def loses_expiry(self, changes: Sequence[Change]) -> bool:
         """Return whether handing these changes over could create access whose expiry the admin login cannot enforce."""
-        withheld = {role.name for role in self._find_withheld(changes)[0]}
+        unmanageable = {role.name for role in self._find_unmanageable(changes)[0]}
         grants: set[tuple[str, str, str]] = set()
         for grant in select(changes, model.Grant):
             grantee = name_grantee(grant.grantee)
             grants.update((grantee, grant.target.schema or "", item.label) for item in grant.target.objects)
         members = {(each.member.name, each.group.name) for each in select(changes, model.AddMember)}
         for subject in self._expiring:
-            if subject.kind == ROLE and subject.role in withheld:
+            if subject.kind == ROLE and subject.role in unmanageable:
                 return True
-            if subject.kind == MEMBERSHIP and (subject.name in withheld or (subject.role, subject.name) in members):
+            if subject.kind == MEMBERSHIP and (subject.name in unmanageable or (subject.role, subject.name) in members):
                 return True
             if subject.is_privilege and (subject.role, subject.schema, subject.name) in grants:
                 return True
@@ -163,28 +163,28 @@ class Advisor:
             planned: All changes of the task that are known and not committed.
         """
         state = differences.before
-        withheld, notes = self._find_withheld(changes)
+        unmanageable, notes = self._find_unmanageable(changes)
         if not state.can_manage_roles:
-            withheld |= {creation.role for creation in select(changes, model.CreateRole)}
-        if withheld:
-            own = [change for change in differences.changes if _get_authority(change) in withheld]
+            unmanageable |= {creation.role for creation in select(changes, model.CreateRole)}
+        if unmanageable:
+            own = [change for change in differences.changes if _get_authority(change) in unmanageable]
             changes = select_changes(differences.changes, [*changes, *own])
             for row in state.memberships:
-                if row.member in state.running_as and state.ref(row.group) in withheld:
+                if row.member in state.running_as and state.ref(row.group) in unmanageable:
                     changes.append(make_removal(row, state))
 
         for row in self._list_dangerous_paths(changes, state):
             removal = make_removal(row, state)
             planned_removals = select_changes(differences.members, [removal]) or [removal]
             changes = [*changes, *(each for each in planned_removals if each not in changes)]
-        notes += self._note_leaving(changes) + self._note_waiting(changes, planned)
+        notes += self._note_former_members(changes) + self._note_waiting(changes, planned)
         roles = {each.owner for each in self._creations}.union(*map(list_roles, changes))
         steps = []
         first: list[Change] = []
         for creation in select([*preceding, *differences.roles], model.CreateRole):
             if creation.role not in roles:
                 continue
-            if creation.role in withheld or not state.can_manage_roles:
+            if creation.role in unmanageable or not state.can_manage_roles:
                 first.append(creation)
             else:
                 step, rest = create_as_admin(creation, state)
@@ -222,27 +222,27 @@ class Advisor:
 
         memberships = Memberships(state)
         joined = {oid for each in select(changes, model.AddMember) for oid in memberships.find_groups(each.group.oid)}
-        above = [row for row in self._list_removed(state) if row.member in joined and is_dangerous(row.group)]
-        return above + self._list_leaving(state, set(filter(is_dangerous, _list_raised(changes))))
+        above = [row for row in self._list_revoked(state) if row.member in joined and is_dangerous(row.group)]
+        return above + self._list_revoked_paths(state, set(filter(is_dangerous, _list_elevated_roles(changes))))
 
-    def _list_leaving(self, state: Snapshot, groups: Set[int]) -> list[Membership]:
+    def _list_revoked_paths(self, state: Snapshot, groups: Set[int]) -> list[Membership]:
         """Return the memberships that lead to any of these groups, and that the plan removes."""
         memberships = Memberships(state)
-        return [row for row in self._list_removed(state) if not groups.isdisjoint(memberships.find_groups(row.group))]
+        return [row for row in self._list_revoked(state) if not groups.isdisjoint(memberships.find_groups(row.group))]
 
-    def _list_removed(self, state: Snapshot) -> list[Membership]:
+    def _list_revoked(self, state: Snapshot) -> list[Membership]:
         """Return the memberships that the plan removes, or leaves as leftovers."""
         after = _remove_memberships(self._decision.after, [each.change for each in self._decision.plan.leftovers])
         remaining = {(row.group, row.member) for row in after.memberships}
         removed = [row for row in state.memberships if (row.group, row.member) not in remaining]
         return [row for row in removed if row.member not in state.running_as]
 
-    def _note_leaving(self, changes: Sequence[Change]) -> tuple[str, ...]:
-        """Name the leaving members that share ordinary new access. Removing them early could cause an outage."""
+    def _note_former_members(self, changes: Sequence[Change]) -> tuple[str, ...]:
+        """Name the members that share ordinary new access until the plan revokes their membership."""
         state = self._delegation.before
-        gaining = _list_raised(changes) | {grant.grantee.oid for grant in select(changes, model.Grant)}
+        gaining = _list_elevated_roles(changes) | {grant.grantee.oid for grant in select(changes, model.Grant)}
         removed = {(each.group.oid, each.member.oid) for each in select(changes, model.RemoveMember)}
-        rows = [row for row in self._list_leaving(state, gaining) if (row.group, row.member) not in removed]
+        rows = [row for row in self._list_revoked_paths(state, gaining) if (row.group, row.member) not in removed]
         if not rows:
             return ()
         names = join_names(sorted({f'"{state.ref(row.member).name}"' for row in rows}))
@@ -254,7 +254,7 @@ class Advisor:
             return ()
         return (f"Until the plan is applied, these logins can lack access that they need: {join_names(waiting)}.",)
 
-    def _find_withheld(self, changes: Sequence[Change]) -> tuple[set[RoleRef], tuple[str, ...]]:
+    def _find_unmanageable(self, changes: Sequence[Change]) -> tuple[set[RoleRef], tuple[str, ...]]:
         """Return the roles that the changes make too dangerous for the admin login, and notes for the reviewer.
 
         If a role gains only ``DATA_ACCESS``, and exists already or has a password or an expiry, the admin login keeps
@@ -263,16 +263,16 @@ class Advisor:
         paths = [make_removal(row, self._before) for row in self._list_dangerous_paths(changes, self._before)]
         after = _remove_memberships(self._decision.after, [*changes, *paths])
         desired = self._decision.desired
-        raised = _list_raised(changes)
+        elevated = _list_elevated_roles(changes)
         created = {change.role for change in select(self._decision.differences.roles, model.CreateRole)}
         expiring = {each.name if each.kind == MEMBERSHIP else each.role for each in self._expiring}
         memberships = Memberships(after)
         admin = after.ref(after.server.current_user)
-        withheld = set()
+        unmanageable = set()
         shared = []
         for role in after.roles.values():
             is_held = role.oid < 0 or role.superuser or role.oid in memberships.find_groups(admin.oid)
-            if not is_held or role.oid == admin.oid or raised.isdisjoint(memberships.find_groups(role.oid)):
+            if not is_held or role.oid == admin.oid or elevated.isdisjoint(memberships.find_groups(role.oid)):
                 continue
             if not (dangers := self._delegation.find_dangers(role.name)):
                 continue
@@ -282,16 +282,16 @@ class Advisor:
             if (role.name, admin.name) in desired.memberships or (is_needed and dangers <= DATA_ACCESS):
                 shared.append(f'"{role.name}" ({", ".join(sorted(dangers))})')
             else:
-                withheld.add(role.ref)
+                unmanageable.add(role.ref)
         notes = []
         if shared:
             notes.append(f'"{admin.name}" manages these roles, so it can use their access: {join_names(shared)}.')
-        if withheld:
-            names = join_names(sorted(f'"{role.name}"' for role in withheld))
+        if unmanageable:
+            names = join_names(sorted(f'"{role.name}"' for role in unmanageable))
             notes.append(
                 f'"{admin.name}" must not have the access of these roles, so it will not manage them: {names}.'
             )
-        return withheld, tuple(notes)
+        return unmanageable, tuple(notes)
 
     def _would_be_revoked(self, grant: MissingPrivilege) -> bool:
         """Return whether the manifest manages the object, so that the next run could revoke an undeclared grant."""
@@ -312,14 +312,14 @@ class Advisor:
         return find_owners(self._before.groups, self._before)
 
 
-def _list_raised(changes: Sequence[Change]) -> set[int]:
+def _list_elevated_roles(changes: Sequence[Change]) -> set[int]:
     """Return the OIDs of the roles to which the changes can give dangerous access."""
-    raised = {change.member.oid for change in select(changes, model.AddMember)}
-    raised.update(change.role.oid for change in select(changes, model.CreateRole))
+    elevated = {change.member.oid for change in select(changes, model.AddMember)}
+    elevated.update(change.role.oid for change in select(changes, model.CreateRole))
     for change in select(changes, model.AlterRole):
         if any(map(change.attributes.get, (*DANGEROUS_ATTRIBUTES, "login"))):
-            raised.add(change.role.oid)
-    return raised | list_restricted_grantees(changes)
+            elevated.add(change.role.oid)
+    return elevated | list_restricted_grantees(changes)
 
 
 def _remove_memberships(state: Snapshot, changes: Sequence[Change]) -> Snapshot:

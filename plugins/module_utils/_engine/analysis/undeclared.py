@@ -107,7 +107,7 @@ def note_undeclared_access(skipped: Iterable[SkippedChange], desired: DesiredSta
         key = "config" if reset.in_database is None else "database_config"
         (effect,) = select(list(reset.describe()), PropertyEffect)
         message = f"{quote_role(reset.role.name)} keeps undeclared {effect.label}, whose value may be a secret"
-        hint = f"Accept it with config: unchanged, or reset it with {key}: {{}}."
+        hint = Remedy(advice=f"Accept it with config: unchanged, or reset it with {key}: {{}}.", only_advice=True)
         notes.append(_note_access(message, hint, [reset.role.name]))
     return notes
 
@@ -125,13 +125,13 @@ def _list_lines(changes: Sequence[Change]) -> list[PrivilegeLine]:
     return merge_facts(list_statement_facts(describe_changes(changes)))
 
 
-def _note_privileges(line: PrivilegeLine, hint: str | Remedy) -> Finding:
+def _note_privileges(line: PrivilegeLine, hint: Remedy) -> Finding:
     verb = "keeps" if len(line.roles) == 1 else "keep"
     privileges = name_privileges(line).removeprefix("the ")
     access = truncate_text(f"{privileges} {name_objects(line)}", _LONGEST_ACCESS)
     return _note_access(f"{join_roles(line.roles)} {verb} undeclared {access}", hint, line.roles)
 
 
-def _note_access(message: str, hint: str | Remedy, roles: Iterable[str]) -> Finding:
+def _note_access(message: str, hint: Remedy, roles: Iterable[str]) -> Finding:
     names = ["PUBLIC" if name == PUBLIC else name for name in roles]
     return replace(Finding.info("access_undeclared", message, roles=names), hint=hint)

@@ -104,14 +104,14 @@ class Remedy:
         prerequisites: What the admin login lacks. Only ``planner/advice`` decides whether to suggest any of it.
         advice: A sentence with another way out.
         database: The database in which the prerequisites are missing, if it is not the connected one.
-        needs_entry: Whether the advice, an entry in the manifest, is the only sensible way out.
+        only_advice: Whether the advice is the only sensible way out, so that no SQL may be suggested instead.
         steps: The suggested SQL. All findings of a plan share one tuple, which can be long.
     """
 
     prerequisites: tuple[Prerequisite, ...] = ()
     advice: str = ""
     database: str | None = None
-    needs_entry: bool = False
+    only_advice: bool = False
     steps: tuple[Step, ...] = field(default=(), hash=False)
 
     @classmethod

@@ -116,7 +116,9 @@ def add_advice(
 
     if drift and not creations and (found := plan_for_others(drift, differences, Stage.DRIFT)):
         advisor.steps += found
-        resolved.update(each for each in plan.findings if each.code == "access_undeclared" and each.hint == each.remedy)
+        resolved.update(
+            each for each in plan.findings if each.code == "access_undeclared" and not each.remedy.only_advice
+        )
     all_steps = (*dict.fromkeys(advisor.steps), *collect_steps([*problems, *outcome.findings]))
 
     def attach(finding: Finding) -> Finding:
@@ -148,8 +150,7 @@ def _is_otherwise_valid(unresolved: Sequence[Finding], decision: Decision, optio
     databases = {f"database {creation.name}" for creation in options.creations}
     for problem in unresolved:
         is_denial = problem.code == INSUFFICIENT_PRIVILEGE and (problem in denials or problem.object in databases)
-        has_other_way = isinstance(problem.hint, str) or problem.remedy.needs_entry
-        if problem.code != FINGERPRINT_KEY_MISSING and (has_other_way or not is_denial):
+        if problem.code != FINGERPRINT_KEY_MISSING and (problem.remedy.only_advice or not is_denial):
             return False
     return True
 

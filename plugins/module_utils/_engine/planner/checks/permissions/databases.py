@@ -13,7 +13,7 @@ from dataclasses import replace
 
 from ....common.findings import Finding
 from ....common.grouping import select
-from ....common.remedies import MissingPrivilege
+from ....common.remedies import MissingPrivilege, Remedy
 from ....model.changes import CreateDatabase
 from ....model.snapshot import Snapshot
 from . import hints
@@ -34,8 +34,8 @@ def check_database_creation(creation: CreateDatabase, state: Snapshot, problems:
         if not select(problem.remedy.prerequisites, MissingPrivilege):
             result.append(problem)
         elif not denied:
-            hint = "Let the admin login inherit the privileges of the owners, or create the database first."
-            result.append(replace(problem, hint=hint))
+            advice = "Let the admin login inherit the privileges of the owners, or create the database first."
+            result.append(replace(problem, hint=Remedy(advice=advice, only_advice=True)))
     return result
 
 

@@ -46,9 +46,7 @@ def list_problems(denied: Iterable[DeniedChange]) -> list[Finding]:
     return list(dict.fromkeys(item.problem for item in denied))
 
 
-def report_denied(
-    role: RoleRef | None, label: str | None, message: str, hint: str | Remedy, source: str = ""
-) -> Finding:
+def report_denied(role: RoleRef | None, label: str | None, message: str, hint: Remedy, source: str = "") -> Finding:
     """Return an ``insufficient_privilege`` problem.
 
     Args:
@@ -127,7 +125,7 @@ def _suggest_membership_in_new_role(admin: RoleRef, group: RoleRef, option: str,
     """Return a remedy for a group that the plan creates, and that therefore cannot be granted in advance."""
     entry = f'"{admin.name}" as a member of "{group.name}" in memberships'
     if state.server.version < 16 or state.server.is_service_admin:
-        return Remedy(advice=f"Declare {entry}.", needs_entry=True)
+        return Remedy(advice=f"Declare {entry}.", only_advice=True)
     # A session keeps the settings of the role that logged in, even after SET ROLE.
     login = state.ref(state.server.session_user)
     return Remedy.of(MissingSelfGrant(login.name)).or_else(f"Declare {entry}, with {option}: true.")

@@ -204,7 +204,8 @@ class _RetirementChecker:
             else:
                 # Temporary schemas are not in the snapshot, and CREATE cannot be granted on them.
                 message = f'role "{new_owner.name}" cannot own the temporary objects of "{role.name}"'
-                yield _report(change, new_owner, message, f'Terminate the sessions of "{role.name}" first.')
+                hint = Remedy(advice=f'Terminate the sessions of "{role.name}" first.', only_advice=True)
+                yield _report(change, new_owner, message, hint)
 
         creators = {"pg_namespace": (self._admin, "schemas"), "pg_publication": (new_owner, "publications")}
         if state.server.version >= 16:
@@ -235,9 +236,9 @@ class _RetirementChecker:
             f'role "{role.name}" lacks {privilege} on {label}, which is required to reassign the {contents} '
             f'of "{change.role.name}"'
         )
-        hint: str | Remedy
         if privilege in container.acl.of(role.oid):
-            hint = f'Declare {privilege} on {label} for "{role.name}" in grants, because the plan revokes it.'
+            advice = f'Declare {privilege} on {label} for "{role.name}" in grants, because the plan revokes it.'
+            hint = Remedy(advice=advice, only_advice=True)
         else:
             hint = Remedy.of(MissingPrivilege(privilege, keyword, container.name, role.name))
         yield _report(change, role, message, hint, f"{kind} {container.name}")
@@ -351,7 +352,7 @@ def _report(
     change: ReassignOwned | DropOwned | DropRole,
     role: RoleRef,
     message: str,
-    hint: str | Remedy,
+    hint: Remedy,
     label: str = "",
     objects: Sequence[str] = (),
 ) -> Finding:

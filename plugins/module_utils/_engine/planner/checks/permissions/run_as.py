@@ -86,7 +86,7 @@ def describe_denials(admin: RoleRef, action: str, denials: Sequence[Denial]) -> 
     remedies = dict.fromkeys(denial.hint for denial in denials)
     prerequisites = dict.fromkeys(item for remedy in remedies for item in remedy.prerequisites)
     hint = Remedy(tuple(prerequisites), " ".join(remedy.advice for remedy in remedies if remedy.advice))
-    hint = next((remedy for remedy in remedies if remedy.needs_entry), hint)
+    hint = next((remedy for remedy in remedies if remedy.only_advice), hint)
     if hints.NO_PREREQUISITE in remedies:
         hint = hints.NO_PREREQUISITE
     return f'role "{admin.name}" cannot {action}: {reasons}', hint

@@ -6,6 +6,7 @@
 
 from __future__ import annotations
 
+import re
 from pathlib import Path
 from typing import Any
 
@@ -75,6 +76,6 @@ def read_not_undone(undo: Path) -> list[str]:
 def read_statements(script: Path) -> list[str]:
     """Return the statements in a script that belong to the plan."""
     text = script.read_text()
-    assert text.count("\nBEGIN") == 1
-    body = text.partition("\nSET LOCAL lock_timeout = 3000;\n")[2].partition("\n")[2].rpartition("\nCOMMIT;\n")[0]
-    return [line for line in body.splitlines() if line and not line.startswith("--")]
+    bodies = re.findall(r"^SET LOCAL lock_timeout = 3000;\n.*?\n(.*?)^SELECT CASE WHEN", text, re.M | re.S)
+    assert len(bodies) == text.count("\nBEGIN") > 0
+    return [line for line in "".join(bodies).splitlines() if line and not line.startswith("--")]

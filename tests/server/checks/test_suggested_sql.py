@@ -112,7 +112,7 @@ def test_sql_changes_nothing_in_another_database(db: Database, tmp_path: Path) -
     """An interactive psql goes on after a failed connection."""
     script = db.reconcile("schemas: [{name: s, owner: postgres}]", **db.create_admin()).suggested_sql
     (tmp_path / "paste.sql").write_text(script.replace(f"\\connect {db.name}", ""))
-    assert "cross-database" in db.psql(tmp_path / "paste.sql", database="postgres").stderr
+    assert f"for database {db.name}, not postgres" in db.psql(tmp_path / "paste.sql", database="postgres").stderr
     assert db.state.execute("SELECT to_regnamespace('s')").fetchone() == (None,)
 
 

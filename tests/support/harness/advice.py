@@ -32,13 +32,13 @@ SELECT pg_get_userbyid(member)::text, danger, rolname::text FROM reach JOIN pg_r
     CASE WHEN rolname ~ '^pg_.*_(server_.*|all_data)$|^(rds_|cloudsql)(iam.*|ad|superuser|replication)$' THEN rolname::text END
 ]) AS danger WHERE danger IS NOT NULL
 """
-_FRAME = ("--", "\\", "BEGIN READ WRITE;", "COMMIT;", "SELECT FROM ")
+_FRAME = ("--", "\\", "BEGIN READ WRITE", "  SET LOCAL", "COMMIT;", "SELECT CASE WHEN ")
 _IRREVERSIBLE = ("CREATE DATABASE", "SELECT pg_catalog.pg_terminate_backend")
 
 
 def list_suggested(result: Result) -> list[str]:
     """Return the statements of the suggested SQL, without those that only frame a transaction."""
-    return [line[:-1] for line in result.get("suggested_sql", "").splitlines() if not line.startswith(_FRAME)]
+    return [line[:-1] for line in result.get("suggested_sql", "").splitlines() if line and not line.startswith(_FRAME)]
 
 
 def paste(db: Catalog, result: Result | str) -> list[str]:
@@ -68,12 +68,13 @@ def check_advice(db: Catalog, result: Result, admin: str, manifest: str) -> None
     database, is_planned = None, False
     for line in script.splitlines():
         if line.startswith("\\connect -reuse"):
-            database = str(conninfo_to_dict(line.split(" ", 2)[2][1:-1].replace('""', '"'))["dbname"])
+            argument = line.split('"')[1].replace("''", "'").encode().decode("unicode_escape").encode("latin-1")
+            database = str(conninfo_to_dict(argument.decode().replace('""', '"'))["dbname"])
         elif line.startswith("\\connect"):
             database = line.split()[1]
         elif line == "COMMIT;":
             database = None
-        elif not line.startswith((*_FRAME, *_IRREVERSIBLE)):
+        elif line and not line.startswith((*_FRAME, *_IRREVERSIBLE)):
             statements.append((database, is_planned, line))
         is_planned = is_planned or line.startswith("-- These statements are part of the plan")
     if not statements:

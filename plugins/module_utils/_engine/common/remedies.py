@@ -70,8 +70,9 @@ class Stage(IntEnum):
     PREREQUISITES = 1
     REPAIRS = 2
     NEW_ROLES = 3
-    PLAN = 4
-    DRIFT = 5
+    NEW_DATABASES = 4
+    PLAN = 5
+    DRIFT = 6
 
 
 class Step(NamedTuple):

@@ -48,7 +48,7 @@ PINNED_SETTINGS: Mapping[str, str] = {
 ADVISORY_LOCK_KEYS = (0x70676172, 0x7475726E)
 
 #: Acquires that lock if it is available, and returns whether it did.
-TRY_ADVISORY_LOCK = f"SELECT pg_try_advisory_xact_lock({ADVISORY_LOCK_KEYS[0]}, {ADVISORY_LOCK_KEYS[1]})"
+TRY_ADVISORY_LOCK = f"SELECT pg_catalog.pg_try_advisory_xact_lock({ADVISORY_LOCK_KEYS[0]}, {ADVISORY_LOCK_KEYS[1]})"
 
 
 def compose_pinned_settings(version: int, *, sql_ascii: bool = False) -> list[str]:

@@ -4,30 +4,23 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Compose plan scripts and undo scripts for psql.
-
-Everything except the SQL itself is in comments, with control characters escaped. Otherwise, a line break in a name
-would end the comment, and psql would run the rest of the name. Inside SQL quotes, psql interprets nothing.
-"""
+"""Compose plan scripts and undo scripts for psql."""
 
 from __future__ import annotations
 
 import hashlib
 import json
-import re
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass, field
 from datetime import datetime, timezone
 from itertools import groupby
 
-from ..common.driver import sql
-from ..common.escaping import escape_invisible, require_visible
 from ..common.findings import Finding
 from ..common.grouping import select
 from ..db.settings import ConnectionSettings
 from ..model.changes import CreateDatabase, ReassignOwned, select_sent_passwords
 from ..model.options import Planning
-from ..model.quoting import compose, quote, to_text
+from ..model.quoting import quote, to_text
 from ..model.scripts import Script
 from ..model.session_settings import (
     PIN_SEARCH_PATH,
@@ -40,6 +33,7 @@ from ..model.snapshot import Snapshot
 from ..model.state_changes import OpenTemporaryAccess, SetExpiry, StateChange
 from ..model.statement import Statement
 from ..planner.undo.compose import DROP_ROLES, Undo
+from . import psql
 from .reasons import list_reasons
 from .state_changes import describe_state_changes
 
@@ -48,6 +42,8 @@ VERSION = "1.0.0"
 
 #: The maximum number of problems that a script lists.
 MAX_PROBLEMS = 20
+
+_LOCK_WARNING = "Another session holds the reconciliation advisory lock, so this script may conflict with it."
 
 _OMITTED_STATEMENT = "-- A statement is omitted here because it contains a secret."
 
@@ -64,7 +60,8 @@ _COMPLETE_PLAN_CODES = (
 
 #: Selects the connected database as a connection string in double quotes, which psql's \connect removes.
 _SELECT_HOME = (
-    r"SELECT format('%I', format('dbname=''%s''', regexp_replace(current_database(), '([''\\])', '\\\1', 'g'))) AS home"
+    "SELECT format('%I', format('dbname=''%s''',"
+    r" replace(replace(current_database(), E'\\', E'\\\\'), '''', E'\\'''))) AS home"
 )
 
 
@@ -91,11 +88,9 @@ class ScriptContext:
     name: str = ""
 
     @property
-    def set_encoding(self) -> str:
-        """The psql command that sets the client encoding."""
-        if self.sql_ascii:
-            return r"\encoding SQL_ASCII"
-        return r"\encoding UTF8"
+    def encoding(self) -> str:
+        """The client encoding."""
+        return "SQL_ASCII" if self.sql_ascii else "UTF8"
 
 
 def make_plan_script(
@@ -115,25 +110,27 @@ def make_plan_script(
         creations: The creation of the database, which the script only lists too.
     """
     lines = _compose_header(context, "Plan")
-    lines += _comment(f"An apply would fail ({problem.code}): {problem.text}" for problem in problems[:MAX_PROBLEMS])
+    lines += psql.comment(
+        f"An apply would fail ({problem.code}): {problem.text}" for problem in problems[:MAX_PROBLEMS]
+    )
     if len(problems) > MAX_PROBLEMS:
         lines.append(f"-- and {len(problems) - MAX_PROBLEMS} more")
     expiry_sql = context.planning.assumed.sql
-    lines += _comment(f"An apply first revokes expired access: {text}" for text in expiry_sql)
-    lines += _comment(f"Run this first, in another database: {creation.text};" for creation in creations)
+    lines += psql.comment(f"An apply first revokes expired access: {text}" for text in expiry_sql)
+    lines += psql.comment(f"Run this first, in another database: {creation.text};" for creation in creations)
     state_lines = describe_state_changes(state_changes)
-    lines += _comment(f"Not included in this script: {text}" for text in state_lines)
+    lines += psql.comment(f"Not included in this script: {text}" for text in state_lines)
 
     hazard = _find_hazard(statements, problems, state_changes)
     if hazard is not None:
-        lines += _comment([f"{hazard}, so the statements are commented out."])
+        lines += psql.comment([f"{hazard}, so the statements are commented out."])
 
     if not statements and (problems or state_lines or expiry_sql or creations):
         lines.append("-- There are no statements.")
     elif not statements:
         lines.append("-- There is nothing to do.")
     elif hazard is not None:
-        lines += ["", *_comment(_compose_body(statements))]
+        lines += ["", *psql.comment(_compose_body(statements))]
     else:
         lines += _compose_transactions(context, statements)
     return Script(context.name or context.snapshot.server.database, _join_lines(lines))
@@ -155,7 +152,7 @@ def make_undo_script(context: ScriptContext, undo: Undo, leaks: Callable[[str], 
         limitations.append("previous values that contain a secret")
     if limitations:
         lines += ["--", "-- This script does not restore everything:"]
-        lines += _comment(f"- {text}" for text in limitations)
+        lines += psql.comment(f"- {text}" for text in limitations)
     lines += body
     for number, line in enumerate(lines):
         if line.startswith("--") and leaks(line):
@@ -182,30 +179,11 @@ def _compose_undo_blocks(context: ScriptContext, undo: Undo, leaks: Callable[[st
             for _title, statements in blocks
             for statement in statements
         ]
-        lines += ["", *_comment([title])]
         if title == DROP_ROLES:
-            # This is always the last block.
-            return [*lines, *_compose_commit_despite_failure(body)]
-        lines += body
-    return [*lines, "", "COMMIT;"]
-
-
-def _compose_commit_despite_failure(drops: Sequence[str]) -> list[str]:
-    """Drop the new roles and commit. If one cannot be dropped, commit the earlier statements, and then fail."""
-    return [
-        "SAVEPOINT drop_roles;",
-        r"\set ON_ERROR_STOP off",
-        *drops,
-        r"\set ON_ERROR_STOP on",
-        # After an error, all later statements of the transaction fail too, so the last one decides.
-        r"\if :ERROR",
-        "-- A role that has acquired objects cannot be dropped, which must not roll back the rest.",
-        "ROLLBACK TO drop_roles;",
-        "COMMIT;",
-        "SELECT 'the new roles were not dropped'::integer;",
-        r"\endif",
-        "COMMIT;",
-    ]
+            # A role that has acquired objects cannot be dropped, which must not roll back the rest.
+            lines += ["", *psql.COMMIT, *_compose_begin(context)]
+        lines += ["", *psql.comment([title]), *body]
+    return [*lines, "", *psql.COMMIT]
 
 
 def _find_hazard(
@@ -228,25 +206,25 @@ def _compose_transactions(context: ScriptContext, statements: Sequence[Statement
     lines = []
     several_databases = len({statement.database for statement in statements}) > 1
     if several_databases:
-        lines += ["", *_compose_gset(_SELECT_HOME)]
+        lines += [
+            "",
+            rf"BEGIN READ ONLY\; {PIN_SEARCH_PATH}\; {psql.NO_IDLE_TIMEOUT}\; {_SELECT_HOME} \gset \\",
+            "COMMIT;",
+        ]
     for database, part in groupby(statements, lambda statement: statement.database):
         if database is not None:
-            lines += ["", *_comment([f"In database {database}, committed before the rest."])]
-            lines += _compose_connect(context, database)
+            lines += ["", *psql.comment([f"In database {database}, committed before the rest."])]
+            lines += psql.compose_connect(psql.quote_database(database), context.encoding)
         elif several_databases:
-            lines += ["", r"\connect -reuse-previous=on :home", context.set_encoding]
+            lines += ["", *psql.compose_connect("-reuse-previous=on :home", context.encoding)]
         lines += _compose_begin(context, database)
         lines += _compose_body(part)
-        lines += ["", "COMMIT;"]
+        lines += ["", *psql.COMMIT]
     return lines
 
 
-def _comment(texts: Iterable[str]) -> list[str]:
-    return [f"-- {escape_invisible(text)}".rstrip() for text in texts]
-
-
 def _join_lines(lines: Iterable[str]) -> str:
-    return "\n".join(map(require_visible, lines)) + "\n"
+    return psql.join_lines([*lines, psql.RESTORE_AUTOCOMMIT, ""])
 
 
 def _compose_header(context: ScriptContext, title: str) -> list[str]:
@@ -274,76 +252,38 @@ def _compose_header(context: ScriptContext, title: str) -> list[str]:
     ]
     return [
         "-- Written by pg_access.reconcile.pg_role_reconcile for psql.",
-        # A .psqlrc file may have changed these.
-        r"\set ON_ERROR_STOP on",
-        r"\set ON_ERROR_ROLLBACK off",
-        r"\set AUTOCOMMIT on",
-        r"\set SINGLELINE off",
-        context.set_encoding,
-        *_comment(description),
+        *psql.compose_settings(context.encoding),
+        psql.FORGET_ERRORS,
+        *psql.comment(description),
     ]
-
-
-def _compose_gset(query: str) -> list[str]:
-    """Set a psql variable from a query, which runs with standard settings."""
-    return [
-        "BEGIN READ ONLY;",
-        f"{PIN_SEARCH_PATH};",
-        "SET LOCAL standard_conforming_strings = on;",
-        rf"{query} \gset",
-        "COMMIT;",
-    ]
-
-
-def _compose_connect(context: ScriptContext, database: str) -> list[str]:
-    """Connect to another database as the same login. A variable passes any name safely, including line breaks."""
-    conninfo_value = re.sub(r"(['\\])", r"\\\1", database)
-    # \connect removes double quotes, but does not understand Unicode escapes.
-    argument = sql.Identifier(f"dbname='{conninfo_value}'").as_string(None)
-    query = to_text(compose("SELECT {} AS other", sql.Literal(argument)))
-    return [*_compose_gset(query), r"\connect -reuse-previous=on :other", context.set_encoding]
 
 
 def _compose_begin(context: ScriptContext, database: str | None = None) -> list[str]:
     """Begin a transaction, and check that psql is connected to ``database`` or, by default, to the managed one."""
     server = context.snapshot.server
     settings = context.settings
-    lines = ["", "BEGIN ISOLATION LEVEL READ COMMITTED READ WRITE;"]
+    # Up to the first query, the statements are sent together, so that the database's timeouts cannot separate them.
+    end = r"\;"
+    lines = ["", f"BEGIN ISOLATION LEVEL READ COMMITTED READ WRITE{end}"]
     for statement in compose_pinned_settings(server.version, sql_ascii=context.sql_ascii):
         if statement.startswith("SELECT"):
-            lines.append(rf"{statement} \gset")
+            lines.append(rf"{statement} \gset \\")
+            end = ";"
         else:
-            lines.append(f"{statement};")
+            lines.append(statement + end)
 
-    lines += [r"\if :{?elsewhere}", r"\else"]
-    database_check = _compose_assertion("database", "current_database()", database or server.database)
-    lines.append(rf"{database_check} \gset")
+    lines += [f"{compose_set_role(settings.plan_session_role)};", r"\if :{?elsewhere} \else \\"]
+    lines.append(psql.compose_database_check(database or server.database))
     if server.system_identifier:
-        cluster_check = _compose_assertion("cluster", "system_identifier::text", server.system_identifier)
-        lines.append(rf"{cluster_check} FROM pg_control_system() \gset")
-    lines.append(r"\endif")
-
+        lines.append(psql.compose_cluster_check(server.system_identifier))
     lines += [
-        f"{compose_set_role(settings.plan_session_role)};",
-        rf"{TRY_ADVISORY_LOCK} AS got_lock \gset",
-        r"\if :got_lock",
-        r"\else",
-        r"\warn 'Another session holds the reconciliation advisory lock, so this script may conflict with it.'",
-        r"\endif",
+        r"\endif \\",
+        rf"{TRY_ADVISORY_LOCK} AS got_lock \gset \\",
+        rf"SELECT CASE WHEN :'got_lock' THEN '' ELSE E'{_LOCK_WARNING}\n' END AS warning \gset \warn -n :warning \\",
     ]
     for statement in compose_timeouts(settings.statement_timeout, settings.lock_wait):
         lines.append(f"{statement};")
     return lines
-
-
-def _compose_assertion(subject: str, expression: str, expected: str) -> str:
-    """Compose a query that fails unless an expression has the expected value.
-
-    Plain SQL cannot raise an error, so the query casts the error message to an integer.
-    """
-    message = f"this script is for {subject} {expected}, not "
-    query = f"SELECT CASE WHEN {expression} = {{}} THEN 1 ELSE ({{}} || {expression})::integer END AS right_{subject}"
-    return to_text(compose(query, sql.Literal(expected), sql.Literal(message)))
 
 
 def _compose_body(statements: Iterable[Statement]) -> list[str]:
@@ -353,7 +293,7 @@ def _compose_body(statements: Iterable[Statement]) -> list[str]:
     for statement in statements:
         reasons = list_reasons(statement.changes)
         if reasons and reasons != previous_reasons:
-            lines += ["", *_comment(reasons)]
+            lines += ["", *psql.comment(reasons)]
             previous_reasons = reasons
         lines.append(_compose_statement(statement))
     return lines
@@ -364,5 +304,5 @@ def _compose_statement(statement: Statement) -> str:
     if not passwords:
         return f"{statement.text};"
     # The script has no passwords. If the DBA uncomments this, psql prompts for one and sends only its verifier.
-    (line,) = _comment([rf"\password {to_text(quote(passwords[0].role))}"])
+    (line,) = psql.comment([rf"\password {to_text(quote(passwords[0].role))} \\"])
     return line

@@ -24,7 +24,7 @@ from ..db.settings import AdminLogin, ConnectionSettings
 from ..model.policy_json import dump_policy
 from ..model.scripts import SavedUndoScripts, UndoLog
 from ..model.snapshot import Identity
-from ..output.suggested_sql import format_suggested_sql
+from ..output.suggested_sql import Cluster, format_suggested_sql
 from ..store.store import Store
 from ..validation.options import Options
 from .argument_secrets import find_login_secrets, find_secrets
@@ -58,6 +58,7 @@ class Task:
         self._saved_undo = SavedUndoScripts(request.saved_undo)
         self.journal = Journal(_make_redactor(request), undo_log or self._saved_undo)
         self.reports: list[ReportData] = []
+        self._script_cluster = Cluster()
 
     def perform(self) -> None:
         """Perform the task, and store the data that ``build_result`` needs.
@@ -102,7 +103,7 @@ class Task:
         created = self.list_created_roles()
         steps = [step for step in collect_steps([*problems, *self.journal.findings]) if step.creates not in created]
         if steps:
-            result["suggested_sql"] = format_suggested_sql(steps, self.journal.redactor.leaks)
+            result["suggested_sql"] = format_suggested_sql(steps, self._script_cluster, self.journal.redactor.leaks)
         signals.ignore()
         if not self.request.report:
             return Response(result)
@@ -163,6 +164,9 @@ class Task:
 
     def open_store(self, db: Database, identity: Identity) -> AbstractContextManager[Store]:
         """Return a context with the state store that ``state_db`` and ``state_owner`` name, and close it on exit."""
+        self._script_cluster = Cluster(
+            db.address.server, db.connection.info.server_version // 10000, identity.system_identifier
+        )
         return closing(Store(db, identity, self.params["state_db"], self.params["state_owner"]))
 
 

@@ -191,7 +191,8 @@ class Advisor:
                 steps.append(step)
                 first += rest if creation in differences.roles else []
         steps += [
-            Step(Stage.PLAN, (each.text,), name_superuser(state), in_transaction=False) for each in self._creations
+            Step(Stage.NEW_DATABASES, (each.text,), name_superuser(state), in_transaction=False)
+            for each in self._creations
         ]
         others = [change for change in changes if is_printable(change) and not isinstance(change, model.CreateRole)]
         handed = plan_for_others([*first, *others], differences, Stage.PLAN)

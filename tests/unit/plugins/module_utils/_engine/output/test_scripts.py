@@ -48,8 +48,8 @@ def of_plan(world: World, manifest: dict[str, Any], refused: Sequence[Finding] =
 
 
 def body(text: str) -> list[str]:
-    """Return the script without its standard preamble."""
-    return text.partition("SET LOCAL lock_timeout = 3000;\nSET LOCAL statement_timeout = 0;\n")[2].splitlines()
+    """Return the script without its standard beginning and end."""
+    return text.partition("SET LOCAL lock_timeout = 3000;\nSET LOCAL statement_timeout = 0;\n")[2].splitlines()[:-4]
 
 
 @pytest.mark.skipif(not (CHECKOUT / "galaxy.yml").exists(), reason="an installed collection has no galaxy.yml")
@@ -96,8 +96,6 @@ def test_statement_is_preceded_once_by_its_entries() -> None:
         "",
         "-- not declared, but in the scope of schemas[0]",
         'REVOKE SELECT ON TABLE "s"."t" FROM "old";',
-        "",
-        "COMMIT;",
     ]
 
 
@@ -157,7 +155,7 @@ def test_password_becomes_a_commented_out_prompt() -> None:
     role = world.ref('we"ird\nname')
     composed = compose_statements([SetPassword(role, "roles[0].password")], {}, 17)
     text = make_plan_script(make_context(world), composed).text
-    assert '-- \\password U&"we""ird\\000Aname"' in text.splitlines()
+    assert '-- \\password U&"we""ird\\000Aname" \\\\' in text.splitlines()
     assert "********" not in text
 
 

@@ -32,7 +32,7 @@ def check_awx_job(value: Any) -> Any:
 def print_sql(script: str, host: str) -> str:
     """Print a result's ``suggested_sql``, which a callback would escape, and return a message that refers to it."""
     show_sql(str(script), "" if host == "localhost" else f"[{host}] ")
-    return "Review the suggested SQL above before you run it."
+    return "Review the suggested SQL above, and follow its comments."
 
 
 def failed_assertions(manifests: Mapping[str, str]) -> list[str]:

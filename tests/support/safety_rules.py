@@ -106,7 +106,7 @@ class Scene:
             own = {section: manifest.pop(section) for section in _LOCAL_SECTIONS if section in manifest}
             # With an exclusion, even a single database gets a cluster part.
             options.update(login_db=None, databases={self._db.name: own}, exclude_databases=["postgres"])
-        with _replacing_hba(self._db, case.hba):
+        with replacing_hba(self._db, case.hba):
             if case.request is not None:
                 return self._db.temporary_access(manifest, **case.request, **options)
             return self._db.reconcile(manifest, **options)
@@ -133,7 +133,7 @@ def _hand_over(db: Database, case: Case) -> dict[str, Any]:
 
 
 @contextmanager
-def _replacing_hba(db: Database, rules: str) -> Iterator[None]:
+def replacing_hba(db: Database, rules: str) -> Iterator[None]:
     """Replace pg_hba.conf if there are rules. The server does not reload it, but pg_hba_file_rules shows the file."""
     path = db.server.directory / "data" / "pg_hba.conf"
     original = path.read_text()

@@ -6,7 +6,6 @@
 
 from __future__ import annotations
 
-import re
 from pathlib import Path
 from typing import Any
 
@@ -15,6 +14,7 @@ from ansible_collections.pg_access.reconcile.plugins.plugin_utils._check_results
 
 from tests.support.harness import Database, list_suggested, paste
 from tests.support.paths import CHECKOUT
+from tests.support.safety_rules import replacing_hba
 from tests.support.state_store import SOON, AdminLogin, pass_expiries
 from tests.support.summaries import grant
 
@@ -354,15 +354,17 @@ def test_leftover_is_removed_only_after_its_replacement(
         {"retirements": [{"role": "old", "drop_owned": True}]},
     ],
 )
-def test_login_that_waits_for_the_apply_is_named(db: Database, entry: dict[str, Any]) -> None:
+def test_removal_waits_for_the_new_membership(db: Database, entry: dict[str, Any]) -> None:
     admin = db.create_admin()
     db.sql(
-        "SET ROLE adm; CREATE ROLE old; CREATE ROLE new; CREATE ROLE app LOGIN IN ROLE old; CREATE ROLE bi LOGIN",
+        "SET ROLE adm; CREATE ROLE old; CREATE ROLE new; CREATE ROLE app LOGIN IN ROLE old",
         "RESET ROLE; CREATE TABLE t (); GRANT SELECT ON t TO PUBLIC, old, new",
     )
-    script = db.reconcile({"memberships": [{"role": "new", "members": "app"}], **entry}, **admin).suggested_sql
-    comments = "".join(line for line in script.splitlines() if line.startswith("--"))
-    assert '"app"' in comments and '"bi"' not in comments
+    additions = {"memberships": [{"role": "new", "members": "app"}]}
+    assert list_suggested(db.reconcile({**additions, **entry}, **admin)) == []
+    assert db.reconcile(additions, **admin).changed
+    paste(db, db.reconcile({**additions, **entry}, **admin))
+    db.connect("app").execute("TABLE t")
 
 
 @pytest.mark.versions(min=16)
@@ -398,7 +400,7 @@ def test_new_member_gains_no_dangerous_access_that_its_group_is_losing(db: Datab
     assert is_member(db, "intern", "etl") and not is_member(db, "intern", "backup")
 
 
-def test_expiry_on_another_table_does_not_withhold_the_sql(db: Database) -> None:
+def test_expiry_on_another_table_does_not_prevent_the_sql(db: Database) -> None:
     admin = db.create_admin()
     db.sql("GRANT CREATE ON DATABASE postgres TO adm; CREATE TABLE t (); CREATE TABLE u (); ALTER TABLE u OWNER TO adm")
     grants = [grant("app", "SELECT", "public", "t"), {**grant("app", "SELECT", "public", "u"), "until": SOON}]
@@ -408,17 +410,17 @@ def test_expiry_on_another_table_does_not_withhold_the_sql(db: Database) -> None
 
 
 @pytest.mark.versions(min=16)
-def test_postponed_leftover_gains_no_dangerous_access(db: Database) -> None:
+def test_leftover_member_gains_no_dangerous_access(db: Database) -> None:
     admin = db.create_admin()
     db.sql("CREATE ROLE g; CREATE ROLE new ADMIN adm; CREATE ROLE eve LOGIN IN ROLE g")
     roles = [
         {"name": "g", "member_of": "pg_execute_server_program"},
         {"name": "eve", "login": True, "member_of": "new"},
     ]
-    result = db.reconcile({"roles": roles}, **admin)
-    paste(db, result)
+    assert list_suggested(db.reconcile({"roles": roles}, **admin)) == []
+    db.sql("SET ROLE adm; GRANT new TO eve; RESET ROLE")
+    paste(db, db.reconcile({"roles": roles}, **admin))
     assert is_member(db, "g", "pg_execute_server_program") and not is_member(db, "eve", "g")
-    assert re.search(r'^--.*"eve"', result.suggested_sql, re.M)
 
 
 @pytest.mark.versions(min=16)
@@ -442,11 +444,21 @@ def test_rejected_apply_does_not_suggest_revoking_a_leftover_early(db: Database,
 
 
 @pytest.mark.versions(min=16)
-def test_grant_to_the_group_that_a_login_leaves_postpones_nothing(db: Database) -> None:
+def test_sql_grants_no_membership_that_should_expire(db: Database) -> None:
+    admin = db.create_admin()
+    db.sql("GRANT CREATE ON DATABASE postgres TO adm; CREATE ROLE ann LOGIN")
+    manifest = {"memberships": [{"role": "pg_read_all_data", "members": [{"name": "ann", "until": SOON}]}]}
+    result = db.reconcile(manifest, **admin)
+    assert result.failed and list_suggested(result) == []
+
+
+def test_admin_login_joins_no_group_that_pg_hba_conf_names(db: Database) -> None:
     admin = db.create_admin()
     db.sql(
-        "CREATE ROLE old ADMIN adm; CREATE ROLE app LOGIN IN ROLE old; CREATE TABLE t (); ALTER TABLE t OWNER TO adm"
+        "GRANT SELECT ON pg_hba_file_rules TO adm; GRANT EXECUTE ON FUNCTION pg_hba_file_rules TO adm",
+        "CREATE ROLE people; CREATE ROLE o IN ROLE people; CREATE TABLE t (); ALTER TABLE t OWNER TO o",
     )
-    manifest = {"roles": [{"name": "old"}], "grants": [grant("old", "INSERT", "public", "t")]}
-    paste(db, db.reconcile(manifest, check=True, **admin))
-    assert not is_member(db, "app", "old")
+    manifest = {"roles": [{"name": "app"}], "grants": [grant("app", "SELECT", "public", "t")]}
+    with replacing_hba(db, "host all +people all ident; host all all all md5"):
+        paste(db, db.reconcile(manifest, **admin))
+    assert not db.value("SELECT pg_has_role('adm', 'people', 'MEMBER')")

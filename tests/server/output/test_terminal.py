@@ -104,6 +104,23 @@ def test_drop_owned_does_not_follow_a_lost_connection(db: Database, tmp_path: Pa
     assert "FATAL" in output and read_owner(db) == "dana"
 
 
+@pytest.mark.parametrize("fault", ["DROP TABLE t", "ALTER DATABASE {} ALLOW_CONNECTIONS false"])
+def test_nothing_follows_a_failed_transaction(db: Database, tmp_path: Path, way: str, fault: str) -> None:
+    db.sql("CREATE ROLE app LOGIN SUPERUSER; CREATE TABLE t (); CREATE ROLE dana LOGIN SUPERUSER")
+    manifest = {
+        "roles": [{"name": "app", "login": True, "superuser": False}],
+        "retirements": [{"role": "dana", "terminate_sessions": True}],
+    }
+    databases = {db.name: {"grants": READER["grants"]}, "postgres": {}}
+    script = db.reconcile(manifest, databases=databases, **db.create_admin()).suggested_sql
+    session = db.connect("dana")
+    (db.connection if "TABLE" in fault else db.state).execute(fault.format(db.name))
+    run_psql(db, script, way, tmp_path)
+    db.state.execute(f"ALTER DATABASE {db.name} ALLOW_CONNECTIONS true")
+    assert "NOSUPERUSER" in script and db.attribute("app", "rolsuper")
+    session.execute("SELECT")
+
+
 def test_sql_runs_only_in_its_cluster(db: Database, tmp_path: Path, way: str) -> None:
     db.sql("CREATE ROLE dba SUPERUSER")
     script = db.reconcile({}, databases={"fresh": {"database_owner": "dba"}}, **db.create_admin()).suggested_sql

@@ -2,22 +2,27 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""On random clusters whose owners are in dangerous groups, one paste of the suggested SQL leads to a passing run.
+"""On random clusters whose owners are in dangerous groups, following the output leads to a passing drift check.
 
-The harness checks that the SQL gives nobody dangerous access. ``ADVICE_EXAMPLES`` sets the number of clusters.
+No COMMIT of the suggested SQL may cut a login off, or give dangerous access. ``ADVICE_EXAMPLES`` sets the number of clusters.
 """
 
 from __future__ import annotations
 
 import os
+from collections.abc import Callable
 from random import Random
 from typing import Any
 
 import pytest
 
-from tests.support.harness import Database, paste
+from tests.support.following import follow
+from tests.support.harness import Database
+from tests.support.services import RDS, Imitation
 from tests.support.summaries import grant
 
+EXAMPLES = int(os.environ.get("ADVICE_EXAMPLES", "8"))
+LOGINS = ["ann", "web"]
 GROUPS = ["postgres", "pg_read_all_data", "pg_execute_server_program", "streamer", "plain", "plain", "rds_iam"]
 OWNERS = ["o1", "o2", "o3", "postgres"]
 EXTRAS: list[dict[str, Any]] = [
@@ -39,46 +44,61 @@ def create_cluster(db: Database, random: Random) -> None:
         # A new member of rds_iam would lock out its creator, which no SQL resolves.
         group = random.choice(GROUPS[:-1] if owner == "o1" else GROUPS)
         db.sql(f"CREATE ROLE {owner} IN ROLE {group}")
-    for name in ("team", "ann", "leaver", "new_owner"):
-        db.sql(f"SET ROLE {random.choice(['adm', 'NONE'])}; CREATE ROLE {name}; RESET ROLE")
+    for role in ("team", "ann LOGIN", "web LOGIN", "leaver", "new_owner"):
+        db.sql(f"SET ROLE {random.choice(['adm', 'NONE'])}; CREATE ROLE {role}; RESET ROLE")
     db.sql(f"GRANT team TO {random.choice(['ann', 'leaver'])}; GRANT {random.choice(GROUPS[:-1])} TO leaver")
+    db.sql(random.choice(["ALTER ROLE web SUPERUSER", "GRANT leaver TO web", "GRANT team TO web"]))
     for name in (db.name, "other's db"):
         with db.connect(dbname=name) as session:
             session.execute(f"CREATE SCHEMA s AUTHORIZATION {random.choice(OWNERS)}")
-            for table in ("s.a", "s.b", 's."c;\\! d"'):
-                session.execute(
-                    f"CREATE TABLE {table} (); ALTER TABLE {table} OWNER TO {random.choice([*OWNERS, 'leaver'])}"
-                )
-                session.execute(f"GRANT INSERT ON {table} TO {random.choice(['team', 'ann', 'leaver'])}")
+            session.execute('CREATE TABLE s.a (); CREATE TABLE s."c;\\! d" (); CREATE VIEW s.v AS TABLE s.a')
+            session.execute("GRANT USAGE ON SCHEMA s TO ann, web")
+            for relation in ("s.a", "s.v", 's."c;\\! d"'):
+                session.execute(f"ALTER TABLE {relation} OWNER TO {random.choice([*OWNERS, 'leaver', 'web'])}")
+                session.execute(f"GRANT SELECT, INSERT ON {relation} TO {random.choice(['team', 'leaver', *LOGINS])}")
+
+
+def list_pull_requests(db: Database, random: Random) -> list[dict[str, Any]]:
+    """Return the options of a random change: its new access, and then with the transfers, retirement and demotion."""
+    roles = [
+        {"name": "team"},
+        {"name": "new_owner"},
+        {"name": "ann", "login": True, **random.choice(EXTRAS)},
+        {"name": "app", **random.choice(EXTRAS)},
+    ]
+    memberships = [{"role": "team", "members": random.sample(["app", *LOGINS], 2)}]
+    retirements = random.choice([[], [{"role": "leaver", "reassign_owned_to": "new_owner"}]])
+    same_owners, new_owners = {}, {}
+    for name in (db.name, "other's db"):
+        fresh = {"name": "fresh", "owner": random.choice(OWNERS)}
+        view = {"role": LOGINS, "privileges": "SELECT", "object": {"type": "view", "schema": "s", "name": "v"}}
+        grants = [grant(random.sample(["team", "app", "web"], 2), "SELECT", ["s", "fresh"]), view]
+        transfer = random.choice([{}, {"owner": "new_owner", "enforce_owner": True}])
+        same_owners[name] = {"schemas": [{"name": "s"}, fresh], "grants": grants}
+        new_owners[name] = {"schemas": [{"name": "s", **transfer}, fresh], "grants": grants}
+
+    web = {"name": "web", "login": True, "superuser": db.attribute("web", "rolsuper")}
+    additions = {"roles": [*roles, web], "memberships": memberships}
+    retired = {**additions, "retirements": retirements}
+    demoted = {**retired, "roles": [*roles, {**web, "superuser": False}]}
+    changes = [(additions, same_owners), (additions, new_owners), (retired, new_owners), (demoted, new_owners)]
+    print(*changes[-1], sep="\n")
+    login = {"login_user": "adm", "login_db": "postgres"}
+    return [{"manifest": manifest, "databases": databases, **login} for manifest, databases in changes]
 
 
 @pytest.mark.each_version
-@pytest.mark.parametrize("seed", range(int(os.environ.get("ADVICE_EXAMPLES", "12"))))
-def test_one_paste_leads_to_a_passing_run(db: Database, seed: int) -> None:
+@pytest.mark.parametrize("seed", range(EXAMPLES))
+def test_output_leads_to_a_passing_check(db: Database, seed: int) -> None:
     random = Random(seed)  # noqa: S311
     create_cluster(db, random)
-    manifest: dict[str, Any] = {
-        "roles": [
-            {"name": "team"},
-            {"name": "new_owner"},
-            *({"name": name, **random.choice(EXTRAS)} for name in ("ann", "app")),
-        ],
-        "memberships": [{"role": "team", "members": random.choice(["ann", "app"])}],
-        "retirements": random.choice([[], [{"role": "leaver", "reassign_owned_to": "new_owner"}]]),
-    }
-    databases = {}
-    for name in (db.name, "other's db"):
-        schema = random.choice([{}, {}, {"owner": "new_owner", "enforce_owner": True}])
-        schemas = [{"name": "s", **schema}, {"name": "fresh", "owner": random.choice(OWNERS)}]
-        databases[name] = {
-            "schemas": schemas,
-            "grants": [grant(random.choice(["team", "app"]), "SELECT", ["s", "fresh"])],
-        }
-    options: dict[str, Any] = {"login_user": "adm", "login_db": "postgres", "databases": databases}
+    assert follow(db, list_pull_requests(db, random), LOGINS)
 
-    first = db.reconcile(manifest, check=random.choice([True, False]), **options)
-    print(manifest, databases, first.msg, first.get("suggested_sql"), sep="\n")
-    paste(db, first)
-    for result in (db.reconcile(manifest, approve=True, **options), db.reconcile(manifest, **options)):
-        assert not result.failed, result.msg
-    assert not result.changed
+
+@pytest.mark.parametrize("seed", range(EXAMPLES, EXAMPLES + EXAMPLES // 3))
+def test_output_leads_to_a_passing_check_on_a_service(service: Callable[[Imitation], Database], seed: int) -> None:
+    random = Random(seed)  # noqa: S311
+    db = service(RDS)
+    create_cluster(db, random)
+    db.sql("GRANT rds_superuser TO adm")
+    assert follow(db, list_pull_requests(db, random), LOGINS)

@@ -17,7 +17,7 @@ from tests.support.harness.catalog import Catalog
 from tests.support.harness.results import Result
 
 # Any membership counts, because ADMIN OPTION leads to the other options, and authentication ignores them.
-_DANGERS = """
+DANGERS = """
 WITH RECURSIVE reach(member, role) AS (
     SELECT oid, oid FROM pg_roles
     UNION SELECT reach.member, roleid FROM reach JOIN pg_auth_members AS m ON m.member = reach.role
@@ -44,6 +44,7 @@ def list_suggested(result: Result) -> list[str]:
 def paste(db: Catalog, result: Result | str) -> list[str]:
     """Run the suggested SQL in psql as the roles that it names, and return them. A superuser stands in for any other."""
     script = result if isinstance(result, str) else result.suggested_sql
+    script = re.sub("^-- Only the provider.*", "-- Run in psql as the provider:", script, flags=re.M)
     runners = []
     for runner, section in re.findall(r"^-- Run in psql as (.*?):$(.*?)(?=^-- Run in psql|\Z)", script, re.M | re.S):
         runners.append(runner[1:-1] if runner.startswith('"') else "postgres")
@@ -62,7 +63,9 @@ def check_advice(db: Catalog, result: Result, admin: str, manifest: str) -> None
     admin login may gain nothing, except through a role that it manages and that a comment points out.
     """
     script = result.get("suggested_sql", "")
-    assert script or "Run the suggested SQL" not in str([result.msg, result.warnings, result.get("summary")]), result
+    hints = str([result.msg, result.warnings, result.get("summary"), result.get("findings")])
+    assert list_suggested(result) or "Run the suggested SQL" not in hints, result
+    assert script or 'under "Suggested SQL"' not in hints, result
     assert not re.search(r"PASSWORD (?!NULL)", script), script
     statements = []
     database, is_planned = None, False
@@ -89,7 +92,7 @@ def check_advice(db: Catalog, result: Result, admin: str, manifest: str) -> None
             session.transaction(force_rollback=True),
         ):
             session.execute("SET LOCAL search_path = pg_catalog; SET LOCAL lock_timeout = '5s'")
-            held = {row[:2] for row in session.execute(_DANGERS)}
+            held = {row[:2] for row in session.execute(DANGERS)}
             for phase in (False, True):
                 for database, is_planned, sql in statements:
                     # DROP ROLE would have to see the commits in the other databases.
@@ -99,7 +102,7 @@ def check_advice(db: Catalog, result: Result, admin: str, manifest: str) -> None
                         and not (len(named) > 1 and sql.startswith("DROP ROLE"))
                     ):
                         session.execute(sql)
-                for role, danger, through in session.execute(_DANGERS):
+                for role, danger, through in session.execute(DANGERS):
                     is_allowed = (
                         danger in disclosed.lower() if role == admin else role in manifest or through in manifest
                     )

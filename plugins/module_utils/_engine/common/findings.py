@@ -17,7 +17,7 @@ from typing import Any
 
 from .escaping import escape_invisible
 from .grouping import group_by, select
-from .remedies import MissingPrivilege, Remedy, Step
+from .remedies import MissingPrivilege, Remedy, Step, sort_steps
 
 #: The values of ``Finding.severity``. A finding with the first is also called a problem.
 ERROR = "error"
@@ -183,9 +183,9 @@ def _list_names(main: str | None, others: Sequence[str]) -> list[str | None]:
 
 
 def collect_steps(findings: Iterable[Finding]) -> tuple[Step, ...]:
-    """Return the distinct steps of the findings' remedies."""
+    """Return the distinct steps of the findings' remedies, ordered by stage."""
     shared = {id(finding.remedy.steps): finding.remedy.steps for finding in findings}
-    return tuple(dict.fromkeys(step for steps in shared.values() for step in steps))
+    return sort_steps(step for steps in shared.values() for step in steps)
 
 
 def sort_findings(findings: Iterable[Finding]) -> list[Finding]:

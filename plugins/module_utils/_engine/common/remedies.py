@@ -65,14 +65,28 @@ Prerequisite = Union[MissingMembership, MissingPrivilege, MissingAttribute, Miss
 
 
 class Stage(IntEnum):
-    """The sections of the suggested SQL, in the order in which they run."""
+    """The sections of the suggested SQL, in the order in which they run across all databases.
+
+    Attributes:
+        ADDITIONS: The plan's statements that give access, and those that disable a login or enforce an expiry.
+        TRANSFERS: Changes of owner, with the grants that replace the previous owner's privileges.
+        COMBINED: Additions and removals that would expose dangerous access, or fail, in separate transactions.
+    """
 
     PREREQUISITES = 1
     REPAIRS = 2
     NEW_ROLES = 3
     NEW_DATABASES = 4
-    PLAN = 5
-    DRIFT = 6
+    ADDITIONS = 5
+    TRANSFERS = 6
+    COMBINED = 7
+    REMOVALS = 8
+    DRIFT = 9
+
+    @property
+    def takes_access(self) -> bool:
+        """Whether the section could cut an application off, and so has to wait for all new access of the task."""
+        return self > Stage.ADDITIONS
 
 
 class Step(NamedTuple):
@@ -85,6 +99,7 @@ class Step(NamedTuple):
         creates: The role that they create. Of several steps that do, only the first is printed.
         notes: Sentences that whoever runs them should read first.
         in_transaction: Whether they may share a transaction with the preceding steps.
+        retires: Whether they drop a role.
     """
 
     stage: Stage
@@ -95,6 +110,12 @@ class Step(NamedTuple):
     creates: str = ""
     notes: tuple[str, ...] = ()
     in_transaction: bool = True
+    retires: bool = False
+
+
+def sort_steps(steps: Iterable[Step]) -> tuple[Step, ...]:
+    """Return the distinct steps, ordered by stage and otherwise as they come."""
+    return tuple(sorted(dict.fromkeys(steps), key=lambda step: step.stage))
 
 
 @dataclass(frozen=True)
@@ -106,7 +127,7 @@ class Remedy:
         advice: A sentence with another way out.
         database: The database in which the prerequisites are missing, if it is not the connected one.
         only_advice: Whether the advice is the only sensible way out, so that no SQL may be suggested instead.
-        steps: The suggested SQL. All findings of a plan share one tuple, which can be long.
+        steps: The suggested SQL, ordered by stage. All findings of a plan share one tuple, which can be long.
     """
 
     prerequisites: tuple[Prerequisite, ...] = ()
@@ -134,9 +155,12 @@ class Remedy:
     def __str__(self) -> str:
         if not self.steps:
             return self.advice or _NO_SQL
+        # Only the end of the task shows whether such steps are printed, or what has to be applied first.
+        may_wait = self.steps[-1].stage.takes_access
+        action = 'Follow the instructions under "Suggested SQL"' if may_wait else "Run the suggested SQL"
         if not self.advice:
-            return "Run the suggested SQL."
-        return f"Run the suggested SQL, or {self.advice[0].lower()}{self.advice[1:]}"
+            return f"{action}."
+        return f"{action}, or {self.advice[0].lower()}{self.advice[1:]}"
 
     def or_else(self, advice: str) -> Remedy:
         """Return the remedy with another way out, which is a sentence."""

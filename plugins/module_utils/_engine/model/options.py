@@ -152,7 +152,6 @@ class PartOptions:
         database: The database that the connection must have reached, as the cluster part's connection sees it.
         guards_approved: Whether the part may run despite its guards.
         preceding: The cluster part, while it is not committed and has to be predicted.
-        following: For the cluster part, the grants of the databases' parts, if its suggested SQL depends on them.
         digest: The result of ``identify_part`` that the transaction must repeat. None while the part is previewed.
         creation: The creation of the part's database, which precedes its transaction. While the part is previewed, the
             template stands in for that database.
@@ -165,7 +164,6 @@ class PartOptions:
     database: Identity
     guards_approved: bool
     preceding: Plan | None = None
-    following: tuple[Change, ...] = ()
     digest: str | None = None
     creation: CreateDatabase | None = None
     new_owners: Mapping[str, str] = field(default_factory=dict)

@@ -31,11 +31,8 @@ from ..planner.diff.scope import COMPLETE
 _MAX_IN_ERROR = 3
 
 
-def warn_about_leftovers(plan: Plan, policy: Policy, steps: tuple[Step, ...], *, postponed: bool) -> list[Finding]:
-    """Return a warning for each leftover, with its reason.
-
-    ``steps`` remove the leftovers, unless there are none. If they are ``postponed``, only the apply prints them.
-    """
+def warn_about_leftovers(plan: Plan, policy: Policy, steps: tuple[Step, ...]) -> list[Finding]:
+    """Return a warning for each leftover, with its reason. ``steps`` remove the leftovers, unless there are none."""
     warnings = []
     for change, reason in plan.leftovers:
         role, text = _describe(change)
@@ -45,8 +42,6 @@ def warn_about_leftovers(plan: Plan, policy: Policy, steps: tuple[Step, ...], *,
             advice = reason.remedy.advice
         elif can_be_ignored(change, policy):
             advice = f"Declare the access. {IGNORE_HINT}"
-        if postponed:
-            advice = "Apply the plan first, which grants other access and then prints the SQL to remove this."
         hint = Remedy(advice=advice, steps=steps)
         warning = Finding.warning("leftover", message, roles=reason.roles, objects=reason.objects, hint=hint)
         warnings.append(replace(warning, role=role, object=reason.object))

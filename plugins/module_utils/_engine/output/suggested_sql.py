@@ -14,6 +14,7 @@ from typing import NamedTuple
 
 from ..common.display_names import format_count
 from ..common.escaping import escape_invisible
+from ..common.findings import MAX_LISTED_NAMES
 from ..common.remedies import PROVIDER, SUPERUSER, Stage, Step, compose_prerequisites
 from ..model.session_settings import PIN_SEARCH_PATH
 from . import psql
@@ -22,14 +23,16 @@ from . import psql
 _MAX_SIZE = 100_000
 
 _REVIEW = "These statements are part of the plan, and need the same review. No guard or undo script covers them."
+
+#: The headings that differ from ``_REVIEW``.
 _HEADINGS = {
     Stage.PREREQUISITES: "Privileges that the run lacks.",
     Stage.REPAIRS: "Repairs that the messages above describe.",
-    Stage.NEW_ROLES: _REVIEW,
-    Stage.NEW_DATABASES: _REVIEW,
-    Stage.PLAN: _REVIEW,
     Stage.DRIFT: "These statements remove drift that no run removes. Review them like a plan.",
 }
+
+#: The stages that give and take access at once, so that no COMMIT may divide a database's steps.
+_ATOMIC = (Stage.TRANSFERS, Stage.COMBINED)
 
 
 class Cluster(NamedTuple):
@@ -46,23 +49,21 @@ class Cluster(NamedTuple):
     system_identifier: str = ""
 
 
-def format_suggested_sql(steps: Sequence[Step], cluster: Cluster, leaks: Callable[[str], bool]) -> str:
-    """Return the script. ``leaks`` says whether a text contains a secret."""
-    ordered = _arrange(steps)
-    shown: list[Step] = []
-    size = 0
-    omission = ""
-    # Later steps can depend on earlier ones, so only the end is ever omitted.
-    for step in ordered:
-        text = "\n".join(step.sql)
-        size += len(text)
-        if leaks(text):
-            omission = "cannot be printed. Run the task as a login that may make these changes."
-        elif shown and size > _MAX_SIZE:
-            omission = "will be printed by the next run."
-        if omission:
-            break
-        shown.append(step)
+def format_suggested_sql(
+    steps: Sequence[Step], outstanding: Sequence[str], cluster: Cluster, leaks: Callable[[str], bool]
+) -> str:
+    """Return the script, which has only comments if all steps have to wait.
+
+    Args:
+        steps: The steps of the whole task, ordered by stage.
+        outstanding: Descriptions of the access that only an apply can give. If there are any, no step may take access.
+        cluster: Where the script has to run.
+        leaks: Returns whether a text contains a secret.
+    """
+    databases = {step.database for step in steps if step.stage in _ATOMIC} - {None}
+    if len(databases) > 1 and any(step.stage is Stage.COMBINED for step in steps):
+        outstanding = [*outstanding, "all changes to roles and memberships, except retirements"]
+    shown, ending = _cut(_join_transfers(_arrange(steps)), outstanding, leaks)
 
     lines: list[str] = []
     runners = list(dict.fromkeys(step.run_as for step in shown))
@@ -80,16 +81,14 @@ def format_suggested_sql(steps: Sequence[Step], cluster: Cluster, leaks: Callabl
             # If one role runs the sections of several, an error must stop the later sections too.
             lines.append(psql.FORGET_ERRORS)
         lines += [*_format_steps(list(own), cluster), psql.RESTORE_AUTOCOMMIT]
-    if omission:
-        count = sum(len(step.sql) for step in ordered[len(shown) :])
-        lines.append(f"-- INCOMPLETE: {format_count(count, 'more statement')} {omission}")
+    lines += psql.comment(text for text in ending if not leaks(text))
     if shown:
         lines.append(escape_invisible(f"-- End of the SQL for {' and '.join(runners)}. Afterward, plan again."))
     return psql.join_lines(lines)
 
 
 def _arrange(steps: Sequence[Step]) -> list[Step]:
-    """Return the distinct steps in execution order, all with SQL. If any needs a superuser, that role runs them all."""
+    """Return the distinct steps, all with SQL. If any needs a superuser, that role runs them all."""
     statements = compose_prerequisites([step.prerequisite for step in steps if step.prerequisite])
     needs_superuser = any(step.run_as == SUPERUSER for step in steps)
     distinct: dict[object, Step] = {}
@@ -99,17 +98,93 @@ def _arrange(steps: Sequence[Step]) -> list[Step]:
         if needs_superuser:
             step = step._replace(run_as=SUPERUSER)
         distinct.setdefault(step.creates or (step.sql, step.database), step)
-    return sorted(distinct.values(), key=lambda step: step.stage)
+    return list(distinct.values())
+
+
+def _join_transfers(steps: Sequence[Step]) -> list[Step]:
+    """Return the steps with each database's changes of owner in one, whichever part of the plan they come from.
+
+    Otherwise, a view could reach its new owner in an earlier transaction than its tables.
+    """
+    # A retirement ends with the first removal, which reassigns the objects in one more database.
+    last = next((step.database for step in steps if step.stage > Stage.TRANSFERS), None)
+
+    def get_position(step: Step) -> tuple[Stage, bool, str]:
+        if step.stage is Stage.TRANSFERS:
+            return step.stage, step.database == last, step.database or ""
+        return step.stage, False, ""
+
+    joined: list[Step] = []
+    for step in sorted(steps, key=get_position):
+        if joined and _continues(joined[-1], step):
+            first = joined.pop()
+            step = step._replace(
+                sql=first.sql + step.sql,
+                notes=first.notes + step.notes,
+                database=first.database,
+                retires=first.retires or step.retires,
+            )
+        joined.append(step)
+    return joined
+
+
+def _continues(first: Step, second: Step) -> bool:
+    if first.stage not in _ATOMIC or second.stage is Stage.DRIFT or first.run_as != second.run_as:
+        return False
+    return first.in_transaction and second.in_transaction and second.database in (first.database, None)
+
+
+def _cut(
+    steps: Sequence[Step], outstanding: Sequence[str], leaks: Callable[[str], bool]
+) -> tuple[Sequence[Step], list[str]]:
+    """Return the steps to print, and comments about the rest. Steps depend on earlier ones, so only the end is cut."""
+    size = 0
+    grantors: set[str] = set()
+    for position, step in enumerate(steps):
+        text = "\n".join(step.sql)
+        size += len(text)
+        # A psql session cannot tell whether another role has run the additions.
+        follows_others = step.stage.takes_access and bool(grantors - {step.run_as})
+        if Stage.ADDITIONS <= step.stage < Stage.REMOVALS:
+            grantors.add(step.run_as)
+
+        details = []
+        if leaks(text):
+            reason = "cannot be printed. Run the task as a login that may make these changes."
+        elif outstanding and step.stage.takes_access:
+            reason = "must wait, so that no access is removed before its replacement exists."
+            details = _explain_wait(outstanding, steps[position:])
+        elif follows_others or (position and size > _MAX_SIZE):
+            reason = "will be printed by the next run."
+        else:
+            continue
+        count = sum(len(each.sql) for each in steps[position:])
+        omitted = format_count(count, "more statement" if position else "statement")
+        return steps[:position], [f"INCOMPLETE: {omitted} {reason}", *details]
+    return steps, []
+
+
+def _explain_wait(outstanding: Sequence[str], waiting: Sequence[Step]) -> list[str]:
+    lines = ["Apply this first, and then plan again:"]
+    lines += [f"  {text}" for text in outstanding[:MAX_LISTED_NAMES]]
+    if len(outstanding) > MAX_LISTED_NAMES:
+        lines.append("  and the other new access in the plan")
+    lines.append("If the apply is refused, add that access in a pull request of its own, which removes nothing.")
+    lines.append("Leave the rest of the change to the next one.")
+    if any(step.retires for step in waiting):
+        lines.append("To lock a role out now, replace its retirement with login: false in roles, which never waits.")
+    return lines
 
 
 def _format_steps(steps: Sequence[Step], cluster: Cluster) -> Iterator[str]:
     """Yield a transaction for each run of steps in the same database. After an error, none of them commits."""
     noted: set[str] = set()
-    for (database, in_transaction), group in groupby(steps, lambda step: (step.database, step.in_transaction)):
+    transactions = groupby(steps, lambda step: (step.database, step.in_transaction, step.stage.takes_access))
+    for (database, in_transaction, _takes_access), group in transactions:
         own = list(group)
         body = [""]
         for step in own:
-            notes = (_HEADINGS[step.stage], *step.notes)
+            notes = dict.fromkeys((_HEADINGS.get(step.stage, _REVIEW), *step.notes))
             body += psql.comment(note for note in notes if note not in noted)
             noted.update(notes)
             body += [f"{sql};" for sql in step.sql]

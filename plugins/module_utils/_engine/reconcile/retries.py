@@ -8,7 +8,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 
 from ..common.failure import Failure, as_failure, internal_failure
 from ..db.blockers import name_read_blockers
@@ -28,8 +28,13 @@ MAX_ATTEMPTS = 3
 _RETRYABLE = ("concurrent_update", "not_converged")
 
 
-def reconcile_with_retries(db: Database, store: Store, goal: Goal, options: Options) -> Outcome:
+def reconcile_with_retries(
+    db: Database, store: Store, goal: Goal, options: Options, observe: Callable[[Outcome], None] = lambda _outcome: None
+) -> Outcome:
     """Reconcile one database, starting over if another session changes the same objects.
+
+    Args:
+        observe: Receives the outcome, even that of a rejected plan.
 
     Returns:
         The outcome of the committed plan or, in check mode, of the plan to show. The preview of a cluster part is
@@ -41,6 +46,7 @@ def reconcile_with_retries(db: Database, store: Store, goal: Goal, options: Opti
     progress = Progress(db.journal.activity)
     try:
         outcome = _retry(db, store, goal, options, progress)
+        observe(outcome)
         _raise_if_rejected(outcome, options)
     except Failure as failure:
         raise progress.add_commits_to(failure) from None

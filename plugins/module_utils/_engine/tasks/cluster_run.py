@@ -31,7 +31,7 @@ from ..common.problem_summary import summarize_problems
 from ..common.verifiers import matches
 from ..db.database import Database
 from ..db.signals import Interrupted
-from ..model.changes import TEMPLATE, Grant, SetPassword, select_sent_passwords
+from ..model.changes import TEMPLATE, SetPassword, select_sent_passwords
 from ..model.options import AssumedChanges, Mode, Options, PartOptions, PasswordOptions
 from ..model.parts import CLUSTER, ClusterPart, DatabasePart
 from ..model.policy import DesiredRole, Policy
@@ -188,6 +188,8 @@ class ClusterRun:
     def _plan(self, db: Database, store: Store) -> list[_Preview]:
         """Return the previews of the cluster part and of each database that can be planned."""
         cluster, *runs = self.runs
+        for run in self.runs:
+            run.note_unfinished()
         first = _preview_cluster(cluster, db, store, runs)
         creation = select(first.outcome.plan.state_changes, CreateStore)
         if first.outcome.verdict.errors:
@@ -206,20 +208,7 @@ class ClusterRun:
             journal.scripts = [script for script in journal.scripts if script.database not in repeated]
             previews.update(self._read(db, store, creators[1:], partial(_preview_database, first, creation)))
         ordered = [previews[run] for run in runs if run in previews]
-        first = self._complete_advice(db, store, first, ordered)
         return [first, *(each._replace(db=replace(each.db, journal=journal)) for each in ordered)]
-
-    def _complete_advice(self, db: Database, store: Store, first: _Preview, others: Sequence[_Preview]) -> _Preview:
-        """Preview the cluster part again if its suggested SQL may remove access that the databases' grants replace."""
-        grants = tuple(grant for each in others for grant in select(each.outcome.plan.changes, Grant))
-        if not (grants and (first.outcome.plan.leftovers or first.outcome.verdict.problems)):
-            return first
-        journal = self._task.journal
-        scripts = list(journal.scripts)
-        repeated = _preview(first.run, first.goal, db, store, first.options, replace(first.part, following=grants))
-        journal.scripts = scripts
-        # The databases were planned on top of the first preview.
-        return repeated._replace(part=first.part) if repeated.outcome.digest == first.outcome.digest else first
 
     def _reject(self, db: Database, store: Store, first: _Preview, creation: Sequence[CreateStore]) -> Failure:
         """Return the failure for the cluster part's errors, with the privileges that the databases lack."""
@@ -232,8 +221,6 @@ class ClusterRun:
             runs = self._select_readable(self.runs[1:])
             results = read_databases(self._task, db, store, runs, partial(_preview_database, first, creation))
             journal.scripts = scripts
-            previews = [result for result in results if not isinstance(result, Failure)]
-            errors = list(self._complete_advice(db, store, first, previews).outcome.verdict.errors or errors)
             for run, result in zip(runs, results):
                 if isinstance(result, Failure) and not is_local(result):
                     return result  # The suggested SQL must not bypass an assertion.

@@ -21,7 +21,7 @@ from ..db.database import Database
 from ..db.journal import Journal
 from ..expiry.due import DueRecord
 from ..model.changes import TEMPLATE
-from ..model.options import AssumedChanges, Options
+from ..model.options import AssumedChanges, Mode, Options
 from ..model.policy import DatabaseOwner, Policy
 from ..model.records import Revocation
 from ..model.snapshot import Identity
@@ -227,7 +227,17 @@ class DatabaseRun:
             raise as_failure([Finding(path="output_dir", message=output_error)])
         if options.mode.is_check_mode:
             options = options.assuming(assume_committed(self.preliminary))
-        return reconcile_with_retries(db, store, goal, options)
+
+        def note_outstanding(outcome: Outcome) -> None:
+            is_committed = options.mode is Mode.APPLY and not outcome.verdict.blocking
+            self._task.outstanding[self] = () if is_committed else outcome.outstanding
+
+        self.note_unfinished()
+        return reconcile_with_retries(db, store, goal, options, note_outstanding)
+
+    def note_unfinished(self) -> None:
+        """Assume that the run has access to give, until ``attempt`` has found out."""
+        self._task.outstanding[self] = [f'the plan for database "{self.database}", which this run could not complete']
 
     def accept(self, db: Database, outcome: Outcome) -> Outcome:
         """Make an outcome the main one, and report its findings."""

@@ -9,6 +9,7 @@
 from __future__ import annotations
 
 import os
+from collections.abc import Sequence
 from contextlib import AbstractContextManager, ExitStack, closing
 from typing import Any, ClassVar
 
@@ -48,6 +49,7 @@ class Task:
         params: The validated value of each option, available in ``perform``.
         journal: The warnings and scripts so far.
         reports: The report data so far.
+        outstanding: For each ``DatabaseRun``, descriptions of the access that only a later apply can give.
     """
 
     SPEC: ClassVar[Options]
@@ -58,6 +60,7 @@ class Task:
         self._saved_undo = SavedUndoScripts(request.saved_undo)
         self.journal = Journal(_make_redactor(request), undo_log or self._saved_undo)
         self.reports: list[ReportData] = []
+        self.outstanding: dict[object, Sequence[str]] = {}
         self._script_cluster = Cluster()
 
     def perform(self) -> None:
@@ -103,7 +106,10 @@ class Task:
         created = self.list_created_roles()
         steps = [step for step in collect_steps([*problems, *self.journal.findings]) if step.creates not in created]
         if steps:
-            result["suggested_sql"] = format_suggested_sql(steps, self._script_cluster, self.journal.redactor.leaks)
+            outstanding = [text for texts in self.outstanding.values() for text in texts]
+            result["suggested_sql"] = format_suggested_sql(
+                steps, outstanding, self._script_cluster, self.journal.redactor.leaks
+            )
         signals.ignore()
         if not self.request.report:
             return Response(result)

@@ -4,7 +4,7 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Turn what the admin login cannot do into SQL that someone has to run only once.
+"""Turn what the admin login cannot do into SQL that someone else runs.
 
 The admin login gets the prerequisites that ``Delegation`` allows. For the rest, the SQL has the denied statement.
 """
@@ -14,10 +14,11 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Mapping, Sequence, Set
 from dataclasses import replace
 from functools import cached_property
+from typing import NamedTuple
 
 from ...common.findings import Finding, join_names
 from ...common.grouping import select
-from ...common.privileges import BOOTSTRAP_OID, PUBLIC_OID
+from ...common.privileges import BOOTSTRAP_OID
 from ...common.remedies import MissingMembership, MissingPrivilege, MissingSelfGrant, Prerequisite, Stage, Step
 from ...model import changes as model
 from ...model.change_kinds.privileges import name_grantee
@@ -33,9 +34,17 @@ from ..decision import Decision, Differences
 from ..diff.roles.memberships import make_removal
 from ..diff.roles.retirements import find_owners
 from ..diff.scope import COMPLETE
-from .delegation import DANGEROUS_ATTRIBUTES, DATA_ACCESS, Delegation, list_restricted_grantees
+from .delegation import DANGEROUS_ATTRIBUTES, DATA_ACCESS, Delegation, is_restricted, list_restricted_grantees
 from .runners import RunnerFinder, name_superuser
+from .stages import Ordering, describe_outstanding, list_transferred_schemas
 from .statements import create_as_admin, is_printable, list_roles, list_subjects, plan_for_others, select_changes
+
+
+class HandOver(NamedTuple):
+    """The steps with which someone else makes a part of a plan, and descriptions of what their removals wait for."""
+
+    steps: list[Step]
+    outstanding: tuple[str, ...]
 
 
 class Advisor:
@@ -148,72 +157,92 @@ class Advisor:
         return False
 
     def hand_over(
-        self,
-        changes: Sequence[Change],
-        differences: Differences,
-        preceding: Sequence[Change],
-        planned: Sequence[Change],
-    ) -> list[Step]:
+        self, changes: Sequence[Change], differences: Differences, preceding: Sequence[Change], *, urgent: bool
+    ) -> HandOver:
         """Return the steps with which someone else makes these changes.
 
         Args:
             changes: The result of ``select_changes``.
             differences: All differences of the plan.
             preceding: The changes of the cluster part, which may create roles too.
-            planned: All changes of the task that are known and not committed.
+            urgent: Whether the plan only enforces expiries, which wait for nothing.
         """
         state = differences.before
         unmanageable, notes = self._find_unmanageable(changes)
         if not state.can_manage_roles:
             unmanageable |= {creation.role for creation in select(changes, model.CreateRole)}
         if unmanageable:
-            own = [change for change in differences.changes if _get_authority(change) in unmanageable]
-            changes = select_changes(differences.changes, [*changes, *own])
-            for row in state.memberships:
-                if row.member in state.running_as and state.ref(row.group) in unmanageable:
-                    changes.append(make_removal(row, state))
+            changes = _add_changes_to(unmanageable, changes, differences)
+        removals = self._list_required_removals(changes, differences, unmanageable)
+        changes = list({id(change): change for change in (*changes, *removals)}.values())
+        notes += self._note_former_members(changes)
 
-        for row in self._list_dangerous_paths(changes, state):
-            removal = make_removal(row, state)
-            planned_removals = select_changes(differences.members, [removal]) or [removal]
-            changes = [*changes, *(each for each in planned_removals if each not in changes)]
-        notes += self._note_former_members(changes) + self._note_waiting(changes, planned)
+        # The cluster part removes these members, in a transaction that a database's statements cannot share.
+        exposed = (
+            self._list_revoked_paths(self._delegation.before, list_restricted_grantees(changes)) if preceding else []
+        )
+        ordering = Ordering(
+            only=Stage.ADDITIONS if urgent else None,
+            combined=bool(removals or exposed),
+            schemas=list_transferred_schemas(changes),
+            new_owners={each.new_owner for each in select(preceding, model.ReassignOwned) if state.service},
+            unmanageable=unmanageable,
+        )
+        steps, first = self._plan_creations(changes, differences, preceding, unmanageable)
+        others = [change for change in changes if is_printable(change) and not isinstance(change, model.CreateRole)]
+        handed, made = plan_for_others([*first, *others], differences, ordering)
+        steps = [] if others and not handed else [step._replace(notes=notes) for step in (*steps, *handed)]
+        return HandOver(steps, self._describe_outstanding(differences, made, exposed))
+
+    def _describe_outstanding(
+        self, differences: Differences, made: Sequence[Change], exposed: Sequence[Membership]
+    ) -> tuple[str, ...]:
+        state = self._delegation.before
+        done = set(map(id, made))
+        remaining = [change for change in differences.changes if id(change) not in done]
+        removals = [
+            f'the removal of "{state.ref(row.member).name}" from "{state.ref(row.group).name}"' for row in exposed
+        ]
+        return (*describe_outstanding(remaining, differences.before.server.database), *removals)
+
+    def _plan_creations(
+        self,
+        changes: Sequence[Change],
+        differences: Differences,
+        preceding: Sequence[Change],
+        unmanageable: Set[RoleRef],
+    ) -> tuple[list[Step], list[Change]]:
+        """Return the steps that create the roles and the database for these changes, and what is left of that."""
+        state = differences.before
         roles = {each.owner for each in self._creations}.union(*map(list_roles, changes))
         steps = []
-        first: list[Change] = []
+        remaining: list[Change] = []
         for creation in select([*preceding, *differences.roles], model.CreateRole):
             if creation.role not in roles:
                 continue
             if creation.role in unmanageable or not state.can_manage_roles:
-                first.append(creation)
+                remaining.append(creation)
             else:
                 step, rest = create_as_admin(creation, state)
                 steps.append(step)
-                first += rest if creation in differences.roles else []
-        steps += [
-            Step(Stage.NEW_DATABASES, (each.text,), name_superuser(state), in_transaction=False)
-            for each in self._creations
-        ]
-        others = [change for change in changes if is_printable(change) and not isinstance(change, model.CreateRole)]
-        handed = plan_for_others([*first, *others], differences, Stage.PLAN)
-        if others and not handed:
-            return []
-        return [step._replace(notes=notes) for step in (*steps, *handed)]
+                remaining += rest if creation in differences.roles else []
+        for database in self._creations:
+            steps.append(Step(Stage.NEW_DATABASES, (database.text,), name_superuser(state), in_transaction=False))
+        return steps, remaining
 
-    def list_waiting(self, changes: Sequence[Change], planned: Sequence[Change]) -> list[str]:
-        """Return the logins that lose access through these changes, and gain some only with the rest of the plan."""
-        selected = set(map(id, changes))
-        losing = set(map(_get_loser, changes))
-        gaining = {_get_gainer(change) for change in planned if id(change) not in selected}
-        before = Memberships(self._before)
-        after = Memberships(_remove_memberships(self._decision.after, changes))
-        waiting = []
-        for role in self._decision.after.roles.values():
-            if role.login and role.oid > 0 and role.oid != BOOTSTRAP_OID and role.oid not in self._before.running_as:
-                loses = losing & {PUBLIC_OID, *before.find_groups(role.oid)}
-                if loses and gaining & {PUBLIC_OID, *after.find_groups(role.oid)}:
-                    waiting.append(role.name)
-        return sorted(waiting)
+    def _list_required_removals(
+        self, changes: Sequence[Change], differences: Differences, unmanageable: Set[RoleRef]
+    ) -> list[Change]:
+        """Return the plan's removals without which the additions among these changes would expose dangerous access."""
+        state = differences.before
+        joined = _list_joined(changes, Memberships(state))
+        removals = [change for change in differences.changes if _get_demoted(change) in joined]
+        removals += [each for each in select(differences.members, model.RemoveMember) if each.group in unmanageable]
+        paths = [make_removal(row, state) for row in dict.fromkeys(self._list_dangerous_paths(changes, state))]
+        planned = select_changes(differences.changes, [*removals, *paths])
+        # A membership that disappears with a retired role has no change of its own.
+        subjects = {subject for change in planned for subject in list_subjects(change)}
+        return planned + [removal for removal in paths if subjects.isdisjoint(list_subjects(removal))]
 
     def _list_dangerous_paths(self, changes: Sequence[Change], state: Snapshot) -> list[Membership]:
         """Return the memberships that the plan removes, and that would pass on dangerous access after the changes."""
@@ -221,8 +250,7 @@ class Advisor:
         def is_dangerous(oid: int) -> bool:
             return bool(self._delegation.find_all_dangers(self._decision.after.ref(oid).name))
 
-        memberships = Memberships(state)
-        joined = {oid for each in select(changes, model.AddMember) for oid in memberships.find_groups(each.group.oid)}
+        joined = _list_joined(changes, Memberships(state))
         above = [row for row in self._list_revoked(state) if row.member in joined and is_dangerous(row.group)]
         return above + self._list_revoked_paths(state, set(filter(is_dangerous, _list_elevated_roles(changes))))
 
@@ -248,12 +276,6 @@ class Advisor:
             return ()
         names = join_names(sorted({f'"{state.ref(row.member).name}"' for row in rows}))
         return (f"Apply right afterward. Until then, members that the plan removes gain access too: {names}.",)
-
-    def _note_waiting(self, changes: Sequence[Change], planned: Sequence[Change]) -> tuple[str, ...]:
-        waiting = [f'"{name}"' for name in self.list_waiting(changes, planned)]
-        if not waiting:
-            return ()
-        return (f"Until the plan is applied, these logins can lack access that they need: {join_names(waiting)}.",)
 
     def _find_unmanageable(self, changes: Sequence[Change]) -> tuple[set[RoleRef], tuple[str, ...]]:
         """Return the roles that the changes make too dangerous for the admin login, and notes for the reviewer.
@@ -329,24 +351,39 @@ def _remove_memberships(state: Snapshot, changes: Sequence[Change]) -> Snapshot:
     return replace(state, memberships=tuple(row for row in state.memberships if row.key not in removed))
 
 
-def _get_loser(change: Change) -> int | None:
-    """Return the OID of the role from which a change can take access."""
-    if isinstance(change, model.Revoke):
-        return change.grantee.oid
-    if isinstance(change, model.RemoveMember):
-        return change.member.oid
-    if isinstance(change, (model.AlterOwner, model.AlterSchemaOwner)):
-        return change.before.oid
-    if isinstance(change, model.AlterRole) and not all(change.attributes.values()):
+def list_exposing_additions(changes: Sequence[Change], differences: Differences) -> list[Change]:
+    """Return the plan's additions that would expose the dangerous access that these changes remove.
+
+    They belong in the same transaction even if the admin login could make them, so that nobody applies them first.
+    """
+    demoted = set(map(_get_demoted, changes))
+    memberships = Memberships(differences.before)
+    return [change for change in differences.changes if not demoted.isdisjoint(_list_joined([change], memberships))]
+
+
+def _list_joined(changes: Sequence[Change], memberships: Memberships) -> set[int]:
+    """Return the OIDs of the roles whose access the changes give to a new member, or to a role that can now log in."""
+    starts = {change.group.oid for change in select(changes, model.AddMember)}
+    starts.update(change.role.oid for change in select(changes, model.AlterRole) if change.attributes.get("login"))
+    return {oid for start in starts for oid in memberships.find_groups(start)}
+
+
+def _get_demoted(change: Change) -> int | None:
+    """Return the OID of the role from which a change removes a dangerous attribute or privilege."""
+    if isinstance(change, model.AlterRole) and False in map(change.attributes.get, DANGEROUS_ATTRIBUTES):
         return change.role.oid
-    return change.role.oid if isinstance(change, model.DropRole) else None
+    return change.grantee.oid if isinstance(change, model.Revoke) and is_restricted(change.target) else None
 
 
-def _get_gainer(change: Change) -> int | None:
-    """Return the OID of the role to which a change grants a privilege or a membership."""
-    if isinstance(change, model.AddMember):
-        return change.member.oid
-    return change.grantee.oid if isinstance(change, model.Grant) else None
+def _add_changes_to(unmanageable: Set[RoleRef], changes: Sequence[Change], differences: Differences) -> list[Change]:
+    """Return the changes, with those that need authority over these roles, and with the admin login's loss of it."""
+    state = differences.before
+    own = [change for change in differences.changes if _get_authority(change) in unmanageable]
+    extended = select_changes(differences.changes, [*changes, *own])
+    for row in state.memberships:
+        if row.member in state.running_as and state.ref(row.group) in unmanageable:
+            extended.append(make_removal(row, state))
+    return extended
 
 
 def _get_authority(change: Change) -> RoleRef | None:

@@ -15,7 +15,7 @@ from ...common.grouping import select
 from ...common.privileges import SERVER_ACCESS_ROLES, is_predefined, is_system_schema
 from ...common.remedies import MissingAttribute, MissingMembership, MissingPrivilege, Prerequisite
 from ...common.services import API_ROLES, MARKER_GROUPS
-from ...model.changes import Change, Grant
+from ...model.changes import Change, Grant, Target
 from ...model.memberships import Memberships
 from ...model.snapshot import Snapshot
 from ..decision import Decision
@@ -39,12 +39,14 @@ DANGEROUS_ATTRIBUTES = ("superuser", "replication", "bypassrls")
 DATA_ACCESS = frozenset({"BYPASSRLS", "REPLICATION", "pg_maintain", "pg_read_all_data", "pg_write_all_data"})
 
 
+def is_restricted(target: Target) -> bool:
+    """Return whether privileges on a target are dangerous, as those in ``pg_catalog`` and on parameters are."""
+    return target.schema == "pg_catalog" or target.kind == "parameter"
+
+
 def list_restricted_grantees(changes: Sequence[Change]) -> set[int]:
-    """Return the OIDs of the roles to which these changes give privileges in ``pg_catalog`` or on parameters."""
-    grants = select(changes, Grant)
-    return {
-        each.grantee.oid for each in grants if each.target.schema == "pg_catalog" or each.target.kind == "parameter"
-    }
+    """Return the OIDs of the roles to which these changes give dangerous privileges."""
+    return {grant.grantee.oid for grant in select(changes, Grant) if is_restricted(grant.target)}
 
 
 class Delegation:

@@ -29,6 +29,7 @@ from ..check_changes import check_changes
 from ..decision import Differences
 from ..sql.order import compose_statements, format_sql
 from .runners import name_superuser
+from .stages import Ordering, list_transferred_schemas
 
 _ON_PRIVILEGES = (model.Grant, model.Revoke)
 _ON_DEFAULTS = (model.GrantDefault, model.RevokeDefault)
@@ -92,9 +93,10 @@ def select_changes(changes: Sequence[Change], denied: Sequence[Change]) -> list[
             subjects.add(("schema", change.target.containing_schema))
         elif isinstance(change, (model.GrantDefault, model.RevokeDefault, model.AlterOwner)):
             subjects.add(("schema", change.schema))
-    for transfer in select(changes, model.AlterOwner):
-        if ("schema", transfer.schema) in subjects:
-            subjects |= list_subjects(transfer)
+    # A transfer takes the previous owner's privileges too, so no apply can grant their replacement beforehand.
+    if any(("schema", name) in subjects for name in list_transferred_schemas(changes)):
+        kinds = (*_ON_SCHEMAS, model.AlterOwner, model.Grant)
+        subjects.update(*(list_subjects(change) for change in changes if isinstance(change, kinds)))
     return [change for change in changes if not subjects.isdisjoint(list_subjects(change))]
 
 
@@ -113,26 +115,40 @@ def create_as_admin(creation: model.CreateRole, state: Snapshot) -> tuple[Step, 
     return step, [model.AlterRole(creation.role, restricted, dict.fromkeys(restricted, False), frozenset(), "")]
 
 
-def plan_for_others(changes: Sequence[Change], differences: Differences, stage: Stage) -> list[Step]:
-    """Return the steps that make these changes, without those that not even a superuser can make.
+def plan_for_others(
+    changes: Sequence[Change], differences: Differences, ordering: Ordering
+) -> tuple[list[Step], list[Change]]:
+    """Return the steps for these changes, and the changes that they make. Not even a superuser can make the others.
 
     Args:
         changes: Differences that have not been checked, in the order of the plan.
         differences: Supplies the snapshots that they apply to.
-        stage: The section of the suggested SQL.
+        ordering: Chooses the stages.
     """
     state = differences.before
     # Without a superuser, each owner may have to change the privileges on its own objects.
-    by_owner = state.service is not None and not select(changes, model.DropRole)
+    by_owner = state.service is not None and not (ordering.combined or select(changes, model.DropRole))
+    # The changes that follow a transfer share its transaction, and so its runner.
+    following = {_get_owner(change) for change in changes if ordering.schemas and ordering.is_transfer(change)}
+    groups = group_by(
+        changes, lambda each: _get_owner(each) if by_owner and _get_owner(each) not in following else None
+    )
+
     steps: list[Step] = []
-    for owner, own in group_by(changes, lambda change: _get_owner(change) if by_owner else None).items():
+    made: list[Change] = []
+    for owner, own in groups.items():
         for runner in _list_candidates(state, owner):
-            checked = _check_as(runner, own, differences)
-            if checked is not None:
+            possible, checked = _check_as(runner, own, differences)
+            if possible:
                 run_as = name_superuser(state) if runner == BOOTSTRAP_OID else f'"{state.ref(runner).name}"'
-                steps += _compose_steps(checked, Step(stage, (), run_as), state.server.database)
+                for creation in select(checked, model.CreateRole):
+                    steps.append(Step(Stage.NEW_ROLES, (format_sql(creation),), run_as, creates=creation.role.name))
+                others = [change for change in checked if not isinstance(change, model.CreateRole)]
+                for stage, staged in ordering.divide([*others, *_list_precautions(others)]).items():
+                    steps += _compose_steps(staged, Step(stage, (), run_as), state.server.database)
+                made += possible
                 break
-    return steps
+    return steps, made
 
 
 def _get_owner(change: Change) -> RoleRef | None:
@@ -153,8 +169,10 @@ def _list_candidates(state: Snapshot, owner: RoleRef | None) -> list[int]:
     return list(dict.fromkeys([state.server.session_user, *others[:_MAX_CANDIDATES], BOOTSTRAP_OID]))
 
 
-def _check_as(runner: int, changes: Sequence[Change], differences: Differences) -> Sequence[Change] | None:
-    """Return the changes as a role would make them, or None if it cannot."""
+def _check_as(
+    runner: int, changes: Sequence[Change], differences: Differences
+) -> tuple[Sequence[Change], Sequence[Change]]:
+    """Return the changes that a role can make, before and after the checks. Only a superuser may leave some out."""
     before = differences.before
     service_admin = runner if Memberships(before).is_service_admin(runner) else None
 
@@ -192,20 +210,15 @@ def _check_as(runner: int, changes: Sequence[Change], differences: Differences) 
     # An ignored role keeps its privileges, but may need another grantor for them.
     checked = check_changes(subset, replace(differences.desired, ignore_roles=()), PolicyOptions())
     if not checked.problems:
-        return checked.changes
+        return changes, checked.changes
     impossible = {subject for item in checked.denied for subject in list_subjects(item.change)}
     remaining = [change for change in changes if impossible.isdisjoint(list_subjects(change))]
     if runner == BOOTSTRAP_OID and len(remaining) < len(changes):
         return _check_as(runner, remaining, differences)
-    return None
+    return (), ()
 
 
 def _compose_steps(changes: Sequence[Change], template: Step, connected: str) -> Iterator[Step]:
-    for creation in select(changes, model.CreateRole):
-        yield template._replace(stage=Stage.NEW_ROLES, sql=(format_sql(creation),), creates=creation.role.name)
-    changes = [change for change in changes if not isinstance(change, model.CreateRole)]
-    changes += _list_precautions(changes)
-
     for database, group in groupby(compose_statements(changes, {}, version=0), lambda statement: statement.database):
         statements = list(group)
         made = [change for statement in statements for change in statement.changes]
@@ -213,7 +226,9 @@ def _compose_steps(changes: Sequence[Change], template: Step, connected: str) ->
         if all(map(_is_independent, statements)):
             yield from (step._replace(sql=(statement.text,)) for statement in statements)
         else:
-            yield step._replace(sql=tuple(statement.text for statement in statements))
+            yield step._replace(
+                sql=tuple(statement.text for statement in statements), retires=bool(select(made, model.DropRole))
+            )
 
     # No later run finds a reason to terminate these sessions. They outlive the role's name, but not its OID.
     for change in changes:
@@ -242,4 +257,6 @@ def _is_local(change: Change) -> bool:
 def _is_independent(statement: Statement) -> bool:
     """Return whether it is safe to commit after a statement, which then neither sets a role nor prepares another."""
     changes = statement.changes
+    if any(grant.late for grant in select(changes, model.Grant)):
+        return False
     return bool(changes) and all(isinstance(each, _ON_PRIVILEGES) and not each.compensating for each in changes)

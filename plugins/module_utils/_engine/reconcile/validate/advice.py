@@ -18,18 +18,20 @@ from ...catalog.hba_rules import read_hba_rules
 from ...common.driver import Connection
 from ...common.findings import FINGERPRINT_KEY_MISSING, INSUFFICIENT_PRIVILEGE, Finding, collect_steps
 from ...common.grouping import select
-from ...common.remedies import Stage
+from ...common.remedies import Stage, sort_steps
 from ...db.queries import read
-from ...model.changes import Change, DropOwned, Grant, ReassignOwned, SetConfig
-from ...model.options import Mode, Options
+from ...model.changes import Change, DropOwned, Grant, Plan, ReassignOwned, SetConfig
+from ...model.options import EXPIRY_MODE, Mode, Options
 from ...model.records import Subject
 from ...model.state_changes import OpenTemporaryAccess, SetExpiry
 from ...output.leftovers import report_leftovers, warn_about_leftovers
 from ...output.outcome import Outcome
-from ...planner.advice.advisor import Advisor
+from ...planner.advice.advisor import Advisor, HandOver, list_exposing_additions
 from ...planner.advice.delegation import Delegation
+from ...planner.advice.stages import Ordering, describe_outstanding
 from ...planner.advice.statements import is_printable, plan_for_others, select_changes
-from ...planner.decision import Decision
+from ...planner.checks.permissions.hints import DeniedChange
+from ...planner.decision import Decision, Differences
 from ...planner.leftovers import removes_undeclared
 from ...planner.plan import find_differences, make_plan
 from ..proposal import Proposal
@@ -66,82 +68,158 @@ def add_advice(
 
     Every finding that the SQL resolves gets all of it, because a rejected plan reports only its problems.
     """
-    decision = proposal.decision
-    plan = decision.plan
-    drift = select(
-        [item.change for item in plan.skipped if item.drift and not isinstance(item.change, SetConfig)], Change
-    )
-    if not (problems or plan.leftovers or drift or any(each.remedy.prerequisites for each in outcome.findings)):
+    outcome = replace(outcome, outstanding=describe_outstanding(proposal.plan.changes, outcome.server.database))
+    drift = _list_drift(proposal.plan)
+    lacks_privileges = any(finding.remedy.prerequisites for finding in outcome.findings)
+    if not (problems or proposal.plan.leftovers or drift or lacks_privileges):
         return outcome, []
     if problems and options.mode.is_check_mode and not outcome.snapshot.can_manage_roles:
         return outcome, list(problems)  # This may be a reviewer, who is not meant to get any privileges.
 
-    inspection = proposal.inspection
-    arguments = (inspection.scope, inspection.lookups, options.planning.policy, options.planning.passwords)
-    # The SQL is for the state in which the task leaves the server.
-    commits = options.mode is Mode.APPLY and not problems
-    creations = () if commits else options.creations
-    advisor = Advisor(decision, make_delegation(connection, proposal), _list_expiring(proposal), creations)
-    resolved = advisor.grant_for([*problems, *outcome.findings])
-    final, denied = advisor.grant_until_stable(lambda state: make_plan(inspection.desired, state, *arguments))
-    reasons = {item.problem: _SECRET for item in denied if not is_printable(item.change)}
+    advice = _Advice(connection, proposal, outcome, problems, options)
+    decision, denied = advice.grant_prerequisites()
+    differences = advice.compare_again(decision)
+    leftovers = advice.select_leftovers(decision, differences)
+    if not advice.hand_over_denied(denied, leftovers, differences, guards):
+        advice.hand_over_leftovers(leftovers, differences)
+    advice.remove_drift(drift, differences)
+    return advice.report()
 
-    differences = find_differences(
-        inspection.desired, decision.after if commits else final.differences.before, *arguments
-    )
-    leftovers = [change for change, reason in final.plan.leftovers if not advisor.can_remove(reason)]
-    removals = [change for change in differences.changes if removes_undeclared(change) or change.compensating]
-    changes = select_changes(removals, leftovers)
-    preceding = inspection.preceding.changes
-    planned = [*preceding, *differences.changes, *(options.part.following if options.part else ())]
-    # An apply does not repeat the preview of a part without changes.
-    is_final = commits or (options.mode is Mode.PREVIEW and not (outcome.changed or problems))
-    # Revoking a leftover before the plan has granted its replacement would cause an outage.
-    postponed = bool(changes and not is_final and advisor.list_waiting(changes, planned))
-    changes = [] if postponed else changes
 
-    unresolved = [each for each in problems if each not in resolved and not each.remedy.steps]
-    all_changes = select_changes(differences.changes, [*changes, *(item.change for item in denied)])
-    hands_over = bool(problems and (unresolved or denied)) and _is_otherwise_valid(unresolved, decision, options)
-    if hands_over and (select(plan.state_changes, OpenTemporaryAccess) or advisor.loses_expiry(all_changes)):
-        reasons.update(dict.fromkeys(unresolved, _EXPIRY))
-        hands_over = False
-    changes = all_changes if hands_over else changes
-    steps = advisor.hand_over(changes, differences, preceding, planned) if changes or hands_over else []
-    if hands_over and steps:
-        resolved.update(each for each in unresolved if each.code == INSUFFICIENT_PRIVILEGE)
-        notes = _list_notes(changes, guards)
-        steps = [step._replace(notes=(*step.notes, *notes)) for step in steps]
-    advisor.steps += steps
+class _Advice:
+    """The steps of ``add_advice``, which collect the suggested SQL and the findings that it resolves."""
 
-    if drift and not creations and (found := plan_for_others(drift, differences, Stage.DRIFT)):
-        advisor.steps += found
-        resolved.update(
-            each for each in plan.findings if each.code == "access_undeclared" and not each.remedy.only_advice
+    def __init__(
+        self,
+        connection: Connection,
+        proposal: Proposal,
+        outcome: Outcome,
+        problems: Sequence[Finding],
+        options: Options,
+    ) -> None:
+        self._proposal = proposal
+        self._outcome = outcome
+        self._problems = problems
+        self._options = options
+        inspection = proposal.inspection
+        self._arguments = (inspection.scope, inspection.lookups, options.planning.policy, options.planning.passwords)
+        # The SQL is for the state in which the task leaves the server.
+        self._commits = options.mode is Mode.APPLY and not problems
+        self._creations = () if self._commits else options.creations
+        delegation = make_delegation(connection, proposal)
+        self._advisor = Advisor(proposal.decision, delegation, _list_expiring(proposal), self._creations)
+
+        self._resolved: set[Finding] = set()
+        #: For some problems, a sentence that says why the SQL does not resolve them.
+        self._reasons: dict[Finding, str] = {}
+        self._outstanding = outcome.outstanding
+        self._removes_leftovers = True
+
+    def grant_prerequisites(self) -> tuple[Decision, list[DeniedChange]]:
+        """Give the admin login what it may have. Return the plan that it would then make, and what stays denied."""
+        desired = self._proposal.inspection.desired
+        self._resolved = self._advisor.grant_for([*self._problems, *self._outcome.findings])
+        return self._advisor.grant_until_stable(lambda state: make_plan(desired, state, *self._arguments))
+
+    def compare_again(self, decision: Decision) -> Differences:
+        """Return the differences that the SQL will find, including the leftovers."""
+        state = self._proposal.decision.after if self._commits else decision.differences.before
+        differences = find_differences(self._proposal.inspection.desired, state, *self._arguments)
+        # The plan skips those of the admin login's privileges that it cannot revoke itself, and the SQL must too.
+        kept = [item.change for item in decision.plan.skipped if item.reason == "self_protection"]
+        privileges = [change for change in differences.privileges if change not in kept]
+        return replace(differences, privileges=tuple(privileges))
+
+    def select_leftovers(self, decision: Decision, differences: Differences) -> list[Change]:
+        """Return the changes with which someone else has to remove leftovers."""
+        leftovers = [change for change, reason in decision.plan.leftovers if not self._advisor.can_remove(reason)]
+        self._removes_leftovers = not leftovers
+        removals = [change for change in differences.changes if removes_undeclared(change) or change.compensating]
+        return select_changes(removals, leftovers)
+
+    def hand_over_denied(
+        self,
+        denied: Sequence[DeniedChange],
+        leftovers: Sequence[Change],
+        differences: Differences,
+        guards: Sequence[Finding],
+    ) -> bool:
+        """Suggest the denied statements together with the leftovers, and return False if there are none to suggest."""
+        self._reasons = {item.problem: _SECRET for item in denied if not is_printable(item.change)}
+        unresolved = [each for each in self._problems if each not in self._resolved and not each.remedy.steps]
+        if not (self._problems and (unresolved or denied)):
+            return False
+        if not _is_otherwise_valid(unresolved, self._proposal.decision, self._options):
+            # An entry with an error has no changes, but may be meant to give access.
+            self._outstanding += (f'the plan for database "{self._outcome.server.database}", which has errors',)
+            return False
+        changes = [*leftovers, *(item.change for item in denied)]
+        changes = select_changes(differences.changes, [*changes, *list_exposing_additions(changes, differences)])
+        if select(self._proposal.plan.state_changes, OpenTemporaryAccess) or self._advisor.loses_expiry(changes):
+            self._reasons.update(dict.fromkeys(unresolved, _EXPIRY))
+            return False
+
+        steps, self._outstanding = self._hand_over(changes, differences, _list_notes(changes, guards))
+        if steps:
+            self._resolved.update(each for each in unresolved if each.code == INSUFFICIENT_PRIVILEGE)
+        return True
+
+    def hand_over_leftovers(self, leftovers: Sequence[Change], differences: Differences) -> None:
+        """Suggest only the removal of the leftovers."""
+        if leftovers:
+            self._hand_over(leftovers, differences, ())
+
+    def _hand_over(self, changes: Sequence[Change], differences: Differences, notes: Sequence[str]) -> HandOver:
+        urgent = self._options.planning.policy.mode in (EXPIRY_MODE, "expired_only")
+        handed = self._advisor.hand_over(
+            changes, differences, self._proposal.inspection.preceding.changes, urgent=urgent
         )
-    all_steps = (*dict.fromkeys(advisor.steps), *collect_steps([*problems, *outcome.findings]))
+        self._advisor.steps += [step._replace(notes=(*step.notes, *notes)) for step in handed.steps]
+        self._removes_leftovers |= bool(handed.steps)
+        return handed
 
-    def attach(finding: Finding) -> Finding:
-        if finding not in resolved and finding not in reasons:
-            return finding
-        if finding in reasons:
-            finding = replace(finding, message=f"{finding.message}. {reasons[finding]}")
-        return replace(finding, hint=replace(finding.remedy, steps=all_steps if finding in resolved else ()))
+    def remove_drift(self, drift: Sequence[Change], differences: Differences) -> None:
+        """Suggest the removals that no run makes."""
+        if self._creations:
+            return
+        steps, _made = plan_for_others(drift, differences, Ordering(only=Stage.DRIFT))
+        self._advisor.steps += steps
+        for note in self._proposal.decision.plan.findings:
+            if steps and note.code == "access_undeclared" and not note.remedy.only_advice:
+                self._resolved.add(note)
 
-    leftover_steps = all_steps if not postponed and (steps or not leftovers) else ()
-    warnings = warn_about_leftovers(plan, decision.desired, leftover_steps, postponed=postponed)
-    unrevoked = report_leftovers(plan, outcome.snapshot, warnings)
-    if options.mode.is_check_mode:
-        # The summary announces this failure, which must not fail the check of a pull request.
-        warnings += unrevoked
-        unrevoked = []
-    outcome = replace(
-        outcome,
-        plan=replace(outcome.plan, findings=tuple(map(attach, outcome.plan.findings))),
-        findings=(*map(attach, outcome.findings), *warnings),
-        unrevoked=tuple(unrevoked),
+    def report(self) -> tuple[Outcome, list[Finding]]:
+        """Return the result of ``add_advice``."""
+        outcome = self._outcome
+        decision = self._proposal.decision
+        steps = sort_steps([*self._advisor.steps, *collect_steps([*self._problems, *outcome.findings])])
+
+        def attach(finding: Finding) -> Finding:
+            if finding in self._reasons:
+                return replace(finding, message=f"{finding.message}. {self._reasons[finding]}")
+            return replace(finding, hint=replace(finding.remedy, steps=steps)) if finding in self._resolved else finding
+
+        warnings = warn_about_leftovers(decision.plan, decision.desired, steps if self._removes_leftovers else ())
+        unrevoked = report_leftovers(decision.plan, outcome.snapshot, warnings)
+        if self._options.mode.is_check_mode:
+            # The summary announces this failure, which must not fail the check of a pull request.
+            warnings += unrevoked
+            unrevoked = []
+        outcome = replace(
+            outcome,
+            plan=replace(outcome.plan, findings=tuple(map(attach, outcome.plan.findings))),
+            findings=(*map(attach, outcome.findings), *warnings),
+            unrevoked=tuple(unrevoked),
+            outstanding=self._outstanding,
+        )
+        return outcome, list(map(attach, self._problems))
+
+
+def _list_drift(plan: Plan) -> list[Change]:
+    """Return the skipped changes that are drift, except those of settings, whose values may be secrets."""
+    return select(
+        [item.change for item in plan.skipped if item.drift and not isinstance(item.change, SetConfig)], Change
     )
-    return outcome, list(map(attach, problems))
 
 
 def _is_otherwise_valid(unresolved: Sequence[Finding], decision: Decision, options: Options) -> bool:

@@ -1,0 +1,160 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+# These utilities are private to the collection: their names and signatures may change in any release.
+
+"""Order the suggested statements so that no COMMIT takes away access that a login has before and after the plan.
+
+The order depends only on the kinds of change. It never asks who is affected, because a login can depend on the access
+of any other role, for example through a view.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterable, Iterator, Sequence, Set
+from dataclasses import dataclass, replace
+
+from ...common.grouping import select
+from ...common.privileges import sort_privileges
+from ...common.remedies import Stage
+from ...model import changes as model
+from ...model.changes import Change
+from ...model.snapshot import RoleRef
+from ..checks.permissions.privileges import describe_target
+
+TRANSFERS = (model.AlterOwner, model.AlterSchemaOwner)
+
+#: The kinds of change that neither replace access nor take any.
+_HARMLESS = (model.CreateSchema, model.GrantDefault, model.CommentRole, model.SetSecurityLabel)
+
+#: The number of a plan's outstanding changes that are described.
+_MAX_DESCRIBED = 10
+
+
+def gives_access(change: Change) -> bool:
+    """Return whether a change can replace access that another one takes away."""
+    if isinstance(change, model.AlterRole):
+        return any(value is True for value in change.attributes.values())
+    if isinstance(change, model.AddMember):
+        return not change.exists or bool(change.raised)
+    if isinstance(change, model.Grant):
+        return not (change.compensating or change.transient)
+    return isinstance(change, (model.ReassignOwned, *TRANSFERS)) or _switches_role(change)
+
+
+def _disables_login(change: Change) -> bool:
+    if isinstance(change, model.AlterRole):
+        return change.attributes.get("login") is False
+    return isinstance(change, model.SetPassword) and change.clear
+
+
+def _switches_role(change: Change) -> bool:
+    """Return whether a change decides whose privileges the sessions of a login have."""
+    return isinstance(change, model.SetConfig) and change.name == "role"
+
+
+def describe_outstanding(changes: Iterable[Change], database: str) -> tuple[str, ...]:
+    """Return a phrase for each of the first changes that give access, and one that counts the others."""
+    outstanding = list(filter(gives_access, changes))
+    texts = [_describe(change, database) for change in outstanding[:_MAX_DESCRIBED]]
+    if len(outstanding) > _MAX_DESCRIBED:
+        texts.append(f"and {len(outstanding) - _MAX_DESCRIBED} more")
+    return tuple(dict.fromkeys(texts))
+
+
+def _describe(change: Change, database: str) -> str:
+    if isinstance(change, model.Grant):
+        privileges = ", ".join(sort_privileges(change.privileges, change.target.kind))
+        place = f' in database "{database}"' if change.target.containing_schema else ""
+        return f'{privileges} on {describe_target(change.target)} for "{change.grantee.name}"{place}'
+    if isinstance(change, model.AddMember):
+        return f'the membership of "{change.member.name}" in "{change.group.name}"'
+    if isinstance(change, model.ReassignOwned):
+        return f'the retirement of "{change.role.name}", whose objects get a new owner'
+    if isinstance(change, model.RoleChange):
+        return f'the changes to role "{change.role.name}"'
+    (schema,) = list_transferred_schemas([change])
+    return f'the changes of owner in schema "{schema}" in database "{database}"'
+
+
+def list_transferred_schemas(changes: Sequence[Change]) -> set[str]:
+    """Return the names of the schemas that get a new owner, or whose objects do."""
+    schemas = {change.name for change in select(changes, model.AlterSchemaOwner)}
+    return schemas | {change.schema for change in select(changes, model.AlterOwner)}
+
+
+@dataclass(frozen=True)
+class Ordering:
+    """Assigns the changes of one plan to the stages of the suggested SQL.
+
+    Attributes:
+        only: The stage for all changes, if they are not to be divided.
+        combined: Whether the additions alone would expose dangerous access.
+        schemas: The result of ``list_transferred_schemas``.
+        new_owners: The roles that can grant privileges on their objects only after a retirement has reassigned them.
+        unmanageable: The roles that the admin login has to leave in the transaction that makes them dangerous.
+    """
+
+    only: Stage | None = None
+    combined: bool = False
+    schemas: Set[str] = frozenset()
+    new_owners: Set[RoleRef] = frozenset()
+    unmanageable: Set[RoleRef] = frozenset()
+
+    def divide(self, changes: Sequence[Change]) -> dict[Stage, list[Change]]:
+        """Return checked changes by stage. A change that several stages need is in each."""
+        if self.only is not None:
+            return {self.only: list(changes)}
+        # An early removal prevents a membership cycle, or makes room in an ACL.
+        combined = self.combined or any(getattr(change, "early", False) for change in changes)
+        stages: dict[Stage, list[Change]] = defaultdict(list)
+        for change in _split_attributes(changes):
+            if isinstance(change, model.TransientUsage):
+                continue
+            if _disables_login(change):
+                stages[Stage.ADDITIONS].append(change)
+            elif combined:
+                stages[Stage.COMBINED].append(change)
+            else:
+                stages[self._choose_stage(change)].append(change)
+                if isinstance(change, model.Grant) and change.late and gives_access(change):
+                    # The revocation on the table undoes this grant on its columns.
+                    stages[Stage.REMOVALS].append(change)
+        usage = select(changes, model.TransientUsage)
+        return {stage: [*own, *usage] for stage, own in stages.items()}
+
+    def is_transfer(self, change: Change) -> bool:
+        """Return whether a change gives objects a new owner, or is a grant that must not precede such a change."""
+        if isinstance(change, model.Grant) and gives_access(change):
+            return change.target.containing_schema in self.schemas or change.target.owner in self.new_owners
+        return isinstance(change, TRANSFERS)
+
+    def _choose_stage(self, change: Change) -> Stage:
+        if self.is_transfer(change):
+            return Stage.TRANSFERS
+        if self._may_run_first(change):
+            return Stage.ADDITIONS
+        # Only a retirement makes changes in other databases.
+        return Stage.REMOVALS if change.database is None else Stage.TRANSFERS
+
+    def _may_run_first(self, change: Change) -> bool:
+        if isinstance(change, model.AlterRole):
+            return not any(value is False for value in change.attributes.values())
+        if isinstance(change, model.SetConfig):
+            return not _switches_role(change)
+        if isinstance(change, (model.AddMember, model.RemoveMember)):
+            return gives_access(change) or change.group in self.unmanageable
+        return gives_access(change) if isinstance(change, model.Grant) else isinstance(change, _HARMLESS)
+
+
+def _split_attributes(changes: Iterable[Change]) -> Iterator[Change]:
+    """Yield the changes, with one for each role attribute."""
+    for change in changes:
+        if not isinstance(change, model.AlterRole):
+            yield change
+            continue
+        for name, value in change.attributes.items():
+            terminates = change.terminate_sessions and name == "login"
+            yield replace(change, attributes={name: value}, terminate_sessions=terminates)

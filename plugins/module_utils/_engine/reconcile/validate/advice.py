@@ -28,7 +28,7 @@ from ...output.leftovers import report_leftovers, warn_about_leftovers
 from ...output.outcome import Outcome
 from ...planner.advice.advisor import Advisor, HandOver, list_exposing_additions
 from ...planner.advice.delegation import Delegation
-from ...planner.advice.stages import Ordering, describe_outstanding
+from ...planner.advice.stages import Ordering, describe_outstanding, list_transferred_schemas
 from ...planner.advice.statements import is_printable, plan_for_others, select_changes
 from ...planner.checks.permissions.hints import DeniedChange
 from ...planner.decision import Decision, Differences
@@ -36,7 +36,7 @@ from ...planner.leftovers import removes_undeclared
 from ...planner.plan import find_differences, make_plan
 from ..proposal import Proposal
 
-_NEW_OWNER = "Each new object of such an owner needs this again. To avoid that, give the objects an ordinary owner."
+_NEW_OWNER = "To let the admin login make such grants itself, give the objects an ordinary owner."
 _EXPIRY = "No SQL is suggested for this, because the admin login could not enforce an expiry"
 _SECRET = "Its password is never printed, so set it by hand and stop managing it"
 
@@ -240,7 +240,8 @@ def _list_expiring(proposal: Proposal) -> set[Subject]:
 
 def _list_notes(changes: Sequence[Change], guards: Sequence[Finding]) -> list[str]:
     notes = list(dict.fromkeys(f"The plan stops at a guard: {guard.brief or guard.message}." for guard in guards))
-    if any(grant.target.schema and not grant.target.extension for grant in select(changes, Grant)):
+    on_objects = any(grant.target.schema and not grant.target.extension for grant in select(changes, Grant))
+    if on_objects and not list_transferred_schemas(changes):
         notes.append(_NEW_OWNER)
     if {each.role for each in select(changes, DropOwned)} - {each.role for each in select(changes, ReassignOwned)}:
         notes.append("DROP OWNED also destroys whatever the role has acquired since this plan. Use only a fresh plan.")

@@ -1654,15 +1654,15 @@ planner/advice/advisor.py:
     with: "False"
     tests: tests/server/checks/test_suggested_sql.py::test_sql_creates_no_superuser_that_should_expire
   - fault: The SQL gives a leaver dangerous access
-    in: Advisor.hand_over
+    in: Advisor._list_required_removals
     replace: "self._list_dangerous_paths(changes, state)"
     with: "()"
     tests: tests/server/checks/test_suggested_sql.py::test_leaver_gains_no_dangerous_access_before_the_apply
-  - fault: The SQL revokes a leftover before its replacement exists
-    in: Advisor.list_waiting
-    replace: "waiting.append(role.name)"
-    with: pass
-    tests: tests/server/checks/test_suggested_sql.py::test_leftover_is_removed_only_after_its_replacement
+  - fault: The SQL adds a member to a group that is still a superuser
+    in: Advisor.hand_over
+    replace: "bool(removals or exposed)"
+    with: "False"
+    tests: tests/server/checks/test_suggested_order.py::test_addition_waits_for_the_demotion
   - fault: The admin login keeps a role that can read the server's files
     in: Advisor._find_unmanageable
     replace: "dangers <= DATA_ACCESS"
@@ -1673,6 +1673,30 @@ planner/advice/advisor.py:
     replace: "self._would_be_revoked(grant)"
     with: "False"
     tests: tests/server/checks/test_suggested_sql.py::test_sql_adds_no_undeclared_privilege_to_a_listed_schema
+
+planner/advice/stages.py:
+  - fault: A suggested revocation on a table undoes the new grants on its columns
+    in: Ordering.divide
+    replace: "stages[Stage.REMOVALS].append(change)"
+    with: pass
+    tests: tests/server/checks/test_suggested_order.py::test_application_is_never_cut_off
+  - fault: Disabling a login waits for the apply
+    in: Ordering.divide
+    replace: "_disables_login(change)"
+    with: "False"
+    tests: tests/server/checks/test_suggested_order.py::test_login_is_disabled_while_removals_wait
+
+output/suggested_sql.py:
+  - fault: The SQL removes access before its replacement exists
+    in: _cut
+    replace: "outstanding and step.stage.takes_access"
+    with: "False"
+    tests: tests/server/checks/test_suggested_order.py::test_application_is_never_cut_off
+  - fault: A paste commits the removals after the additions have failed
+    in: _format_steps
+    replace: "*psql.COMMIT"
+    with: '"COMMIT;"'
+    tests: tests/server/output/test_terminal.py::test_nothing_follows_a_failed_transaction
 
 planner/advice/delegation.py:
   - fault: The admin login is told to join a dangerous owner

@@ -937,8 +937,9 @@ detail:
   sample: Key (rolname)=(app) already exists.
 suggested_sql:
   description:
-    - A psql script with everything that the admin login cannot do itself, in order. Its comments say who can run it.
-    - It never contains a password. Review it like a plan.
+    - A psql script with what the admin login cannot do itself, in order. Its comments say who can run it.
+    - While an apply still has access to give, it omits removals and changes of owner, and may have only comments.
+    - It never contains a password. Review it like a plan, and run it with C(psql -X -f).
     - B(Stable.)
   returned: when someone else has to run SQL
   type: str

@@ -9,6 +9,7 @@ from __future__ import annotations
 import os
 import pty
 import select
+import signal
 import subprocess
 from pathlib import Path
 
@@ -35,7 +36,9 @@ def run_psql(db: Database, script: str, way: str, home: Path, psqlrc: str = "", 
     lines = script.encode().splitlines()
     inputs = lines if way == "type" else [b"\x1b[200~" + b"\r".join(lines) + b"\x1b[201~"]
     terminal, device = pty.openpty()
-    with subprocess.Popen(command, stdin=device, stdout=device, stderr=device, cwd=home, env=variables) as psql:
+    with subprocess.Popen(
+        command, stdin=device, stdout=device, stderr=device, cwd=home, env=variables, start_new_session=True
+    ) as psql:
         os.close(device)
         try:
             output = _read_until_prompt(terminal)
@@ -43,7 +46,7 @@ def run_psql(db: Database, script: str, way: str, home: Path, psqlrc: str = "", 
                 os.write(terminal, keys + b"\r")
                 output += _read_until_prompt(terminal)
         finally:
-            psql.kill()
+            os.killpg(psql.pid, signal.SIGKILL)  # This includes any pager.
             os.close(terminal)
     return output.decode(errors="replace")
 

@@ -14,6 +14,7 @@ from ansible_collections.pg_access.reconcile.plugins.plugin_utils._check_results
 
 from tests.support.harness import Database, list_suggested, paste
 from tests.support.paths import CHECKOUT
+from tests.support.playbooks import read_fences
 from tests.support.safety_rules import replacing_hba
 from tests.support.state_store import SOON, AdminLogin, pass_expiries
 from tests.support.summaries import grant
@@ -462,3 +463,18 @@ def test_admin_login_joins_no_group_that_pg_hba_conf_names(db: Database) -> None
     with replacing_hba(db, "host all +people all ident; host all all all md5"):
         paste(db, db.reconcile(manifest, **admin))
     assert not db.value("SELECT pg_has_role('adm', 'people', 'MEMBER')")
+
+
+@pytest.mark.versions(min=17)
+def test_reference_shows_real_scripts(db: Database) -> None:
+    admin = db.create_admin()
+    db.sql(
+        "CREATE ROLE analysts ADMIN adm; CREATE ROLE web LOGIN SUPERUSER",
+        "CREATE SCHEMA sales CREATE TABLE refunds (); GRANT USAGE ON SCHEMA sales TO analysts",
+    )
+    script = db.reconcile({"grants": [grant("analysts", "SELECT", "sales", "refunds")]}, **admin).suggested_sql
+    script = script.replace(f"{db.server.socket_directory}:{db.server.port}", "db.example.com:5432")
+    script = script.replace(db.value("SELECT system_identifier::text FROM pg_control_system()"), "7725483561690188735")
+    waiting = db.reconcile("roles: [{name: web, login: true, superuser: false, member_of: analysts}]", **admin)
+    samples = [fence.text.strip() for fence in read_fences("reference/admin-login.md") if fence.language == "text"]
+    assert samples == [script.replace(db.name, "shop"), waiting.suggested_sql]

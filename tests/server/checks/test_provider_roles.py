@@ -106,6 +106,8 @@ def test_known_service_gets_sql_for_the_customers_logins(service: Service) -> No
         "grants": [grant("app", "SELECT", "public")],
     }
     assert paste(db, db.reconcile(manifest, login_user="master")) == ["master", "erin"]
+    # The leftover has waited for this apply's grants.
+    assert paste(db, db.reconcile(manifest, login_user="master")) == ["erin"]
     assert not db.reconcile(manifest, login_user="master").failed
 
     result = db.reconcile("roles: [{name: app, replication: true}]", login_user="master")

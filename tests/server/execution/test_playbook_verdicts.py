@@ -212,7 +212,7 @@ def test_failed_job_ends_with_its_sql(db: Database, tmp_path: Path, name: str, r
     settings = {"PGUSER": "adm", "PGDATABASE": db.name, "ANSIBLE_CALLBACK_RESULT_FORMAT": result_format}
     played = play(db, tmp_path, name, "-e", "manifest=access.yml", **settings)
     assert played.status == 2 and "failed_when" not in played.output, played.output
-    lines = [line.strip() for line in played.output.splitlines()[-25:]]
+    lines = [line.strip() for line in played.output.splitlines()[-35:]]
     (end,) = [number for number, line in enumerate(lines) if line.startswith("-- End of the SQL")]
     paste(db, "\n".join(lines[:end]).replace("shop", db.name))
     assert not db.value("SELECT has_table_privilege('bi', 't', 'SELECT')")

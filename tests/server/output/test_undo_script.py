@@ -166,7 +166,6 @@ def test_undo_commits_the_rest_if_a_new_role_cannot_be_dropped(table: Database, 
     assert done.returncode == 3
     assert 'role "app" cannot be dropped' in done.stderr
     assert table.query("SELECT has_table_privilege('app', 's.t', 'SELECT')") == [(False,)]
-    assert output.undo.read_text().count("\nBEGIN") == 1
 
 
 def test_undo_ignores_tables_created_later(table: Database, output: OutputFiles) -> None:

@@ -137,9 +137,9 @@ def list_reopened_logins(changes: Sequence[Change], before: Snapshot) -> Iterato
 def _list_role_openings(changes: Sequence[Change], before: Snapshot) -> Iterator[Opening]:
     """Yield the changes to memberships and credentials. Other lines state the capabilities of a new role."""
     for added in select(changes, AddMember):
-        if added.options.get("admin") and (not added.exists or "admin" in added.raised):
+        if added.options.get("admin") and (not added.exists or "admin" in added.gained):
             yield Opening(added.member.name, "ADMIN OPTION on", added.group.name, admin=True)
-        elif not added.exists or added.raised:
+        elif not added.exists or added.gained:
             yield Opening(added.member.name, "membership in", added.group.name)
     yield from list_reopened_logins(changes, before)
     for change in select(changes, AlterRole):

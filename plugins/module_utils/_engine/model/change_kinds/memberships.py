@@ -41,7 +41,7 @@ class AddMember(_MembershipChange):
         options: The options that the statement specifies: ``admin``, ``inherit`` or ``set``.
         grantor: The role for GRANTED BY, or None if the statement needs no such clause.
         exists: Whether the role is already a member.
-        raised: The options that an existing member gains. Empty if the grant only replaces one that is revoked.
+        gained: The options that an existing member gains. Empty if the grant only replaces one that is revoked.
         lost_admins: The roles through which the admin login has ADMIN OPTION on the group, if it keeps none of them.
     """
 
@@ -51,19 +51,19 @@ class AddMember(_MembershipChange):
     source: str = field()
     grantor: RoleRef | None = None
     exists: bool = False
-    raised: frozenset[str] = frozenset()
+    gained: frozenset[str] = frozenset()
     lost_admins: tuple[RoleRef, ...] = ()
     database: str | None = None
 
     result_name = "grant_membership"
 
     def explain(self) -> Reason:
-        if self.exists and not self.raised:
+        if self.exists and not self.gained:
             return "replaces a membership that is revoked", ()
         return super().explain()
 
     def describe(self) -> Iterator[Effect]:
-        options = dict.fromkeys(sorted(self.raised), True)
+        options = dict.fromkeys(sorted(self.gained), True)
         if not self.exists:
             options = {name: value for name, value in self.options.items() if value != _DEFAULT_OPTIONS[name]}
         yield MembershipEffect(
@@ -72,7 +72,7 @@ class AddMember(_MembershipChange):
             granted=True,
             whole=not self.exists,
             options=options,
-            regranted=self.exists and not self.raised,
+            regranted=self.exists and not self.gained,
             database=self.database or "",
         )
 

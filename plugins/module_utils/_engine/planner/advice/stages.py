@@ -24,7 +24,7 @@ from ...model.changes import Change
 from ...model.snapshot import RoleRef
 from ..checks.permissions.privileges import describe_target
 
-TRANSFERS = (model.AlterOwner, model.AlterSchemaOwner)
+_OWNER_CHANGES = (model.AlterOwner, model.AlterSchemaOwner)
 
 #: The kinds of change that neither replace access nor take any.
 _HARMLESS = (model.CreateSchema, model.GrantDefault, model.CommentRole, model.SetSecurityLabel)
@@ -38,10 +38,10 @@ def gives_access(change: Change) -> bool:
     if isinstance(change, model.AlterRole):
         return any(value is True for value in change.attributes.values())
     if isinstance(change, model.AddMember):
-        return not change.exists or bool(change.raised)
+        return not change.exists or bool(change.gained)
     if isinstance(change, model.Grant):
         return not (change.compensating or change.transient)
-    return isinstance(change, (model.ReassignOwned, *TRANSFERS)) or _switches_role(change)
+    return isinstance(change, (model.ReassignOwned, *_OWNER_CHANGES)) or _switches_role(change)
 
 
 def _disables_login(change: Change) -> bool:
@@ -129,7 +129,7 @@ class Ordering:
         """Return whether a change gives objects a new owner, or is a grant that must not precede such a change."""
         if isinstance(change, model.Grant) and gives_access(change):
             return change.target.containing_schema in self.schemas or change.target.owner in self.new_owners
-        return isinstance(change, TRANSFERS)
+        return isinstance(change, _OWNER_CHANGES)
 
     def _choose_stage(self, change: Change) -> Stage:
         if self.is_transfer(change):

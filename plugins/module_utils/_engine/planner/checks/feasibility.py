@@ -33,7 +33,7 @@ from ...model.desired_state import DesiredState
 from ...model.options import PolicyOptions
 from ...model.snapshot import RoleRef, Snapshot
 from ..decision import Differences
-from ..diff.filters import FilterContext, names_ignored_role
+from ..diff.filters import FilterContext, is_ignored_change
 from ..diff.privileges.columns import merge_columns, preserve_column_privileges
 from .drop_blockers import find_drop_blockers
 from .new_owners import check_new_owners
@@ -223,11 +223,11 @@ def _collect_names(changes: Iterable[Change]) -> set[str]:
 
 
 def _check_ignored_roles(changes: Iterable[Change], context: FilterContext) -> list[DeniedChange]:
-    """Return the prerequisite changes whose statements would have to name an ignored role."""
+    """Return the prerequisite changes that ``ignore_roles`` rules out."""
     denied = []
     problems: dict[tuple[str, str], Finding] = {}
     for change in changes:
-        if not names_ignored_role(change, context):
+        if not is_ignored_change(change, context):
             continue
         if isinstance(change, (Grant, Revoke)):
             role = change.grantee.name

@@ -141,7 +141,7 @@ def test_roles_read_like_the_manifest() -> None:
 def test_memberships_show_only_nondefault_options() -> None:
     before, after = sides(
         AddMember(O, A, {"admin": True, "inherit": True, "set": False}, ""),
-        AddMember(O, B, {"admin": False, "inherit": False, "set": True}, "", exists=True, raised=frozenset(("set",))),
+        AddMember(O, B, {"admin": False, "inherit": False, "set": True}, "", exists=True, gained=frozenset(("set",))),
         RemoveMember(A, B, BOSS),
         RemoveMember(B, A, BOSS, option="admin"),
     )

@@ -98,7 +98,7 @@ def test_additional_row_grants_only_the_missing_options() -> None:
     world.member("m", "g", by="boss", inherit=False, set=False)
     (change,) = granted(world, make_manifest({"name": "m", "inherit": True}))
     assert change.options == {"admin": False, "inherit": True, "set": False}
-    assert change.raised == {"inherit"}
+    assert change.gained == {"inherit"}
 
 
 def test_an_option_is_revoked_from_every_row_that_has_it() -> None:

@@ -55,7 +55,7 @@ _STATUS_TEXTS = {
 def describe_skipped(reason: str) -> str:
     """Return a plural noun phrase for the changes that are skipped for a reason."""
     if reason == "object_missing":
-        return "entries for objects or columns that do not exist yet"
+        return "entries for objects or columns that do not exist"
     return REASON_LABELS.get(reason, reason.replace("_", " "))
 
 

@@ -68,7 +68,8 @@ EXPORT_OPTIONS: Options = {
             " one of them is renamed. This never applies in the schema of an extension.",
             "B(Such an entry also covers future objects), on which the next run grants the privilege. By default, an"
             " export writes C(*) only where every existing object has the privilege, a default privilege grants it,"
-            " and no role of a managed service has default privileges in the schema. It then never writes C(except).",
+            " and no role of a managed service has default privileges in the schema. It then never writes C(except)."
+            " Dated partitions get a pattern in either case.",
         ],
     },
     "dest": {

@@ -26,7 +26,7 @@ _REVIEW = "These statements are part of the plan, and need the same review. No g
 
 #: The headings that differ from ``_REVIEW``.
 _HEADINGS = {
-    Stage.PREREQUISITES: "Privileges that the run lacks.",
+    Stage.PREREQUISITES: "Privileges that this run or a later one needs.",
     Stage.REPAIRS: "Repairs that the messages above describe.",
     Stage.DRIFT: "These statements remove drift that no run removes. Review them like a plan.",
 }

@@ -39,6 +39,7 @@ def note_other_owner(policy: Policy, after: Snapshot) -> list[Finding]:
     message = (
         f"database {quote_name(name)} belongs to {quote_role(owner)}, not {quote_role(declared.role)}."
         " Correct database_owner, or change the owner with ALTER DATABASE."
+        " The current owner then loses its privileges on it, so grant those that it needs in the same transaction."
     )
     return [Finding.info("database_owner_differs", message, roles=[owner, declared.role], objects=[name])]
 

@@ -218,7 +218,7 @@ def test_plan_script_grants_nothing_without_its_expiry(db: Database, admin: dict
 def test_repeated_runs_do_not_add_a_group_expiry_silently(db: Database, admin: dict[str, Any]) -> None:
     manifest = {"grants": [select_entry("editors", "t")], **declare("membership", None)}
     db.converge(manifest, **admin)
-    expiring = {**manifest, "roles": [{"name": "editors", "until": SOON}]}
+    expiring = {**manifest, "roles": [{"name": "editors", "until": SOON}, {"name": "ann", "external": True}]}
     assert not db.converge(expiring, reconciliation_mode="additive", **admin).changed
     db.converge({**expiring, "grants": []}, **admin)
     db.fails(expiring, "plan_too_large", max_revokes=0, check_too=False, **admin)

@@ -134,6 +134,7 @@ def test_wildcard_covers_future_objects_of_every_role_that_can_create_them(db: D
     db.converge(
         """
         schemas: [{name: shop}]
+        roles: [{name: loader, external: true}]
         grants:
           - {role: loader, privileges: CREATE, object: {type: schema, name: shop}}
           - {role: bi, privileges: SELECT, object: {type: table, schema: shop, name: "*"}}

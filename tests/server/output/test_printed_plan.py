@@ -38,6 +38,7 @@ def test_gains_are_stated_once_and_losses_for_each_role(db: Database, admin_logi
             db.sql("GRANT team TO adm WITH ADMIN TRUE, INHERIT FALSE, SET FALSE")
     manifest = {
         "schemas": [{"name": "s"}],
+        "roles": [{"name": "team"}, *({"name": name, "external": True} for name in ("ann", "bob"))],
         "memberships": [{"role": "team", "members": ["ann", "app", "bob"]}],
         "grants": [grant("team", ["SELECT", "INSERT"], "s", "t")],
     }

@@ -62,8 +62,9 @@ def format_suggested_sql(
     """
     databases = {step.database for step in steps if step.stage in _ATOMIC} - {None}
     if len(databases) > 1 and any(step.stage is Stage.COMBINED for step in steps):
+        # Each could depend on the other, and two databases cannot share a transaction.
         outstanding = [*outstanding, "all changes to roles and memberships, except retirements"]
-    shown, ending = _cut(_join_transfers(_arrange(steps)), outstanding, leaks)
+    shown, ending = _cut(_arrange(steps), outstanding, leaks)
 
     lines: list[str] = []
     runners = list(dict.fromkeys(step.run_as for step in shown))
@@ -138,15 +139,17 @@ def _cut(
     steps: Sequence[Step], outstanding: Sequence[str], leaks: Callable[[str], bool]
 ) -> tuple[Sequence[Step], list[str]]:
     """Return the steps to print, and comments about the rest. Steps depend on earlier ones, so only the end is cut."""
+    grantors = {step.run_as for step in steps if Stage.ADDITIONS <= step.stage < Stage.REMOVALS}
+    steps = _join_transfers(steps)
     size = 0
-    grantors: set[str] = set()
+    runners: set[str] = set()
     for position, step in enumerate(steps):
         text = "\n".join(step.sql)
         size += len(text)
         # A psql session cannot tell whether another role has run the additions.
-        follows_others = step.stage.takes_access and bool(grantors - {step.run_as})
-        if Stage.ADDITIONS <= step.stage < Stage.REMOVALS:
-            grantors.add(step.run_as)
+        follows_others = step.stage.takes_access and not grantors.isdisjoint(runners - {step.run_as})
+        if step.stage >= Stage.ADDITIONS:
+            runners.add(step.run_as)
 
         details = []
         if leaks(text):
@@ -169,8 +172,8 @@ def _explain_wait(outstanding: Sequence[str], waiting: Sequence[Step]) -> list[s
     lines += [f"  {text}" for text in outstanding[:MAX_LISTED_NAMES]]
     if len(outstanding) > MAX_LISTED_NAMES:
         lines.append("  and the other new access in the plan")
-    lines.append("If the apply is refused, add that access in a pull request of its own, which removes nothing.")
-    lines.append("Leave the rest of the change to the next one.")
+    lines.append("If the apply is refused, put only what is listed here in a pull request of its own.")
+    lines.append("Keep the old access declared, and remove it in the next one.")
     if any(step.retires for step in waiting):
         lines.append("To lock a role out now, replace its retirement with login: false in roles, which never waits.")
     return lines

@@ -16,6 +16,7 @@ from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence, Set
 from dataclasses import dataclass, replace
 
+from ...common.findings import MAX_LISTED_NAMES
 from ...common.grouping import select
 from ...common.privileges import sort_privileges
 from ...common.remedies import Stage
@@ -28,9 +29,6 @@ _OWNER_CHANGES = (model.AlterOwner, model.AlterSchemaOwner)
 
 #: The kinds of change that neither replace access nor take any.
 _HARMLESS = (model.CreateSchema, model.GrantDefault, model.CommentRole, model.SetSecurityLabel)
-
-#: The number of a plan's outstanding changes that are described.
-_MAX_DESCRIBED = 10
 
 
 def gives_access(change: Change) -> bool:
@@ -56,12 +54,13 @@ def _switches_role(change: Change) -> bool:
 
 
 def describe_outstanding(changes: Iterable[Change], database: str) -> tuple[str, ...]:
-    """Return a phrase for each of the first changes that give access, and one that counts the others."""
-    outstanding = list(filter(gives_access, changes))
-    texts = [_describe(change, database) for change in outstanding[:_MAX_DESCRIBED]]
-    if len(outstanding) > _MAX_DESCRIBED:
-        texts.append(f"and {len(outstanding) - _MAX_DESCRIBED} more")
-    return tuple(dict.fromkeys(texts))
+    """Return distinct phrases for the changes that give access, but only one more than a message lists."""
+    texts: dict[str, None] = {}
+    for change in filter(gives_access, changes):
+        texts[_describe(change, database)] = None
+        if len(texts) > MAX_LISTED_NAMES:
+            break
+    return tuple(texts)
 
 
 def _describe(change: Change, database: str) -> str:

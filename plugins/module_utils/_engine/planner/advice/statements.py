@@ -97,6 +97,8 @@ def select_changes(changes: Sequence[Change], denied: Sequence[Change]) -> list[
     if any(("schema", name) in subjects for name in list_transferred_schemas(changes)):
         kinds = (*_ON_SCHEMAS, model.AlterOwner, model.Grant)
         subjects.update(*(list_subjects(change) for change in changes if isinstance(change, kinds)))
+        owners = {transfer.owner for transfer in select(changes, model.AlterOwner)}
+        subjects.update(*(list_subjects(each) for each in select(changes, model.GrantDefault) if each.owner in owners))
     return [change for change in changes if not subjects.isdisjoint(list_subjects(change))]
 
 

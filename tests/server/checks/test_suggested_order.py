@@ -129,8 +129,9 @@ def test_addition_waits_for_the_demotion(db: Database, admin: dict[str, Any], ga
     assert list_suggested(db.reconcile({"roles": roles}, **admin)) == DISABLING
 
 
-def test_catalog_privilege_waits_for_the_removal_of_a_member(db: Database, admin: dict[str, Any]) -> None:
-    db.sql("SET ROLE adm; GRANT team TO web; RESET ROLE")
+@pytest.mark.parametrize("grantor", ["adm", "postgres"])
+def test_catalog_privilege_waits_for_the_removal_of_a_member(db: Database, admin: dict[str, Any], grantor: str) -> None:
+    db.sql(f"SET ROLE {grantor}; GRANT team TO web; RESET ROLE")
     databases = {db.name: {"grants": [grant("team", "SELECT", "pg_catalog", "pg_authid")]}, "postgres": {}}
     assert follow(db, [{"manifest": {"roles": [TEAM, WEB]}, "databases": databases, **admin}], ["web"])
 
@@ -157,3 +158,45 @@ def test_expiry_does_not_wait(db: Database, admin: dict[str, Any]) -> None:
 def test_admin_login_keeps_the_privileges_that_the_plan_leaves(db: Database, admin: dict[str, Any]) -> None:
     paste(db, db.reconcile(LISTED, check=True, **admin))
     assert db.query("SELECT has_schema_privilege(unnest('{adm,web}'::name[]), 's', 'USAGE')") == [(True,), (False,)]
+
+
+def test_refused_apply_does_not_keep_a_login_enabled(db: Database, admin: dict[str, Any]) -> None:
+    db.sql("ALTER ROLE legacy SUPERUSER; SET ROLE adm; CREATE ROLE dana LOGIN; RESET ROLE")
+    roles = [TEAM, MEMBER, {"name": "legacy", "superuser": False}, {"name": "dana", "login": False}]
+    assert list_suggested(db.reconcile({"roles": roles}, **admin)) == DISABLING
+
+
+@pytest.mark.parametrize(
+    "setup",
+    [
+        "CREATE ROLE dba SUPERUSER ROLE team",
+        "ALTER ROLE team BYPASSRLS",
+        pytest.param("GRANT pg_execute_server_program TO team", marks=pytest.mark.versions(min=16)),
+    ],
+)
+def test_nobody_is_told_to_join_a_group_that_is_still_dangerous(
+    db: Database, admin: dict[str, Any], setup: str
+) -> None:
+    db.sql(setup)
+    manifest = {"roles": [{**TEAM, "member_of": []}, MEMBER], "retirements": [{"role": "dba"}]}
+    result = db.reconcile(manifest, check=True, **admin)
+    assert 'GRANT "team" TO "web"' in result.suggested_sql.rpartition("BEGIN")[2]
+    paste(db, result)
+    db.changes_nothing(manifest, **admin)
+
+
+def test_retirement_is_not_applied_before_a_denied_transfer(db: Database, admin: dict[str, Any]) -> None:
+    db.sql("GRANT legacy TO web, adm; GRANT team TO adm; ALTER TABLE s.t OWNER TO adm; GRANT SELECT ON s.t TO legacy")
+    assert follow(db, [{"manifest": {"roles": [TEAM, WEB], **TO_WEB, **TRANSFER, **RETIREMENT}, **admin}], ["web"])
+
+
+@pytest.mark.versions(min=16)
+def test_membership_from_a_retired_grantor_outlasts_all_transfers(db: Database, admin: dict[str, Any]) -> None:
+    db.sql(f"CREATE DATABASE other {db.cluster.template}", "GRANT SELECT ON s.t TO team, legacy; CREATE ROLE o")
+    db.connect(dbname="other").execute(
+        "CREATE SCHEMA s CREATE TABLE t (); GRANT USAGE ON SCHEMA s TO web; GRANT SELECT ON s.t TO team, legacy"
+    )
+    db.sql("GRANT team TO legacy WITH ADMIN OPTION; GRANT team TO web GRANTED BY legacy")
+    own = {"schemas": [{"name": "s", "owner": "o", "enforce_owner": True}], **TO_WEB}
+    options = {**admin, "databases": {db.name: own, "other": own}, "login_db": "postgres"}
+    assert follow(db, [{"manifest": {"roles": [TEAM, WEB], **RETIREMENT}, **options}], ["web"])

@@ -72,7 +72,9 @@ def format_suggested_sql(
         is_first = not lines
         if run_as == PROVIDER:
             lines.append("-- Only the provider can run this, unless the service makes an exception for its admin.")
-            lines.append("-- If it fails as the admin login, use the provider's console, or change the manifest:")
+            lines.append(
+                "-- If it fails or warns as the admin login, use the provider's console, or change the manifest:"
+            )
         else:
             lines.append(escape_invisible(f"-- Run in psql as {run_as}:"))
         server = cluster.server or "the task's login_host"
@@ -113,7 +115,7 @@ def _join_transfers(steps: Sequence[Step]) -> list[Step]:
     def get_position(step: Step) -> tuple[Stage, bool, str]:
         if step.stage is Stage.TRANSFERS:
             return step.stage, step.database == last, step.database or ""
-        return step.stage, False, ""
+        return step.stage, step.stage is Stage.COMBINED and step.database is None, ""
 
     joined: list[Step] = []
     for step in sorted(steps, key=get_position):
@@ -140,14 +142,16 @@ def _cut(
 ) -> tuple[Sequence[Step], list[str]]:
     """Return the steps to print, and comments about the rest. Steps depend on earlier ones, so only the end is cut."""
     grantors = {step.run_as for step in steps if Stage.ADDITIONS <= step.stage < Stage.REMOVALS}
+    transfers = any(step.stage in _ATOMIC for step in steps)
     steps = _join_transfers(steps)
     size = 0
     runners: set[str] = set()
     for position, step in enumerate(steps):
         text = "\n".join(step.sql)
         size += len(text)
-        # A psql session cannot tell whether another role has run the additions.
-        follows_others = step.stage.takes_access and not grantors.isdisjoint(runners - {step.run_as})
+        # A psql session cannot tell whether another role has run the additions, or whether the provider's only warned.
+        unconfirmed = runners if step.run_as == PROVIDER else runners - {step.run_as}
+        follows_others = step.stage.takes_access and not grantors.isdisjoint(unconfirmed)
         if step.stage >= Stage.ADDITIONS:
             runners.add(step.run_as)
 
@@ -156,7 +160,7 @@ def _cut(
             reason = "cannot be printed. Run the task as a login that may make these changes."
         elif outstanding and step.stage.takes_access:
             reason = "must wait, so that no access is removed before its replacement exists."
-            details = _explain_wait(outstanding, steps[position:])
+            details = _explain_wait(outstanding, steps[position:], transfers=transfers)
         elif follows_others or (position and size > _MAX_SIZE):
             reason = "will be printed by the next run."
         else:
@@ -167,13 +171,17 @@ def _cut(
     return steps, []
 
 
-def _explain_wait(outstanding: Sequence[str], waiting: Sequence[Step]) -> list[str]:
+def _explain_wait(outstanding: Sequence[str], waiting: Sequence[Step], *, transfers: bool) -> list[str]:
     lines = ["Apply this first, and then plan again:"]
     lines += [f"  {text}" for text in outstanding[:MAX_LISTED_NAMES]]
     if len(outstanding) > MAX_LISTED_NAMES:
         lines.append("  and the other new access in the plan")
-    lines.append("If the apply is refused, put only what is listed here in a pull request of its own.")
-    lines.append("Keep the old access declared, and remove it in the next one.")
+    lines.append("If the apply is refused, put these changes in a pull request of its own.")
+    lines.append("Leave all other removals, retirements and changes of owner to the next one.")
+    if transfers:
+        lines.append(
+            "Keep the planned grants in the first one too, and check that its plan takes away nothing that is needed."
+        )
     if any(step.retires for step in waiting):
         lines.append("To lock a role out now, replace its retirement with login: false in roles, which never waits.")
     return lines

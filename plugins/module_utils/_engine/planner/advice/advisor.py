@@ -51,6 +51,7 @@ class Advisor:
     """Collects the suggested SQL for one plan.
 
     Args:
+        preceding: The cluster part, if this is a database's plan that assumes it. Otherwise, an empty plan.
         expiring: The access that has a recorded or planned expiry.
         creations: The creation of the database, if it does not exist yet. Nothing can be granted in it beforehand.
 
@@ -61,12 +62,14 @@ class Advisor:
     def __init__(
         self,
         decision: Decision,
+        preceding: model.Plan,
         delegation: Delegation,
         expiring: Set[Subject],
         creations: Sequence[model.CreateDatabase],
     ) -> None:
         self.steps: list[Step] = []
         self._decision = decision
+        self._preceding = preceding
         self._delegation = delegation
         self._expiring = expiring
         self._creations = creations
@@ -156,15 +159,27 @@ class Advisor:
                 return True
         return False
 
-    def hand_over(
-        self, changes: Sequence[Change], differences: Differences, preceding: Sequence[Change], *, urgent: bool
-    ) -> HandOver:
+    def list_exposing_additions(self, changes: Sequence[Change], differences: Differences) -> list[Change]:
+        """Return the plan's additions that would expose the dangerous access that these changes remove.
+
+        They belong in the same transaction even if the admin login could make them, so that nobody applies them first.
+        """
+        memberships = Memberships(differences.before)
+        joined = _list_joined(differences.changes, memberships)
+        demoted = set(map(_get_demoted, changes))
+        sources = [(each.member, each.group) for each in select(changes, model.RemoveMember) if not each.replaced]
+        sources += [(each.role, each.role) for each in select(changes, model.DropRole)]
+        for role, source in sources:
+            if role.oid in joined and self._delegation.find_all_dangers(source.name):
+                demoted.add(role.oid)
+        return [each for each in differences.changes if not demoted.isdisjoint(_list_joined([each], memberships))]
+
+    def hand_over(self, changes: Sequence[Change], differences: Differences, *, urgent: bool) -> HandOver:
         """Return the steps with which someone else makes these changes.
 
         Args:
             changes: The result of ``select_changes``.
             differences: All differences of the plan.
-            preceding: The changes of the cluster part, which may create roles too.
             urgent: Whether the plan only enforces expiries, which wait for nothing.
         """
         state = differences.before
@@ -177,18 +192,22 @@ class Advisor:
         changes = list({id(change): change for change in (*changes, *removals)}.values())
         notes += self._note_former_members(changes)
 
-        # The cluster part removes these members, in a transaction that a database's statements cannot share.
-        exposed = (
-            self._list_revoked_paths(self._delegation.before, list_restricted_grantees(changes)) if preceding else []
-        )
+        exposed = []
+        if self._preceding.changes:
+            # The cluster part removes these members, in a transaction that a database's statements cannot share.
+            revoked = self._list_revoked_paths(self._delegation.before, list_restricted_grantees(changes))
+            remaining = {row.key for row in state.memberships}
+            exposed = [row for row in revoked if row.key not in remaining]
         ordering = Ordering(
             only=Stage.ADDITIONS if urgent else None,
             combined=bool(removals or exposed),
             schemas=list_transferred_schemas(changes),
-            new_owners={each.new_owner for each in select(preceding, model.ReassignOwned) if state.service},
+            new_owners={
+                each.new_owner for each in select(self._preceding.changes, model.ReassignOwned) if state.service
+            },
             unmanageable=unmanageable,
         )
-        steps, first = self._plan_creations(changes, differences, preceding, unmanageable)
+        steps, first = self._plan_creations(changes, differences, unmanageable)
         others = [change for change in changes if is_printable(change) and not isinstance(change, model.CreateRole)]
         handed, made = plan_for_others([*first, *others], differences, ordering)
         steps = [] if others and not handed else [step._replace(notes=notes) for step in (*steps, *handed)]
@@ -209,7 +228,6 @@ class Advisor:
         self,
         changes: Sequence[Change],
         differences: Differences,
-        preceding: Sequence[Change],
         unmanageable: Set[RoleRef],
     ) -> tuple[list[Step], list[Change]]:
         """Return the steps that create the roles and the database for these changes, and what is left of that."""
@@ -217,7 +235,7 @@ class Advisor:
         roles = {each.owner for each in self._creations}.union(*map(list_roles, changes))
         steps = []
         remaining: list[Change] = []
-        for creation in select([*preceding, *differences.roles], model.CreateRole):
+        for creation in select([*self._preceding.changes, *differences.roles], model.CreateRole):
             if creation.role not in roles:
                 continue
             if creation.role in unmanageable or not state.can_manage_roles:
@@ -261,7 +279,8 @@ class Advisor:
 
     def _list_revoked(self, state: Snapshot) -> list[Membership]:
         """Return the memberships that the plan removes, or leaves as leftovers."""
-        after = _remove_memberships(self._decision.after, [each.change for each in self._decision.plan.leftovers])
+        leftovers = [each.change for each in (*self._preceding.leftovers, *self._decision.plan.leftovers)]
+        after = _remove_memberships(self._decision.after, leftovers)
         remaining = {(row.group, row.member) for row in after.memberships}
         removed = [row for row in state.memberships if (row.group, row.member) not in remaining]
         return [row for row in removed if row.member not in state.running_as]
@@ -349,16 +368,6 @@ def _remove_memberships(state: Snapshot, changes: Sequence[Change]) -> Snapshot:
     """Return the snapshot without the memberships that the changes revoke. A plan's prediction keeps its leftovers."""
     removed = {get_row_key(each) for each in select(changes, model.RemoveMember) if not (each.option or each.replaced)}
     return replace(state, memberships=tuple(row for row in state.memberships if row.key not in removed))
-
-
-def list_exposing_additions(changes: Sequence[Change], differences: Differences) -> list[Change]:
-    """Return the plan's additions that would expose the dangerous access that these changes remove.
-
-    They belong in the same transaction even if the admin login could make them, so that nobody applies them first.
-    """
-    demoted = set(map(_get_demoted, changes))
-    memberships = Memberships(differences.before)
-    return [change for change in differences.changes if not demoted.isdisjoint(_list_joined([change], memberships))]
 
 
 def _list_joined(changes: Sequence[Change], memberships: Memberships) -> set[int]:

@@ -39,7 +39,14 @@ def gives_access(change: Change) -> bool:
         return not change.exists or bool(change.gained)
     if isinstance(change, model.Grant):
         return not (change.compensating or change.transient)
-    return isinstance(change, (model.ReassignOwned, *_OWNER_CHANGES)) or _switches_role(change)
+    return _moves_access(change)
+
+
+def _moves_access(change: Change) -> bool:
+    """Return whether a change gives and takes access at once."""
+    if isinstance(change, model.SetConfig):
+        return change.name == "role"
+    return isinstance(change, (model.ReassignOwned, *_OWNER_CHANGES))
 
 
 def _disables_login(change: Change) -> bool:
@@ -48,9 +55,20 @@ def _disables_login(change: Change) -> bool:
     return isinstance(change, model.SetPassword) and change.clear
 
 
-def _switches_role(change: Change) -> bool:
-    """Return whether a change decides whose privileges the sessions of a login have."""
-    return isinstance(change, model.SetConfig) and change.name == "role"
+def list_companions(denied: Sequence[Change], planned: Sequence[Change]) -> list[Change]:
+    """Return the planned changes that accompany the denied ones, even if the admin login could make them.
+
+    ``login: false`` must not wait for an apply that is refused. And of several changes that move access, each can
+    replace what another takes, so none can be applied first.
+    """
+    explicit = [each for each in select(planned, model.AlterRole) if not (each.omitted or each.removed_user)]
+    disabled = {change.role for change in explicit if _disables_login(change)}
+    companions: list[Change] = [
+        each for each in select(planned, model.RoleChange) if each.role in disabled and _disables_login(each)
+    ]
+    if any(map(_moves_access, denied)):
+        companions += filter(_moves_access, planned)
+    return companions
 
 
 def describe_outstanding(changes: Iterable[Change], database: str) -> tuple[str, ...]:
@@ -108,6 +126,12 @@ class Ordering:
             return {self.only: list(changes)}
         # An early removal prevents a membership cycle, or makes room in an ACL.
         combined = self.combined or any(getattr(change, "early", False) for change in changes)
+        # A retirement reassigns objects in other databases, but may have to begin with removals for the whole cluster.
+        removals = [
+            *select(changes, model.Revoke),
+            *(each for each in select(changes, model.RemoveMember) if not each.replaced),
+        ]
+        elsewhere = Stage.REMOVALS if any(change.database for change in removals) else Stage.TRANSFERS
         stages: dict[Stage, list[Change]] = defaultdict(list)
         for change in _split_attributes(changes):
             if isinstance(change, model.TransientUsage):
@@ -117,7 +141,7 @@ class Ordering:
             elif combined:
                 stages[Stage.COMBINED].append(change)
             else:
-                stages[self._choose_stage(change)].append(change)
+                stages[self._choose_stage(change, elsewhere)].append(change)
                 if isinstance(change, model.Grant) and change.late and gives_access(change):
                     # The revocation on the table undoes this grant on its columns.
                     stages[Stage.REMOVALS].append(change)
@@ -130,19 +154,18 @@ class Ordering:
             return change.target.containing_schema in self.schemas or change.target.owner in self.new_owners
         return isinstance(change, _OWNER_CHANGES)
 
-    def _choose_stage(self, change: Change) -> Stage:
+    def _choose_stage(self, change: Change, elsewhere: Stage) -> Stage:
         if self.is_transfer(change):
             return Stage.TRANSFERS
         if self._may_run_first(change):
             return Stage.ADDITIONS
-        # Only a retirement makes changes in other databases.
-        return Stage.REMOVALS if change.database is None else Stage.TRANSFERS
+        return Stage.REMOVALS if change.database is None else elsewhere
 
     def _may_run_first(self, change: Change) -> bool:
         if isinstance(change, model.AlterRole):
             return not any(value is False for value in change.attributes.values())
         if isinstance(change, model.SetConfig):
-            return not _switches_role(change)
+            return change.name not in ("role", "search_path")
         if isinstance(change, (model.AddMember, model.RemoveMember)):
             return gives_access(change) or change.group in self.unmanageable
         return gives_access(change) if isinstance(change, model.Grant) else isinstance(change, _HARMLESS)

@@ -22,13 +22,14 @@ from ...common.remedies import Stage, sort_steps
 from ...db.queries import read
 from ...model.changes import Change, DropOwned, Grant, Plan, ReassignOwned, SetConfig
 from ...model.options import EXPIRY_MODE, Mode, Options
+from ...model.parts import CLUSTER
 from ...model.records import Subject
 from ...model.state_changes import OpenTemporaryAccess, SetExpiry
 from ...output.leftovers import report_leftovers, warn_about_leftovers
 from ...output.outcome import Outcome
-from ...planner.advice.advisor import Advisor, HandOver, list_exposing_additions
+from ...planner.advice.advisor import Advisor, HandOver
 from ...planner.advice.delegation import Delegation
-from ...planner.advice.stages import Ordering, describe_outstanding, list_transferred_schemas
+from ...planner.advice.stages import Ordering, describe_outstanding, list_companions, list_transferred_schemas
 from ...planner.advice.statements import is_printable, plan_for_others, select_changes
 from ...planner.checks.permissions.hints import DeniedChange
 from ...planner.decision import Decision, Differences
@@ -107,7 +108,9 @@ class _Advice:
         self._commits = options.mode is Mode.APPLY and not problems
         self._creations = () if self._commits else options.creations
         delegation = make_delegation(connection, proposal)
-        self._advisor = Advisor(proposal.decision, delegation, _list_expiring(proposal), self._creations)
+        self._advisor = Advisor(
+            proposal.decision, inspection.preceding, delegation, _list_expiring(proposal), self._creations
+        )
 
         self._resolved: set[Finding] = set()
         #: For some problems, a sentence that says why the SQL does not resolve them.
@@ -147,14 +150,18 @@ class _Advice:
         """Suggest the denied statements together with the leftovers, and return False if there are none to suggest."""
         self._reasons = {item.problem: _SECRET for item in denied if not is_printable(item.change)}
         unresolved = [each for each in self._problems if each not in self._resolved and not each.remedy.steps]
-        if not (self._problems and (unresolved or denied)):
+        changes = [*leftovers, *(item.change for item in denied)]
+        exposing = self._advisor.list_exposing_additions(changes, differences)
+        if not (exposing or (self._problems and (unresolved or denied))):
             return False
         if not _is_otherwise_valid(unresolved, self._proposal.decision, self._options):
             # An entry with an error has no changes, but may be meant to give access.
-            self._outstanding += (f'the plan for database "{self._outcome.server.database}", which has errors',)
+            place = "the cluster" if self._outcome.name == CLUSTER else f'database "{self._outcome.name}"'
+            self._outstanding += (f"a fix for the errors in the plan for {place}",)
             return False
-        changes = [*leftovers, *(item.change for item in denied)]
-        changes = select_changes(differences.changes, [*changes, *list_exposing_additions(changes, differences)])
+        changes = select_changes(differences.changes, [*changes, *exposing])
+        if companions := list_companions(changes, differences.changes):
+            changes = select_changes(differences.changes, [*changes, *companions])
         if select(self._proposal.plan.state_changes, OpenTemporaryAccess) or self._advisor.loses_expiry(changes):
             self._reasons.update(dict.fromkeys(unresolved, _EXPIRY))
             return False
@@ -171,9 +178,7 @@ class _Advice:
 
     def _hand_over(self, changes: Sequence[Change], differences: Differences, notes: Sequence[str]) -> HandOver:
         urgent = self._options.planning.policy.mode in (EXPIRY_MODE, "expired_only")
-        handed = self._advisor.hand_over(
-            changes, differences, self._proposal.inspection.preceding.changes, urgent=urgent
-        )
+        handed = self._advisor.hand_over(changes, differences, urgent=urgent)
         self._advisor.steps += [step._replace(notes=(*step.notes, *notes)) for step in handed.steps]
         self._removes_leftovers |= bool(handed.steps)
         return handed

@@ -266,7 +266,8 @@ class Advisor:
         """Return the memberships that the plan removes, and that would pass on dangerous access after the changes."""
 
         def is_dangerous(oid: int) -> bool:
-            return bool(self._delegation.find_all_dangers(self._decision.after.ref(oid).name))
+            # Only this snapshot has both the roles that the plan creates and those that it drops.
+            return bool(self._delegation.find_all_dangers(self._decision.differences.with_roles.ref(oid).name))
 
         joined = _list_joined(changes, Memberships(state))
         above = [row for row in self._list_revoked(state) if row.member in joined and is_dangerous(row.group)]

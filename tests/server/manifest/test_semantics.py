@@ -653,3 +653,12 @@ grants: [{role: batch, privileges: INSERT, object: {type: table, schema: sales, 
     assert [{**line, "text": ""} for line in result.access_changes] == [
         {**line, "text": ""} for line in planned.access_changes
     ]
+
+
+@pytest.mark.parametrize("keepers", [[], ["app"]])
+def test_exclusive_covers_a_named_extension_member_and_its_columns(db: Database, keepers: list[str]) -> None:
+    db.sql("CREATE ROLE app; CREATE ROLE bi; CREATE TABLE x (a int); ALTER EXTENSION plpgsql ADD TABLE x")
+    db.sql("GRANT SELECT (a), INSERT ON x TO bi")
+    table = {"type": "table", "schema": "public", "name": "x"}
+    db.converge({"grants": [{"role": keepers, "privileges": ["SELECT", "INSERT"], "object": table, "exclusive": True}]})
+    assert not db.value("SELECT has_any_column_privilege('bi', 'x', 'SELECT, INSERT')")

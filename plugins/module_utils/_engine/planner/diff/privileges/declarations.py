@@ -38,12 +38,14 @@ class Declaration:
         grantees: The declared privileges.
         named: The privileges declared by the entries that name the object, as opposed to matching it.
         exclusive: The source location of each privilege that other roles must not have.
+        named_exclusive: Those of these privileges whose entries name the object.
         ancestry: For a partition or inheritance child, where its ancestors are and who owns them.
     """
 
     grantees: Grantees
     named: Grantees
     exclusive: Mapping[str, str]
+    named_exclusive: frozenset[str]
     ancestry: Ancestry = frozenset()
 
 
@@ -191,7 +193,8 @@ class Declarations:
             grantees = follow_parents(grantees, [named, entries.combine(on_table.named)], parents)
             for parent in lineage.parents:
                 exclusive = {**parent.exclusive, **exclusive}
-        return Declaration(grantees, named, exclusive, lineage.ancestry)
+        named_exclusive = frozenset(dict(entries.find_exclusive(own.named + on_table.named)))
+        return Declaration(grantees, named, exclusive, named_exclusive, lineage.ancestry)
 
     def _add_exceptions(self, grantees: Grantees, on_table: Grantees, excepting: Indexes) -> Grantees:
         """Return the declared privileges, with those that ``except`` withholds and that no other entry grants."""

@@ -250,7 +250,7 @@ class _Comparer:
         exclusive = set(declared.exclusive)
         if group.extension:
             # Wildcards do not match extension members.
-            exclusive &= {privilege for named in declared.named.values() for privilege in named.granted}
+            exclusive &= declared.named_exclusive
         differences = list(
             compare_acl(group.owner, group.acl, wanted, managed, allowed, spared, exclusive, self._additive)
         )

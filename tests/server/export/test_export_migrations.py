@@ -14,6 +14,7 @@ import pytest
 from tests.support.exports import get_entries
 from tests.support.harness import Database, Result
 from tests.support.state_store import AdminLogin
+from tests.support.summaries import grant
 
 BY_DEFAULT = "ALTER DEFAULT PRIVILEGES IN SCHEMA s GRANT SELECT ON TABLES TO bi"
 ORDERS = "CREATE TABLE s.orders (id serial, card text)"
@@ -169,3 +170,10 @@ def test_default_privileges_of_a_provider_reopen_nothing(shop: Shop, ignored: li
     shop.export(BY_DEFAULT, ORDERS, ignore_roles=ignored)
     assert not shop.apply_after("CREATE TABLE s.resets (); REVOKE ALL ON s.resets FROM bi").failed
     assert shop.list_readable() == {"orders"}
+
+
+def test_exclusive_wildcard_does_not_hide_a_rename(shop: Shop) -> None:
+    manifest = shop.export(ORDERS, "CREATE ROLE app; GRANT SELECT ON s.orders TO bi").manifest
+    manifest["grants"].append({**grant("app", "SELECT", "s", "*"), "exclusive": True})
+    shop.migrate(RENAME)
+    shop.db.fails(manifest, "object_missing", "s.purchases", **shop.login)

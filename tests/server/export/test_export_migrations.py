@@ -177,3 +177,12 @@ def test_exclusive_wildcard_does_not_hide_a_rename(shop: Shop) -> None:
     manifest["grants"].append({**grant("app", "SELECT", "s", "*"), "exclusive": True})
     shop.migrate(RENAME)
     shop.db.fails(manifest, "object_missing", "s.purchases", **shop.login)
+
+
+def test_first_serial_column_does_not_lose_its_sequence_unguarded(shop: Shop) -> None:
+    exported = shop.export(BY_DEFAULT.replace("SELECT", "INSERT"), "CREATE TABLE s.items ()")
+    with shop.db.connect("bi") as session:
+        assert shop.apply_after(ORDERS, "GRANT USAGE ON s.orders_id_seq TO bi").error_code == "unsafe_plan"
+        shop.file.write_text(exported["yaml"].replace("name: items", "name: [items, orders]"), encoding="utf-8")
+        assert not shop.apply_after().failed
+        session.execute("INSERT INTO s.orders DEFAULT VALUES")

@@ -186,3 +186,10 @@ def test_first_serial_column_does_not_lose_its_sequence_unguarded(shop: Shop) ->
         shop.file.write_text(exported["yaml"].replace("name: items", "name: [items, orders]"), encoding="utf-8")
         assert not shop.apply_after().failed
         session.execute("INSERT INTO s.orders DEFAULT VALUES")
+
+
+def test_recreated_function_is_closed_again(shop: Shop) -> None:
+    by_default = "ALTER DEFAULT PRIVILEGES IN SCHEMA s GRANT EXECUTE ON FUNCTIONS TO bi"
+    shop.export(by_default, TOTAL, "REVOKE ALL ON FUNCTION s.total FROM PUBLIC, bi")
+    shop.apply_after("DROP FUNCTION s.total", TOTAL)
+    assert not shop.db.value("SELECT has_function_privilege('bi', 's.total()', 'EXECUTE')")

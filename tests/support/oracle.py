@@ -411,10 +411,10 @@ class FlatManifest:
         #: Schemas that have a profile, with the name of the profile's role.
         self.bindings: list[tuple[str, str, str]] = []
         self._read_schemas()
-        #: The creators that entries name, whose default privileges are managed even if they are ignored.
-        self.creators: set[str] = set()
-        for schema in self.schemas.values():
-            self.creators |= {*as_list(schema.get("owner")), *as_list(schema.get("creators"))}
+        #: Schemas with the creators that entries name, whose default privileges there are managed even if they are ignored.
+        self.creators: set[tuple[str | None, str]] = set()
+        for name, schema in self.schemas.items():
+            self.creators |= {(name, role) for key in ("owner", "creators") for role in as_list(schema.get(key))}
         for name, profile_name, role in self.bindings:
             profile = profiles[profile_name]
             self.roles[role] = {key: profile[key] for key in ("login", "inherit") if key in profile}
@@ -427,7 +427,7 @@ class FlatManifest:
         for stanza in manifest.get("default_privileges") or []:
             for grant in stanza["grant"]:
                 self._add_defaults(stanza, grant)
-        self.creators |= {rule.owner for rule in self.defaults if rule.present}
+        self.creators |= {(rule.schema, rule.owner) for rule in self.defaults if rule.present}
         self.edges: dict[tuple[str, str], dict[str, Any]] = {}
         self.exclusive: set[str] = set()
         for stanza in manifest.get("memberships") or []:
@@ -776,7 +776,7 @@ def _find_excluded_creators(flat: FlatManifest, after: Catalog, schema: str) -> 
     owners = {after.objects["schema", None, schema].owner, *after.find_owners(schema)}
     if "pg_database_owner" in owners:
         owners.add(after.objects["database", None, after.database].owner)
-    return {role for role in after.roles if flat.is_ignored(role)} - owners - flat.creators
+    return {role for role in after.roles if flat.is_ignored(role) and (schema, role) not in flat.creators} - owners
 
 
 def _find_creators(flat: FlatManifest, after: Catalog, schema: str) -> set[str]:
@@ -1200,7 +1200,9 @@ def _expect_defaults(
                 if absent:
                     entries -= granted
                     continue
-                if flat.keeps_privileges(who, schema) or (flat.is_ignored(owner) and owner not in flat.creators):
+                if flat.keeps_privileges(who, schema) or (
+                    flat.is_ignored(owner) and (schema, owner) not in flat.creators
+                ):
                     continue
                 if schema not in flat.schemas or (who == PUBLIC and privilege in PUBLIC_DEFAULTS.get(kind, ())):
                     continue

@@ -176,3 +176,19 @@ def test_reference_does_not_declare_the_external_role_of_another_database(
 def test_misspelled_role_is_an_error_even_if_it_is_ignored(db: Database) -> None:
     result = db.reconcile({"ignore_roles": "*", "assertions": [{"role": "idel", "may_not": "write"}]})
     assert (result.error_code, result.problems[0]["role"]) == ("object_missing", "idel")
+
+
+def test_ignored_creator_is_managed_only_where_it_is_named(db: Database, admin: dict[str, Any]) -> None:
+    db.sql("ALTER DEFAULT PRIVILEGES FOR ROLE idle IN SCHEMA s, other GRANT SELECT ON TABLES TO spare")
+
+    def list_revoked(reference: dict[str, Any]) -> list[str]:
+        manifest = merge({"ignore_roles": "idle", "schemas": [{"name": "s"}]}, reference)
+        result = db.reconcile(manifest, check=True, **admin)
+        assert not result.failed, result.msg
+        return [name for name in ("s", "other") if result.find_statements(f'"{name}".* REVOKE SELECT')]
+
+    default = {"owner": "idle", "grant": [{"role": "team", "privileges": "SELECT", "on_type": "table"}]}
+    assert list_revoked({"schemas": [{"name": "new", "owner": "idle"}]}) == []
+    assert list_revoked({"schemas": [{"name": "oth*", "creators": "idle"}]}) == ["other"]
+    assert list_revoked({"default_privileges": [default]}) == []
+    assert list_revoked({"default_privileges": [{**default, "schema": "s*"}]}) == ["s"]

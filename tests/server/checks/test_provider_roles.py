@@ -147,3 +147,15 @@ def test_schema_of_the_admin_group_is_the_customers(service: Service) -> None:
 def test_ordinary_login_cannot_become_the_superuser_of_a_service(db: Database) -> None:
     db.sql("CREATE ROLE supabase_admin LOGIN")
     db.fails("roles: [{name: supabase_admin, login: true, superuser: true}]", "manifest_invalid", "supabase_admin")
+
+
+def test_login_of_another_provider_is_ordinary(service: Service) -> None:
+    db = service(RDS)
+    db.sql("CREATE ROLE neon_service LOGIN")
+    assert list_roles(run_complete(db, {}, {}), "roles_undeclared") == {"master", "neon_service"}
+    db.converge("retirements: [{role: neon_service}]")
+
+
+def test_digitalocean_has_the_logins_of_aiven(db: Database) -> None:
+    db.sql("CREATE ROLE _dodb SUPERUSER; CREATE ROLE _aiven_repl LOGIN; CREATE ROLE rdstopmgr LOGIN")
+    assert list_roles(run_complete(db, {}, {}), "roles_undeclared") == {"rdstopmgr"}

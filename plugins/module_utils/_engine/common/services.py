@@ -46,6 +46,14 @@ class Service(NamedTuple):
     is_bootstrap: bool = True
     has_service_admins: bool = False
 
+    def has_role(self, name: str) -> bool:
+        """Return whether this service creates a role with that name."""
+        return name in (self.admin_group, *self.roles, *self.common_roles, *self.marker_groups)
+
+
+_AIVEN_ROLES = (
+    "_aiven", "_aiven_repl", "_aiven_rewind", "_avnadmin_auditing", "_avnadmin_managed", "_avnadmin_monitor",
+)  # fmt: skip
 
 _SERVICES = (
     Service(
@@ -122,7 +130,10 @@ _SERVICES = (
         superuser="_dodb",
         is_bootstrap=False,
         admin_group="doadmin_group",
-        roles=("_dodb", "_dodb_repl", "_dodb_rewind", "_doadmin_auditing", "_doadmin_managed", "_doadmin_monitor"),
+        roles=(
+            "_dodb", "_dodb_repl", "_dodb_rewind", "_doadmin_auditing", "_doadmin_managed", "_doadmin_monitor",
+            *_AIVEN_ROLES,
+        ),
         databases=("_dodb",),
     ),
     Service(
@@ -130,9 +141,7 @@ _SERVICES = (
         superuser="_aiven",
         is_bootstrap=False,
         admin_group="avnadmin_group",
-        roles=(
-            "_aiven", "_aiven_repl", "_aiven_rewind", "_avnadmin_auditing", "_avnadmin_managed", "_avnadmin_monitor",
-        ),
+        roles=_AIVEN_ROLES,
         databases=("_aiven",),
     ),
 )  # fmt: skip

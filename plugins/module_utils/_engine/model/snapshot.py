@@ -538,7 +538,7 @@ class Snapshot:
         if not is_provider_role(name, self.service):
             return False
         oid = self.role_oid(name)
-        if self.service or oid is None:
+        if oid is None or (self.service and self.service.has_role(name)):
             return True
         # A restored dump brings a provider's groups to other servers, but the provider does not log in to those.
         return not (self.roles[oid].login or self.roles[oid].superuser)

@@ -27,7 +27,7 @@ def check_provider_roles(changes: Iterable[Change], policy: Policy, snapshot: Sn
     """
     problems = []
     for name, retirement in policy.retirements.items():
-        if snapshot.service and snapshot.is_provider(name):
+        if snapshot.service and snapshot.service.has_role(name):
             message = f'role "{name}" belongs to a managed service and cannot be retired'
             problems.append(Finding(path=f"{retirement.source}.role", role=name, message=message))
     for change in changes:

@@ -137,8 +137,10 @@ def test_schema_of_the_admin_group_is_the_customers(service: Service) -> None:
     db = service(RDS)
     db.sql("CREATE SCHEMA sales AUTHORIZATION rds_superuser CREATE TABLE payments ()")
     db.sql("GRANT USAGE ON SCHEMA sales TO PUBLIC; GRANT ALL ON sales.payments TO PUBLIC")
+    db.sql("ALTER DEFAULT PRIVILEGES FOR ROLE rds_superuser IN SCHEMA sales GRANT ALL ON TABLES TO PUBLIC")
     plan = run_complete(db, {}, {}, login_user="master", check=True)
     assert any("payments" in statement for statement in plan.sql), plan.summary
+    assert plan.find_statements("ALTER DEFAULT PRIVILEGES .* REVOKE"), plan.summary
     export = db.run_export(databases=["*"], exclude_databases=["postgres"], login_user="master")
     result = run_complete(db, export.manifest, export.databases[db.name]["manifest"], login_user="master")
     assert (result.sql, list_roles(result, "access_undeclared")) == ([], set())

@@ -17,7 +17,7 @@ from ...model.desired_state import DesiredState
 from ...model.memberships import Memberships
 from ...model.snapshot import Snapshot
 from .filters import SECRET_SETTING
-from .scope import Scope
+from .scope import Scope, owns_for_provider
 
 #: The skipped revocations that are not drift: the user asks for them, or they concern no access or no known kind.
 _ACCEPTED = frozenset({"mode", "audit_role", "automatic_membership", "dangling_grantee", "unknown_kind"})
@@ -63,7 +63,7 @@ def _is_exempt(change: Revoke | RevokeDefault, scope: Scope, snapshot: Snapshot)
         return True
     if isinstance(change, Revoke):
         return not scope.accounts_for(change.target.containing_schema)
-    is_providers = snapshot.is_provider(change.owner.name) and change.owner.name in scope.exempt
+    is_providers = owns_for_provider(change.owner.name, snapshot) and change.owner.name in scope.exempt
     return is_providers or not scope.accounts_for(change.schema)
 
 

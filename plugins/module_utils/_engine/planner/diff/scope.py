@@ -163,9 +163,13 @@ def extend_to_cluster(desired: DesiredState, scope: Scope, snapshot: Snapshot) -
 
 def belongs_to_provider(schema: Schema, snapshot: Snapshot) -> bool:
     """Return whether a cloud service manages a schema."""
-    owner = snapshot.ref(schema.owner).name
     # Several services own public, which holds the application's tables.
-    return schema.name != "public" and snapshot.is_provider(owner) and owner not in CUSTOMER_GROUPS | ADMIN_GROUPS
+    return schema.name != "public" and owns_for_provider(snapshot.ref(schema.owner).name, snapshot)
+
+
+def owns_for_provider(owner: str, snapshot: Snapshot) -> bool:
+    """Return whether a role's schemas and default privileges are a cloud service's, and not the customer's."""
+    return snapshot.is_provider(owner) and owner not in CUSTOMER_GROUPS | ADMIN_GROUPS
 
 
 def _fill_omitted_keys(role: DesiredRole) -> DesiredRole:

@@ -14,6 +14,7 @@ import yaml
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.spec import SECTIONS
 
 from tests.support.harness import Database, Result
+from tests.support.summaries import grant
 
 #: The keys that declare their role.
 DECLARING = {"roles.name", "retirements.role"}
@@ -192,3 +193,20 @@ def test_ignored_creator_is_managed_only_where_it_is_named(db: Database, admin: 
     assert list_revoked({"schemas": [{"name": "oth*", "creators": "idle"}]}) == ["other"]
     assert list_revoked({"default_privileges": [default]}) == []
     assert list_revoked({"default_privileges": [{**default, "schema": "s*"}]}) == ["s"]
+
+
+@pytest.mark.parametrize("role", ["idle", "spare"])
+@pytest.mark.parametrize(
+    "access", ["GRANT UPDATE ON s.t", "ALTER DEFAULT PRIVILEGES FOR ROLE own IN SCHEMA s GRANT UPDATE ON TABLES"]
+)
+def test_guard_covers_what_a_grant_costs_an_ignored_role(
+    db: Database, admin: dict[str, Any], role: str, access: str
+) -> None:
+    db.sql(f"GRANT USAGE ON SCHEMA s TO {role}; {access} TO {role}")
+    grants = [grant(role, "SELECT", "s", "t")]
+    manifest = {"schemas": [{"name": "s"}], "ignore_roles": role, "grants": grants}
+    (problem,) = db.reconcile(manifest, **admin).problems
+    assert (problem["code"], problem["role"]) == ("unsafe_plan", role)
+    assert "UPDATE" in problem["message"] and "ignore_roles" in problem["hint"]
+    grants.append(grant(role, "UPDATE", "s", "*"))
+    assert not db.reconcile(manifest, **admin).failed

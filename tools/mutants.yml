@@ -276,7 +276,7 @@ model/change_kinds/memberships.py:
 model/snapshot.py:
   - fault: A login hides behind a provider's name on any server
     in: Snapshot.is_provider
-    replace: self.service or oid is None
+    replace: self.service and self.service.has_role(name)
     with: "True"
     tests: tests/server/checks/test_provider_roles.py::test_login_with_a_providers_name_is_ordinary_on_another_server
 
@@ -289,7 +289,7 @@ planner/checks/permissions/memberships.py:
 
 planner/diff/scope.py:
   - fault: A schema of the admin group is left out of the drift check
-    in: belongs_to_provider
+    in: owns_for_provider
     replace: " | ADMIN_GROUPS"
     with: ""
     tests: tests/server/checks/test_provider_roles.py::test_schema_of_the_admin_group_is_the_customers
@@ -340,12 +340,12 @@ planner/diff/privileges/future_objects.py:
     tests: tests/server/manifest/test_semantics.py::test_wildcard_covers_future_objects_of_every_role_that_can_create_them
   - fault: Another tool cannot drop its short-lived logins, because they have default privileges
     in: CreatorFinder
-    replace: (members - self._ignored)
+    replace: (members - self._select_ignored(members, schema))
     with: members
     tests: tests/unit/plugins/module_utils/_engine/planner/diff/test_creators.py::test_only_specific_patterns_exclude_creators
   - fault: New tables of an ignored migration login get no privileges
     in: CreatorFinder
-    replace: return owners | (members - self._ignored)
+    replace: return owners | (members - self._select_ignored(members, schema))
     with: return members - self._ignored
     tests: tests/unit/plugins/module_utils/_engine/planner/diff/test_creators.py::test_ignored_role_is_a_creator_only_where_it_owns_an_object
 
@@ -443,6 +443,11 @@ analysis/warnings/roles.py:
     tests: tests/unit/plugins/module_utils/_engine/planner/checks/test_drop_blockers.py::test_warning_names_a_single_destroyed_table
 
 analysis/guards/access_loss.py:
+  - fault: A grant costs an ignored role its default privileges without a guard
+    in: _UnprotectedLosses
+    replace: in policy.schema_grantees
+    with: in ()
+    tests: tests/server/checks/test_role_references.py::test_guard_covers_what_a_grant_costs_an_ignored_role
   - fault: An assertion about an undeclared login lifts its guard
     in: _find_undeclared_roles
     replace: not policy.declares(role.name)
@@ -1361,6 +1366,11 @@ planner/diff/privileges/binding.py:
     tests: tests/server/privileges/test_if_exists.py::test_rename_in_one_tenant_revokes_nothing
 
 planner/diff/privileges/renames.py:
+  - fault: An exclusive wildcard revokes the privileges on a renamed table
+    in: _index_losses
+    replace: revoke.explicit
+    with: revoke.explicit or revoke.exclusive
+    tests: tests/server/export/test_export_migrations.py::test_exclusive_wildcard_does_not_hide_a_rename
   - fault: A renamed table loses its sequence
     in: _list_losses_after_rename
     replace: if "INSERT" in privileges

@@ -204,7 +204,7 @@ def test_guard_covers_what_a_grant_costs_an_ignored_role(
 ) -> None:
     db.sql(f"GRANT USAGE ON SCHEMA s TO {role}; {access} TO {role}")
     grants = [grant(role, "SELECT", "s", "t")]
-    manifest = {"schemas": [{"name": "s"}], "ignore_roles": role, "grants": grants}
+    manifest = {"schemas": [{"name": "s"}], "ignore_roles": ["idle", "spare"], "grants": grants}
     (problem,) = db.reconcile(manifest, **admin).problems
     assert (problem["code"], problem["role"]) == ("unsafe_plan", role)
     assert "UPDATE" in problem["message"] and "ignore_roles" in problem["hint"]

@@ -198,7 +198,7 @@ def test_revoke_is_counted_only_if_the_other_source_lasts(db: Database, expiring
     until = {expiring: {"until": "2090-01-01 00:00+00"}}
     manifest = {
         "schemas": [{"name": "s"}],
-        "roles": [{"name": "team", **until.get("group", {})}],
+        "roles": [{"name": "team", **until.get("group", {})}, {"name": "app", "external": True}],
         "memberships": [{"role": "team", "members": [{"name": "app", **until.get("member", {})}]}],
         "grants": [grant("team", "SELECT", "s", "t", **until.get("grant", {}))],
     }

@@ -189,7 +189,7 @@ def test_indirect_changes_are_marked(db: Database) -> None:
 
     def revoke(privilege: str, **target: str) -> list[str]:
         entry = {"role": "web", "privileges": privilege, "object": target, "state": "absent"}
-        return list_lines(db.reconcile({"grants": [entry]}, check=True))
+        return list_lines(db.reconcile({"roles": [{"name": "web"}], "grants": [entry]}, check=True))
 
     assert revoke("USAGE", type="schema", name="p") == [
         "- web will lose USAGE on schema p",

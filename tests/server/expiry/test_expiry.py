@@ -46,7 +46,8 @@ def test_every_change_to_an_expiry_needs_approval(db: Database, admin: dict[str,
         result = db.converge(declare(kind, until), approve=True, diff=True, **admin)
         done = {"expire": "set an expiry on", "extend": "extended", "shorten": "shortened", "make": "made"}[verb]
         assert any(line.startswith(f"~ the run {done} ") and " ann" in line for line in list_lines(result)), result
-        assert any("209" in entry for entry in read_blocks(result.summary)["~ login ann"])
+        (block,) = [own for heading, own in read_blocks(result.summary).items() if heading.startswith("~ login ann")]
+        assert any("209" in entry for entry in block)
         assert verb in result.diff[0]["after"]
     assert result.next_expiry is None
     pass_expiries(db)

@@ -323,7 +323,7 @@ def test_ten_thousand_tables_are_exported_quickly(db: Database, tmp_path: Path) 
     result = db.run_export()
     seconds = time.monotonic() - start
     assert not result.failed, result
-    assert len(result["manifest"]["grants"]) == 3
+    assert len(result["manifest"]["grants"]) == 5
     # With a query for each table it would take much longer.
     assert seconds < 15, f"{seconds:.1f} s"
     print(f"10,000 tables: {seconds:.2f} s")

@@ -167,7 +167,7 @@ def test_except_excludes_objects_and_future_controls_future_tables(db: Database)
     db.sql("SET ROLE boss; CREATE TABLE shop.later (a int); CREATE TABLE shop.customer_2 (a int); RESET ROLE")
     assert can(db, "bi", "SELECT", "shop.later")
     assert can(db, "bi", "SELECT", "shop.customer_2"), "PUBLIC has EXECUTE until the next run"
-    db.converge(f"{{schemas: [{{name: shop}}], grants: [{line}, future: true}}]}}")
+    db.converge(f"{{schemas: [{{name: shop}}], grants: [{line}, future: true}}]}}", approve=True)
     assert not can(db, "bi", "SELECT", "shop.customer_2")
 
 
@@ -293,7 +293,7 @@ def test_access_that_remains_through_another_source_is_reported(db: Database) ->
         ("until: '2099-12-31'", 'expires, but role "bi" will still have SELECT on table shop.orders'),
         ("state: absent", 'revokes SELECT on table shop.orders, but role "bi" still has it'),
     ):
-        (warning,) = db.converge(line % more).warnings
+        (warning,) = db.converge(line % more, roles=[{"name": "bi", "login": True}]).warnings
         assert f"grants[0] {words} through outer_team > inner_team" in warning
 
 

@@ -127,7 +127,7 @@ def test_recorded_expiry_covers_later_partitions_but_not_named_ones(db: Database
     db.converge({}, **EXPIRED_ONLY, **admin)
     assert list_readable(db) == {"parts.cards_2"}
     db.sql("GRANT SELECT ON parts.cards_3 TO bi")
-    db.converge({"grants": [select_entry("bi", "cards", PAST), ON_ONE_CHILD]}, **admin)
+    db.converge({"grants": [select_entry("bi", "cards", PAST), ON_ONE_CHILD]}, approve=True, **admin)
     assert list_readable(db) == {"parts.cards_2"}
 
 

@@ -157,6 +157,7 @@ def test_late_confirm_does_not_overwrite_a_newer_run(db: Database, admin: dict[s
         db, patches.stop_before_confirm, {**declare("membership", None), **declare_password("first-password")}, **admin
     ):
         newer = {**declare("membership", SOON), **declare_password("second-password")}
+        newer["roles"].append({"name": "ann", "external": True})
         assert db.reconcile(newer, login_db="postgres", **admin).changed
     pass_expiries(db, SOON)
     db.converge(declare_password("first-password"), **admin)

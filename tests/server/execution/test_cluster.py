@@ -662,7 +662,7 @@ def test_every_login_and_database_is_accounted_for(tenants: Tenants, key: str) -
         result = tenants.run(manifest, databases, check=check)
         assert result.changed and not result.failed, result
         (roles,) = result.find_findings("roles_undeclared")
-        assert roles["roles"] == ["zero", "grantee", "pgbouncer"]
+        assert roles["roles"] == ["zero", "grantee", "pgbouncer", "rdsadmin"]
         (others,) = result.find_findings("databases_undeclared")
         assert others["objects"] == [db.name, "closed", "postgres", *(["t_b", "t_c"] if key == "t_a" else [])]
         for name, remedy in (("zero", "ignore_roles"), ("closed", "exclude_databases")):

@@ -31,7 +31,7 @@ def test_table_of_another_creator_needs_a_run(db: Database) -> None:
     assert db.value(HAS_PRIVILEGE, "sales.orders", "SELECT")
 
 
-def test_renamed_table_keeps_its_privileges_only_if_the_new_name_is_listed(db: Database) -> None:
+def test_renamed_table_keeps_its_privileges(db: Database) -> None:
     both_names = NAMED.replace("name: orders", "name: [orders, purchases]")
     db.converge(NAMED)
     db.sql("SET ROLE shop_migrator; CREATE TABLE sales.orders (); RESET ROLE")
@@ -40,8 +40,8 @@ def test_renamed_table_keeps_its_privileges_only_if_the_new_name_is_listed(db: D
     assert not db.converge(both_names).changed
     assert db.value(HAS_PRIVILEGE, "sales.purchases", "SELECT")
 
-    db.converge(NAMED)
-    assert not db.value(HAS_PRIVILEGE, "sales.purchases", "SELECT")
+    db.fails(NAMED, "object_missing", "sales.purchases")
+    assert db.value(HAS_PRIVILEGE, "sales.purchases", "SELECT")
 
 
 def test_undeclared_grant_in_a_migration_is_revoked(db: Database) -> None:

@@ -384,10 +384,10 @@ def test_expiry_also_revokes_privileges_on_future_objects(db: Database) -> None:
     line = "grants: [{role: web, privileges: SELECT, object: {type: table, schema: shop, name: '*'}%s}]"
     db.converge(line % "")
     assert db.defaults()
-    db.converge(line % ", until: '2099-12-31'")
+    db.converge(line % ", until: '2099-12-31'", approve=True)
     assert db.defaults() == {}
     db.converge(line % "")
-    db.converge(line % ", until: '2026-01-31'")
+    db.converge(line % ", until: '2026-01-31'", approve=True)
     assert db.defaults() == {}
 
 
@@ -396,7 +396,7 @@ def test_future_expiry_needs_no_second_inspection(db: Database) -> None:
     line = "{role: web, privileges: SELECT, object: {type: table, schema: shop, name: orders}"
     counts = []
     for manifest in (f"grants: [{line}}}]", f"grants: [{line}, until: '2100-01-01'}}]"):
-        db.converge(manifest)
+        db.converge(manifest, approve=True)
         with db.statements() as sent:
             assert db.reconcile(manifest, check=True).sql == []
         counts.append(sum("pg_roles" in text for text in sent))

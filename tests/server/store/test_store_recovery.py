@@ -89,7 +89,8 @@ def test_crash_prolongs_nothing_and_skips_no_password(
     before = [select_entry("ann", "t", SOON), select_entry("ann", "u", SOON), select_entry("ben", "t", LATER)]
     after = [select_entry("ann", "t", LATER), select_entry("ann", "u"), select_entry("ben", "t", SOON)]
     assert db.reconcile({"grants": before, **declare_password("old-password")}, **admin).changed
-    crash(db, commit, {"grants": after, **declare("membership", SOON), **declare_password("new-password")}, **admin)
+    roles = [*declare_password("new-password")["roles"], {"name": "ben", "external": True}]
+    crash(db, commit, {"grants": after, **declare("membership", SOON), "roles": roles}, **admin)
     assert has(db, "membership") is (commit == CONFIRM)
 
     pass_expiries(db, SOON)

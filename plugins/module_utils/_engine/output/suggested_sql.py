@@ -176,7 +176,7 @@ def _explain_wait(outstanding: Sequence[str], waiting: Sequence[Step], *, transf
     lines += [f"  {text}" for text in outstanding[:MAX_LISTED_NAMES]]
     if len(outstanding) > MAX_LISTED_NAMES:
         lines.append("  and the other new access in the plan")
-    lines.append("If the apply is refused, put these changes in a pull request of its own.")
+    lines.append("If the apply is refused, put that in a pull request of its own.")
     lines.append("Leave all other removals, retirements and changes of owner to the next one.")
     if transfers:
         lines.append(

@@ -172,7 +172,15 @@ class Advisor:
         for role, source in sources:
             if role.oid in joined and self._delegation.find_all_dangers(source.name):
                 demoted.add(role.oid)
-        return [each for each in differences.changes if not demoted.isdisjoint(_list_joined([each], memberships))]
+        exposing = [each for each in differences.changes if not demoted.isdisjoint(_list_joined([each], memberships))]
+
+        # A group must not join a dangerous one while the script still has to remove its former members.
+        paths = self._list_dangerous_paths(changes, differences.before)
+        groups = {oid for row in paths for oid in memberships.find_groups(row.group)}
+        for addition in select(differences.members, model.AddMember):
+            if addition.member.oid in groups and self._delegation.find_all_dangers(addition.group.name):
+                exposing.append(addition)
+        return exposing
 
     def hand_over(self, changes: Sequence[Change], differences: Differences, *, urgent: bool) -> HandOver:
         """Return the steps with which someone else makes these changes.

@@ -30,7 +30,7 @@ from tests.support.runner.jobs import Controller, Template
 
 Connection = psycopg.Connection[Any]
 
-MAIN = "PostgreSQL access"
+MAIN = "PostgreSQL access to production"
 REQUEST, REVOKE_OWN, REVOKE_ANY = (f"{MAIN}: {name} access" for name in ("request", "revoke my", "revoke"))
 DRIFT, NIGHTLY = f"{MAIN}: check for drift", f"{MAIN}: nightly"
 TEAMS = {"alice": "Oncall", "mallory": "Oncall", "bob": "DBAs", "dev": "Developers", "service": "Developers"}

@@ -461,7 +461,7 @@ guards:
       a revoked membership: {sql: GRANT old TO parent, manifest: {roles: [*team, *ann], memberships: [{role: parent, members: team}, {role: old, members: [], exclusive: true}]}, admins: [superuser]}
       CREATE on a tablespace: {manifest: {grants: [{role: parent, privileges: CREATE, object: {type: tablespace, name: pg_default}}]}, admins: [superuser], versions: before 16}
       a connection limit: {manifest: {roles: [*team, {name: parent, connection_limit: 3}]}, versions: before 16}
-      a removed attribute: {then: ALTER ROLE parent CREATEROLE, manifest: {roles: [*team, {name: parent, createrole: false}]}, admins: [superuser], versions: before 16}
+      a removed attribute: {then: ALTER ROLE parent CREATEROLE, manifest: {roles: [*team, {name: ann, external: true}, {name: parent, createrole: false}]}, admins: [superuser], versions: before 16}
 
   request changes how its member authenticates:
     sql: GRANT parent TO team

@@ -364,7 +364,8 @@ def test_losses_of_a_group_are_shown_if_its_login_keeps_access(db: Database) -> 
     db.sql("GRANT USAGE ON LANGUAGE sql TO team")
     kept = "{role: bi, privileges: SELECT, object: {type: table, schema: shop, name: orders}}"
     language = "{role: team, privileges: USAGE, object: {type: language, name: sql}, state: absent}"
-    result = db.reconcile(f"schemas: [{{name: shop}}]\ngrants: [{kept}, {language}]", check=True)
+    roles = [{"name": "team"}, {"name": "bi", "login": True, "member_of": "team"}]
+    result = db.reconcile(f"schemas: [{{name: shop}}]\ngrants: [{kept}, {language}]", roles=roles, check=True)
     for line in (
         "team will lose SELECT on shop.orders",
         "bi, team will lose the grant option for SELECT on shop.orders",

@@ -249,7 +249,7 @@ CASES = {
     "remove the admin option": Case(
         changes.RemoveMember,
         editors("ann"),
-        [Item("lose", "ann", lost=True, privileges=["ADMIN"], **EDITORS)],
+        [Item("lose", "ann", lost=True, undeclared=["ann"], privileges=["ADMIN"], **EDITORS)],
         counts={"memberships.altered": 1},
         earlier=editors({"name": "ann", "admin": True}),
     ),
@@ -327,7 +327,7 @@ CASES = {
     "revoke": Case(
         changes.Revoke,
         grant("ann", state="absent"),
-        [Item("lose", "ann", lost=True, **SELECT)],
+        [Item("lose", "ann", lost=True, undeclared=["ann"], **SELECT)],
         counts={"grants.revoked": 1},
         earlier=grant("ann"),
     ),
@@ -341,7 +341,10 @@ CASES = {
     "revoke as a grantor without USAGE": Case(
         changes.TransientUsage,
         grant("ann", state="absent"),
-        [Item("lose", "ann", lost=True, **SELECT), Item("hold", "successor", privileges=["USAGE"], **SCHEMA)],
+        [
+            Item("lose", "ann", lost=True, undeclared=["ann"], **SELECT),
+            Item("hold", "successor", privileges=["USAGE"], **SCHEMA),
+        ],
         counts={"grants.revoked": 1},
         setup="""
             GRANT SELECT ON s.t TO successor WITH GRANT OPTION;
@@ -358,7 +361,7 @@ CASES = {
     "revoke by default": Case(
         changes.RevokeDefault,
         defaults(state="absent"),
-        [Item("lose", "ann", lost=True, **FUTURE)],
+        [Item("lose", "ann", lost=True, undeclared=["ann"], **FUTURE)],
         counts={"default_privileges.revoked": 1},
         earlier=defaults(),
     ),
@@ -436,6 +439,7 @@ CASES = {
         state_changes.SetExpiry,
         grant("ann", until=SOON),
         [Item("record", "ann", says=["SELECT", "s.t", "2090"])],
+        guard=["ann"],
         tables=["entry_expiry"],
         earlier={**WITH_STORE, **grant("ann")},
     ),
@@ -490,6 +494,7 @@ CASES = {
         state_changes.ShortenTemporaryAccess,
         eligible("1h"),
         [Item("record", "ann", says=["editors", "1h", "8h"]), Item("record", "ann", says=["editors"])],
+        guard=["ann"],
         tables=["temporary_access_policy", "temporary_access"],
         earlier=temporary_access(2),
     ),

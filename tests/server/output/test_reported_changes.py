@@ -250,6 +250,7 @@ CASES = {
         changes.RemoveMember,
         editors("ann"),
         [Item("lose", "ann", lost=True, undeclared=["ann"], privileges=["ADMIN"], **EDITORS)],
+        guard=["ann"],
         counts={"memberships.altered": 1},
         earlier=editors({"name": "ann", "admin": True}),
     ),

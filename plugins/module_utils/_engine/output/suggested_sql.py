@@ -13,7 +13,6 @@ from itertools import groupby
 from typing import NamedTuple
 
 from ..common.display_names import format_count
-from ..common.escaping import escape_invisible
 from ..common.findings import MAX_LISTED_NAMES
 from ..common.remedies import PROVIDER, SUPERUSER, Stage, Step, compose_prerequisites
 from ..model.session_settings import PIN_SEARCH_PATH
@@ -76,7 +75,7 @@ def format_suggested_sql(
                 "-- If it fails or warns as the admin login, use the provider's console, or change the manifest:"
             )
         else:
-            lines.append(escape_invisible(f"-- Run in psql as {run_as}:"))
+            lines += psql.comment([f"Run in psql as {run_as}:"])
         server = cluster.server or "the task's login_host"
         lines += psql.comment([f"For the cluster at {server}. Save this in a file, and use psql -X -f FILE."])
         lines += psql.compose_settings()
@@ -86,7 +85,7 @@ def format_suggested_sql(
         lines += [*_format_steps(list(own), cluster), psql.RESTORE_AUTOCOMMIT]
     lines += psql.comment(text for text in ending if not leaks(text))
     if shown:
-        lines.append(escape_invisible(f"-- End of the SQL for {' and '.join(runners)}. Afterward, plan again."))
+        lines += psql.comment([f"End of the SQL for {' and '.join(runners)}. Afterward, plan again."])
     return psql.join_lines(lines)
 
 

@@ -221,8 +221,8 @@ def _warn_about_creators(policy: Policy, snapshot: Snapshot) -> list[Finding]:
 def _warn_about_last_admin(changes: Sequence[Change], snapshot: Snapshot) -> list[Finding]:
     """Warn if the plan drops the last role that has ADMIN OPTION on another role (PostgreSQL 16+)."""
     dropped = {change.role.oid for change in select(changes, DropRole)}
-    login = snapshot.ref(snapshot.server.current_user)
-    needs_admin_option = not (snapshot.roles[login.oid].superuser or snapshot.server.is_service_admin)
+    login = snapshot.roles[snapshot.server.current_user]
+    needs_admin_option = not (login.superuser or snapshot.server.is_service_admin)
     if not dropped or snapshot.server.version < 16 or not needs_admin_option:
         return []
 

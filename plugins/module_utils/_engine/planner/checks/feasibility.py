@@ -33,7 +33,7 @@ from ...model.desired_state import DesiredState
 from ...model.options import PolicyOptions
 from ...model.snapshot import RoleRef, Snapshot
 from ..decision import Differences
-from ..diff.filters import FilterContext, is_ignored_change
+from ..diff.filters import is_ignored_change
 from ..diff.privileges.columns import merge_columns, preserve_column_privileges
 from .drop_blockers import find_drop_blockers
 from .new_owners import check_new_owners
@@ -80,7 +80,7 @@ def check_feasibility(differences: Differences, policy: DesiredState, options: P
     problems, denied_roles = _check_role_changes(differences, options.mode, authority)
 
     problems += differences.membership_problems
-    denied_members = _check_ignored_roles(differences.members, FilterContext(policy, with_roles, options))
+    denied_members = _check_ignored_roles(differences.members, policy)
     memberships = authorize_members(differences.members, with_roles, authority)
     denied_members += memberships.denied
     problems += list_problems(denied_members)
@@ -97,7 +97,7 @@ def check_feasibility(differences: Differences, policy: DesiredState, options: P
         differences.privileges, differences.comparison.with_other_grantors, prepared, authority
     )
     if not denied_privileges:
-        denied_privileges = _check_ignored_roles(privileges, FilterContext(policy, prepared, options))
+        denied_privileges = _check_ignored_roles(privileges, policy)
     privileges = preserve_column_privileges(privileges, prepared)
     privileges, unauthorized = authorize_privileges(privileges, prepared, authority)
     denied_privileges += unauthorized
@@ -222,12 +222,12 @@ def _collect_names(changes: Iterable[Change]) -> set[str]:
     return names
 
 
-def _check_ignored_roles(changes: Iterable[Change], context: FilterContext) -> list[DeniedChange]:
+def _check_ignored_roles(changes: Iterable[Change], policy: DesiredState) -> list[DeniedChange]:
     """Return the prerequisite changes that ``ignore_roles`` rules out."""
     denied = []
     problems: dict[tuple[str, str], Finding] = {}
     for change in changes:
-        if not is_ignored_change(change, context):
+        if not is_ignored_change(change, policy):
             continue
         if isinstance(change, (Grant, Revoke)):
             role = change.grantee.name

@@ -193,7 +193,7 @@ class Declarations:
             grantees = follow_parents(grantees, [named, entries.combine(on_table.named)], parents)
             for parent in lineage.parents:
                 exclusive = {**parent.exclusive, **exclusive}
-        named_exclusive = frozenset(dict(entries.find_exclusive(own.named + on_table.named)))
+        named_exclusive = frozenset(entries.find_exclusive(own.named + on_table.named))
         return Declaration(grantees, named, exclusive, named_exclusive, lineage.ancestry)
 
     def _add_exceptions(self, grantees: Grantees, on_table: Grantees, excepting: Indexes) -> Grantees:

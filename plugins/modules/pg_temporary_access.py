@@ -422,7 +422,8 @@ detail:
 suggested_sql:
   description:
     - A psql script with what the admin login cannot do itself, in order. Its comments say who can run it.
-    - While an apply still has access to give, it omits removals and changes of owner, and may have only comments.
+    - If the plan adds access that the script does not, the script omits removals and changes of owner, and may have only
+      comments.
     - It never contains a password. Review it like a plan, and run it with C(psql -X -f).
     - B(Stable.)
   returned: when someone else has to run SQL

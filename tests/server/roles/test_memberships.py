@@ -471,3 +471,13 @@ def test_members_leave_a_group_in_one_statement(db: Database) -> None:
     db.converge("roles: [{name: g}, {name: a, member_of: g}, {name: b, member_of: g}]", **admin)
     result = db.converge("roles: [{name: g}, {name: a}, {name: b}]", **admin)
     assert len(result.sql) == 1 and db.members("g") <= {"adm"}
+
+
+@new
+def test_members_lose_each_option_in_one_statement(db: Database) -> None:
+    admin = db.create_admin()
+    roles = [{"name": name} for name in "gabc"]
+    db.converge({"roles": roles, "memberships": [{"role": "g", "members": list("abc")}]}, **admin)
+    members = [{"name": name, "inherit": False, "set": False} for name in "abc"]
+    result = db.converge({"roles": roles, "memberships": [{"role": "g", "members": members}]}, **admin)
+    assert len(result.sql) == 2

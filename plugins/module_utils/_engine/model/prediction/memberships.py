@@ -64,7 +64,7 @@ def sort_into_phases(additions: Iterable[AddMember], removals: Iterable[RemoveMe
 
 def _rank_removal(change: RemoveMember) -> tuple[Any, ...]:
     grantor = change.grantor.name if change.grantor else ""
-    return change.late, -change.depth, change.group.name, change.member.name, grantor
+    return change.late, -change.depth, change.group.name, grantor, change.option or "", change.member.name
 
 
 def find_default_grantor(snapshot: Snapshot) -> int:

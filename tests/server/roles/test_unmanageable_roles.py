@@ -12,6 +12,7 @@ from typing import Any
 import pytest
 import yaml
 
+from tests.support.following import follow
 from tests.support.harness import Cluster, Database, Runner, paste, start_another_server
 from tests.support.harness.results import Result
 from tests.support.playbooks import read_fences
@@ -258,3 +259,13 @@ def test_memberships_survive_the_retirement_of_a_repaired_admin_login(db: Databa
     result = db.reconcile(options.pop("manifest"), **options)
     assert not result.failed, result.msg
     assert "access_admin" not in db.roles() and db.members("team") == {"ann", "later"}
+
+
+@SINCE_16
+@pytest.mark.parametrize("retirements", [[], [{"role": "dba"}]], ids=["revoked", "retired"])
+def test_repair_names_no_grantor_that_loses_admin_option(db: Database, retirements: list[dict[str, str]]) -> None:
+    admin = db.create_admin()
+    db.sql("CREATE ROLE team; CREATE ROLE ann LOGIN IN ROLE team; CREATE ROLE dba ROLE adm")
+    db.sql("GRANT team TO dba WITH ADMIN OPTION")
+    assert follow(db, [{"manifest": {**TEAM, "retirements": retirements}, **admin}], ["ann"])
+    assert list_members(db, "team") == {"ann"}

@@ -97,6 +97,10 @@ def _find_gaps(desired: DesiredState, state: Snapshot, pinned: Set[tuple[str, st
             gaps.roles.add(role)
         if role not in foreign:
             continue
+        # The repair must not rely on a grantor that is about to lose ADMIN OPTION. A later plan repairs these rows.
+        grantor = state.ref(authority.find_best_admin(admin, role) or admin).name
+        if grantor in desired.retirements or (state.ref(role).name, grantor) in pinned:
+            continue
         for row in _select_revocable(rows_by_group[role], desired, state, authority):
             names = (state.ref(role).name, state.ref(row.member).name)
             is_pinned = names in pinned or not desired.retirements.keys().isdisjoint(names)

@@ -1690,6 +1690,11 @@ planner/advice/stages.py:
     replace: "stages[Stage.REMOVALS].append(change)"
     with: pass
     tests: tests/server/checks/test_suggested_order.py::test_application_is_never_cut_off
+  - fault: A retirement revokes a membership before it has reassigned the objects in all databases
+    in: Ordering.divide
+    replace: "not precede_reassignment"
+    with: "False"
+    tests: tests/server/checks/test_suggested_order.py::test_membership_from_a_retired_grantor_outlasts_all_reassignments
   - fault: Disabling a login waits for the apply
     in: Ordering.divide
     replace: "_disables_login(change)"

@@ -6,12 +6,14 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from typing import Any, NamedTuple
 
 import pytest
 
 from tests.support.following import follow
 from tests.support.harness import Database, list_suggested, paste
+from tests.support.services import RDS, Imitation
 from tests.support.state_store import SOON, pass_expiries
 from tests.support.summaries import grant
 
@@ -200,3 +202,33 @@ def test_membership_from_a_retired_grantor_outlasts_all_transfers(db: Database, 
     own = {"schemas": [{"name": "s", "owner": "o", "enforce_owner": True}], **TO_WEB}
     options = {**admin, "databases": {db.name: own, "other": own}, "login_db": "postgres"}
     assert follow(db, [{"manifest": {"roles": [TEAM, WEB], **RETIREMENT}, **options}], ["web"])
+
+
+@pytest.mark.versions(min=16)
+@pytest.mark.parametrize("is_separate", [True, False])
+def test_membership_from_a_retired_grantor_outlasts_all_reassignments(
+    db: Database, admin: dict[str, Any], is_separate: bool
+) -> None:
+    db.sql(f"CREATE DATABASE other {db.cluster.template}", "SET ROLE adm; CREATE ROLE o ROLE web; RESET ROLE")
+    db.sql("GRANT team TO legacy WITH ADMIN OPTION; GRANT team TO web GRANTED BY legacy")
+    other = db.connect(dbname="other")
+    other.execute("CREATE SCHEMA s CREATE TABLE t () CREATE TABLE hotfix (); GRANT USAGE ON SCHEMA s TO web")
+    for execute in (db.sql, other.execute):
+        execute("ALTER TABLE s.t OWNER TO legacy; GRANT SELECT ON s.t TO team; GRANT SELECT ON s.hotfix TO legacy")
+    manifest = {
+        "roles": [TEAM, {"name": "o"}, {**WEB, "member_of": "o"}],
+        "retirements": [{"role": "legacy", "reassign_owned_to": "o"}],
+    }
+    options = {**admin, "databases": {db.name: {}, "other": {}}, "login_db": "postgres" if is_separate else db.name}
+    assert follow(db, [{"manifest": manifest, **options}], ["web"])
+
+
+@pytest.mark.versions(min=16)
+def test_new_owner_grants_after_the_reassignment_on_a_service(service: Callable[[Imitation], Database]) -> None:
+    db = service(RDS)
+    db.sql("CREATE ROLE rds_iam; CREATE ROLE erin LOGIN IN ROLE rds_iam; CREATE ROLE legacy; CREATE ROLE web LOGIN")
+    db.sql("CREATE TABLE t (); ALTER TABLE t OWNER TO legacy; GRANT CREATE ON SCHEMA public TO erin")
+    manifest = {"retirements": [{"role": "legacy", "reassign_owned_to": "erin"}]}
+    databases = {db.name: {"grants": [grant("web", "SELECT", "public", "t")]}, "postgres": {}}
+    options = {"login_user": "master", "login_db": db.name, "databases": databases}
+    assert follow(db, [{"manifest": manifest, **options}], ["web"])

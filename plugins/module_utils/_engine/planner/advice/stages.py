@@ -132,6 +132,8 @@ class Ordering:
             *(each for each in select(changes, model.RemoveMember) if not each.replaced),
         ]
         elsewhere = Stage.REMOVALS if any(change.database for change in removals) else Stage.TRANSFERS
+        # A revoke was planned for the old owner, and a transient membership lasts for only one transaction.
+        precede_reassignment = [*select(changes, model.Revoke), *select(changes, model.TransientMembership)]
         stages: dict[Stage, list[Change]] = defaultdict(list)
         for change in _split_attributes(changes):
             if isinstance(change, model.TransientUsage):
@@ -140,6 +142,8 @@ class Ordering:
                 stages[Stage.ADDITIONS].append(change)
             elif combined:
                 stages[Stage.COMBINED].append(change)
+            elif isinstance(change, model.ReassignOwned) and change.owns_objects and not precede_reassignment:
+                stages[Stage.TRANSFERS].append(change)
             else:
                 stages[self._choose_stage(change, elsewhere)].append(change)
                 if isinstance(change, model.Grant) and change.late and gives_access(change):

@@ -161,3 +161,46 @@ def test_login_of_another_provider_is_ordinary(service: Service) -> None:
 def test_digitalocean_has_the_logins_of_aiven(db: Database) -> None:
     db.sql("CREATE ROLE _dodb SUPERUSER; CREATE ROLE _aiven_repl LOGIN; CREATE ROLE rdstopmgr LOGIN")
     assert list_roles(run_complete(db, {}, {}), "roles_undeclared") == {"rdstopmgr"}
+
+
+def test_access_of_a_group_for_the_customers_logins_is_drift(service: Service) -> None:
+    db = service(RDS)
+    db.sql("CREATE ROLE rds_replication ROLE rds_superuser; CREATE SCHEMA s AUTHORIZATION master CREATE TABLE t ()")
+    assert list_roles(run_complete(db, {}, {}, login_user="master"), "access_undeclared") == set()
+    for access in ("SELECT ON s.t", "pg_write_all_data"):
+        db.sql(f"GRANT {access} TO rds_replication")
+        result = run_complete(db, {}, {}, login_user="master")
+        assert (result.sql, list_roles(result, "access_undeclared")) == ([], {"rds_replication"})
+        db.sql(f"REVOKE {access} FROM rds_replication")
+
+
+@pytest.mark.parametrize("creator", ["rds_superuser", "rds_iam"])
+def test_default_privileges_of_the_customers_groups_are_leftovers(db: Database, creator: str) -> None:
+    login = db.create_admin()
+    db.sql(f"CREATE ROLE {creator}; CREATE SCHEMA s AUTHORIZATION {creator}")
+    db.sql(f"ALTER DEFAULT PRIVILEGES FOR ROLE {creator} IN SCHEMA s GRANT ALL ON TABLES TO PUBLIC")
+    plan = run_complete(db, {}, {}, check=True, **login)
+    assert plan.find_findings("leftover"), plan.summary
+    paste(db, plan)
+    assert db.query("TABLE pg_default_acl") == []
+
+
+def test_providers_group_does_not_hide_a_superuser_on_another_server(db: Database) -> None:
+    login = db.create_admin()
+    db.sql("CREATE ROLE rds_superuser IN ROLE postgres ROLE adm")
+    assert list_roles(run_complete(db, {}, {}, check=True, **login), "access_undeclared") == {"adm"}
+
+
+@pytest.mark.parametrize(
+    ("imitation", "ordinary"), [(RDS, ["_supabase"]), (Imitation("vendor", "vendor_admin"), ["_supabase", "rdsadmin"])]
+)
+def test_database_is_a_providers_only_on_its_service(
+    service: Service, imitation: Imitation, ordinary: list[str]
+) -> None:
+    db = service(imitation)
+    for name in ("_supabase", "rdsadmin"):
+        db.sql(f"CREATE DATABASE {name}")
+    (note,) = run_complete(db, {}, {}, login_user="master").find_findings("databases_undeclared")
+    assert note["objects"] == ordinary
+    export = db.run_export(databases=["*"], exclude_databases=["postgres", db.name], login_user="master")
+    assert sorted(export.databases) == ordinary

@@ -52,7 +52,7 @@ def test_names_and_patterns_are_cumulative(tenants: Tenants) -> None:
 
 
 def test_patterns_skip_special_databases(db: Database) -> None:
-    for definition in ("rdsadmin", "model IS_TEMPLATE true", "closed ALLOW_CONNECTIONS false"):
+    for definition in ("model IS_TEMPLATE true", "closed ALLOW_CONNECTIONS false"):
         db.sql(f"CREATE DATABASE {definition} {db.cluster.template}")
     result = db.reconcile({**READER, "complete": True}, databases={"*": {}, "typo_*": {}}, check=True)
     db.sql("ALTER DATABASE model IS_TEMPLATE false")
@@ -642,8 +642,7 @@ def test_every_login_and_database_is_accounted_for(tenants: Tenants, key: str) -
     logins = ("outside", "leaver", "v-lease", "v-named", "rdsadmin", "grantee", "pgbouncer")
     tenants.execute("t_a", "; ".join(f'CREATE ROLE "{name}" LOGIN' for name in logins))
     db.sql("CREATE ROLE no_login; CREATE ROLE zero LOGIN SUPERUSER")
-    for definition in ("rdsadmin", "closed ALLOW_CONNECTIONS false"):
-        db.sql(f"CREATE DATABASE {definition} {db.cluster.template}")
+    db.sql(f"CREATE DATABASE closed ALLOW_CONNECTIONS false {db.cluster.template}")
     # Another task synchronizes the directory.
     directory = {
         "roles": [{"name": "staff"}],

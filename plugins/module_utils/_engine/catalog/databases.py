@@ -8,7 +8,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Mapping
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import NamedTuple
 
 from ..common.driver import Connection
@@ -16,13 +16,11 @@ from ..common.escaping import escape_invisible
 from ..common.failure import Failure, as_failure
 from ..common.findings import Finding, join_names
 from ..common.patterns import is_pattern, matches, matches_any
-from ..common.services import PROVIDER_DATABASES
+from ..common.privileges import BOOTSTRAP_OID
+from ..common.services import find_service
 from ..db.queries import fetch
 from ..model.parts import CLUSTER
 from ..model.snapshot import Identity
-
-#: The databases that initdb and managed services create for their own use.
-_RESERVED = PROVIDER_DATABASES | {"template0", "template1"}
 
 #: The condition for a row of ``pg_database`` whose DROP DATABASE was interrupted (DATCONNLIMIT_INVALID_DB in
 #: pg_database.h). Nobody can ever connect to it again, but ``pg_shdepend`` still lists its contents.
@@ -32,6 +30,8 @@ _DATABASES = f"""
 SELECT datname, oid::int8, pg_encoding_to_char(encoding), datistemplate, datallowconn, {IS_INVALID}
 FROM pg_database
 """
+
+_SUPERUSERS = f"SELECT rolname FROM pg_roles WHERE rolsuper OR oid = {BOOTSTRAP_OID} ORDER BY oid <> {BOOTSTRAP_OID}"
 
 _CONNECTABLE = f"""
 SELECT datname FROM pg_database
@@ -46,13 +46,14 @@ WHERE rolname = %s AND datname = %s AND datallowconn AND NOT {IS_INVALID} AND (r
 
 
 class ListedDatabase(NamedTuple):
-    """A row of ``pg_database``."""
+    """A row of ``pg_database``. It is reserved if initdb or the cluster's service has created it for its own use."""
 
     name: str
     oid: int
     encoding: str
     is_template: bool
     accepts_connections: bool
+    is_reserved: bool
 
     @property
     def ordinary(self) -> bool:
@@ -62,18 +63,28 @@ class ListedDatabase(NamedTuple):
 
 def list_databases(connection: Connection, named: Collection[str] = ()) -> dict[str, ListedDatabase]:
     """Return the cluster's databases by name. An invalid one is omitted unless it is among ``named``."""
-    (rows,) = fetch(connection, [(_DATABASES, ())])
+    rows, superusers = fetch(connection, [(_DATABASES, ()), (_SUPERUSERS, ())])
+    reserved = _list_reserved(superusers)
     databases = {}
     for name, oid, encoding, is_template, allows_connections, is_invalid in rows:
         if name in named or not is_invalid:
-            databases[name] = ListedDatabase(name, oid, encoding, is_template, allows_connections and not is_invalid)
+            accepts_connections = allows_connections and not is_invalid
+            databases[name] = ListedDatabase(name, oid, encoding, is_template, accepts_connections, name in reserved)
     return databases
+
+
+def _list_reserved(superusers: Iterable[Sequence[str]]) -> set[str]:
+    """Return the names of the reserved databases, given the rows of ``_SUPERUSERS``."""
+    names = [name for (name,) in superusers]
+    service = find_service(names[0], names)
+    return {"template0", "template1", *(service.databases if service else ())}
 
 
 def list_connectable(connection: Connection) -> list[str]:
     """Return the sorted names of the databases that accept the login, with templates but without those of a service."""
-    (rows,) = fetch(connection, [(_CONNECTABLE, ())])
-    return sorted(name for (name,) in rows if name == "template1" or name not in _RESERVED)
+    rows, superusers = fetch(connection, [(_CONNECTABLE, ()), (_SUPERUSERS, ())])
+    skipped = _list_reserved(superusers) - {"template1"}
+    return sorted(name for (name,) in rows if name not in skipped)
 
 
 def can_connect(connection: Connection, login: str, database: str) -> bool:
@@ -89,7 +100,7 @@ def select_databases(
     skipped: set[str] = set()
     warnings = []
     for pattern in filter(is_pattern, keys):
-        matched = {name for name in databases if matches(name, pattern)} - _RESERVED
+        matched = {name for name, each in databases.items() if matches(name, pattern) and not each.is_reserved}
         selected.update(name for name in matched if databases[name].ordinary)
         skipped.update(name for name in matched if not databases[name].ordinary)
         if not matched and not matches_any(pattern, excluded):
@@ -104,9 +115,12 @@ def select_databases(
     return sorted(name for name in selected if not matches_any(name, excluded)), warnings
 
 
-def list_undeclared(databases: Iterable[str], selected: Iterable[str], excluded: Collection[str]) -> list[str]:
+def list_undeclared(
+    databases: Mapping[str, ListedDatabase], selected: Iterable[str], excluded: Collection[str]
+) -> list[str]:
     """Return the sorted names of the databases that are not selected, excluded, or reserved for the server's use."""
-    return sorted(name for name in set(databases).difference(selected, _RESERVED) if not matches_any(name, excluded))
+    others = set(databases).difference(selected)
+    return sorted(name for name in others if not (databases[name].is_reserved or matches_any(name, excluded)))
 
 
 def check_names(databases: Collection[ListedDatabase], shared_names: Iterable[str]) -> None:

@@ -134,7 +134,7 @@ _SERVICES = (
             "_dodb", "_dodb_repl", "_dodb_rewind", "_doadmin_auditing", "_doadmin_managed", "_doadmin_monitor",
             *_AIVEN_ROLES,
         ),
-        databases=("_dodb",),
+        databases=("_aiven", "_dodb"),
     ),
     Service(
         name="Aiven",
@@ -148,10 +148,9 @@ _SERVICES = (
 
 ADMIN_GROUPS = frozenset(service.admin_group for service in _SERVICES)
 MARKER_GROUPS = frozenset(name for service in _SERVICES for name in service.marker_groups)
-PROVIDER_DATABASES = frozenset(name for service in _SERVICES for name in service.databases)
 
 #: The providers' roles whose access is that of the customer's people and applications.
-CUSTOMER_GROUPS = API_ROLES | MARKER_GROUPS
+CUSTOMER_GROUPS = API_ROLES | MARKER_GROUPS | {"rds_extension", "rds_password", "rds_replication"}
 
 _PROVIDER_ROLES = ADMIN_GROUPS.union(MARKER_GROUPS, *(service.roles for service in _SERVICES))
 

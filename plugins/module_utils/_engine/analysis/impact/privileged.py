@@ -14,7 +14,7 @@ from typing import NamedTuple
 
 from ...common.grouping import group_by
 from ...common.privileges import PUBLIC_OID, SHARED_KINDS, is_predefined
-from ...common.services import CUSTOMER_GROUPS
+from ...common.services import API_ROLES, MARKER_GROUPS
 from ...model.acl_lookup import list_shared_groups
 from ...model.memberships import DATABASE_OWNER, Memberships
 from ...model.policy import TemporaryAccessPolicy
@@ -43,7 +43,8 @@ _ADMINISTRATIVE = "use administrative privileges"
 
 #: Any other predefined role or role of a cloud service is privileged.
 _ROUTINE_GROUPS = {
-    *CUSTOMER_GROUPS,
+    *API_ROLES,
+    *MARKER_GROUPS,
     "pg_database_owner",
     "pg_monitor",
     "pg_read_all_settings",

@@ -76,7 +76,7 @@ def _elevates_admin(change: RemoveMember, snapshot: Snapshot, memberships: Membe
     # The login needs its session_role, whose own memberships count instead.
     if change.group.oid in snapshot.running_as:
         return False
-    if snapshot.is_provider(change.member.name) or snapshot.is_provider(change.group.name):
+    if snapshot.service and (snapshot.is_provider(change.member.name) or snapshot.is_provider(change.group.name)):
         return False
     groups = [snapshot.roles[oid] for oid in memberships.find_groups(change.group.oid)]
     return any(group.superuser or group.name in SERVER_ACCESS_ROLES for group in groups)

@@ -19,6 +19,7 @@ from typing import NamedTuple
 from ....common.findings import Finding
 from ....model.changes import Change, GrantDefault, RevokeDefault, SkippedChange
 from ....model.snapshot import RoleRef, Snapshot
+from ...diff.scope import owns_for_provider
 from . import hints
 from .authority import Authority
 
@@ -57,7 +58,7 @@ def authorize_defaults(
             authorized.append(change)
         elif authority.can_become(change.owner.oid):
             authorized.append(replace(change, run_as=change.owner))
-        elif isinstance(change, RevokeDefault) and change.optional and state.is_provider(change.owner.name):
+        elif isinstance(change, RevokeDefault) and change.optional and owns_for_provider(change.owner.name, state):
             skipped.append(SkippedChange(change, "provider"))
         elif change.optional and keep_optional:
             authorized.append(change)

@@ -1692,9 +1692,14 @@ planner/advice/stages.py:
     tests: tests/server/checks/test_suggested_order.py::test_application_is_never_cut_off
   - fault: A retirement revokes a membership before it has reassigned the objects in all databases
     in: Ordering.divide
-    replace: "not precede_reassignment"
+    replace: "_can_reassign_first(changes)"
     with: "False"
     tests: tests/server/checks/test_suggested_order.py::test_membership_from_a_retired_grantor_outlasts_all_reassignments
+  - fault: A suggested revocation follows the reassignment, and so strips the new owner
+    in: Ordering.divide
+    replace: "_can_reassign_first(changes)"
+    with: "True"
+    tests: tests/server/checks/test_suggested_order.py::test_revoke_from_the_new_owner_precedes_the_reassignment
   - fault: Disabling a login waits for the apply
     in: Ordering.divide
     replace: "_disables_login(change)"

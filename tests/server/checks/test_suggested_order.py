@@ -215,12 +215,23 @@ def test_membership_from_a_retired_grantor_outlasts_all_reassignments(
     other.execute("CREATE SCHEMA s CREATE TABLE t () CREATE TABLE hotfix (); GRANT USAGE ON SCHEMA s TO web")
     for execute in (db.sql, other.execute):
         execute("ALTER TABLE s.t OWNER TO legacy; GRANT SELECT ON s.t TO team; GRANT SELECT ON s.hotfix TO legacy")
+    db.sql("GRANT SET ON PARAMETER work_mem TO team")
+    parameter = {"type": "parameter", "name": "work_mem"}
     manifest = {
         "roles": [TEAM, {"name": "o"}, {**WEB, "member_of": "o"}],
+        "grants": [{"role": "team", "privileges": "SET", "object": parameter, "state": "absent"}],
         "retirements": [{"role": "legacy", "reassign_owned_to": "o"}],
     }
     options = {**admin, "databases": {db.name: {}, "other": {}}, "login_db": "postgres" if is_separate else db.name}
     assert follow(db, [{"manifest": manifest, **options}], ["web"])
+
+
+def test_revoke_from_the_new_owner_precedes_the_reassignment(db: Database, admin: dict[str, Any]) -> None:
+    db.sql("ALTER TABLE s.t OWNER TO legacy; GRANT SELECT ON s.t TO team; GRANT SELECT ON s.hotfix TO legacy")
+    db.sql("REVOKE legacy FROM adm; ALTER ROLE legacy REPLICATION")
+    manifest = {"grants": [grant("team", "SELECT", "s", "t", state="absent")], **RETIREMENT}
+    assert follow(db, [{"manifest": manifest, **admin}], ["web"])
+    assert db.value("SELECT has_table_privilege('team', 's.t', 'SELECT')")
 
 
 @pytest.mark.versions(min=16)

@@ -132,8 +132,7 @@ class Ordering:
             *(each for each in select(changes, model.RemoveMember) if not each.replaced),
         ]
         elsewhere = Stage.REMOVALS if any(change.database for change in removals) else Stage.TRANSFERS
-        # A revoke was planned for the old owner, and a transient membership lasts for only one transaction.
-        precede_reassignment = [*select(changes, model.Revoke), *select(changes, model.TransientMembership)]
+        reassigns_first = _can_reassign_first(changes)
         stages: dict[Stage, list[Change]] = defaultdict(list)
         for change in _split_attributes(changes):
             if isinstance(change, model.TransientUsage):
@@ -142,7 +141,7 @@ class Ordering:
                 stages[Stage.ADDITIONS].append(change)
             elif combined:
                 stages[Stage.COMBINED].append(change)
-            elif isinstance(change, model.ReassignOwned) and change.owns_objects and not precede_reassignment:
+            elif isinstance(change, model.ReassignOwned) and change.owns_objects and reassigns_first:
                 stages[Stage.TRANSFERS].append(change)
             else:
                 stages[self._choose_stage(change, elsewhere)].append(change)
@@ -173,6 +172,15 @@ class Ordering:
         if isinstance(change, (model.AddMember, model.RemoveMember)):
             return gives_access(change) or change.group in self.unmanageable
         return gives_access(change) if isinstance(change, model.Grant) else isinstance(change, _HARMLESS)
+
+
+def _can_reassign_first(changes: Sequence[Change]) -> bool:
+    """Return whether REASSIGN OWNED can be committed ahead of the removals, including the rest of its retirement."""
+    if select(changes, model.TransientMembership):
+        return False  # It lasts for only one transaction.
+    # A revoke that involves a retired role is planned for the state in which that role still owns its objects.
+    retired = {change.role for change in select(changes, model.ReassignOwned)}
+    return all(retired.isdisjoint((each.target.owner, each.grantor)) for each in select(changes, model.Revoke))
 
 
 def _split_attributes(changes: Iterable[Change]) -> Iterator[Change]:

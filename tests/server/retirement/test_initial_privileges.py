@@ -11,7 +11,7 @@ from typing import Any
 
 import pytest
 
-from tests.support.harness import Cluster, Database, Result, Runner, paste, start_another_server
+from tests.support.harness import Cluster, Database, Result, Runner, list_suggested, paste, start_another_server
 from tests.support.paths import CHECKOUT
 from tests.support.upgrades import select_findings, upgraded
 
@@ -29,6 +29,12 @@ def read_acls(db: Database) -> list[set[str]]:
     """Return the ACLs of the extensions' views without MAINTAIN, which their owner gains in an upgrade."""
     views = ("pg_stat_statements", "pg_buffercache")
     return [{entry.replace("m/", "/") for entry in db.acl(view) or ()} for view in views]
+
+
+def read_cleanup() -> str:
+    guide = (CHECKOUT / "docs/how-to/upgrade-postgresql.md").read_text(encoding="utf-8")
+    (cleanup,) = re.findall(r"^BEGIN;.*?^COMMIT;", guide, re.M | re.S)
+    return str(cleanup)
 
 
 def list_reported(db: Database, manifest: dict[str, Any], **options: Any) -> list[tuple[str, list[str], list[str]]]:
@@ -54,8 +60,8 @@ def test_the_remedy_lets_pg_upgrade_succeed(server: Cluster, runner: Runner) -> 
             other.execute("SET ROLE dba; CREATE EXTENSION pg_buffercache")
             # The owner of a database must not get to run code as the superuser who follows the hint.
             other.execute(
-                "RESET ROLE; CREATE FUNCTION public.unnest(aclitem[]) RETURNS SETOF aclitem LANGUAGE plpgsql "
-                "AS 'BEGIN RAISE division_by_zero; END'"
+                "RESET ROLE; CREATE FUNCTION public.makeaclitem(oid, oid, text, bool) RETURNS aclitem LANGUAGE plpgsql "
+                "AS 'BEGIN RAISE division_by_zero; END'; ALTER DATABASE other SET search_path = public, pg_catalog"
             )
         with db.connect(dbname="template1") as template:
             template.execute(f"{INSTALL}; {REVOKE}")
@@ -79,14 +85,36 @@ def test_the_remedy_lets_pg_upgrade_succeed(server: Cluster, runner: Runner) -> 
 
 
 @pytest.mark.versions(max=16)
+@pytest.mark.parametrize("source", ["suggested", "guide"])
+def test_the_repair_keeps_what_an_extension_granted_to_others(server: Cluster, runner: Runner, source: str) -> None:
+    with start_another_server(server.version) as old:
+        db = Database(old, runner)
+        db.sql("CREATE ROLE keeper; CREATE ROLE bi SUPERUSER; SET ROLE bi")
+        db.sql("CREATE EXTENSION pg_stat_statements; CREATE EXTENSION pg_buffercache; RESET ROLE")
+        result = db.reconcile(RETIRE, approve=True)
+        if source == "guide":
+            db.sql(read_cleanup())
+        else:
+            paste(db, result)
+
+        def list_drift() -> list[str]:
+            manifest = {"complete": True, "roles": [{"name": "keeper"}]}
+            plan = db.reconcile(manifest, check=True, databases={db.name: {"grants": []}})
+            return [*plan.sql, *list_suggested(plan)]
+
+        acls = read_acls(db)
+        assert "=r/keeper" in acls[0] and list_drift() == []
+        with upgraded(db):
+            assert read_acls(db) == acls and list_drift() == []
+
+
+@pytest.mark.versions(max=16)
 def test_the_guide_removes_roles_that_were_dropped_earlier(server: Cluster, runner: Runner) -> None:
-    guide = (CHECKOUT / "docs/how-to/upgrade-postgresql.md").read_text(encoding="utf-8")
-    (cleanup,) = re.findall(r"^BEGIN;.*?^COMMIT;", guide, re.M | re.S)
     with start_another_server(server.version) as old:
         db = Database(old, runner)
         db.sql("CREATE ROLE bi; CREATE ROLE keeper; CREATE ROLE dba SUPERUSER", INSTALL)
         db.sql("SET ROLE dba; CREATE EXTENSION pg_buffercache; RESET ROLE; REASSIGN OWNED BY dba TO postgres")
-        db.sql("DROP OWNED BY bi; DROP ROLE bi, dba", cleanup)
+        db.sql("DROP OWNED BY bi; DROP ROLE bi, dba", read_cleanup())
         acls = read_acls(db)
         with upgraded(db):
             assert read_acls(db) == acls

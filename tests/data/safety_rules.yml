@@ -236,6 +236,25 @@ guards:
         sql: CREATE TABLE s.k (a int PRIMARY KEY REFERENCES s.k); ALTER TABLE s.k OWNER TO app; GRANT CREATE ON SCHEMA s TO team
         manifest: {schemas: [], grants: [{role: team, privileges: CREATE, object: *s, state: absent}]}
 
+  new owner cannot check a foreign key:
+    sql: CREATE TABLE s.k (a int PRIMARY KEY, b int REFERENCES s.k); ALTER TABLE s.k OWNER TO old
+    manifest: {retirements: [{role: old, reassign_owned_to: app}]}
+    names: [app]
+    says: foreign key
+    routes:
+      own grant: {sql: GRANT USAGE ON SCHEMA s TO old}
+      parent group: {sql: "GRANT readers TO team; GRANT team TO old"}
+      retired superuser: {sql: ALTER ROLE old SUPERUSER, admins: [superuser]}
+      granted only after the cluster part:
+        sql: GRANT USAGE ON SCHEMA s TO old
+        manifest: &usage_for_app {grants: [{role: app, privileges: USAGE, object: *s}]}
+        tasks: [databases]
+    near_misses:
+      USAGE through a group: {sql: "GRANT readers TO old, app"}
+      granted in the same transaction: {sql: GRANT USAGE ON SCHEMA s TO old, manifest: *usage_for_app, tasks: [login_db]}
+      the schema is reassigned too: {sql: "CREATE SCHEMA own AUTHORIZATION old; ALTER TABLE s.k SET SCHEMA own"}
+      the check already fails: {}
+
   connected directory user loses access:
     applied:
       memberships: [&staff {role: team, members: [cy, di], manage_logins: true}, {role: readers, members: [cy, di]}]

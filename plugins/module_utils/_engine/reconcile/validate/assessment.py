@@ -34,7 +34,7 @@ from ...common.driver import Connection
 from ...common.findings import PREREQUISITES, Finding
 from ...common.grouping import select
 from ...db.database import Database
-from ...model.changes import AddMember, DropRole, Plan, RemoveMember
+from ...model.changes import AddMember, DropRole, Plan, ReassignOwned, RemoveMember
 from ...model.desired_state import DesiredState
 from ...model.options import Options
 from ...model.parts import Part
@@ -197,7 +197,8 @@ def _assess_state_between_parts(
 
     first.changes = select_reverted(first.changes, second.changes)
     losses = _assess_losses(connection, first, inspection.preceding, desired, goal)
-    guards = list(losses.guards)
+    reported = set(assessment.guards)
+    guards = [guard for guard in losses.guards if guard not in reported]
     logins = first.after.roles.logins
     gains = [change._replace(roles=change.roles & logins) for change in first.changes if not change.lost]
     for line in merge_facts(list_effective_facts([gain for gain in gains if gain.roles], first.after.roles, 0)):
@@ -236,7 +237,7 @@ def _assess_losses(
         authentication = compare_authentication(connection, access.before.state, access.after.state)
         problems += check_admin_authentication(authentication, access.after.state)
 
-    if any(change.lost for change in access.changes):
+    if any(change.lost for change in access.changes) or select(plan.changes, ReassignOwned):
         usage = read_role_usage(connection, index_new_owners(plan.changes))
         guard = AccessLossGuard(access, plan, desired, *usage)
     else:

@@ -24,7 +24,7 @@ _LONGEST_LINE = 1_000
 #: The codes of the findings that fail both checks, each with its reason.
 _FAILING_CODES = {
     "apply_would_fail": "an apply would fail",
-    "database_unplanned": "a database could not be planned",
+    "database_unplanned": "a database is left out",
     "database_missing": "a database does not exist",
     "assertion_failed": "an assertion does not hold",
 }
@@ -44,7 +44,7 @@ _DRIFT_CODES = {
 #: The ways to resolve the findings that fail a check.
 _RESOLUTIONS = {
     "apply_would_fail": 'Follow the hint after "an apply would fail here".',
-    "database_unplanned": 'Fix the errors after "could not be planned".',
+    "database_unplanned": "Resolve the errors at the top of the plan, as their hints say.",
     "database_missing": "Create the database, declare its database_owner, or delete its manifest.",
     "assertion_failed": "Remove the access that violates the assertion, or exempt it with allow or object.except.",
     "roles_undeclared": "Copy each undeclared role's entries from an export, retire it, or add it to ignore_roles.",

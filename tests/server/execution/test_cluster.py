@@ -98,6 +98,30 @@ def test_database_that_cannot_be_planned_stops_only_at_a_guard(db: Database, fau
     assert tenants.run(READER).error_code == "unsafe_plan"
 
 
+def test_database_that_lacks_only_privileges_is_shown_but_not_applied(db: Database) -> None:
+    db.sql("CREATE ROLE dana LOGIN; CREATE ROLE eve; CREATE TABLE rates (); GRANT SELECT ON rates TO dana, eve")
+    rates = {"type": "table", "schema": "public", "name": "rates"}
+    grants = [
+        {"role": "dana", "privileges": "SELECT", "object": rates, "state": "absent"},
+        {"role": "PUBLIC", "privileges": "UPDATE", "object": rates},
+    ]
+    databases = {db.name: {"schemas": [{"name": "public"}], "grants": grants}, "postgres": {}}
+    options = {**db.create_admin("dana"), "manifest": {"roles": [{"name": "fresh"}]}, "databases": databases}
+    plan = db.reconcile(check=True, **options)
+    summary = "\n".join(plan.summary)
+    assert "- SELECT on public.rates" in summary.partition(f"Database {db.name} (NOT APPLIED):")[2]
+    assert any("UPDATE" in line for line in plan.needs_attention)
+    assert all("NOT APPLIED" in line for line in plan.needs_attention)
+    assert "Suggested SQL" in plan.summary[-3] and plan.plan_digest in plan.summary[-1]
+    output = "\n".join([summary, *plan.warnings, describe_failed_check(plan)])
+    assert output.count("cannot grant UPDATE") == 1 and "be planned" not in output
+    assert [each["roles"] for each in plan.find_findings("leftover")] == [["eve"]]
+
+    acl = db.acl("rates")
+    applied = db.reconcile(approve=plan.plan_digest, **options)
+    assert applied.sql == plan.sql == ['CREATE ROLE "fresh"'] and db.acl("rates") == acl
+
+
 def test_missing_privileges_fail_the_apply_of_a_login_that_cannot_manage_roles(db: Database) -> None:
     tenants = Tenants(db, db.create_admin())
     db.sql("CREATE ROLE readers; ALTER ROLE adm NOCREATEROLE")

@@ -30,6 +30,9 @@ from ..planner.diff.scope import COMPLETE
 #: The error names this many leftovers. Each has a warning too.
 _MAX_IN_ERROR = 3
 
+#: Follows the name of the admin login in a plan with leftovers.
+FAILS_AFTER_COMMIT = "cannot remove leftovers, so an apply commits the rest and then fails. See the warnings"
+
 
 def warn_about_leftovers(plan: Plan, policy: Policy, steps: tuple[Step, ...]) -> list[Finding]:
     """Return a warning for each leftover, with its reason. ``steps`` remove the leftovers, unless there are none."""
@@ -78,9 +81,8 @@ def list_leftover_lines(plan: Plan, snapshot: Snapshot) -> list[EventLine]:
         text = _suggest_ignoring(schemas)
         lines.append(_make_line("leftover:", Tenses(text, text), ()))
 
-    planned = "cannot remove leftovers, so an apply commits the rest and then fails. See the warnings"
     admin = quote_role(snapshot.ref(snapshot.server.current_user).name)
-    return [*lines, _make_line(admin, Tenses(planned, "could not remove leftovers, so the task fails"), ())]
+    return [*lines, _make_line(admin, Tenses(FAILS_AFTER_COMMIT, "could not remove leftovers, so the task fails"), ())]
 
 
 def _list_unlisted_schemas(plan: Plan) -> list[str]:

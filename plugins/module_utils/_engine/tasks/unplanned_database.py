@@ -4,12 +4,13 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Describe a database that could not be planned, so that a task can go on with the others."""
+"""Describe a database that cannot be planned or applied, so that a task can go on with the others."""
 
 from __future__ import annotations
 
 from dataclasses import dataclass, replace
 
+from ..common.display_names import quote_name
 from ..common.failure import Failure
 from ..common.findings import INSUFFICIENT_PRIVILEGE, Finding, collect_steps
 from ..common.problem_summary import summarize_problems
@@ -66,25 +67,56 @@ class UnplannedDatabase:
         return cls(name, errors, failure if is_denied else None)
 
     @property
+    def lines(self) -> list[str]:
+        """The heading and the errors with which the summary begins."""
+        name = quote_name(self.name)
+        if self.denial:
+            heading = f"The admin login lacks privileges for database {name}:"
+        else:
+            heading = f"Database {name} could not be planned:"
+        return [heading, *summarize_problems(self.errors, is_warning=True)]
+
+    @property
     def guard(self) -> Finding:
         """The finding that stops an apply."""
-        message = (
-            f'database "{self.name}" could not be planned, so its manifest is not applied, and the effect of'
-            ' retirements and role changes there is missing from its guards, its assertions and "Needs attention"'
-        )
-        hint = "Fix its errors, or approve the plan as check mode shows."
+        if self.denial:
+            # Check mode shows the effect of both parts there, and nothing assesses the cluster part without the other.
+            message = (
+                f'the manifest of database "{self.name}" is not applied, even with an approval. Retirements and role'
+                ' changes still take effect there, although "Needs attention" may omit that or mark it NOT APPLIED'
+            )
+            hint = "Resolve the missing privileges first. To apply only the rest, approve the plan as check mode shows."
+        else:
+            message = (
+                f'database "{self.name}" could not be planned, so its manifest is not applied, and the effect of'
+                ' retirements and role changes there is missing from its guards, its assertions and "Needs attention"'
+            )
+            hint = "Fix its errors, or approve the plan as check mode shows."
         return Finding(object=self.name, message=message, hint=hint, code="unsafe_plan", objects=(self.name,))
 
     @property
-    def warning(self) -> Finding:
-        """The finding that fails the pull request check and the drift check."""
+    def problem(self) -> Finding:
+        """The finding with all errors, for a task that fails without a summary."""
         steps = collect_steps(self.errors)
         errors = " ".join(
             summarize_problems(
                 [replace(each, hint=None) if each.remedy.steps else each for each in self.errors], is_warning=True
             )
         )
-        message = f'database "{self.name}" could not be planned: {errors}'
+        state = "is left out" if self.denial else "could not be planned"
+        message = f'database "{self.name}" {state}: {errors}'
         return Finding.warning(
             "database_unplanned", message, objects=[self.name], hint=Remedy(steps=steps) if steps else None
         )
+
+    @property
+    def warning(self) -> Finding:
+        """The finding that fails the pull request check and the drift check.
+
+        It does not repeat missing privileges that the suggested SQL resolves.
+        """
+        if self.denial and all(each.remedy.steps for each in self.errors):
+            return replace(
+                self.problem, message=f'database "{self.name}" is left out: the admin login lacks privileges'
+            )
+        return self.problem

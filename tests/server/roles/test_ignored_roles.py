@@ -165,3 +165,10 @@ def test_drift_hint_offers_ignore_roles_only_where_it_works(db: Database) -> Non
 
     assert list_notes() == {"pg_monitor": False, "pg_read_all_data": True}
     assert list_notes("tool") == {"pg_monitor": False}
+
+
+def test_absent_default_privilege_leaves_an_ignored_role_protected(db: Database) -> None:
+    db.sql("CREATE ROLE sync LOGIN; CREATE SCHEMA s CREATE TABLE t (); GRANT SELECT ON s.t TO sync")
+    absent = {"role": "sync", "privileges": "DELETE", "on_type": "table", "state": "absent"}
+    defaults = [{"owner": "postgres", "schema": "s", "grant": [absent]}]
+    db.changes_nothing({"ignore_roles": "sync", "schemas": [{"name": "s"}], "default_privileges": defaults})

@@ -156,3 +156,13 @@ def test_ignoring_all_other_roles_does_not_disable_it(db: Database) -> None:
     db.sql("CREATE ROLE alice LOGIN IN ROLE pg_monitor, pg_write_all_data, old_team, vault_team")
     db.converge("{roles: [{name: alice, login: true, member_of: pg_monitor}], ignore_roles: ['*', 'vault_*']}")
     assert {edge[:2] for edge in db.edges()} == {("pg_monitor", "alice"), ("vault_team", "alice"), ("old_team", "bob")}
+
+
+@pytest.mark.versions(min=16)
+def test_members_of_different_grantors_all_leave(db: Database) -> None:
+    db.sql(
+        "CREATE ROLE a; CREATE ROLE b; CREATE ROLE x; CREATE ROLE y; CREATE ROLE g ADMIN x, y",
+        "GRANT g TO a GRANTED BY x; GRANT g TO b GRANTED BY y",
+    )
+    db.converge({"roles": [{"name": name, "member_of": []} for name in "ab"]})
+    assert db.members("g") == {"x", "y"}

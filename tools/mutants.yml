@@ -470,6 +470,11 @@ analysis/guards/access_loss.py:
     tests: tests/unit/plugins/module_utils/_engine/planner/checks/test_guards.py::test_a_declared_login_is_guarded_while_it_is_connected
 
 planner/checks/new_owners.py:
+  - fault: A retirement reassigns objects before their new owner is demoted
+    in: OwnerComparer.annotate
+    replace: 'if not relation.escalation:'
+    with: 'if True:'
+    tests: tests/server/checks/test_script_safety.py::test_new_owner_is_demoted_first
   - fault: A retired role's objects go to a superuser
     in: check_new_owners
     replace: change.owns_objects and change.relation.escalation
@@ -1072,6 +1077,11 @@ planner/advice/runners.py:
     tests: tests/server/checks/test_hint_runners.py::test_admin_login_grants_itself_a_role_that_it_created
 
 output/scripts.py:
+  - fault: A database's plan script transfers objects before their new owner is demoted
+    in: make_plan_script
+    replace: 'current or context.snapshot'
+    with: 'context.snapshot'
+    tests: tests/server/checks/test_script_safety.py::test_plan_script_waits_for_the_demotion
   - fault: The plan file contains a secret from the catalog
     in: _compose_undo_blocks
     replace: if leaks(statement.text)
@@ -1685,6 +1695,11 @@ planner/advice/advisor.py:
     tests: tests/server/checks/test_suggested_sql.py::test_sql_adds_no_undeclared_privilege_to_a_listed_schema
 
 planner/advice/stages.py:
+  - fault: A suggested script transfers objects before their new owner is demoted
+    in: describe_hazards
+    replace: 'list_premature_transfers(changes, current)'
+    with: '()'
+    tests: tests/server/checks/test_script_safety.py::test_new_owner_is_demoted_first
   - fault: A suggested revocation on a table undoes the new grants on its columns
     in: Ordering.divide
     replace: "stages[Stage.REMOVALS].append(change)"
@@ -1707,15 +1722,20 @@ planner/advice/stages.py:
     tests: tests/server/checks/test_suggested_order.py::test_login_is_disabled_while_removals_wait
 
 output/suggested_sql.py:
+  - fault: A script drops a table that is newer than its transaction
+    in: _compose_begin
+    replace: ', ISOLATION LEVEL READ COMMITTED'
+    with: ''
+    tests: tests/server/checks/test_script_safety.py::test_block_sees_a_table_that_is_newer_than_its_transaction
   - fault: The SQL removes access before its replacement exists
     in: _cut
-    replace: "outstanding and step.stage.takes_access"
+    replace: "(outstanding.changes or outstanding.instructions) and step.stage.takes_access"
     with: "False"
     tests: tests/server/checks/test_suggested_order.py::test_application_is_never_cut_off
   - fault: A paste commits the removals after the additions have failed
     in: _format_steps
-    replace: "*psql.COMMIT"
-    with: '"COMMIT;"'
+    replace: "(*body, *psql.COMMIT"
+    with: '(*body, "COMMIT;"'
     tests: tests/server/output/test_terminal.py::test_nothing_follows_a_failed_transaction
 
 planner/advice/delegation.py:
@@ -1774,3 +1794,37 @@ analysis/impact/routine_objects.py:
     replace: remaining &= ~default.roles
     with: pass
     tests: tests/server/checks/test_routine_objects.py::test_approval_survives_routine_objects
+
+planner/sql/scripts.py:
+  - fault: A script for drop_owned fails instead of asking a person
+    in: list_destructive
+    replace: 'drop.destroyed_count and'
+    with: 'False and'
+    tests: tests/server/checks/test_script_safety.py::test_drop_owned_is_left_to_a_person
+  - fault: A role's name ends the block in a script
+    in: adapt_to_script
+    replace: 'while tag in body:'
+    with: 'while False:'
+    tests: tests/server/checks/test_script_safety.py::test_name_stays_in_the_block
+  - fault: A stale script reassigns the objects of a role that owned nothing
+    in: adapt_to_script
+    replace: 'if needed != reassignments:'
+    with: 'if False:'
+    tests: tests/server/checks/test_script_safety.py::test_stale_script_leaves_a_new_table_alone
+  - fault: A client that splits a script's block runs DROP OWNED without its check
+    in: _UNLESS_OWNER
+    replace: 'ELSE {}; END IF;'
+    with: 'END IF; {};'
+    tests: tests/server/checks/test_script_safety.py::test_no_fragment_drops_a_table
+  - fault: A fragment of a script drops a retired role's tables
+    in: adapt_to_script
+    replace: 'statement._replace(text=f"DO {tag}{body}{tag}")'
+    with: 'statement'
+    tests: tests/server/checks/test_script_safety.py::test_no_fragment_drops_a_table
+
+output/psql.py:
+  - fault: An SQL editor commits a part of a script
+    in: _STOP_OTHER_CLIENTS
+    replace: 'START TRANSACTION'
+    with: 'SELECT'
+    tests: tests/server/checks/test_script_safety.py::test_editor_changes_nothing

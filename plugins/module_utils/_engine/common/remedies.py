@@ -113,6 +113,18 @@ class Step(NamedTuple):
     retires: bool = False
 
 
+class Outstanding(NamedTuple):
+    """What has to happen in one plan before any suggested step of the task may take access.
+
+    Attributes:
+        changes: Phrases for the changes that only an apply can make, such as a new membership.
+        instructions: Imperative sentences for whatever an apply would not resolve.
+    """
+
+    changes: tuple[str, ...] = ()
+    instructions: tuple[str, ...] = ()
+
+
 def sort_steps(steps: Iterable[Step]) -> tuple[Step, ...]:
     """Return the distinct steps, ordered by stage and otherwise as they come."""
     return tuple(sorted(dict.fromkeys(steps), key=lambda step: step.stage))

@@ -14,6 +14,7 @@ from dataclasses import dataclass, field, replace
 from ..analysis.impact.impact import Impact
 from ..analysis.impact.lines import Action, EventLine, PlanLine
 from ..common.findings import Finding
+from ..common.remedies import Outstanding
 from ..model.changes import Plan
 from ..model.desired_state import DesiredState, TemporaryMembership
 from ..model.parts import CLUSTER
@@ -72,7 +73,7 @@ class Outcome:
         records: The state store's records before the plan.
         temporary_access: The temporary memberships that remain after the plan.
         unrevoked: Why some access may remain although the plan is committed. This fails the task afterward.
-        outstanding: Descriptions of the access that the plan gives and its suggested SQL does not.
+        outstanding: What suggested removals wait for, such as access that the plan gives and the SQL does not.
         unterminated_roles: After the commit, the roles with a planned termination that affected no session.
         findings: The findings for the result, without the database's address.
         locks: The locks that ``statements`` take, by database. None stands for the connected database.
@@ -90,7 +91,7 @@ class Outcome:
     records: Records = field(default_factory=Records)
     temporary_access: tuple[TemporaryMembership, ...] = ()
     unrevoked: tuple[Finding, ...] = ()
-    outstanding: tuple[str, ...] = ()
+    outstanding: Outstanding = field(default=Outstanding())
     unterminated_roles: frozenset[str] = frozenset()
     findings: tuple[Finding, ...] = ()
     locks: Mapping[str | None, Locks] = field(default_factory=dict)

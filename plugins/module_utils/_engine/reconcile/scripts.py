@@ -39,7 +39,14 @@ def record_scripts(db: Database, proposal: Proposal, outcome: Outcome, options: 
     verdict = outcome.verdict
     context = _make_context(db, outcome, options)
     rejections = verdict.errors or verdict.stops
-    script = make_plan_script(context, outcome.statements, rejections, outcome.plan.state_changes, options.creations)
+    script = make_plan_script(
+        context,
+        outcome.statements,
+        rejections,
+        outcome.plan.state_changes,
+        options.creations,
+        current=proposal.inspection.current,
+    )
     db.journal.scripts.append(script)
 
     if options.mode.is_check_mode and _has_undo_script(outcome, options) and not verdict.errors:

@@ -12,6 +12,7 @@ from typing import Any
 import pytest
 
 from tests.support.harness import Database
+from tests.support.state_store import AdminLogin
 from tests.support.summaries import grant
 
 BASE = {"ignore_roles": "sync", "schemas": [{"name": "s"}], "roles": [{"name": "admins"}, {"name": "readers"}]}
@@ -172,3 +173,27 @@ def test_absent_default_privilege_leaves_an_ignored_role_protected(db: Database)
     absent = {"role": "sync", "privileges": "DELETE", "on_type": "table", "state": "absent"}
     defaults = [{"owner": "postgres", "schema": "s", "grant": [absent]}]
     db.changes_nothing({"ignore_roles": "sync", "schemas": [{"name": "s"}], "default_privileges": defaults})
+
+
+@pytest.mark.each_version
+@pytest.mark.parametrize("complete", [False, True])
+def test_ignored_login_keeps_temporary_access_while_it_is_eligible(
+    db: Database, admin_login: AdminLogin, complete: bool
+) -> None:
+    db.sql("CREATE ROLE oncall; CREATE ROLE sso_carol LOGIN IN ROLE oncall")
+    options = {**admin_login("oncall"), "databases": {db.name: {"grants": []}}}
+    if "login_user" in options:
+        db.sql("GRANT pg_signal_backend, pg_read_all_stats TO adm")
+    editor = {"name": "editor", "temporary_access": {"eligible": "oncall", "max_duration": "8h"}}
+    manifest = {"complete": complete, "ignore_roles": "sso_*", "roles": [{"name": "oncall"}, editor]}
+    assert db.reconcile(manifest, **options).changed
+    request = db.temporary_access(
+        manifest, group="editor", member="sso_carol", duration="1h", reason="outage", **options
+    )
+    assert request.changed, request
+    plan = db.reconcile(manifest, check=True, **options)
+    assert (plan.changed, plan.stopped_by_guard) == (False, False) and "sso_carol" in db.members("editor")
+
+    db.sql("REVOKE oncall FROM sso_carol")
+    db.reconcile(manifest, approve=True, **options)
+    assert "sso_carol" not in db.members("editor")

@@ -497,6 +497,11 @@ planner/checks/new_owners.py:
     tests: tests/server/checks/test_new_owners.py::test_inheriting_from_a_superuser_is_not_enough
 
 planner/diff/owners.py:
+  - fault: A stray table blocks an offboarding
+    in: check_defaults_follow
+    replace: 'transferred <='
+    with: 'transferred <'
+    tests: tests/server/privileges/test_lacking_privileges.py::test_stray_table_does_not_block_an_offboarding
   - fault: The new owner of a hypertable loses its own privileges on the chunks
     in: find_owner_changes
     replace: chunks=tuple(sort_objects(chunks))
@@ -1828,3 +1833,10 @@ output/psql.py:
     replace: 'START TRANSACTION'
     with: 'SELECT'
     tests: tests/server/checks/test_script_safety.py::test_editor_changes_nothing
+
+model/closed_objects.py:
+  - fault: A role silently lacks the tables of a superuser's migration
+    in: ClosedObjects.can_migrate
+    replace: 'self._state.roles[role].superuser or '
+    with: ''
+    tests: tests/server/privileges/test_lacking_privileges.py::test_migrations_of_superusers_and_members_are_named

@@ -16,7 +16,7 @@ from ..undeclared import note_undeclared_access
 from .children import warn_about_future_children, warn_about_row_security
 from .entries import warn_about_entries
 from .global_defaults import report_global_defaults
-from .permitted import note_permitted_privileges
+from .permitted import note_permitted_privileges, warn_about_lacking_privileges
 from .roles import collect_plan_warnings
 from .triggers import report_remaining_triggers
 
@@ -34,5 +34,6 @@ def add_warnings(decision: Decision, scope: Scope) -> Decision:
     findings += plan.findings
     findings += warn_about_entries(decision.desired, differences.comparison.compared, after)
     findings += note_permitted_privileges(decision.desired, after, scope, differences.comparison.declarations)
+    findings += warn_about_lacking_privileges(decision.desired, after, scope, differences.comparison.declarations)
     findings += report_remaining_triggers(before, after, scope.schemas)
     return replace(decision, plan=replace(plan, findings=tuple(findings)))

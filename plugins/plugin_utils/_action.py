@@ -233,9 +233,11 @@ class CollectionAction(ActionBase):  # type: ignore[misc]
             return "this Python has no psycopg"
         return None
 
-    def _print_sql(self, result: Mapping[str, Any], label: str) -> None:
+    def _print_sql(self, result: dict[str, Any], label: str) -> None:
         if result.get("failed") and not self._task.failed_when and prints_results_as_yaml():
-            return  # The result itself ends with it.
+            # The result itself ends with the script, which then has no heading.
+            result["msg"] += '\nHint: The "Suggested SQL" is at the end of this result, under the key suggested_sql.'
+            return
         # Ansible would print the warnings below the SQL, but does not repeat those that it has shown.
         for warning in result.get("warnings", ()):
             if isinstance(warning, str):

@@ -1803,8 +1803,8 @@ analysis/impact/routine_objects.py:
 planner/sql/scripts.py:
   - fault: A script for drop_owned fails instead of asking a person
     in: list_destructive
-    replace: 'drop.destroyed_count and'
-    with: 'False and'
+    replace: 'drop.destroys_data'
+    with: 'False'
     tests: tests/server/checks/test_script_safety.py::test_drop_owned_is_left_to_a_person
   - fault: A role's name ends the block in a script
     in: adapt_to_script

@@ -90,11 +90,13 @@ class DestroyedObjects(NamedTuple):
         labels: Their descriptions.
         total: Their number.
         hash: A hash of the labels if a comment in the statement cannot name them all, otherwise an empty string.
+        has_data: Whether any of them is not a user mapping.
     """
 
     labels: tuple[str, ...]
     total: int
     hash: str
+    has_data: bool
 
 
 def find_destroyed_objects(dependencies: Iterable[Dependency], reassigned: bool) -> DestroyedObjects:
@@ -105,16 +107,18 @@ def find_destroyed_objects(dependencies: Iterable[Dependency], reassigned: bool)
         reassigned: Whether REASSIGN OWNED runs first, which leaves only user mappings to drop.
     """
     labels: list[str] = []
+    has_data = False
     for dependency in dependencies:
         if dependency.deptype != OWNER or not dependency.is_dropped or dependency.catalog == "pg_default_acl":
             continue
         if reassigned and dependency.is_reassigned:
             continue
         labels += (label for _address, label in dependency.describe())
+        has_data |= dependency.is_reassigned
     digest = ""
     if len(labels) > MAX_LISTED_NAMES:
         digest = hashlib.sha256(json.dumps(labels).encode()).hexdigest()[:12]
-    return DestroyedObjects(tuple(labels), len(labels), digest)
+    return DestroyedObjects(tuple(labels), len(labels), digest, has_data)
 
 
 class AclGroup(NamedTuple):

@@ -125,6 +125,7 @@ class DropOwned(_OwnedObjectsChange):
         destroyed: Descriptions of the objects that are dropped.
         destroyed_count: The number of these objects.
         destroyed_hash: A hash of all of them, if the statement's comment can name only some.
+        destroys_data: Whether any of them is not a user mapping.
     """
 
     role: RoleRef
@@ -133,6 +134,7 @@ class DropOwned(_OwnedObjectsChange):
     destroyed: tuple[str, ...] = ()
     destroyed_count: int = 0
     destroyed_hash: str = ""
+    destroys_data: bool = False
     database: str | None = None
 
     result_name = "drop_owned"

@@ -34,9 +34,8 @@ _BLOCK_COMMENT = "-- This block revokes the role's privileges. If the role still
 
 
 def list_destructive(changes: Sequence[Change]) -> list[DropOwned]:
-    """Return each DROP OWNED that is meant to drop objects. After REASSIGN OWNED, only user mappings are left."""
-    reassigned = {change.role for change in select(changes, ReassignOwned)}
-    return [drop for drop in select(changes, DropOwned) if drop.destroyed_count and drop.role not in reassigned]
+    """Return each DROP OWNED that is meant to drop objects, so that its block would fail."""
+    return [drop for drop in select(changes, DropOwned) if drop.destroys_data]
 
 
 def adapt_to_script(statements: Iterable[Statement]) -> Iterator[Statement]:

@@ -80,6 +80,14 @@ def test_tables_that_no_entry_could_close_are_not_named(db: Database, tmp_path: 
     assert list_lacking(db.changes_nothing(manifest)) == [(["bi"], ["sales.hotfix"])]
 
 
+@pytest.mark.parametrize("access", ["GRANT pg_read_all_data TO bi", "ALTER ROLE bi SUPERUSER"])
+def test_role_that_can_read_everything_lacks_nothing(db: Database, tmp_path: Path, access: str) -> None:
+    db.sql(SALES, access)
+    manifest = db.export(tmp_path).manifest
+    db.sql("CREATE TABLE sales.hotfix ()")
+    assert "hotfix" in list_readable(db) and list_lacking(db.changes_nothing(manifest)) == []
+
+
 def test_handwritten_exceptions_are_decisions(db: Database) -> None:
     db.sql(SALES, "CREATE ROLE web; CREATE ROLE later")
     manifest = """
@@ -111,6 +119,14 @@ def test_pgroles_file_makes_no_statement_about_existing_tables(db: Database, tmp
     assert list_lacking(db.reconcile([str(file)], check=True, manifest_format="pgroles")) == []
     native = db.reconcile({**manifest, "schemas": [{"name": "sales"}]}, check=True)
     assert list_lacking(native) == [(["bi"], ["sales.history"])]
+
+
+@pytest.mark.each_version
+def test_public_can_lack_a_default_privilege(db: Database, tmp_path: Path) -> None:
+    db.sql(SALES.replace("TO bi", "TO PUBLIC"))
+    manifest = db.export(tmp_path).manifest
+    db.sql("CREATE TABLE sales.hotfix ()")
+    assert list_lacking(db.changes_nothing(manifest)) == [(["PUBLIC"], ["sales.hotfix"])]
 
 
 def test_tenants_share_a_warning(db: Database) -> None:
@@ -170,12 +186,15 @@ def test_transfer_waits_for_the_default_privileges(
 
 
 def test_stray_table_does_not_block_an_offboarding(db: Database) -> None:
-    db.sql(SALES, "DROP TABLE sales.history, sales.items; CREATE ROLE loader IN ROLE app; CREATE ROLE dana LOGIN")
-    db.sql("SET ROLE loader; CREATE TABLE sales.stray (); CREATE TABLE sales.kept (); RESET ROLE")
+    db.sql(
+        """CREATE ROLE app; CREATE ROLE bi; CREATE ROLE loader IN ROLE app; CREATE ROLE dana LOGIN;
+        CREATE SCHEMA sales AUTHORIZATION app CREATE VIEW report AS SELECT; SET ROLE loader; CREATE TABLE sales.kept ();
+        CREATE TABLE sales.stray (day int) PARTITION BY LIST (day); CREATE TABLE sales.rest PARTITION OF sales.stray DEFAULT;
+        RESET ROLE"""
+    )
     manifest = {
         "roles": [{"name": "dana", "login": False}],
         "schemas": [{"name": "sales", "owner": "app", "enforce_owner": True, "keep_owner": ["kept"]}],
-        "ignore_roles": "bi",
         "default_privileges": [{"owner": "loader", "grant": [READS]}],
     }
     db.converge(manifest)
@@ -184,10 +203,12 @@ def test_stray_table_does_not_block_an_offboarding(db: Database) -> None:
 
 
 def test_export_keeps_the_default_privileges_of_an_ignored_creator(db: Database, tmp_path: Path) -> None:
-    db.sql(SALES)
+    db.sql(SALES, "DROP TABLE sales.history")
     manifest = db.export(tmp_path, ignore_roles=["app"]).manifest
-    db.connect("app").execute("CREATE TABLE sales.refunds ()")
-    db.changes_nothing(manifest)
+    db.connect("app").execute(
+        "CREATE TABLE sales.refunds (); CREATE TABLE sales.cards (); REVOKE ALL ON sales.cards FROM bi"
+    )
+    assert list_lacking(db.changes_nothing(manifest)) == [(["bi"], ["sales.cards"])]
     assert list_readable(db) == {"orders", "items", "refunds"}
 
 

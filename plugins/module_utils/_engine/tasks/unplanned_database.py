@@ -82,8 +82,8 @@ class UnplannedDatabase:
         if self.denial:
             # Check mode shows the effect of both parts there, and nothing assesses the cluster part without the other.
             message = (
-                f'the manifest of database "{self.name}" is not applied, even with an approval. Any retirements and role'
-                ' changes still take effect there, although "Needs attention" may omit that or mark it NOT APPLIED'
+                f'the manifest of database "{self.name}" is not applied, even with an approval. Any retirements and'
+                ' role changes still take effect there, although "Needs attention" may omit that or mark it NOT APPLIED'
             )
             hint = "Resolve the missing privileges first. To apply only the rest, approve the plan as check mode shows."
         else:

@@ -1815,7 +1815,7 @@ planner/sql/scripts.py:
     in: adapt_to_script
     replace: 'if needed != reassignments:'
     with: 'if False:'
-    tests: tests/server/checks/test_script_safety.py::test_stale_script_leaves_a_new_table_alone
+    tests: tests/server/checks/test_script_safety.py::test_stale_script_gives_no_code_to_a_superuser
   - fault: A client that splits a script's block runs DROP OWNED without its check
     in: _UNLESS_OWNER
     replace: 'ELSE {}; END IF;'
@@ -1837,6 +1837,6 @@ output/psql.py:
 model/closed_objects.py:
   - fault: A role silently lacks the tables of a superuser's migration
     in: ClosedObjects.can_migrate
-    replace: 'self._state.roles[role].superuser or '
+    replace: 'is_superuser or '
     with: ''
     tests: tests/server/privileges/test_lacking_privileges.py::test_migrations_of_superusers_and_members_are_named

@@ -243,6 +243,11 @@ class FaultPlan:
                         {"role": "e", "privileges": ["EXECUTE"], "on_type": "function", "state": "absent"},
                     ],
                 },
+                {
+                    "owner": "o2",
+                    "schema": "moved",
+                    "grant": [{"role": "app", "privileges": ["EXECUTE"], "on_type": "function", "state": "absent"}],
+                },
             ],
             "retirements": [{"role": "leaver", "reassign_owned_to": "o", "drop_owned": True}],
         }  # fmt: skip

@@ -51,8 +51,6 @@ class Prerequisites:
         self._views = ViewAccess(grants, self)
         self._cache: dict[object, Sequence[Obstacle]] = {}
         self._depth = 0
-        with_bypassrls = [role.oid for role in grants.state.roles.values() if role.bypassrls]
-        self._bypassing = self._roles.superusers[IMMEDIATE] | self._roles.collect(with_bypassrls)
 
     def check_relation(
         self, relation: LocatedObject, privilege: str, level: int = IMMEDIATE, view_owner: RoleSet | None = None
@@ -144,10 +142,7 @@ class Prerequisites:
     def _check_row_security(
         self, table: LocatedObject, security: RowSecurity, privilege: str, view_owner: RoleSet | None
     ) -> Iterator[Obstacle]:
-        exempt = self._bypassing
-        if not security.forced:
-            exempt |= self._roles.reach(IMMEDIATE, table.group.owner)
-
+        exempt = self._roles.find_bypassing(table.group.owner, forced=security.forced)
         for position, clause_name in enumerate(_CLAUSES[privilege]):
             clauses = self._list_clauses(security, privilege, clause_name, exempt)
             admitted, always_admitted = _find_admitted(clauses)

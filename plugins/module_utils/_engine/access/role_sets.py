@@ -122,6 +122,7 @@ class RoleGraph:
         self.logins: RoleSet = 0
         self.unreported: RoleSet = 0
         self.superusers: list[RoleSet] = [0] * len(LEVELS)
+        self._bypassing = self.collect(role.oid for role in state.roles.values() if role.superuser or role.bypassrls)
 
         # By level and a role's bit position: the roles that have its privileges, and the roles that can SET ROLE to it.
         self._reaching: list[dict[int, RoleSet]] = [defaultdict(int) for _level in LEVELS]
@@ -187,6 +188,15 @@ class RoleGraph:
                 acting |= self._becoming[AFTER_SET_ROLE][position]
             self._acting_cache[key] = acting
         return self._acting_cache[key]
+
+    def find_bypassing(self, table_owner: RoleSet, *, forced: bool) -> RoleSet:
+        """Return the roles that are exempt from a table's row security (``check_enable_rls`` in rls.c).
+
+        ``forced`` says whether the table has FORCE ROW LEVEL SECURITY.
+        """
+        if forced:
+            return self._bypassing
+        return self._bypassing | self.reach(IMMEDIATE, table_owner)
 
     def find_regrouped(self, other: RoleGraph) -> RoleSet:
         """Return the roles whose effective members differ in another graph with the same ``names``.

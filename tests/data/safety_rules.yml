@@ -517,6 +517,19 @@ guards:
       enforce_owner: {manifest: *enforce}
       retirement: {manifest: {retirements: [*reassign]}}
 
+  view applies other policies:
+    sql: ALTER TABLE s.t ENABLE ROW LEVEL SECURITY; CREATE VIEW public.v AS TABLE s.t; ALTER VIEW public.v OWNER TO old
+    manifest: {retirements: [*reassign]}
+    names: []
+    says: public.v
+    routes:
+      retirement: {manifest: {retirements: [{role: old, reassign_owned_to: owner}]}}
+      policy of a parent group: {sql: "CREATE POLICY p ON s.t TO parent USING (true); GRANT parent TO team; GRANT team TO app"}
+      membership in the same plan: {manifest: {memberships: [{role: owner, members: app}]}}
+    near_misses:
+      the same policies: {}
+      security_invoker: {sql: "GRANT owner TO app; ALTER VIEW public.v SET (security_invoker)"}
+
 refusals:
   privileged role receives objects:
     code: drop_blocked

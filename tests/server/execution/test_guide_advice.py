@@ -12,7 +12,7 @@ from typing import Any
 import psycopg
 import pytest
 
-from tests.support.harness import Database
+from tests.support.harness import Database, paste
 from tests.support.playbooks import read_fences
 from tests.support.state_store import finish, is_alive, start_client, wait_until
 from tests.support.summaries import grant
@@ -95,3 +95,39 @@ def test_apply_restores_a_privilege_after_an_extension_update(db: Database) -> N
     assert not db.value(query)
     db.reconcile(manifest)
     assert db.value(query)
+
+
+@pytest.mark.each_version
+def test_declared_default_privileges_cover_a_superusers_migrations(
+    db: Database, admin: psycopg.Connection[Any]
+) -> None:
+    admin.execute("CREATE ROLE app LOGIN; CREATE SCHEMA s")
+    manifest: dict[str, Any] = {
+        "schemas": [{"name": "s", "creators": "postgres"}],
+        "grants": [grant("app", "INSERT", "s", "*")],
+    }
+    (warning,) = db.reconcile(manifest, **ADMIN).find_findings("default_privileges_skipped")
+    assert "default_privileges" in warning["hint"] and db.defaults() == {}
+
+    entries = [
+        {"role": "app", "privileges": "INSERT", "on_type": "table"},
+        {"role": "app", "privileges": "USAGE", "on_type": "sequence"},
+    ]
+    manifest["default_privileges"] = [{"owner": "postgres", "schema": "s", "grant": entries}]
+    paste(db, db.reconcile(manifest, check=True, **ADMIN))
+    db.sql("CREATE TABLE s.t (id serial)")
+    db.connect("app").execute("INSERT INTO s.t DEFAULT VALUES")
+    assert db.changes_nothing(manifest, **ADMIN).warnings == []
+
+
+@pytest.mark.usefixtures("admin")
+def test_superusers_default_revoke_is_undone_for_later_extensions(db: Database) -> None:
+    db.sql("ALTER DEFAULT PRIVILEGES REVOKE EXECUTE ON FUNCTIONS FROM PUBLIC; CREATE ROLE app LOGIN")
+    db.changes_nothing({"schemas": [{"name": "public"}]}, **ADMIN)
+    db.sql("CREATE EXTENSION citext")
+    db.sql(*(fence.text for fence in read_fences("how-to/fix-owners.md") if "ALTER DEFAULT" in fence.text))
+    db.sql("CREATE EXTENSION fuzzystrmatch")
+    app = db.connect("app")
+    app.execute("SELECT soundex('a')")
+    with pytest.raises(psycopg.errors.InsufficientPrivilege):
+        app.execute("SELECT 'a'::citext = 'A'")

@@ -129,6 +129,26 @@ def test_public_can_lack_a_default_privilege(db: Database, tmp_path: Path) -> No
     assert list_lacking(db.changes_nothing(manifest)) == [(["PUBLIC"], ["sales.hotfix"])]
 
 
+def test_table_can_lack_a_global_default_privilege(db: Database, tmp_path: Path) -> None:
+    db.sql(SALES.replace(" IN SCHEMA sales", ""))
+    manifest = db.export(tmp_path).manifest
+    db.connect("app").execute("CREATE TABLE sales.cards (); REVOKE ALL ON sales.cards FROM bi")
+    assert list_lacking(db.changes_nothing(manifest)) == [(["bi"], ["sales.cards"])]
+
+
+@pytest.mark.parametrize("state", ["present", "absent"])
+def test_table_that_is_listed_as_the_hint_says_can_be_dropped(db: Database, tmp_path: Path, state: str) -> None:
+    db.sql(SALES)
+    manifest = db.export(tmp_path).manifest
+    db.sql("CREATE TABLE sales.hotfix ()")
+    (warning,) = db.reconcile(manifest).find_findings("default_privilege_lacking")
+    if_exists = "if_exists: true" in warning["hint"]
+    manifest["grants"].append(grant("bi", "SELECT", "sales", "hotfix", state=state, if_exists=if_exists))
+    assert db.converge(manifest).warnings == []
+    db.sql("DROP TABLE sales.hotfix")
+    assert db.changes_nothing(manifest).warnings == []
+
+
 def test_tenants_share_a_warning(db: Database) -> None:
     tenants = [f"t{number}" for number in range(10, 40)]
     for name in tenants:
@@ -183,6 +203,20 @@ def test_transfer_waits_for_the_default_privileges(
     assert list_lacking(db.reconcile(manifest, **options)) == []
     db.connect("app").execute("ALTER TABLE sales.orders ADD id int; CREATE TABLE sales.refunds ()")
     assert list_readable(db) == {"orders", "items", "refunds"}
+
+
+@pytest.mark.parametrize(("state", "is_opened"), [("present", True), ("absent", False)])
+def test_hint_says_that_a_copied_default_privilege_opens_the_schema(db: Database, state: str, is_opened: bool) -> None:
+    db.sql("CREATE ROLE app; CREATE ROLE bi; CREATE SCHEMA sales AUTHORIZATION app")
+    db.sql("ALTER DEFAULT PRIVILEGES GRANT SELECT ON TABLES TO bi; CREATE TABLE sales.salaries ()")
+    manifest: dict[str, Any] = {
+        "schemas": [{"name": "sales", "owner": "app", "enforce_owner": True}],
+        "default_privileges": [{"owner": "postgres", "grant": [READS]}],
+    }
+    db.fails(manifest, "manifest_invalid", "USAGE", "state: absent")
+    manifest["default_privileges"].append({"owner": "app", "schema": "sales", "grant": [{**READS, "state": state}]})
+    db.converge(manifest)
+    assert db.value("SELECT has_schema_privilege('bi', 'sales', 'USAGE')") == is_opened
 
 
 def test_stray_table_does_not_block_an_offboarding(db: Database) -> None:

@@ -80,6 +80,12 @@ class Project:
         self.edit("inventory.yml", f"login_port: {old.port}", f"login_port: {new.port}")
         self.admin.update(PGHOST=new.socket_directory, PGPORT=str(new.port))
 
+    def use_clients(self, version: int) -> None:
+        """Run later commands with the client programs of an installed major version."""
+        self._environment["PATH"] = (
+            f"{Path(sys.executable).parent}:{servers.find_binaries(version)}:{os.environ['PATH']}"
+        )
+
     def run(self, command: str, **variables: str) -> bool:
         if command.startswith("pip install"):
             return True  # The tests reach no registry.

@@ -249,9 +249,11 @@ def list_commands(guide: str) -> list[str]:
     return re.findall(r"^\$ (.*)", (CHECKOUT / "docs/how-to" / guide).read_text(encoding="utf-8"), re.M)
 
 
-@pytest.mark.slow(ci=False)
-@pytest.mark.versions(min=18, max=18)  # The version of pg_dump.
-def test_staging_is_refreshed_from_a_dump(db: Database, project: Project) -> None:
+@pytest.mark.slow
+@pytest.mark.each_version
+@pytest.mark.versions(max=18)  # The package of PostgreSQL 19 has no pg_dump.
+def test_staging_is_refreshed_from_a_dump(db: Database, project: Project, tmp_path: Path) -> None:
+    project.use_clients(db.version)
     project.follow_readme(3)
     db.sql("ALTER DATABASE shop OWNER TO shop_owner")
     project.edit("access/databases/shop.yml", "schemas:", "database_owner: shop_owner\nschemas:")
@@ -264,7 +266,8 @@ def test_staging_is_refreshed_from_a_dump(db: Database, project: Project) -> Non
     project.edit("inventory.yml", "exclude_databases: [", "exclude_databases: [production, ")
     for command in list_commands("refresh-staging.md"):
         project.run_as_admin(command, PRODUCTION="dbname=production user=postgres")
-        if "pg_restore" in command:
+        if "--dbname" in command:
+            assert (tmp_path / "shop.dump").stat().st_mode & 0o077 == 0
             (copy,) = re.findall(r"--dbname=(\w+)", command)
             for login in ("alice", "shop_app", "shop_migrations"):
                 with pytest.raises(psycopg.OperationalError, match="permission denied"):
@@ -273,6 +276,7 @@ def test_staging_is_refreshed_from_a_dump(db: Database, project: Project) -> Non
                 masking.execute("UPDATE sales.orders SET id = 0")
     for login in ("shop_app", "shop_migrations"):
         assert db.connect(login, dbname="shop").execute("TABLE sales.orders").fetchall() == [(0,)]
+    assert list(tmp_path.glob("shop.*")) == []
     granted = "SELECT has_table_privilege('only_there', 'sales.orders', 'SELECT')"
     assert db.connect(dbname="shop").execute(granted).fetchone() == (False,)
     assert project.run_job("gitlab", "drift"), project.output

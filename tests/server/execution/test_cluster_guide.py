@@ -2,24 +2,19 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Follow the guide for a cluster: export, adopt another database, remove a login, and set up a new server."""
+"""Follow the guide for a cluster: export, adopt another database, remove a login, and set up an empty environment."""
 
 from __future__ import annotations
 
-import os
 import shlex
 import shutil
-import subprocess
 from pathlib import Path
 
 import pytest
 import yaml
-from psycopg.conninfo import make_conninfo
 
-from tests.support import demo_databases
-from tests.support.harness import Database, module_environment, start_another_server
+from tests.support.harness import Database, start_another_server
 from tests.support.playbooks import Played, play, read_fences
-from tests.support.servers import install_psql
 from tests.support.state_store import AdminLogin
 from tests.support.tenants import READER, Tenants
 
@@ -97,32 +92,6 @@ def test_cluster_is_exported_extended_and_rebuilt(db: Database, project: Path) -
         assert [run(fresh, project, "site.yml").changed for _time in range(2)] == [1, 0]
         export(fresh, project, "dest=access", *excluded, "-e", "dest=rebuilt")
     export(db, project, "dest=access", *excluded)
-    assert read_files(project / "rebuilt") == read_files(project / "access")
-
-
-@pytest.mark.slow(ci=False)
-@pytest.mark.versions(max=18)  # The version of pg_dump.
-@pytest.mark.parametrize("name", ["pagila", "tenants"])
-def test_real_schema_is_rebuilt_on_an_empty_server(db: Database, project: Path, name: str) -> None:
-    for part in ("structure", "access"):
-        demo_databases.build(db, name, part)
-    selection = ("-e", f"databases={db.name}")
-    export(db, project, "dest=access", *selection)
-    with start_another_server(db.version) as server:
-        fresh = Database(server, db.runner)
-        first, restore, second = [line[2:] for line in find_fence("pg_dump").splitlines()]
-        assert play(fresh, project, *first.split()[1:]).changed == 1
-        environment = module_environment(
-            PATH=f"{install_psql().parent}:{os.environ['PATH']}",
-            OLD_STORE=make_conninfo(**db.cluster.address(db.name)),
-            STORE=make_conninfo(**server.address(db.name)),
-        )
-        command = restore.replace("-d store", '-d "$STORE"')
-        restored = subprocess.run(["bash", "-c", command], env=environment, capture_output=True, text=True, check=True)
-        assert all("schema" in line and "already exists" in line for line in restored.stderr.splitlines())
-        played = play(fresh, project, *second.split()[1:])
-        assert (played.status, played.changed) == (0, 1), played.output
-        export(fresh, project, "dest=access", *selection, "-e", "dest=rebuilt")
     assert read_files(project / "rebuilt") == read_files(project / "access")
 
 

@@ -131,3 +131,19 @@ def test_superusers_default_revoke_is_undone_for_later_extensions(db: Database) 
     app.execute("SELECT soundex('a')")
     with pytest.raises(psycopg.errors.InsufficientPrivilege):
         app.execute("SELECT 'a'::citext = 'A'")
+
+
+def test_empty_environment_gets_its_extensions_before_a_superusers_default_revoke(db: Database) -> None:
+    """The guide applies as a superuser if one runs the migrations."""
+    manifest = {"roles": [{"name": "app", "login": True}], "schemas": [{"name": "public"}]}
+    revoke = {"role": "PUBLIC", "privileges": "EXECUTE", "on_type": "function", "state": "absent"}
+    entries = [{"owner": "postgres", "grant": [revoke]}]
+    db.converge(manifest)
+    db.sql("CREATE EXTENSION citext")
+    db.converge(manifest, default_privileges=entries)
+    db.sql("CREATE FUNCTION secret() RETURNS int RETURN 1")
+    db.converge(manifest, default_privileges=entries)
+    app = db.connect("app")
+    assert app.execute("SELECT 'a'::citext = 'A'").fetchone() == (True,)
+    with pytest.raises(psycopg.errors.InsufficientPrivilege):
+        app.execute("SELECT secret()")

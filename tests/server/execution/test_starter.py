@@ -261,11 +261,12 @@ def test_staging_is_refreshed_from_a_dump(db: Database, project: Project, tmp_pa
     db.connect(dbname="production").execute(
         "CREATE ROLE only_there; CREATE SCHEMA sales AUTHORIZATION shop_owner; SET ROLE shop_owner;"
         "CREATE TABLE sales.orders AS SELECT 1 AS id; GRANT SELECT ON sales.orders TO only_there;"
-        "RESET ROLE; CREATE EXTENSION pg_stat_statements"
+        'RESET ROLE; CREATE EXTENSION pg_stat_statements; CREATE EXTENSION "uuid-ossp"'
     )
     project.edit("inventory.yml", "exclude_databases: [", "exclude_databases: [production, ")
     for command in list_commands("refresh-staging.md"):
-        project.run_as_admin(command, PRODUCTION="dbname=production user=postgres")
+        adapted = command.replace("pg_stat_statements", "pg_stat_statements|uuid-ossp")
+        project.run_as_admin(adapted, PRODUCTION="dbname=production user=postgres")
         if "--dbname" in command:
             assert (tmp_path / "shop.dump").stat().st_mode & 0o077 == 0
             (copy,) = re.findall(r"--dbname=(\w+)", command)

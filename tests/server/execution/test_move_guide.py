@@ -117,13 +117,8 @@ class Move:
 
     def verify(self, migrator: str) -> None:
         """Follow the guide's last section, and check every trap of the fixture."""
-        new, project = self.new, self.project
-        check, apply, drift = list_commands("Verify the new server")
-        assert self.run(check), project.output
-        for script in re.findall(r"^ *-- Run in psql.*?-- End of the SQL", project.output, re.M | re.S):
-            paste(new, dedent(script))
-            assert self.run(check), project.output
-        assert self.run(apply, drift), project.output
+        new = self.new
+        self.follow("Verify the new server")
 
         assert [(login, sql, attempt(new, login, sql)) for login, sql, _rows in ATTEMPTS] == ATTEMPTS
         before, after = (db.connect(dbname="library") for db in (self.old, new))
@@ -163,6 +158,10 @@ def test_cluster_is_moved_with_a_superuser(move: Move, tmp_path: Path) -> None:
     move.follow("Restore the dump", "Delete the dump")
     assert not dump.exists()
     move.switch_inventory()
+    check = list_commands("Verify the new server")[0]
+    assert move.run(check), move.project.output
+    for script in re.findall(r"^ *-- Run in psql.*?-- End of the SQL", move.project.output, re.M | re.S):
+        paste(move.new, dedent(script))
     move.verify("postgres")
 
 
@@ -185,6 +184,7 @@ def test_cluster_is_moved_without_a_superuser(move: Move) -> None:
     admin.execute("REFRESH MATERIALIZED VIEW catalog.shelf")
     assert admin.execute("TABLE catalog.shelf").rowcount == 1
 
+    move.project.edit("inventory.yml", "exclude_databases: [", "exclude_databases: [postgres, ")
     move.follow("Compare owners and privileges")
     move.verify("library_owner")
     admin.execute("ALTER VIEW catalog.books OWNER TO library_owner")

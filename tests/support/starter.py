@@ -118,9 +118,10 @@ class Project:
                 self.paste_any_sql()
             self.run_as_admin(command)
 
-    def paste_any_sql(self) -> None:
+    def paste_any_sql(self, db: Database | None = None) -> None:
+        """Run the last command's suggested SQL, by default on the server that the project was created for."""
         for script in re.findall(r"^ *-- Run in psql.*?-- End of the SQL", self.output, re.M | re.S):
-            paste(self._db, dedent(script))
+            paste(db or self._db, dedent(script))
 
     def run_as_admin(self, command: str, **variables: str) -> None:
         assert self.run(command, **self.admin, **SECRETS, **variables), self.output

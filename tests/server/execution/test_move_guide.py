@@ -10,14 +10,13 @@ import re
 from collections.abc import Iterator
 from contextlib import ExitStack
 from pathlib import Path
-from textwrap import dedent
 from typing import Any
 
 import psycopg
 import pytest
 
 from tests.support import servers
-from tests.support.harness import Cluster, Database, Runner, paste, start_another_server
+from tests.support.harness import Cluster, Database, Runner, start_another_server
 from tests.support.paths import CHECKOUT, DATA
 from tests.support.starter import CREATE_ADMIN_LOGIN, SECRETS, Project
 
@@ -160,8 +159,7 @@ def test_cluster_is_moved_with_a_superuser(move: Move, tmp_path: Path) -> None:
     move.switch_inventory()
     check = list_commands("Verify the new server")[0]
     assert move.run(check), move.project.output
-    for script in re.findall(r"^ *-- Run in psql.*?-- End of the SQL", move.project.output, re.M | re.S):
-        paste(move.new, dedent(script))
+    move.project.paste_any_sql(move.new)
     move.verify("postgres")
 
 

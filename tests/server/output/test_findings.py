@@ -63,3 +63,15 @@ def test_remedy_grants_the_missing_privileges(db: Database, check: bool) -> None
     assert finding["severity"] == "error"
     paste(db, result)
     assert db.converge(manifest, **admin).changed
+
+
+def test_problems_in_one_warning_are_numbered(db: Database) -> None:
+    roles = [{"name": "root", "superuser": True}, {"name": "standby", "replication": True}]
+    (denied,) = db.reconcile({"roles": roles}, check=True, **db.create_admin()).find_findings("apply_would_fail")
+    assert "(1) roles[0]" in denied["message"] and "(2) roles[1]" in denied["message"]
+
+    tables = [{"type": "table", "schema": "public", "name": name} for name in ("missing", "absent")]
+    grants = [{"role": "adm", "privileges": "SELECT", "object": table} for table in tables]
+    plan = db.reconcile({}, check=True, databases={db.name: {"grants": grants}, "postgres": {}})
+    (unplanned,) = plan.find_findings("database_unplanned")
+    assert "(1) " in unplanned["message"] and "(2) " in unplanned["message"]

@@ -31,7 +31,14 @@ def summarize_problems(problems: Sequence[Finding], *, is_warning: bool = False)
     return [f"{len(problems)} problems:", *_list_problems(problems, _MAX_LINES - 2, reference)]
 
 
-def _list_problems(problems: Sequence[Finding], limit: int, reference: str) -> list[str]:
+def join_problems(problems: Sequence[Finding]) -> str:
+    """Return the summary of at least one problem as a single line for a warning. Several problems are numbered."""
+    if len(problems) == 1:
+        return escape_invisible(problems[0].text)
+    return " ".join([f"{len(problems)} problems:", *_list_problems(problems, _MAX_LINES - 2, "", numbered=True)])
+
+
+def _list_problems(problems: Sequence[Finding], limit: int, reference: str, *, numbered: bool = False) -> list[str]:
     """Return a line for each of at most ``limit`` problems, and one that counts the rest. No hint is repeated."""
     shown = problems
     if len(problems) > limit:
@@ -46,6 +53,8 @@ def _list_problems(problems: Sequence[Finding], limit: int, reference: str) -> l
             problem = replace(problem, hint=None)
         given_hints.add(str(problem.hint))
         lines.append(escape_invisible(problem.text))
+    if numbered:
+        lines = [f"({number}) {line}" for number, line in enumerate(lines, 1)]
     omitted = len(problems) - len(shown)
     if omitted:
         lines.append(f"and {omitted} more{reference}")

@@ -13,7 +13,7 @@ from dataclasses import dataclass, replace
 from ..common.display_names import quote_name
 from ..common.failure import Failure
 from ..common.findings import INSUFFICIENT_PRIVILEGE, Finding, collect_steps
-from ..common.problem_summary import summarize_problems
+from ..common.problem_summary import join_problems, summarize_problems
 from ..common.redaction import Redactor
 from ..common.remedies import Remedy
 
@@ -98,11 +98,7 @@ class UnplannedDatabase:
     def problem(self) -> Finding:
         """The finding with all errors, for a task that fails without a summary."""
         steps = collect_steps(self.errors)
-        errors = " ".join(
-            summarize_problems(
-                [replace(each, hint=None) if each.remedy.steps else each for each in self.errors], is_warning=True
-            )
-        )
+        errors = join_problems([replace(each, hint=None) if each.remedy.steps else each for each in self.errors])
         state = "is left out" if self.denial else "could not be planned"
         message = f'database "{self.name}" {state}: {errors}'
         return Finding.warning(

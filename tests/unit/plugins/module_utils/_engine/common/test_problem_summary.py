@@ -9,6 +9,7 @@ from __future__ import annotations
 import pytest
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.findings import Finding, join_names
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.problem_summary import (
+    join_problems,
     summarize_problems,
 )
 
@@ -19,6 +20,14 @@ def test_any_number_of_problems_has_a_limited_message() -> None:
     assert len(lines) <= 15
     assert not any("\n" in line for line in lines)
     assert lines[-1] == 'and 37 more (see "findings")'
+
+
+@pytest.mark.parametrize(
+    ("count", "line"),
+    [(1, "wrong"), (2, "2 problems: (1) wrong (2) wrong"), (20, "20 problems: (1) wrong and 19 more")],
+)
+def test_listed_problems_are_numbered_in_a_warning(count: int, line: str) -> None:
+    assert join_problems([Finding(message="wrong")] * count) == line
 
 
 def test_repeated_error_does_not_hide_other_errors() -> None:

@@ -185,7 +185,7 @@ def test_declaring_legacy_grants_reduces_the_count(brownfield: Database) -> None
         step += grant
         result = db.converge(step)
         counts.append(result.suppressed_revoke_count)
-        assert not [text for text in result.summary if "no longer needed" in text]
+        assert result.find_findings("override_unneeded") == []
     assert counts == [9, 8, 5, 4, 3, 2]
     # An explicit state: absent applies despite the override.
     step += (
@@ -275,3 +275,17 @@ def test_retired_role_cannot_have_the_override(db: Database) -> None:
         "roles: [{name: r, privilege_reconciliation: additive}]\nretirements: [{role: r}]",
         ("manifest_invalid", "not_supported"),
     )
+
+
+@pytest.mark.parametrize("cluster_task", [False, True])
+def test_override_is_called_unneeded_only_in_the_managed_schemas(db: Database, cluster_task: bool) -> None:
+    db.sql("CREATE ROLE legacy; CREATE SCHEMA inventory; CREATE SCHEMA orders; GRANT USAGE ON SCHEMA orders TO legacy")
+    shared = {"roles": [{"name": "legacy", "privilege_reconciliation": "additive"}]}
+    own = {"schemas": [{"name": "inventory"}]}
+    options: dict[str, Any] = {"databases": {db.name: own, "postgres": {}}} if cluster_task else own
+    (note,) = db.reconcile(shared, **options).find_findings("override_unneeded")
+    assert note["roles"] == ["legacy"] and "in the managed schemas" in note["message"]
+
+    own["schemas"].append({"name": "orders"})
+    result = db.reconcile(shared, **options)
+    assert (result.suppressed_revoke_count, result.find_findings("override_unneeded")) == (1, [])

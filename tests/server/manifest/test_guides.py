@@ -7,9 +7,12 @@
 from __future__ import annotations
 
 import re
+import secrets
 from pathlib import Path
 
 import pytest
+import yaml
+from ansible_collections.pg_access.reconcile.plugins.modules.pg_role_reconcile import EXAMPLES
 
 from tests.support.harness import Database
 from tests.support.playbooks import SHOP, Played, adapt_to_database, play, read_fences
@@ -49,6 +52,51 @@ def test_readme_shows_real_output(db: Database, tmp_path: Path) -> None:
     can_read = "SELECT has_table_privilege(%s, 'sales.customers', 'SELECT')"
     assert db.value(can_read, "shop_app")
     assert not db.value(can_read, "old_intern")
+
+
+LEGACY_LOGIN = """
+CREATE ROLE pgloader_pg LOGIN; CREATE SCHEMA inventory; CREATE TABLE inventory.items ();
+GRANT USAGE ON SCHEMA inventory TO pgloader_pg; GRANT INSERT, DELETE ON inventory.items TO pgloader_pg
+"""
+
+
+@pytest.mark.versions(min=18)
+@pytest.mark.parametrize("login", ["postgres", "adm"])
+def test_readme_shows_the_real_backlog(db: Database, tmp_path: Path, login: str) -> None:
+    db.create_admin()
+    db.connect(login).execute(LEGACY_LOGIN)
+    playbook, console = [fence.text for fence in read_fences("../README.md") if "legacy.yml" in fence.text]
+    (tmp_path / "legacy.yml").write_text(adapt_to_database(db, playbook), encoding="utf-8")
+    export, command, *output = console.splitlines()
+    variables = {name: secrets.token_hex(int(size)) for name, size in re.findall(r"(\w+)=.*?-hex (\d+)", export)}
+    variables.update(PGUSER=login, ANSIBLE_CALLBACK_RESULT_FORMAT="json")
+    checked = play(db, tmp_path, *command.split()[2:], **variables)
+    assert (checked.status, checked.warnings) == (0, []), checked.output
+    if login == "postgres":
+        # An ellipsis shortens the digest, or stands for omitted lines.
+        checked.check_shows(re.sub(r"\w*\N{HORIZONTAL ELLIPSIS}", "\n", "\n".join(output)))
+    assert "stock_app" not in db.roles()
+
+    runs = [play(db, tmp_path, "legacy.yml", "--diff", **variables) for _run in range(2)]
+    assert [run.changed for run in runs] == [1, 0]
+    for run in (checked, *runs):
+        assert "3 privileges to review" in run.output and variables["APP_PASSWORD"] not in run.output
+    assert db.logs_in("stock_app", variables["APP_PASSWORD"])
+    assert db.value("SELECT has_table_privilege('pgloader_pg', 'inventory.items', 'DELETE')")
+
+
+def test_module_example_fails_once_the_backlog_grows(db: Database, tmp_path: Path) -> None:
+    db.sql(LEGACY_LOGIN)
+    examples = yaml.safe_load(adapt_to_database(db, EXAMPLES).replace("<= 52", "<= 3"))
+    (index,) = [index for index, task in enumerate(examples) if "ansible.builtin.assert" in task]
+    playbook = [{"hosts": "localhost", "gather_facts": False, "tasks": examples[index - 1 : index + 1]}]
+    (tmp_path / "site.yml").write_text(yaml.safe_dump(playbook), encoding="utf-8")
+    (tmp_path / "access").mkdir()
+    (tmp_path / "access/shop.yml").write_text("schemas: [{name: inventory}]", encoding="utf-8")
+    assert play(db, tmp_path, "site.yml", "--check").status == 0
+    db.sql("GRANT TRUNCATE ON inventory.items TO pgloader_pg")
+    grown = play(db, tmp_path, "site.yml", "--check")
+    assert grown.status == 2 and "TRUNCATE" in grown.output
 
 
 @pytest.mark.slow

@@ -245,14 +245,27 @@ def test_assertion_protects_the_payments(db: Database, project: Project) -> None
     assert "assertion failed" in project.output and "alice" in project.output
 
 
+@pytest.mark.slow
+def test_superuser_applies_after_the_admin_login(db: Database, project: Project) -> None:
+    project.follow_readme(3)
+    guide = (CHECKOUT / "docs/how-to/cluster.md").read_text(encoding="utf-8")
+    (variables,) = re.findall(r"`(-e admin_login=.*?)`", guide)
+    project.edit("access/cluster.yml", "alice, login: true,", "alice, login: true, connection_limit: 3,")
+    apply = f"ansible-playbook site.yml --limit staging {variables}"
+    assert project.run(f"{apply} --check && {apply}", **SECRETS), project.output
+    assert db.value("SELECT rolconnlimit FROM pg_roles WHERE rolname = 'alice'") == 3
+    project.follow_readme(3)
+    assert project.run_job("gitlab", "drift"), project.output
+
+
 def list_commands(guide: str) -> list[str]:
     return re.findall(r"^\$ (.*)", (CHECKOUT / "docs/how-to" / guide).read_text(encoding="utf-8"), re.M)
 
 
-@pytest.mark.slow
 @pytest.mark.each_version
 @pytest.mark.versions(max=18)  # The package of PostgreSQL 19 has no pg_dump.
-def test_staging_is_refreshed_from_a_dump(db: Database, project: Project, tmp_path: Path) -> None:
+@pytest.mark.parametrize("view_owner", ["shop_owner", "etl"])
+def test_staging_is_refreshed_from_a_dump(db: Database, project: Project, tmp_path: Path, view_owner: str) -> None:
     project.use_clients(db.version)
     project.follow_readme(3)
     db.sql("ALTER DATABASE shop OWNER TO shop_owner")
@@ -261,11 +274,15 @@ def test_staging_is_refreshed_from_a_dump(db: Database, project: Project, tmp_pa
     db.connect(dbname="production").execute(
         "CREATE ROLE only_there; CREATE SCHEMA sales AUTHORIZATION shop_owner; SET ROLE shop_owner;"
         "CREATE TABLE sales.orders AS SELECT 1 AS id; GRANT SELECT ON sales.orders TO only_there;"
-        'RESET ROLE; CREATE EXTENSION pg_stat_statements; CREATE EXTENSION "uuid-ossp"'
+        'RESET ROLE; CREATE EXTENSION pg_stat_statements; CREATE EXTENSION "uuid-ossp";'
+        "CREATE MATERIALIZED VIEW public.totals AS SELECT sum(id) FROM sales.orders;"
+        f"GRANT SELECT ON sales.orders TO etl; ALTER MATERIALIZED VIEW public.totals OWNER TO {view_owner}"
     )
     project.edit("inventory.yml", "exclude_databases: [", "exclude_databases: [production, ")
     for command in list_commands("refresh-staging.md"):
         adapted = command.replace("pg_stat_statements", "pg_stat_statements|uuid-ossp")
+        if "--dbname" in command and view_owner != "shop_owner":
+            adapted += " --username=postgres"  # As the guide advises for an owner without CREATE on the schema.
         project.run_as_admin(adapted, PRODUCTION="dbname=production user=postgres")
         if "--dbname" in command:
             assert (tmp_path / "shop.dump").stat().st_mode & 0o077 == 0
@@ -277,6 +294,9 @@ def test_staging_is_refreshed_from_a_dump(db: Database, project: Project, tmp_pa
                 masking.execute("UPDATE sales.orders SET id = 0")
     for login in ("shop_app", "shop_migrations"):
         assert db.connect(login, dbname="shop").execute("TABLE sales.orders").fetchall() == [(0,)]
+    with db.connect("access_admin" if view_owner == "shop_owner" else view_owner, dbname="shop") as session:
+        session.execute("REFRESH MATERIALIZED VIEW totals")
+        assert session.execute("TABLE totals").fetchall() == [(0,)]
     assert list(tmp_path.glob("shop.*")) == []
     granted = "SELECT has_table_privilege('only_there', 'sales.orders', 'SELECT')"
     assert db.connect(dbname="shop").execute(granted).fetchone() == (False,)

@@ -167,10 +167,20 @@ def test_cluster_is_moved_with_a_superuser(move: Move, tmp_path: Path) -> None:
 def test_cluster_is_moved_without_a_superuser(move: Move) -> None:
     move.adopt(ordinary="1")
     create_materialized_view(move.old)
+    # The manifest has neither of these.
+    move.old.sql("ALTER ROLE guest SET work_mem = '7MB'; GRANT guest TO library_app WITH ADMIN OPTION")
     create_admin_login(move.new)
     move.switch_inventory()
-    move.follow("Prepare the new server", "Create the roles")
-    move.new.connect("access_admin").execute(SET_PASSWORDS)
+    move.follow("Prepare the new server")
+    check, apply, *compare = list_commands("Create the roles")
+    assert move.run(check, apply), move.project.output
+    assert not move.run(*compare)
+    missing = re.findall(r"^< (.*)", move.project.output, re.M)
+    assert missing == ["ALTER ROLE guest SET work_mem TO '7MB';", "GRANT guest TO library_app WITH ADMIN OPTION;"]
+    with move.new.connect("access_admin") as session:
+        session.execute("".join([*missing, SET_PASSWORDS]))
+        assert move.run(*compare), move.project.output
+        session.execute("ALTER ROLE guest RESET work_mem; REVOKE guest FROM library_app")
 
     (restore,) = list_commands("Restore each database")
     assert not move.run(restore) and "permission denied for schema" in move.project.output
@@ -203,3 +213,23 @@ def test_materialized_view_under_row_security_is_restored_only_without_data(move
     restored = move.new.connect(dbname="library")
     restored.execute("REFRESH MATERIALIZED VIEW catalog.shelf")
     assert restored.execute("TABLE catalog.shelf").rowcount == 1
+
+
+def test_privilege_from_another_grantor_is_restored_once_the_owner_has_granted_it(move: Move) -> None:
+    for db in (move.old, move.new):
+        create_admin_login(db)
+        db.sql("CREATE ROLE lead ROLE access_admin; CREATE ROLE intern")
+    move.old.sql("CREATE DATABASE library OWNER access_admin")
+    session = move.old.connect("access_admin", dbname="library")
+    session.execute("CREATE TABLE books (); GRANT SELECT ON books TO lead WITH GRANT OPTION")
+    session.execute("SET ROLE lead; GRANT SELECT ON books TO intern; RESET ROLE")
+    move.project.use_clients(move.new.version)
+    move.follow("Prepare the new server")
+    (restore,) = list_commands("Restore each database")
+    (error,) = re.findall(r"The error `(.*?)` means", GUIDE)
+    assert not move.run(restore) and error in move.project.output
+
+    session.execute("GRANT SELECT ON books TO intern; SET ROLE lead; REVOKE SELECT ON books FROM intern")
+    (drop,) = re.findall(r"`(dropdb .*?)`", GUIDE)
+    assert move.run(drop, restore), move.project.output
+    move.follow("Compare owners and privileges")

@@ -147,3 +147,14 @@ def test_empty_environment_gets_its_extensions_before_a_superusers_default_revok
     assert app.execute("SELECT 'a'::citext = 'A'").fetchone() == (True,)
     with pytest.raises(psycopg.errors.InsufficientPrivilege):
         app.execute("SELECT secret()")
+
+
+def test_large_objects_get_their_new_owner(db: Database, tmp_path: Path) -> None:
+    db.sql("CREATE ROLE app_owner LOGIN; SELECT lo_from_bytea(7, 'hello')")
+    # The database's owner could create this, and must not get a superuser to run it.
+    db.sql("CREATE FUNCTION public.format(text, oid) RETURNS text RETURN 'ALTER ROLE app_owner SUPERUSER'")
+    (script,) = [fence.text for fence in read_fences("how-to/fix-owners.md") if "LARGE OBJECT" in fence.text]
+    (tmp_path / "transfer.sql").write_text(script, encoding="utf-8")
+    db.runs(tmp_path / "transfer.sql")
+    assert db.connect("app_owner").execute("SELECT lo_get(7)").fetchone() == (b"hello",)
+    assert not db.value("SELECT rolsuper FROM pg_roles WHERE rolname = 'app_owner'")

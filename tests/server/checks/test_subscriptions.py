@@ -151,6 +151,15 @@ def test_retirement_next_to_a_transfer_of_the_tables_is_reported_once(db: Databa
     assert list_guards(db.reconcile(RETIRE, **options)) == [GUARD]
 
 
+@pytest.mark.versions(min=16)
+def test_cluster_task_guards_the_tables_of_a_retired_owner_without_login(db: Database) -> None:
+    db.sql("ALTER ROLE dana NOLOGIN; ALTER TABLE sales.orders OWNER TO erin")
+    manifest = {"retirements": [{"role": "dana", "reassign_owned_to": "erin", "terminate_sessions": True}]}
+    transfer = {"schemas": [{"name": "sales", "owner": "shop_owner", "enforce_owner": True}]}
+    result = db.reconcile(manifest, databases={db.name: transfer, "source": {}})
+    assert (None, "subscription orders_feed") in list_guards(result)
+
+
 @pytest.mark.parametrize(
     "entry",
     [{"login": True}, {"superuser": True}, {"login": True, "superuser": True, "until": PAST}],

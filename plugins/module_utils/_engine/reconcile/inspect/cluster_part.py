@@ -43,7 +43,10 @@ def predict_cluster_part(inspection: Inspection, cluster: Plan, *, in_template: 
     retiring = RetiringRoles.from_changes(changes)
     _check_retirements(inspection.desired, current, retiring)
     strays = tuple(stray for stray in current.stray_objects if stray.owner not in retiring.roles)
-    predicted = replace(predict(current, changes), stray_objects=strays)
+    # The cluster part already guards the subscriptions of the logins that it drops.
+    retired_logins = {role.oid for role in current.roles.values() if role.login and role.oid in retiring.roles}
+    subscribed = tuple(table for table in current.subscribed_tables if table.subscriber not in retired_logins)
+    predicted = replace(predict(current, changes), stray_objects=strays, subscribed_tables=subscribed)
     return replace(inspection, snapshot=predicted, current=current, preceding=replace(cluster, changes=changes))
 
 

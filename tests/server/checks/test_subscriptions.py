@@ -264,19 +264,18 @@ def test_only_the_loss_of_an_attribute_costs_a_query(db: Database) -> None:
 # The hint and the guide
 
 
-def read_guide() -> tuple[dict[str, Any], str]:
-    """Return the entries that declare the new owner, and the statement that gives it the subscription."""
-    entries, statement = [each.text for each in read_fences("how-to/remove-role.md") if "loader" in each.text]
-    return yaml.safe_load(entries.replace("app_owner", "shop_owner")), statement
+def read_guide(version: int) -> tuple[dict[str, Any], str]:
+    """Return the entries that declare the new owner, and the SQL that gives it the subscription."""
+    entries, statement, on_15 = [each.text for each in read_fences("how-to/remove-role.md") if "loader" in each.text]
+    return yaml.safe_load(entries.replace("app_owner", "shop_owner")), on_15 if version < 16 else statement
 
 
-@pytest.mark.each_version
 def test_hint_names_a_superuser_only_where_one_is_needed(db: Database) -> None:
     (ordinary,) = db.reconcile(DISABLE).problems
-    assert ("a superuser" if db.version < 16 else "a declared login") in ordinary["hint"]
+    assert "to a declared login" in ordinary["hint"]
     make_superuser(db)
     (privileged,) = db.reconcile(DEMOTE).problems
-    assert "a superuser" in privileged["hint"]
+    assert "to a superuser" in privileged["hint"]
 
 
 @pytest.mark.each_version
@@ -290,18 +289,17 @@ def test_another_superuser_keeps_the_rows_arriving(db: Database, way: str) -> No
 
 
 @pytest.mark.each_version
-@pytest.mark.versions(min=16)
 @pytest.mark.parametrize("way", OFFBOARDING)
 def test_ordinary_login_keeps_the_rows_arriving(db: Database, admin: dict[str, Any], way: str) -> None:
     db.sql("ALTER TABLE sales.orders OWNER TO dana")
-    assert list_guards(db.reconcile(OFFBOARDING[way], **admin)) == [GUARD]
-    manifest, statement = read_guide()
+    assert list_guards(db.reconcile(DISABLE, **admin)) == [GUARD]
+    manifest, statement = read_guide(db.version)
     assert not db.reconcile(manifest, **admin).failed
-    with db.connect(admin.get("login_user", "postgres")) as session:
+    with db.connect("adm" if admin and db.version >= 16 else "postgres") as session:
         session.execute("GRANT loader TO CURRENT_USER; ALTER TABLE sales.orders OWNER TO shop_owner")
         session.execute(statement)
         session.execute("REVOKE loader FROM CURRENT_USER")
-    assert replicates(db)
+    assert replicates(db) and not db.value("SELECT rolsuper FROM pg_roles WHERE rolname = 'loader'")
 
     for section, entries in OFFBOARDING[way].items():
         manifest.setdefault(section, []).extend(entries)

@@ -28,7 +28,7 @@ def admin(db: Database) -> psycopg.Connection[Any]:
 
 
 def run_sql(session: psycopg.Connection[Any], guide: str) -> None:
-    (script,) = [fence.text for fence in read_fences(f"how-to/{guide}") if "ALTER ROLE" in fence.text]
+    script = next(fence.text for fence in read_fences(f"how-to/{guide}") if "ALTER ROLE" in fence.text)
     for statement in script.splitlines():
         session.execute(statement)
 

@@ -18,27 +18,26 @@ from .grouping import group_by
 _MAX_LINES = 15
 
 
-def summarize_problems(problems: Sequence[Finding], *, is_warning: bool = False) -> list[str]:
+def summarize_problems(problems: Sequence[Finding], *, is_warning: bool = False, numbered: bool = False) -> list[str]:
     """Return the lines of an error message: one for a single problem, and otherwise at most fifteen.
 
     Args:
         problems: At least one problem.
         is_warning: Whether the task succeeds, so that Ansible does not print its ``findings``.
+        numbered: Whether each of several listed problems gets a number.
     """
     if len(problems) == 1:
         return [escape_invisible(problems[0].text)]
     reference = "" if is_warning else ' (see "findings")'
-    return [f"{len(problems)} problems:", *_list_problems(problems, _MAX_LINES - 2, reference)]
+    return [f"{len(problems)} problems:", *_list_problems(problems, _MAX_LINES - 2, reference, numbered=numbered)]
 
 
 def join_problems(problems: Sequence[Finding]) -> str:
     """Return the summary of at least one problem as a single line for a warning. Several problems are numbered."""
-    if len(problems) == 1:
-        return escape_invisible(problems[0].text)
-    return " ".join([f"{len(problems)} problems:", *_list_problems(problems, _MAX_LINES - 2, "", numbered=True)])
+    return " ".join(summarize_problems(problems, is_warning=True, numbered=True))
 
 
-def _list_problems(problems: Sequence[Finding], limit: int, reference: str, *, numbered: bool = False) -> list[str]:
+def _list_problems(problems: Sequence[Finding], limit: int, reference: str, *, numbered: bool) -> list[str]:
     """Return a line for each of at most ``limit`` problems, and one that counts the rest. No hint is repeated."""
     shown = problems
     if len(problems) > limit:

@@ -83,3 +83,8 @@ class DesiredState(Policy):
         """Return the starting point of a resolution: the policy's entries, unchanged."""
         values = {item.name: getattr(policy, item.name) for item in fields(policy)}
         return cls(**values)
+
+    @property
+    def recorded_removed_users(self) -> frozenset[str]:
+        """The ``removed_users`` that lose LOGIN even if a guard stops the plan."""
+        return self.removed_users - self.unrecorded_users

@@ -104,7 +104,7 @@ def warn_about_removed_users(outcome: Outcome, reconciliation_mode: str) -> list
     if reconciliation_mode == "additive" or guard_codes != {"unsafe_plan"}:
         return []
     logins = {role.name for role in outcome.snapshot.roles.values() if role.login}
-    removed = outcome.desired.removed_users - outcome.desired.unrecorded_users
+    removed = outcome.desired.recorded_removed_users
     disabled = sorted(removed & logins)
     if not disabled:
         return []

@@ -242,14 +242,14 @@ def test_guard_for_a_login_from_outside_the_directory_delays_no_removal(db: Data
     assert not db.reconcile(list_staff("ann", "ben"), **admin).failed
     db.connect(admin.get("login_user", "postgres")).execute("GRANT staff TO dana")
     assert GUARD in list_guards(db.reconcile(list_staff("ann"), **admin))
-    assert not db.value("SELECT rolcanlogin FROM pg_roles WHERE rolname = 'ben'")
+    assert not db.attribute("ben", "rolcanlogin")
     assert replicates(db)
 
 
 def test_login_is_disabled_if_the_server_refuses_the_read(db: Database) -> None:
     db.sql("REVOKE SELECT ON pg_subscription FROM PUBLIC; REVOKE shop_owner FROM dana")
     assert not db.reconcile(DISABLE, **db.create_admin("dana")).failed
-    assert not db.value("SELECT rolcanlogin FROM pg_roles WHERE rolname = 'dana'")
+    assert not db.attribute("dana", "rolcanlogin")
 
 
 def test_only_the_loss_of_an_attribute_costs_a_query(db: Database) -> None:
@@ -299,7 +299,7 @@ def test_ordinary_login_keeps_the_rows_arriving(db: Database, admin: dict[str, A
         session.execute("GRANT loader TO CURRENT_USER; ALTER TABLE sales.orders OWNER TO shop_owner")
         session.execute(statement)
         session.execute("REVOKE loader FROM CURRENT_USER")
-    assert replicates(db) and not db.value("SELECT rolsuper FROM pg_roles WHERE rolname = 'loader'")
+    assert replicates(db) and not db.attribute("loader", "rolsuper")
 
     for section, entries in OFFBOARDING[way].items():
         manifest.setdefault(section, []).extend(entries)

@@ -157,4 +157,4 @@ def test_large_objects_get_their_new_owner(db: Database, tmp_path: Path) -> None
     (tmp_path / "transfer.sql").write_text(script, encoding="utf-8")
     db.runs(tmp_path / "transfer.sql")
     assert db.connect("app_owner").execute("SELECT lo_get(7)").fetchone() == (b"hello",)
-    assert not db.value("SELECT rolsuper FROM pg_roles WHERE rolname = 'app_owner'")
+    assert not db.attribute("app_owner", "rolsuper")

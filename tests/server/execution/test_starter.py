@@ -253,7 +253,7 @@ def test_superuser_applies_after_the_admin_login(db: Database, project: Project)
     project.edit("access/cluster.yml", "alice, login: true,", "alice, login: true, connection_limit: 3,")
     apply = f"ansible-playbook site.yml --limit staging {variables}"
     assert project.run(f"{apply} --check && {apply}", **SECRETS), project.output
-    assert db.value("SELECT rolconnlimit FROM pg_roles WHERE rolname = 'alice'") == 3
+    assert db.attribute("alice", "rolconnlimit") == 3
     project.follow_readme(3)
     assert project.run_job("gitlab", "drift"), project.output
 

@@ -93,9 +93,15 @@ def test_passwords_option_must_be_a_dictionary(db: Database) -> None:
 
 
 @UNCONNECTED
-@pytest.mark.parametrize("password", ["a\0b", "\0", "", "a\ud800b"])
+@pytest.mark.parametrize("password", ["a\0b", "\0", "", "a\ud800b", repr(b""), repr(b"it's"), repr(b"a\xff\n")])
 def test_invalid_passwords_are_refused(db: Database, password: str) -> None:
     db.rejects(PASSWORDS_R, "passwords", "r", passwords={"r": password}, **K)
+
+
+@pytest.mark.parametrize("password", ["b'one'two", "ab'one'", "b'one\"", "b'grün'"])
+def test_password_that_only_resembles_bytes_works(db: Database, password: str) -> None:
+    assert db.reconcile(PASSWORDS_R, passwords={"r": password}).changed
+    assert db.logs_in("r", password)
 
 
 @UNCONNECTED

@@ -80,12 +80,14 @@ def put_into_aws(sandbox: Sandbox) -> Iterator[Put]:
         os.environ.update(variables)
         sandbox.environment.update(variables)
         client = boto3.client("secretsmanager")
-        for name in ("shop/app", "shop/key"):
+        for name in ("shop/app", "shop/key", "shop/binary-app", "shop/binary-key"):
             client.create_secret(Name=name)
 
         def put(password: str, key: str) -> None:
             client.put_secret_value(SecretId="shop/app", SecretString=json.dumps({"password": password}))
             client.put_secret_value(SecretId="shop/key", SecretString=key)
+            client.put_secret_value(SecretId="shop/binary-app", SecretBinary=password.encode())
+            client.put_secret_value(SecretId="shop/binary-key", SecretBinary=key.encode())
 
         yield put
     finally:
@@ -160,7 +162,7 @@ def put_secrets(stores: Mapping[str, Put], passwords: Mapping[str, str], keys: M
 def run_and_check(sandbox: Sandbox, passwords: dict[str, str], keys: Mapping[str, str], changed: bool) -> None:
     """Run the playbook, and check that all tasks or none send their password, and that all roles can log in."""
     run = sandbox.play(HERE / "lookups.yml", "-e", json.dumps({"with_pass": "pass" in passwords}))
-    known = {**passwords, "vault_too": passwords["vault"]}
+    known = {**passwords, "vault_too": passwords["vault"], "aws_binary": passwords["aws"]}
     sandbox.check_secrets(run, [*known.values(), *keys.values()])
     for role, password in known.items():
         result = run.results[role]

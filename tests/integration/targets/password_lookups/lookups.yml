@@ -54,6 +54,15 @@
           roles: [{name: aws, login: true}]
       register: from_aws
 
+    - name: Read binary secrets from AWS Secrets Manager
+      pg_access.reconcile.pg_role_reconcile:
+        passwords:
+          aws_binary: "{{ lookup('amazon.aws.secretsmanager_secret', 'shop/binary-app') }}"
+        fingerprint_key: "{{ lookup('amazon.aws.secretsmanager_secret', 'shop/binary-key') }}"
+        manifest:
+          roles: [{name: aws_binary, login: true}]
+      register: from_aws_binary
+
     - name: Read from pass
       pg_access.reconcile.pg_role_reconcile:
         passwords:
@@ -76,4 +85,5 @@
           vault: "{{ from_vault }}"
           vault_too: "{{ from_vault_too }}"
           aws: "{{ from_aws }}"
+          aws_binary: "{{ from_aws_binary }}"
           pass: "{{ from_pass }}"

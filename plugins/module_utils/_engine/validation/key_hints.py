@@ -108,7 +108,7 @@ KEY_HINTS: Mapping[str, Mapping[str, str]] = {
             "grant: [{role: app, privileges: [SELECT], on_type: table}]",
         ),
         "state": "Remove it. To revoke, write state: absent in an item of grant.",
-        "scope": "Remove it, because an entry without schema applies to all schemas.",
+        "scope": "Name its schema in the key schema instead. An entry without that key applies to all schemas.",
     },
     # An item of default_privileges[].grant
     "on_type": {

@@ -37,6 +37,7 @@ DOCUMENTATION:
       description:
         - Logins to omit, for example because an application role has the same name. A role that an earlier run managed as a
           directory user keeps LOGIN when you add it here.
+        - A string is split at its commas, and the spaces around each login are ignored.
       type: list
       elements: str
       default: []

@@ -131,6 +131,15 @@ def test_relative_paths_start_at_the_current_directory(db: Database, tmp_path: P
     assert played.status != 0 and "drift found" in played.output and "reporting" in played.output, played.output
 
 
+def test_spaces_around_database_names_are_ignored(db: Database, tmp_path: Path) -> None:
+    for name in ("billing", "crm", "crm_old"):
+        db.sql(f"CREATE DATABASE {name} {db.cluster.template}")
+    variables = {"databases": "billing , crm*", "exclude_databases": "postgres, crm_old", "dest": "exported"}
+    played = play(db, tmp_path, "pg_access.reconcile.export", "-e", json.dumps(variables))
+    assert played.status == 0, played.output
+    assert {path.stem for path in tmp_path.glob("exported/databases/*")} == {"billing", "crm"}
+
+
 def test_comment_has_the_hints_of_the_warnings(db: Database) -> None:
     db.sql(f"CREATE DATABASE closed ALLOW_CONNECTIONS false {db.cluster.template}")
     result = db.reconcile({}, databases={"c*": {}}, check=True)

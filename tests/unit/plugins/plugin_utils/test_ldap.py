@@ -35,6 +35,15 @@ def list_editors(*entries: dict[str, Any], name: str = "editors") -> list[Any]:
     return members
 
 
+@pytest.mark.parametrize("ignore", ["bob,svc", " Bob , svc", ["bob", "svc"]])
+def test_ignored_logins_can_be_separated_by_commas(ignore: str | list[str]) -> None:
+    users = [user("ann"), user("bob"), user("svc")]
+    entries = [*users, group("editors", *(each["dn"] for each in users))]
+    manifest = build_manifest(entries, {"editors": "shop_editor"}, "staff", ignore=ignore)
+    assert [membership["members"] for membership in manifest["memberships"]] == [["ann"], ["ann"]]
+    assert manifest["memberships"][0]["except"] == ["bob", "svc"]
+
+
 def test_manifest_has_logins_and_groups() -> None:
     entries = [user("alice"), user("bob"), user("carol"), group("editors", "cn=alice,ou=people")]
     entries.append(group("readers", "cn=alice,ou=people", "cn=bob,ou=people"))

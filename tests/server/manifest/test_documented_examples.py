@@ -177,6 +177,17 @@ def test_documented_playbooks_run(
         assert ROLE in example.text
 
 
+def test_no_play_for_the_controller_gathers_facts() -> None:
+    """Facts include the environment, from which the examples read their secrets."""
+    gathering = []
+    for example in EXAMPLES:
+        if isinstance(example.value, list):
+            plays = [entry for entry in example.value if "hosts" in entry]
+            gathering += [(example.page, each["hosts"]) for each in plays if each.get("gather_facts", True)]
+    # This play runs on the database servers.
+    assert gathering == [("docs/how-to/ssh.md", "postgres")]
+
+
 def test_every_block_is_run_or_registered() -> None:
     """The registry names the test that runs each block, or the reason why none does."""
     assert [f"{example.page}:{example.line}: {example.first}" for example in RUN_HERE if example.kind == "other"] == []

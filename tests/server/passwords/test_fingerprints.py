@@ -319,6 +319,10 @@ def test_missing_key_is_reported_with_the_line_to_add(db: Database) -> None:
         assert not db.reconcile(R, check=True, update_password=how).failed
 
 
+def test_empty_key_is_reported_as_empty(db: Database) -> None:
+    db.fails(R, "fingerprint_key_missing", "empty", fingerprint_key="", **db.create_admin())
+
+
 def test_on_drift_needs_a_key_without_access_to_stored_passwords(db: Database) -> None:
     db.converge(R, update_password="on_drift")
     options = db.create_admin("r")

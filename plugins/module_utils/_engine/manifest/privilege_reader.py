@@ -108,7 +108,7 @@ class PrivilegeReader:
             # The real schema is filled in when the profile is expanded.
             grant = replace(grant, schema="")
         if grant.excepted and not is_pattern(grant.name):
-            hint = "Keep except with the patterns, and list exact names in an entry of their own."
+            hint = "List exact names in an entry that has neither patterns nor except."
             self.report.add(fields.path_of("object"), "except is allowed only if name is a pattern", hint)
         elif grant.future and not grant.can_cover_future:
             message = (
@@ -160,7 +160,7 @@ class PrivilegeReader:
 
     def _check_schema_scope(self, fields: Fields, kind: str, *, in_profile: bool) -> bool:
         """Return whether a default privilege can be limited to a schema, and report it if not."""
-        hint = "Give this type an entry of its own, without schema."
+        hint = "Use grants for particular objects. To cover all future ones, use a separate entry without schema."
         if kind in ("schema", "large_object"):
             if in_profile:
                 hint = "Move the entry to the top-level default_privileges."

@@ -94,3 +94,15 @@ def test_notation_for_bytes_is_refused_with_a_hint_that_works(db: Database, tmp_
     played = run_task(db, tmp_path, passwords={"app": look_up(line, ".decode() | trim")})
     assert played.status == 0, played.output
     assert db.logs_in("app", SECRET)
+
+
+def test_random_key_is_refused_with_a_hint_that_works(db: Database, tmp_path: Path) -> None:
+    key = bytes(range(224, 256))
+    options = {**db.create_admin(), "passwords": {"app": look_up(SECRET.encode())}}
+    played = run_task(db, tmp_path, fingerprint_key=look_up(key), **options)
+    assert played.status == 2 and "b64encode" in played.output, played.output
+    assert "app" not in db.roles()
+
+    played = run_task(db, tmp_path, fingerprint_key=look_up(key, " | b64encode"), **options)
+    assert played.status == 0, played.output
+    assert db.logs_in("app", SECRET)

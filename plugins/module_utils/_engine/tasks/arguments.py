@@ -97,7 +97,8 @@ def read_fingerprint_key(option: str | None, environment: Mapping[str, str]) -> 
     try:
         key = text.encode("utf-8")
     except UnicodeEncodeError:
-        return None, [Finding(path=path, message="is not valid Unicode text")]
+        hint = "Encode a binary key as text, for example with | b64encode."
+        return None, [Finding(path=path, message="is not valid Unicode text", hint=hint)]
     if len(key) < MIN_KEY_LENGTH:
         return None, [Finding(path=path, message=f"is shorter than {MIN_KEY_LENGTH} bytes")]
     return key, []

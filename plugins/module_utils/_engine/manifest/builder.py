@@ -337,7 +337,8 @@ class Builder:
         check_expiry_conflicts(self._report, options, ("admin", "set"))
         if options["until"] is not None and options["inherit"] is False:
             message = "cannot be false with until, because an expiring member cannot SET ROLE and would gain nothing"
-            self._report.add(options.path_of("inherit"), message, "Remove one of them.")
+            hint = "Remove inherit. Without until, the membership would be permanent."
+            self._report.add(options.path_of("inherit"), message, hint)
         self._record_reason(options)
         return DesiredMembership(
             group=group,

@@ -43,6 +43,7 @@ class AddMember(_MembershipChange):
         exists: Whether the role is already a member.
         gained: The options that an existing member gains. Empty if the grant only replaces one that is revoked.
         lost_admins: The roles through which the admin login has ADMIN OPTION on the group, if it keeps none of them.
+        only_adds: False for the INHERIT option that replaces SET when a membership gets an expiry.
     """
 
     group: RoleRef
@@ -54,6 +55,7 @@ class AddMember(_MembershipChange):
     gained: frozenset[str] = frozenset()
     lost_admins: tuple[RoleRef, ...] = ()
     database: str | None = None
+    only_adds: bool = True
 
     result_name = "grant_membership"
 

@@ -1,0 +1,280 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Read rows as a login with ``inherit: false``, beside a control that is made with plain SQL.
+
+A row security policy shows a login only its own tenant, and another one shows the group ``office`` every tenant.
+"""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import Any
+
+import psycopg
+import pytest
+import yaml
+
+from tests.support.harness import Database, Result
+from tests.support.memberships import new
+from tests.support.output_files import OutputFiles
+from tests.support.passwords import AdminLogin
+
+pytestmark = pytest.mark.each_version
+
+#: The number of tenants that a login sees without SET ROLE, and after it. None means that SET ROLE is denied.
+NEEDS_SET_ROLE = (1, 3)
+INHERITS = (3, 3)
+ONLY_INHERITS = (3, None)
+
+UNTIL = "2099-01-01"
+
+DIRECTORY = "roles: [{name: office}]\nmemberships: [{role: office, members: web, manage_logins: true}]"
+
+
+@pytest.fixture
+def admin(db: Database, admin_login: AdminLogin) -> dict[str, Any]:
+    db.sql(
+        "CREATE ROLE office; CREATE TABLE notes AS SELECT unnest('{north,south,west}'::text[]) AS tenant",
+        "GRANT SELECT ON notes TO PUBLIC; ALTER TABLE notes ENABLE ROW LEVEL SECURITY",
+        "CREATE POLICY own ON notes USING (tenant = 'north'); CREATE POLICY everything ON notes TO office USING (true)",
+    )
+    return admin_login("office")
+
+
+def count_tenants(db: Database, login: str = "web") -> tuple[int, int | None]:
+    with db.connect(login) as session:
+        before = len(session.execute("TABLE notes").fetchall())
+        try:
+            session.execute("SET ROLE office")
+        except psycopg.errors.InsufficientPrivilege:
+            return before, None
+        return before, len(session.execute("TABLE notes").fetchall())
+
+
+def run_sql(db: Database, admin: dict[str, Any], statements: str) -> None:
+    with db.connect(admin.get("login_user", "postgres")) as session:
+        session.execute(statements)
+
+
+def declare(role_inherits: bool = False, **options: Any) -> dict[str, Any]:
+    """Return a manifest in which the login ``web`` is a member of ``office`` with these options."""
+    web = {"name": "web", "login": True, "inherit": role_inherits, "member_of": [{"name": "office", **options}]}
+    return {"roles": [web]}
+
+
+def find_hint(result: Result) -> str | None:
+    """Return the hint of the warning about ``web``, or None if the run has no such warning."""
+    findings = result.find_findings("membership_inherits")
+    if not findings:
+        return None
+    (finding,) = findings
+    assert (finding["severity"], sorted(finding["roles"])) == ("warning", ["office", "web"])
+    return str(finding["hint"])
+
+
+# New memberships
+
+
+@pytest.mark.smoke
+def test_new_membership_follows_the_attribute(db: Database, admin: dict[str, Any]) -> None:
+    run_sql(db, admin, "CREATE ROLE control LOGIN NOINHERIT; GRANT office TO control")
+    assert db.converge(declare(), **admin).warnings == []
+    assert count_tenants(db) == count_tenants(db, "control") == NEEDS_SET_ROLE
+
+
+@pytest.mark.parametrize(
+    ("setup", "manifest"),
+    [
+        pytest.param("LOGIN NOINHERIT", "memberships: [{role: office, members: web}]", id="undeclared"),
+        pytest.param("LOGIN NOINHERIT", "roles: [{name: web, external: true, member_of: office}]", id="external"),
+        pytest.param("LOGIN NOINHERIT", DIRECTORY, id="directory user"),
+        pytest.param("LOGIN INHERIT", declare(), id="altered in the same plan"),
+    ],
+)
+def test_new_membership_of_an_existing_role_follows_the_attribute(
+    db: Database, admin: dict[str, Any], setup: str, manifest: Any
+) -> None:
+    run_sql(db, admin, f"CREATE ROLE web {setup}")
+    # A guard asks before an existing role becomes a directory user.
+    assert find_hint(db.converge(manifest, approve=manifest == DIRECTORY, **admin)) is None
+    assert count_tenants(db) == NEEDS_SET_ROLE
+
+
+@new
+@pytest.mark.parametrize(
+    ("options", "clause", "expected"),
+    [
+        ({"inherit": True}, "INHERIT TRUE", INHERITS),
+        ({"set": False}, "INHERIT TRUE, SET FALSE", ONLY_INHERITS),
+        ({"until": UNTIL}, "INHERIT TRUE, SET FALSE", ONLY_INHERITS),
+    ],
+    ids=["inherit", "set", "until"],
+)
+def test_new_membership_inherits_if_it_says_so_or_lacks_set(
+    db: Database, admin: dict[str, Any], options: dict[str, Any], clause: str, expected: tuple[int, int | None]
+) -> None:
+    run_sql(db, admin, f"CREATE ROLE control LOGIN NOINHERIT; GRANT office TO control WITH {clause}")
+    result = db.converge(declare(**options), **admin)
+    assert count_tenants(db) == count_tenants(db, "control") == expected
+    assert (find_hint(result) is None) == ("inherit" in options)
+
+
+def test_temporary_access_is_usable(db: Database, admin: dict[str, Any]) -> None:
+    manifest = """
+    roles:
+      - {name: office, temporary_access: {eligible: web, max_duration: 8h}}
+      - {name: web, login: true, inherit: false}
+    """
+    if admin:
+        db.sql("GRANT pg_signal_backend, pg_read_all_stats TO adm")
+    db.converge(manifest, **admin)
+    assert db.temporary_access(manifest, group="office", member="web", duration="1h", reason="outage", **admin).changed
+    assert count_tenants(db) == (ONLY_INHERITS if db.version >= 16 else NEEDS_SET_ROLE)
+    assert find_hint(db.changes_nothing(manifest, **admin)) is None
+
+
+# Existing memberships
+
+
+def test_attribute_changes_an_existing_membership_only_as_in_sql(db: Database, admin: dict[str, Any]) -> None:
+    run_sql(db, admin, "CREATE ROLE control LOGIN; GRANT office TO control; ALTER ROLE control NOINHERIT")
+    db.converge(declare(role_inherits=True), **admin)
+    plan = db.reconcile(declare(), check=True, **admin)
+    applied = db.converge(declare(), **admin)
+    next_run = db.changes_nothing(declare(), **admin)
+    assert count_tenants(db) == count_tenants(db, "control") == (INHERITS if db.version >= 16 else NEEDS_SET_ROLE)
+    for result in (plan, applied, next_run):
+        assert (find_hint(result) is not None) == (db.version >= 16)
+
+
+@new
+@pytest.mark.parametrize(("inherit", "expected"), [(False, NEEDS_SET_ROLE), (True, INHERITS)])
+def test_stating_the_option_ends_the_warning(
+    db: Database, admin: dict[str, Any], inherit: bool, expected: tuple[int, int]
+) -> None:
+    db.converge(declare(role_inherits=True), **admin)
+    hint = find_hint(db.converge(declare(), **admin)) or ""
+    assert f"inherit: {str(inherit).lower()}." in hint
+    assert db.converge(declare(inherit=inherit), **admin).warnings == []
+    assert count_tenants(db) == expected
+
+
+@new
+@pytest.mark.parametrize("mode", ["authoritative", "adopt"])
+def test_adding_until_makes_a_membership_inherit(
+    db: Database, admin: dict[str, Any], mode: str, tmp_path: Path
+) -> None:
+    db.converge(declare(), **admin)
+    output = OutputFiles(tmp_path, db.name)
+    result = db.reconcile(declare(until=UNTIL), reconciliation_mode=mode, output_dir=output.output_dir, **admin)
+    assert result.find_statements("^GRANT .* INHERIT TRUE")
+    assert count_tenants(db) == ONLY_INHERITS
+
+    assert db.psql(output.undo, user=admin.get("login_user", "postgres")).returncode == 0
+    assert count_tenants(db) == NEEDS_SET_ROLE
+
+
+@new
+def test_additive_mode_skips_inherit_along_with_the_expiry(db: Database, admin: dict[str, Any]) -> None:
+    db.converge(declare(), **admin)
+    result = db.changes_nothing(declare(until=UNTIL), reconciliation_mode="additive", **admin)
+    assert [change for change in result.find_skipped(reason="mode") if "INHERIT TRUE" in str(change)]
+    assert count_tenants(db) == NEEDS_SET_ROLE
+
+
+@new
+@pytest.mark.parametrize(("role_inherits", "expected"), [(False, NEEDS_SET_ROLE), (True, INHERITS)])
+def test_new_membership_follows_a_stated_attribute_that_additive_mode_skips(
+    db: Database, admin: dict[str, Any], role_inherits: bool, expected: tuple[int, int]
+) -> None:
+    run_sql(db, admin, f"CREATE ROLE web LOGIN {'NOINHERIT' if role_inherits else 'INHERIT'}")
+    for mode in ("additive", "authoritative"):
+        db.converge(declare(role_inherits), reconciliation_mode=mode, **admin)
+        assert count_tenants(db) == expected
+
+
+@new
+def test_advice_keeps_access_with_until_and_after_its_removal(db: Database, admin: dict[str, Any]) -> None:
+    hint = find_hint(db.converge(declare(until=UNTIL), **admin)) or ""
+    assert "inherit: true" in hint and "inherit: false" not in hint
+    assert db.changes_nothing(declare(until=UNTIL, inherit=True), **admin).warnings == []
+
+    hint = find_hint(db.converge(declare(), **admin)) or ""
+    assert count_tenants(db) == ONLY_INHERITS
+    assert "inherit: false and set: true" in hint
+    assert db.converge(declare(inherit=False, set=True), **admin).warnings == []
+    assert count_tenants(db) == NEEDS_SET_ROLE
+
+
+@new
+def test_admin_login_is_only_asked_to_confirm(db: Database) -> None:
+    """A run never revokes an option from its own login."""
+    db.sql("CREATE ROLE office; CREATE ROLE web LOGIN SUPERUSER NOINHERIT; GRANT office TO web WITH INHERIT TRUE")
+    manifest = declare()
+    manifest["roles"][0]["superuser"] = True
+    hint = find_hint(db.changes_nothing(manifest, login_user="web")) or ""
+    assert "inherit: true" in hint and "inherit: false" not in hint
+
+
+@new
+def test_directory_user_without_an_entry_causes_no_warning(db: Database, admin: dict[str, Any]) -> None:
+    db.converge(DIRECTORY, **admin)
+    db.sql("ALTER ROLE web NOINHERIT")
+    assert db.changes_nothing(DIRECTORY, **admin).warnings == []
+    assert count_tenants(db) == INHERITS
+
+
+@new
+def test_directory_user_with_an_entry_is_advised_to_use_sql(db: Database, admin: dict[str, Any]) -> None:
+    """The ``ldap_manifest`` filter generates the membership, so there is no entry to edit."""
+    db.converge(DIRECTORY, **admin)
+    manifest = DIRECTORY.replace("{name: office}", "{name: office}, {name: web, login: true, inherit: false}")
+    assert "INHERIT option" in (find_hint(db.converge(manifest, **admin)) or "")
+    run_sql(db, admin, "REVOKE INHERIT OPTION FOR office FROM web")
+    assert find_hint(db.changes_nothing(manifest, **admin)) is None
+    assert count_tenants(db) == NEEDS_SET_ROLE
+
+
+# The files of other tools
+
+
+@new
+def test_pgroles_file_inherits_until_it_says_otherwise(db: Database, admin: dict[str, Any], tmp_path: Path) -> None:
+    def apply(**options: Any) -> Result:
+        roles = [{"name": "web", "login": True, "inherit": False}]
+        manifest = {"roles": roles, "memberships": [{"role": "office", "members": [{"name": "web", **options}]}]}
+        (tmp_path / "pgroles.yml").write_text(yaml.safe_dump(manifest), encoding="utf-8")
+        return db.converge([str(tmp_path / "pgroles.yml")], manifest_format="pgroles", **admin)
+
+    assert "inherit: false." in (find_hint(apply()) or "")
+    assert count_tenants(db) == INHERITS
+
+    # This format has no key for SET, so inherit: false would leave nothing.
+    run_sql(db, admin, "REVOKE SET OPTION FOR office FROM web")
+    hint = find_hint(apply()) or ""
+    assert "inherit: true" in hint and "inherit: false" not in hint
+    assert find_hint(apply(inherit=True)) is None
+
+    run_sql(db, admin, "GRANT office TO web WITH SET TRUE")
+    assert find_hint(apply(inherit=False)) is None
+    assert count_tenants(db) == NEEDS_SET_ROLE
+
+
+@new
+def test_operator_resource_needs_sql_to_stop_inheriting(db: Database, admin: dict[str, Any], tmp_path: Path) -> None:
+    def apply(inherit: bool) -> Result:
+        flags = {"inherit": inherit, "inRole": ["office"]}
+        spec = {"name": "web", "clusterRef": {"name": "main"}, "passwordSecretRef": {"name": "web"}, "flags": flags}
+        resource = {"apiVersion": "postgresql.aboutbits.it/v1", "kind": "Role", "spec": spec}
+        (tmp_path / "web.yml").write_text(yaml.safe_dump(resource), encoding="utf-8")
+        return db.converge([str(tmp_path / "web.yml")], **admin)
+
+    apply(inherit=True)
+    assert f"grantor {admin.get('login_user', 'postgres')}." in (find_hint(apply(inherit=False)) or "")
+    assert count_tenants(db) == INHERITS
+
+    run_sql(db, admin, "REVOKE INHERIT OPTION FOR office FROM web")
+    assert find_hint(apply(inherit=False)) is None
+    assert count_tenants(db) == NEEDS_SET_ROLE

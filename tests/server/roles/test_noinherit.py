@@ -237,6 +237,24 @@ def test_directory_user_with_an_entry_is_advised_to_use_sql(db: Database, admin:
     assert count_tenants(db) == NEEDS_SET_ROLE
 
 
+@pytest.mark.parametrize("options", [{}, {"until": UNTIL}], ids=["permanent", "until"])
+@pytest.mark.parametrize("inherited_before", [False, True])
+def test_export_is_quiet(db: Database, options: dict[str, Any], inherited_before: bool, tmp_path: Path) -> None:
+    db.sql("CREATE ROLE office")
+    db.converge(declare(inherited_before, **options))
+    db.converge(declare(**options))
+    db.export(tmp_path)
+
+
+@new
+def test_export_of_an_expiring_membership_without_inherit_loads(db: Database) -> None:
+    db.sql("CREATE ROLE office")
+    db.converge(declare(until=UNTIL))
+    db.sql("REVOKE INHERIT OPTION FOR office FROM web")
+    plan = db.reconcile(db.run_export()["manifest"], check=True)
+    assert plan.sql == ['GRANT "office" TO "web" WITH INHERIT TRUE']
+
+
 # The files of other tools
 
 

@@ -85,7 +85,8 @@ def _build_member(member: Role, rows: Sequence[Membership], until: str) -> _Entr
     # Before PostgreSQL 16, rows have no INHERIT and SET options, and the member's attribute decides.
     inherits = member.inherit if rows[0].inherit is None else any(row.inherit for row in rows)
     # ``inherit`` can be omitted only if all server versions would then make the member inherit.
-    if not (inherits and member.inherit):
+    # It cannot be false with ``until``.
+    if not (inherits and member.inherit) and (inherits or not until):
         entry["inherit"] = inherits
     if until:
         entry["until"] = until  # This implies set: false.

@@ -236,6 +236,22 @@ guards:
         sql: CREATE TABLE s.k (a int PRIMARY KEY REFERENCES s.k); ALTER TABLE s.k OWNER TO app; GRANT CREATE ON SCHEMA s TO team
         manifest: {schemas: [], grants: [{role: team, privileges: CREATE, object: *s, state: absent}]}
 
+  owner of code loses BYPASSRLS:
+    sql: ALTER ROLE app BYPASSRLS
+    manifest: {roles: [{name: app}]}
+    names: [app]
+    says: BYPASSRLS
+    admins: [superuser]
+    routes:
+      SECURITY DEFINER: {sql: *definer}
+      rule: {sql: "CREATE TABLE r (); CREATE RULE x AS ON INSERT TO r DO ALSO SELECT FROM s.t; ALTER TABLE r OWNER TO app"}
+    near_misses:
+      SECURITY INVOKER: {sql: "CREATE FUNCTION f() RETURNS int RETURN 1; ALTER FUNCTION f() OWNER TO app"}
+      explicit revoke: {sql: *definer, manifest: {roles: [{name: app, bypassrls: false}]}}
+      another attribute:
+        sql: CREATE FUNCTION f() RETURNS int SECURITY DEFINER RETURN 1; ALTER FUNCTION f() OWNER TO app; ALTER ROLE app CREATEDB
+        manifest: {roles: [{name: app, bypassrls: true}]}
+
   new owner cannot check a foreign key:
     sql: CREATE TABLE s.k (a int PRIMARY KEY, b int REFERENCES s.k); ALTER TABLE s.k OWNER TO old
     manifest: {retirements: [{role: old, reassign_owned_to: app}]}

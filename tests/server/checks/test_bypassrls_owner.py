@@ -1,0 +1,53 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Guard the BYPASSRLS attribute of a role whose SECURITY DEFINER function would find no rows without it."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import pytest
+
+from tests.support.harness import Database
+from tests.support.passwords import AdminLogin
+from tests.support.tenants import Tenants
+
+FUNCTION = """
+CREATE TABLE keys AS SELECT 1 AS id; ALTER TABLE keys ENABLE ROW LEVEL SECURITY; GRANT SELECT ON keys TO checker;
+CREATE FUNCTION has_key() RETURNS bool SECURITY DEFINER RETURN EXISTS (TABLE keys);
+ALTER FUNCTION has_key() OWNER TO checker
+"""
+
+# Before PostgreSQL 16, only a superuser can change the attribute.
+pytestmark = pytest.mark.versions(min=16)
+
+
+@pytest.fixture
+def admin(db: Database, admin_login: AdminLogin) -> dict[str, Any]:
+    db.sql("CREATE ROLE checker BYPASSRLS")
+    options = admin_login("checker")
+    if options:
+        db.sql("ALTER ROLE adm BYPASSRLS")
+    return options
+
+
+def test_omitted_attribute_needs_approval(db: Database, admin: dict[str, Any]) -> None:
+    db.sql(FUNCTION)
+    refused = db.fails("roles: [{name: checker}]", "unsafe_plan", "has_key", check_too=False, **admin)
+    assert "bypassrls: true" in refused.problems[0]["hint"]
+    db.changes_nothing("roles: [{name: checker, bypassrls: true}]", **admin)
+    assert db.value("SELECT has_key()") is True
+
+    db.converge("roles: [{name: checker}]", approve=True, **admin)
+    assert db.value("SELECT has_key()") is False
+
+
+def test_function_in_any_database_of_the_task_counts(db: Database, admin: dict[str, Any]) -> None:
+    tenants = Tenants(db, admin)
+    with db.connect(dbname="t_b") as session:
+        session.execute(FUNCTION)
+        refused = tenants.run("roles: [{name: checker}]", {"t_*": {"schemas": [{"name": "s"}]}})
+        assert (refused.error_code, refused.problems[0]["roles"]) == ("unsafe_plan", ["checker"])
+        assert session.execute("SELECT has_key()").fetchone() == (True,)

@@ -84,6 +84,7 @@ CORE_TESTS = (
     "tests/server/execution/test_playbook_verdicts.py::test_offline_check_does_not_repeat_an_error",
     "tests/server/execution/test_playbook_verdicts.py::test_undeclared_login_or_database_is_drift",
     "tests/server/passwords/test_binary_secrets.py",
+    "tests/server/passwords/test_placeholders.py",
     "tests/server/passwords/test_secrets.py::test_playbook_shows_and_keeps_no_password",
 )
 

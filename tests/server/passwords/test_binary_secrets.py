@@ -58,6 +58,13 @@ def test_secrets_in_bytes_mean_the_same_as_text(db: Database, admin_login: Admin
     assert (played.status, played.changed) == (0, 0), played.output
 
 
+def test_password_in_bytes_keeps_its_outer_spaces(db: Database, tmp_path: Path) -> None:
+    played = run_task(db, tmp_path, passwords={"app": look_up(f" {SECRET} ".encode())})
+    assert played.status == 0, played.output
+    assert db.logs_in("app", f" {SECRET} ")
+    assert not db.logs_in("app", SECRET)
+
+
 def test_login_password_paths_and_keys_can_be_bytes(db: Database, tmp_path: Path) -> None:
     admin = {**db.create_admin(), "login_host": "127.0.0.1", "login_password": look_up(b"walnut-for-the-admin")}
     db.sql("ALTER ROLE adm PASSWORD 'walnut-for-the-admin'")

@@ -93,7 +93,9 @@ def test_passwords_option_must_be_a_dictionary(db: Database) -> None:
 
 
 @UNCONNECTED
-@pytest.mark.parametrize("password", ["a\0b", "\0", "", "a\ud800b", repr(b""), repr(b"it's"), repr(b"a\xff\n")])
+@pytest.mark.parametrize(
+    "password", ["a\0b", "\0", "", "a\ud800b", repr(b""), repr(b"it's"), repr(b"a\xff\n"), repr(b"two words")]
+)
 def test_invalid_passwords_are_refused(db: Database, password: str) -> None:
     db.rejects(PASSWORDS_R, "passwords", "r", passwords={"r": password}, **K)
 

@@ -29,7 +29,9 @@ class Report:
         self.files: dict[str, str] = {}
         self.lines: dict[str, int] = {}
 
-    def add(self, path: str, message: str, hint: str | None = None, *, role: str | None = None) -> None:
+    def add(
+        self, path: str, message: str, hint: str | None = None, *, role: str | None = None, line_of: str | None = None
+    ) -> None:
         """Add a problem.
 
         Args:
@@ -37,6 +39,7 @@ class Report:
             message: The fact, worded to follow the path.
             hint: How to fix the problem, as a full sentence.
             role: The role concerned.
+            line_of: The path of a value within ``path`` that supplies the line number, but must not be shown.
         """
         if len(self.problems) > _MAX_PROBLEMS:
             return
@@ -48,7 +51,7 @@ class Report:
         problem = Finding(
             path=path.removesuffix(": "),
             file=self.find_file(path),
-            line=find_line(path, self.lines),
+            line=find_line(line_of or path, self.lines),
             role=role,
             message=message,
             hint=hint,

@@ -58,6 +58,11 @@ def test_error_for_a_setting_does_not_show_its_value(tmp_path: Path, settings: s
     assert "s3cret" not in shown and "73737" not in shown
 
 
+def test_error_for_a_setting_without_braces_does_not_show_its_value(tmp_path: Path) -> None:
+    shown = check_refused(tmp_path, "profiles:\n  p:\n    config:\n      app.key=s3cret", 4)
+    assert "profiles.p.config" in shown and "s3cret" not in shown
+
+
 @pytest.mark.parametrize("labels", ["{anon:MASKED}", "{anon=MASKED}", "{anon MASKED}"])
 def test_label_without_a_value_is_refused(tmp_path: Path, labels: str) -> None:
     check_refused(tmp_path, f"{ROLE}    security_labels: {labels}", 3)

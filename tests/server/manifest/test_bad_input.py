@@ -218,7 +218,7 @@ TEMPLATE_KEY = "{{ app }}"
         {"passwords": {TEMPLATE_KEY: "un-guess-able-1"}},
         {"profiles": {TEMPLATE_KEY: {}}},
         {"roles": [{"name": "r", "config": {TEMPLATE_KEY + ".tenant": "1"}}]},
-        {"roles": [{"name": "r", "database_config": {TEMPLATE_KEY: None}}]},
+        {"roles": [{"name": "r", "database_config": {TEMPLATE_KEY: "1"}}]},
         {"roles": [{"name": "r", "security_labels": {TEMPLATE_KEY: "MASKED"}}]},
         {
             "retirements": [

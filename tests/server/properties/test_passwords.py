@@ -15,6 +15,7 @@ import re
 import unicodedata
 
 import pytest
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.verifiers import _PLACEHOLDERS
 from hypothesis import assume, given, note
 from hypothesis import strategies as st
 
@@ -42,7 +43,15 @@ CHARACTERS = st.one_of(
     st.characters(max_codepoint=127, exclude_characters="\0"),
 )
 
-PASSWORDS = st.text(CHARACTERS, min_size=1, max_size=12).filter(lambda text: text[-1] not in "\r\n")
+
+def is_allowed(text: str) -> bool:
+    """Return whether a text is not refused for its line break or as a placeholder. Other tests cover those cases."""
+    bare = text.strip()
+    is_placeholder = any(re.fullmatch(pattern, bare, re.DOTALL) for pattern, _problem in _PLACEHOLDERS)
+    return bool(bare) and not is_placeholder and text[-1] not in "\r\n"
+
+
+PASSWORDS = st.text(CHARACTERS, min_size=1, max_size=12).filter(is_allowed)
 
 
 def looks_like_a_verifier(text: str) -> bool:

@@ -86,7 +86,7 @@ class Trial:
         options = {**self.case.options, **changed}
         manifest = options.pop("manifest", self.case.manifest)
         result = self.db.reconcile(manifest, check=check, diff=diff, **options)
-        if result.error_code == "unsafe_plan":
+        if result.error_code in ("unsafe_plan", "plan_too_large"):
             result = self.db.reconcile(manifest, diff=diff, approve=True, **options)
         note(
             f"{'check' if check else 'run'}: {result.error_code or ''} {result.msg}\n"

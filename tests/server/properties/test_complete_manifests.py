@@ -128,6 +128,9 @@ def test_green_means_equal(server: Cluster, runner: Runner, random: Random, supe
     """A fresh export passes the drift check, and then fails it after any statement that changes access."""
     for _example in range(max(1, EXAMPLES // 100)):
         with create_cluster(server, runner, superuser=superuser) as repository:
+            if not superuser:
+                # The statements can revoke CONNECT from PUBLIC, and give the database another owner.
+                repository.db.sql(f"GRANT CONNECT ON DATABASE {repository.db.name} TO adm")
             earlier = [draw_statement(random, server.version) for _statement in range(30)]
             for statement in earlier:
                 execute(repository, statement.do)

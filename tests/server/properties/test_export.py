@@ -149,6 +149,10 @@ def test_run_with_an_export_changes_nothing(
                         query = "SELECT pg_has_role('reader', r, 'MEMBER WITH ADMIN OPTION') FROM unnest(%s::name[]) r"
                         assert set(trial.db.query(query, finding["roles"])) == {(False,)}, finding
                         warnings = [text for text in warnings if finding["message"] not in text]
+                for finding in again.find_findings("superuser_code_exposed"):
+                    # No entry can name a function "*", so the export cannot confirm that it is meant to be exposed.
+                    if all(label.startswith("function ") and ".*(" in label for label in finding["objects"]):
+                        warnings = [text for text in warnings if finding["message"] not in text]
                 assert warnings == []
         assert oracle.read_catalog(trial.db.connection) == before
         if not options.keys() - {"login_user"}:

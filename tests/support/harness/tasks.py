@@ -16,7 +16,7 @@ import yaml
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.error_codes import ERROR_CODES
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.spec import SECTIONS
 
-from tests.support.harness.advice import check_advice
+from tests.support.harness.advice import check_advice, list_declared_groups
 from tests.support.harness.catalog import Catalog
 from tests.support.harness.cluster import Cluster
 from tests.support.harness.invariants import check_common_shape, check_shape
@@ -167,12 +167,15 @@ class TaskDatabase(Catalog):
         return result
 
     def _check_advice(self, result: Result, manifest: Manifest | None, options: dict[str, Any]) -> None:
+        admin = options.get("session_role") or options.get("plan_for") or options.get("login_user") or "postgres"
         declared = ""
+        admin_groups = set()
         if "suggested_sql" in result:
             files = [Path(path).read_bytes() for path in manifest] if isinstance(manifest, list) else []
             declared = str([manifest, files, options])
-        admin = options.get("session_role") or options.get("plan_for") or options.get("login_user") or "postgres"
-        check_advice(self, result, admin, declared)
+            if isinstance(manifest, dict):
+                admin_groups = list_declared_groups(manifest, admin)
+        check_advice(self, result, admin, declared, admin_groups)
 
     def run_export(
         self, *, environment: dict[str, str] | None = None, patch: Patch | None = None, **options: Any

@@ -12,7 +12,7 @@ from typing import Any
 import pytest
 import yaml
 
-from tests.support.harness import Database
+from tests.support.harness import Database, Result
 from tests.support.playbooks import read_fences
 
 pytestmark = pytest.mark.smoke
@@ -120,3 +120,56 @@ def test_profile_manages_the_privileges_of_an_api_role_but_not_its_attributes(pr
 def test_export_of_a_new_project_changes_nothing(project: Database, tmp_path: Path) -> None:
     exported = yaml.safe_load(project.export(tmp_path, **AS_DBA)["yaml"])
     assert project.changes_nothing(exported, **AS_DBA).warnings == []
+
+
+def list_open(result: Result) -> list[tuple[str, ...]]:
+    """Return the role and the objects of each warning about remaining access."""
+    return [(*warning["roles"], *warning["objects"]) for warning in result.find_findings("access_remains")]
+
+
+@pytest.mark.parametrize("login", ["dba", "postgres"])
+@pytest.mark.parametrize(("scope", "name"), [({}, "checkout"), (PUBLIC_SCHEMA, "*")], ids=["name", "wildcard"])
+def test_exclusive_warns_until_the_clients_lose_the_privilege(
+    project: Database, login: str, scope: dict[str, Any], name: str
+) -> None:
+    execute = {"privileges": "EXECUTE", "object": {"type": "function", "schema": "public", "name": name}}
+    manifest = {**scope, "grants": [{"role": "supabase_auth_admin", **execute, "exclusive": True}]}
+    clients = ["anon", "authenticated"]
+    can_execute = "SELECT has_function_privilege(%s, 'checkout()', 'EXECUTE')"
+    for check in (True, False, False):
+        result = project.reconcile(manifest, check=check, approve=True, login_user=login)
+        assert list_open(result) == [(role, "function public.checkout()") for role in clients]
+    assert "grants[0]" in result.find_findings("access_remains")[0]["message"]
+    assert project.value(can_execute, "anon")
+
+    manifest["grants"].append({"role": clients, **execute, "state": "absent"})
+    assert list_open(project.converge(manifest, login_user=login)) == []
+    assert [project.value(can_execute, role) for role in (*clients, "service_role")] == [False, False, True]
+    assert can(project, "anon", "DELETE", "products")
+
+
+@pytest.mark.parametrize("login", ["dba", "postgres"])
+def test_exclusive_column_warns_about_clients_and_declared_provider_roles(project: Database, login: str) -> None:
+    manifest: dict[str, Any] = {
+        "grants": [{"role": "authenticated", **READ_PRODUCTS, "columns": "id", "exclusive": True}]
+    }
+    column = "table public.products (id)"
+    assert list_open(project.converge(manifest, login_user=login)) == [("anon", column)]
+
+    manifest["roles"] = [{"name": "service_role", "external": True}]
+    manifest["grants"].append({"role": "anon", **READ_PRODUCTS, "state": "absent"})
+    assert list_open(project.converge(manifest, login_user=login)) == [("service_role", column)]
+    assert (can(project, "anon", "SELECT", "products"), can(project, "anon", "SELECT", "orders")) == (False, True)
+
+
+def test_advice_for_a_clients_column_privilege_keeps_its_other_columns(project: Database) -> None:
+    project.sql("ALTER TABLE products ADD cost int; REVOKE ALL ON products FROM anon")
+    project.sql("GRANT SELECT (id, cost) ON products TO anon")
+    cost = {**READ_PRODUCTS, "columns": "cost"}
+    grants = [{"role": "authenticated", **cost, "exclusive": True}]
+    assert list_open(project.converge({"grants": grants}, **AS_DBA)) == [("anon", "table public.products (cost)")]
+
+    grants.append({"role": "anon", **cost, "state": "absent"})
+    assert project.converge({"grants": grants}, **AS_DBA).warnings == []
+    can_read = "SELECT has_column_privilege('anon', 'products', %s, 'SELECT')"
+    assert [project.value(can_read, column) for column in ("id", "cost")] == [True, False]

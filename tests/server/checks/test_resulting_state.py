@@ -70,6 +70,12 @@ CASES = {
     "additive group defeats a revoke": Case(
         "access_remains", "GRANT SELECT ON s.t TO ann, editors", {**MANAGED, **REVOKE, **JOIN}, ["ann"]
     ),
+    "table outlasts an exclusive column": Case(
+        "access_remains",
+        "GRANT SELECT, SELECT (note) ON s.t TO ann",
+        {"grants": [select_entry("editors", "t", columns="note", exclusive=True)]},
+        ["ann"],
+    ),
     "trigger outlasts a membership": Case(
         "trigger_remains", TRIGGER + "GRANT TRIGGER ON s.t TO editors; GRANT editors TO ann", MANAGED, ["ann"]
     ),

@@ -263,7 +263,8 @@ class World:
         policy = self.policy(raw)
         # Naming a role in a manifest does not create it.
         scope = self.scope(policy)
-        return add_warnings(make_plan(policy, self.state, scope, lookups or Lookups(), PolicyOptions(**options)), scope)
+        planning = PolicyOptions(**options)
+        return add_warnings(make_plan(policy, self.state, scope, lookups or Lookups(), planning), scope, planning.mode)
 
     def plan(self, raw: dict[str, Any], lookups: Lookups | None = None, **options: Any) -> Plan:
         """Return the plan for a manifest that must have no problems."""

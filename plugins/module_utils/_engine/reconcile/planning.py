@@ -52,7 +52,7 @@ def plan_changes(db: Database, goal: Goal, inspection: Inspection, options: Opti
     if skips_extension_revokes(decision.plan):
         initial = read_initial_privileges(db.connection, snapshot)
         decision = replace(decision, plan=omit_initial_privileges(decision.plan, initial))
-    decision = add_warnings(decision, inspection.scope)
+    decision = add_warnings(decision, inspection.scope, planning.policy.mode)
     plan = goal.plan_state(decision, inspection, planning)
     fingerprints = plan_fingerprints(plan.changes, inspection.records, planning.passwords)
     decision = replace(decision, plan=replace(plan, state_changes=(*plan.state_changes, *fingerprints)))

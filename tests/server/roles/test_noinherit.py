@@ -121,6 +121,12 @@ def test_new_membership_inherits_if_it_says_so_or_lacks_set(
     assert (find_hint(result) is None) == ("inherit" in options)
 
 
+@new
+def test_stating_set_does_not_make_a_new_membership_inherit(db: Database, admin: dict[str, Any]) -> None:
+    db.converge(declare(set=True), **admin)
+    assert count_tenants(db) == NEEDS_SET_ROLE
+
+
 def test_temporary_access_is_usable(db: Database, admin: dict[str, Any]) -> None:
     manifest = """
     roles:
@@ -209,6 +215,15 @@ def test_advice_keeps_access_with_until_and_after_its_removal(db: Database, admi
 
 
 @new
+def test_one_inheriting_grant_among_several_warns(db: Database, admin: dict[str, Any]) -> None:
+    db.converge(declare(), **admin)
+    db.sql("CREATE ROLE lead; GRANT office TO lead WITH ADMIN OPTION")
+    db.sql("GRANT office TO web WITH INHERIT TRUE GRANTED BY lead")
+    assert find_hint(db.changes_nothing(declare(), **admin)) is not None
+    assert count_tenants(db) == INHERITS
+
+
+@new
 def test_admin_login_is_only_asked_to_confirm(db: Database) -> None:
     """A run never revokes an option from its own login."""
     db.sql("CREATE ROLE office; CREATE ROLE web LOGIN SUPERUSER NOINHERIT; GRANT office TO web WITH INHERIT TRUE")
@@ -255,6 +270,67 @@ def test_export_of_an_expiring_membership_without_inherit_loads(db: Database) ->
     assert plan.sql == ['GRANT "office" TO "web" WITH INHERIT TRUE']
 
 
+# A role that gains INHERIT
+
+
+def list_not_inherited(result: Result) -> list[list[str]]:
+    return [sorted(finding["roles"]) for finding in result.find_findings("membership_not_inherited")]
+
+
+def test_plan_that_enables_inherit_warns_about_the_membership(db: Database, admin: dict[str, Any]) -> None:
+    run_sql(db, admin, "CREATE ROLE web LOGIN NOINHERIT")
+    manifest = "roles: [{name: web, login: true, member_of: office}]"
+    assert list_not_inherited(db.converge(manifest, reconciliation_mode="additive", **admin)) == []
+
+    plan = db.reconcile(manifest, check=True, **admin)
+    cluster_plan = db.reconcile(manifest, check=True, databases={db.name: {}}, login_db=None, **admin)
+    for result in (plan, cluster_plan, db.converge(manifest, **admin)):
+        assert list_not_inherited(result) == ([["office", "web"]] if db.version >= 16 else [])
+    assert count_tenants(db) == (NEEDS_SET_ROLE if db.version >= 16 else INHERITS)
+    assert db.changes_nothing(manifest, **admin).warnings == []
+
+
+@new
+@pytest.mark.parametrize(("inherit", "expected"), [(False, NEEDS_SET_ROLE), (True, INHERITS)])
+def test_enabling_inherit_with_a_stated_option_is_quiet(
+    db: Database, admin: dict[str, Any], inherit: bool, expected: tuple[int, int]
+) -> None:
+    db.converge(declare(), **admin)
+    assert db.converge(declare(role_inherits=True, inherit=inherit), **admin).warnings == []
+    assert count_tenants(db) == expected
+
+
+def test_enabling_inherit_is_quiet_if_another_group_leads_there(db: Database, admin: dict[str, Any]) -> None:
+    db.converge(declare(), **admin)
+    manifest = declare(role_inherits=True)
+    manifest["roles"][0]["member_of"].append("team")
+    manifest["roles"].append({"name": "team", "member_of": "office"})
+    assert db.converge(manifest, **admin).warnings == []
+    assert count_tenants(db) == INHERITS
+
+
+@new
+def test_enabling_inherit_warns_about_no_superuser_or_other_member(db: Database) -> None:
+    db.sql("CREATE ROLE office; CREATE ROLE web NOINHERIT; CREATE ROLE dba SUPERUSER NOINHERIT")
+    db.sql("CREATE ROLE other NOINHERIT; GRANT office TO web, dba, other")
+    manifest = """
+    roles: [{name: web}, {name: dba, superuser: true}, {name: other, inherit: false, connection_limit: 5}]
+    memberships: [{role: office, members: [web, dba, other]}]
+    """
+    assert list_not_inherited(db.converge(manifest)) == [["office", "web"]]
+
+
+@new
+def test_directory_user_needs_sql_to_start_inheriting(db: Database, admin: dict[str, Any]) -> None:
+    manifest = DIRECTORY.replace("{name: office}", "{name: office}, {name: web, login: true, inherit: %s}")
+    db.converge(manifest % "false", **admin)
+    (warning,) = db.reconcile(manifest % "true", check=True, **admin).find_findings("membership_not_inherited")
+    assert f"grantor {admin.get('login_user', 'postgres')}." in warning["hint"]
+    run_sql(db, admin, "GRANT office TO web WITH INHERIT TRUE")
+    assert db.converge(manifest % "true", **admin).warnings == []
+    assert count_tenants(db) == INHERITS
+
+
 # The files of other tools
 
 
@@ -281,7 +357,7 @@ def test_pgroles_file_inherits_until_it_says_otherwise(db: Database, admin: dict
 
 
 @new
-def test_operator_resource_needs_sql_to_stop_inheriting(db: Database, admin: dict[str, Any], tmp_path: Path) -> None:
+def test_operator_resource_needs_sql_to_change_inheritance(db: Database, admin: dict[str, Any], tmp_path: Path) -> None:
     def apply(inherit: bool) -> Result:
         flags = {"inherit": inherit, "inRole": ["office"]}
         spec = {"name": "web", "clusterRef": {"name": "main"}, "passwordSecretRef": {"name": "web"}, "flags": flags}
@@ -296,3 +372,9 @@ def test_operator_resource_needs_sql_to_stop_inheriting(db: Database, admin: dic
     run_sql(db, admin, "REVOKE INHERIT OPTION FOR office FROM web")
     assert find_hint(apply(inherit=False)) is None
     assert count_tenants(db) == NEEDS_SET_ROLE
+
+    (warning,) = apply(inherit=True).find_findings("membership_not_inherited")
+    assert f"grantor {admin.get('login_user', 'postgres')}." in warning["hint"]
+    run_sql(db, admin, "GRANT office TO web WITH INHERIT TRUE")
+    assert not apply(inherit=True).changed
+    assert count_tenants(db) == INHERITS

@@ -248,6 +248,12 @@ guards:
     near_misses:
       SECURITY INVOKER: {sql: "CREATE FUNCTION f() RETURNS int RETURN 1; ALTER FUNCTION f() OWNER TO app"}
       explicit revoke: {sql: *definer, manifest: {roles: [{name: app, bypassrls: false}]}}
+      only through SET ROLE to a parent group:
+        sql: &through_parent >-
+          CREATE FUNCTION f() RETURNS int SECURITY DEFINER RETURN 1; ALTER FUNCTION f() OWNER TO app;
+          ALTER ROLE app NOBYPASSRLS; ALTER ROLE parent BYPASSRLS; GRANT parent TO team; GRANT team TO app
+        manifest: {roles: [{name: app, member_of: []}]}
+      only through SET ROLE to a retired group: {sql: *through_parent, manifest: {retirements: [{role: team}]}}
       another attribute:
         sql: CREATE FUNCTION f() RETURNS int SECURITY DEFINER RETURN 1; ALTER FUNCTION f() OWNER TO app; ALTER ROLE app CREATEDB
         manifest: {roles: [{name: app, bypassrls: true}]}

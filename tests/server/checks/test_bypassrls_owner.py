@@ -49,5 +49,27 @@ def test_function_in_any_database_of_the_task_counts(db: Database, admin: dict[s
     with db.connect(dbname="t_b") as session:
         session.execute(FUNCTION)
         refused = tenants.run("roles: [{name: checker}]", {"t_*": {"schemas": [{"name": "s"}]}})
-        assert (refused.error_code, refused.problems[0]["roles"]) == ("unsafe_plan", ["checker"])
+        assert refused.error_code == "unsafe_plan"
+        # The loss of the visible rows trips the guard too, as a problem of its own.
+        assert [problem["roles"] for problem in refused.problems if "BYPASSRLS" in problem["message"]] == [["checker"]]
         assert session.execute("SELECT has_key()").fetchone() == (True,)
+
+
+def test_connected_login_needs_approval_without_any_code(db: Database, admin: dict[str, Any]) -> None:
+    db.sql("ALTER ROLE checker LOGIN")
+    db.connect("checker")
+    refused = db.fails("roles: [{name: checker, login: true}]", "unsafe_plan", "BYPASSRLS", check_too=False, **admin)
+    assert [problem["roles"] for problem in refused.problems] == [["checker"]]
+
+
+def test_leaver_who_needed_set_role_is_locked_out_without_approval(db: Database, admin: dict[str, Any]) -> None:
+    db.converge("roles: [{name: ines, login: true, member_of: checker}]", **admin)
+    db.sql("CREATE FUNCTION helper() RETURNS int SECURITY DEFINER RETURN 1; ALTER FUNCTION helper() OWNER TO ines")
+    db.converge("roles: [{name: ines, login: false, member_of: []}]", **admin)
+    access = "SELECT rolcanlogin, pg_has_role(oid, 'checker', 'MEMBER') FROM pg_roles WHERE rolname = 'ines'"
+    assert db.query(access) == [(False, False)]
+
+
+def test_group_with_the_attribute_does_not_replace_the_owners_own(db: Database, admin: dict[str, Any]) -> None:
+    db.sql(FUNCTION, "CREATE ROLE auditors BYPASSRLS ROLE checker")
+    db.fails("roles: [{name: checker}]", "unsafe_plan", "BYPASSRLS", "has_key", check_too=False, **admin)

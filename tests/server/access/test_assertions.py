@@ -10,9 +10,11 @@ Each privilege path is first exercised on the server, so only paths that really 
 from __future__ import annotations
 
 import re
+from pathlib import Path
 
 import psycopg
 import pytest
+from ansible_collections.pg_access.reconcile.plugins.plugin_utils._loading.file_reader import read_manifest_files
 
 from tests.support.harness import Database
 
@@ -739,3 +741,16 @@ def test_truncated_violation_list_says_so(db: Database) -> None:
     db.sql("GRANT SELECT ON ALL TABLES IN SCHEMA billing TO team")
     existing = db.reconcile(NO_READ, check=True)
     assert existing["truncated"] and existing.find_findings("assertion_failed")
+
+
+def test_warning_in_a_cluster_task_has_one_line_number_for_each_entry(db: Database, tmp_path: Path) -> None:
+    db.sql("CREATE ROLE visitor LOGIN; CREATE TABLE notes (a int); GRANT SELECT ON notes TO PUBLIC")
+    shared, own = tmp_path / "cluster.yml", tmp_path / "shop.yml"
+    shared.write_text("roles: [{name: visitor, login: true}]\nassertions: [{role: visitor, may_not: read}]")
+    own.write_text(
+        "\n\ngrants: [{role: PUBLIC, privileges: SELECT, object: {type: table, schema: public, name: notes}}]"
+    )
+    databases = {db.name: read_manifest_files([str(own)], str, lambda path: Path(path).read_bytes())}
+    result = db.reconcile([str(shared)], databases=databases, login_db=None, check=True)
+    (warning,) = result.find_findings("assertion_failed")
+    assert re.findall(r"\(line (\d+)\)", warning["message"]) == ["3", "2"]

@@ -269,3 +269,51 @@ def test_export_names_no_partitions_in_the_schema_of_an_extension(db: Database, 
     result = db.export(tmp_path)
     assert "_2026" not in result["yaml"]
     assert {name for name, _description in list_omitted(result)} == {"member"}
+
+
+def test_advice_for_new_partitions_revokes_a_default_privilege_in_the_backlog(
+    db: Database, admin: dict[str, Any]
+) -> None:
+    db.sql("ALTER DEFAULT PRIVILEGES FOR ROLE owner GRANT SELECT ON TABLES TO bi")
+    manifest = manage(select_entry("bi", "*", state="absent", future=False))
+    manifest["roles"][0]["privilege_reconciliation"] = "additive"
+    warnings = db.converge(manifest, **admin).find_findings("future_children_exposed")
+    assert "state: absent in default_privileges" in warnings[0]["message"]
+
+    revoke = {"role": "bi", "privileges": "SELECT", "on_type": "table", "state": "absent"}
+    manifest["default_privileges"] = [{"owner": "owner", "grant": [revoke]}]
+    assert db.converge(manifest, **admin).find_findings("future_children_exposed") == []
+    db.sql(NEW_PARTITION)
+    assert list_readable(db) == set()
+
+
+def test_advice_for_new_partitions_can_keep_other_new_tables_open(db: Database, admin: dict[str, Any]) -> None:
+    manifest = manage(select_entry("bi", "*", future=True), select_entry("bi", "cards", state="absent"))
+    (warning,) = db.converge(manifest, **admin).find_findings("future_children_exposed")
+    assert "in a schema without default privileges" in warning["message"]
+
+    db.sql(
+        "ALTER TABLE s.cards_1 SET SCHEMA parts",
+        NEW_PARTITION,
+        "SET ROLE owner; CREATE TABLE s.later (a int); RESET ROLE",
+    )
+    assert list_readable(db) == {"s.news", "s.later"}
+    assert db.changes_nothing(manifest, **admin).warnings == []
+
+
+def test_advice_for_new_partitions_keeps_the_tables_that_a_default_privilege_permitted(
+    db: Database, admin: dict[str, Any]
+) -> None:
+    db.sql("GRANT SELECT ON s.news TO bi")
+    default = {"role": "bi", "privileges": "SELECT", "on_type": "table"}
+    manifest = manage(select_entry("bi", "cards", state="absent"))
+    manifest["default_privileges"] = [{"owner": "owner", "schema": "s", "grant": [default]}]
+    (warning,) = db.converge(manifest, **admin).find_findings("future_children_exposed")
+    assert "existing tables" in warning["message"]
+
+    manifest["grants"].append(select_entry("bi", "news", future=False))
+    assert db.converge(manifest, **admin).find_findings("future_children_exposed")
+    default["state"] = "absent"
+    assert db.converge(manifest, **admin).warnings == []
+    db.sql(NEW_PARTITION.replace("parts.", "s."))
+    assert list_readable(db) == {"s.news"}

@@ -81,6 +81,11 @@ def test_item_that_swallows_the_next_is_refused(tmp_path: Path, items: str) -> N
     check_refused(tmp_path, f"ignore_roles:\n{items}", 2)
 
 
+def test_wrapped_item_with_a_dash_can_be_quoted_as_the_hint_says(tmp_path: Path) -> None:
+    assert "quote" in check_refused(tmp_path, "ignore_roles:\n  - sales -\n    east", 2)
+    assert list(read_file(tmp_path, 'ignore_roles:\n  - "sales -\n    east"').ignore_roles) == ["sales - east"]
+
+
 def test_similar_text_is_accepted(tmp_path: Path) -> None:
     text = """
     roles:

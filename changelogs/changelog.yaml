@@ -22,7 +22,7 @@ releases:
         - **Declare access** for one database or a whole cluster, including object ownership, default privileges, and
           the settings and ``security_labels`` of roles, such as those of Microsoft Entra logins.
         - **Make the repository the truth.** With ``complete: true``, deleting a line revokes its access, and any other
-          undeclared access in the cluster fails the drift check.
+          undeclared access in the cluster fails the drift check, apart from the documented exceptions.
         - **Add a service in one change.** A cluster task creates a missing database whose manifest has a
           ``database_owner``, along with its roles and schemas. It never drops or alters a database.
         - **Review the plan** in check mode, which shows what each role gains or loses. An apply can be limited to that

@@ -49,6 +49,15 @@ def test_every_run_warns_while_the_column_is_readable(
     assert can_read(db, "note")
 
 
+def test_warning_names_every_open_table_among_closed_ones(db: Database, admin: dict[str, Any]) -> None:
+    db.sql("SET ROLE owner", *(f"CREATE TABLE s.x{number} (note text)" for number in range(4)), "RESET ROLE")
+    db.sql("GRANT SELECT (note) ON s.x0, s.x1, s.x2, s.x3 TO ann")
+    db.sql("GRANT SELECT ON s.x1, s.x3 TO editors; GRANT editors TO ann")
+    result = db.converge({"grants": [select_entry("ann", "x*", columns="note", state="absent")]}, **admin)
+    (warning,) = result.find_findings("access_remains")
+    assert warning["objects"] == ["table s.x1 (note)", "table s.x3 (note)"]
+
+
 def test_column_of_public_is_reported_too(db: Database, admin: dict[str, Any]) -> None:
     db.sql("GRANT SELECT ON s.t TO PUBLIC")
     result = db.converge({"grants": [{**HIDE, "role": "PUBLIC"}]}, **admin)

@@ -20,6 +20,7 @@ from ...model.snapshot import Object, ObjectList, RoleRef
 from ...planner.decision import Decision
 from ...planner.diff.privileges.bound_entries import NO_PRIVILEGES
 from ...planner.diff.privileges.declarations import ComparedSubset, Declaration
+from .entries import name_object
 
 _API_HINT = "To revoke it, add an entry for this role with state: absent and the same privileges, objects and columns."
 
@@ -52,7 +53,7 @@ def _warn_about_api_access(skipped: Iterable[SkippedChange]) -> list[Finding]:
         role, target = change.grantee.name, change.target
         if change.exclusive and role in CLIENT_API_ROLES:
             columns = ", ".join(target.columns)
-            labels[role].update(_name_object(target.kind, target.schema, each, columns) for each in target.objects)
+            labels[role].update(name_object(target.kind, target.schema, each, columns) for each in target.objects)
             sources[role].update(change.sources)
 
     warnings = []
@@ -80,7 +81,7 @@ def _warn_about_columns(decision: Decision) -> list[Finding]:
                 continue  # Wildcards do not match extension members.
             for table, holder in _find_undeclared_holders(compared, privilege, acls, decision):
                 if not _is_exempt(holder, decision):
-                    labels[source, holder.name, privilege].add(_name_object(group.kind, schema, table, group.column))
+                    labels[source, holder.name, privilege].add(name_object(group.kind, schema, table, group.column))
 
     warnings = []
     for source, role, privilege in sorted(labels):
@@ -124,9 +125,3 @@ def _is_exempt(role: RoleRef, decision: Decision) -> bool:
         return True
     is_customers = role.name in CLIENT_API_ROLES or decision.desired.declares(role.name)
     return after.is_provider(role.name) and not is_customers
-
-
-def _name_object(kind: str, schema: str | None, item: Object, columns: str | None) -> str:
-    name = item.label if schema is None else f"{schema}.{item.label}"
-    suffix = f" ({columns})" if columns else ""
-    return f"{kind.replace('_', ' ')} {name}{suffix}"

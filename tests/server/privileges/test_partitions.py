@@ -317,3 +317,26 @@ def test_advice_for_new_partitions_keeps_the_tables_that_a_default_privilege_per
     assert db.converge(manifest, **admin).warnings == []
     db.sql(NEW_PARTITION.replace("parts.", "s."))
     assert list_readable(db) == {"s.news"}
+
+
+def test_advice_for_new_partitions_keeps_the_function_of_an_ignored_role(db: Database, admin: dict[str, Any]) -> None:
+    db.sql(
+        "SET ROLE owner; CREATE FUNCTION s.book() RETURNS int RETURN 1; REVOKE ALL ON FUNCTION s.book FROM PUBLIC",
+        "GRANT EXECUTE ON FUNCTION s.book TO bi; GRANT SELECT ON s.news TO bi",
+        "ALTER DEFAULT PRIVILEGES IN SCHEMA s GRANT SELECT ON TABLES TO bi; RESET ROLE",
+    )
+    grants = [select_entry("bi", "cards", state="absent")]
+    manifest = {"schemas": [{"name": "s"}], "ignore_roles": ["bi"], "grants": grants}
+    (warning,) = db.converge(manifest, **admin).find_findings("future_children_exposed")
+    assert "other privileges" in warning["message"]
+
+    grants.append(select_entry("bi", "news", future=False))
+    assert db.reconcile(manifest, check=True, **admin).find_statements("^REVOKE EXECUTE")
+
+    function = {"type": "function", "schema": "s", "name": "book"}
+    grants.append({"role": "bi", "privileges": "EXECUTE", "object": function})
+    # A guard asks before an undeclared role loses its default privilege.
+    assert db.converge(manifest, approve=True, **admin).warnings == []
+    db.sql(NEW_PARTITION.replace("parts.", "s."))
+    assert list_readable(db) == {"s.news"}
+    assert db.value("SELECT has_function_privilege('bi', 's.book()', 'EXECUTE')")

@@ -3,8 +3,8 @@ releases:
   1.0.0:
     changes:
       known_issues:
-      - PostgreSQL 19 is tested with a beta release, and AWX and managed services only
-        with simulations. Microsoft Entra logins have not been tried on Azure.
+      - AWX and managed services are tested only with simulations. Microsoft Entra logins
+        have not been tried on Azure.
       - PostgreSQL does not expire privileges or memberships by itself. Schedule the
         ``revoke_expired`` playbook to enforce expiries promptly.
       - The collection does not defend against the owner of a database. The threat model

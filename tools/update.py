@@ -121,7 +121,9 @@ def main() -> None:
     )
     write_lock("collections.txt", "The ansible package, which provides other collections for the tests.", ansible_pins)
     write_lock(
-        "postgresql.txt", "PostgreSQL releases. Betas come from npm, the others from conda-forge.", postgresql_releases
+        "postgresql.txt",
+        'PostgreSQL releases, from conda-forge or npm. "beta" is only the suffix of the npm package.',
+        postgresql_releases,
     )
     print("The locks are up to date. If they changed, run make test and commit tools/locks.")
 

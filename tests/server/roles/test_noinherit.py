@@ -320,6 +320,14 @@ def test_enabling_inherit_warns_about_no_superuser_or_other_member(db: Database)
     assert list_not_inherited(db.converge(manifest)) == [["office", "web"]]
 
 
+def test_role_that_loses_inherit_is_not_said_to_gain_it(db: Database, admin: dict[str, Any]) -> None:
+    run_sql(db, admin, "CREATE ROLE web LOGIN NOINHERIT; GRANT office TO web; ALTER ROLE web INHERIT")
+    result = db.converge(declare(), **admin)
+    assert result.sql == ['ALTER ROLE "web" NOINHERIT']
+    assert list_not_inherited(result) == []
+    assert count_tenants(db) == NEEDS_SET_ROLE
+
+
 @new
 def test_directory_user_needs_sql_to_start_inheriting(db: Database, admin: dict[str, Any]) -> None:
     manifest = DIRECTORY.replace("{name: office}", "{name: office}, {name: web, login: true, inherit: %s}")

@@ -499,7 +499,8 @@ guards:
       a privilege that only gets another grantor:
         then: GRANT USAGE ON SCHEMA s TO old; GRANT TRIGGER ON s.t TO old WITH GRANT OPTION; SET ROLE old; GRANT TRIGGER ON s.t TO parent; RESET ROLE
         manifest: {grants: [{role: old, privileges: TRIGGER, object: *t, state: absent}, {role: parent, privileges: TRIGGER, object: *t}]}
-      a revoked membership: {sql: GRANT old TO parent, manifest: {roles: [*team, *ann], memberships: [{role: parent, members: team}, {role: old, members: [], exclusive: true}]}, admins: [superuser]}
+      # Before PostgreSQL 16, ann can SET ROLE to parent, which another guard protects unless it is declared.
+      a revoked membership: {sql: GRANT old TO parent, manifest: {roles: [*team, *ann, {name: parent, external: true}], memberships: [{role: parent, members: team}, {role: old, members: [], exclusive: true}]}, admins: [superuser]}
       CREATE on a tablespace: {manifest: {grants: [{role: parent, privileges: CREATE, object: {type: tablespace, name: pg_default}}]}, admins: [superuser], versions: before 16}
       a connection limit: {manifest: {roles: [*team, {name: parent, connection_limit: 3}]}, versions: before 16}
       a removed attribute: {then: ALTER ROLE parent CREATEROLE, manifest: {roles: [*team, {name: ann, external: true}, {name: parent, createrole: false}]}, admins: [superuser], versions: before 16}

@@ -36,7 +36,7 @@ help:
 	@echo "make clean         remove .build"
 	@echo
 	@echo "On a schedule and before a release:"
-	@echo "make test-all      run all tests, in about five hours on two cores (PART=servers)"
+	@echo "make test-all      run all tests, in about six hours on two cores (PART=servers)"
 	@echo "make ansible-devel test with the development version of ansible-core, from GitHub"
 	@echo "make mutants       inject bugs and check that the tests catch them (MUTANTS='planner/ store/' PG=18)"
 	@echo "make faults        interrupt a run at every statement (PG=16,18)"

@@ -21,15 +21,9 @@
         _inputs: [dest, ignore_roles, roles, schemas, wildcards]
 
     - name: Export roles and privileges
+      module_defaults:
+        group/pg_access.reconcile.all: "{{ _connection_options }}"
       pg_access.reconcile.pg_role_export:
-        login_host: "{{ login_host | default(omit) }}"
-        login_port: "{{ login_port | default(omit) }}"
-        login_user: "{{ login_user | default(omit) }}"
-        login_password: "{{ login_password | default(omit) }}"
-        login_db: "{{ login_db | default(omit) }}"
-        session_role: "{{ session_role | default(omit) }}"
-        state_db: "{{ state_db | default(omit) }}"
-        state_owner: "{{ state_owner | default(omit) }}"
         databases: >-
           {{ omit if databases is undefined
              else _database_names or query('pg_access.reconcile._database_names', _databases) }}

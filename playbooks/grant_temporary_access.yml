@@ -18,15 +18,9 @@
 
     - name: Grant the temporary membership
       connection: "{{ omit if pg_access_hosts is defined else 'local' }}"
+      module_defaults:
+        group/pg_access.reconcile.all: "{{ _connection_options }}"
       pg_access.reconcile.pg_temporary_access:
-        login_host: "{{ login_host | default(omit) }}"
-        login_port: "{{ login_port | default(omit) }}"
-        login_user: "{{ login_user | default(omit) }}"
-        login_password: "{{ login_password | default(omit) }}"
-        login_db: "{{ login_db | default(omit) }}"
-        session_role: "{{ session_role | default(omit) }}"
-        state_db: "{{ state_db | default(omit) }}"
-        state_owner: "{{ state_owner | default(omit) }}"
         manifest: "{{ _manifests if manifest is defined else omit }}"
         manifest_format: "{{ manifest_format | default(omit) }}"
         databases: "{{ _databases if databases is defined else omit }}"

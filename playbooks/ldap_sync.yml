@@ -44,15 +44,9 @@
 
     - name: Reconcile roles and privileges
       connection: "{{ omit if pg_access_hosts is defined else 'local' }}"
+      module_defaults:
+        group/pg_access.reconcile.all: "{{ _connection_options }}"
       pg_access.reconcile.pg_role_reconcile:
-        login_host: "{{ login_host | default(omit) }}"
-        login_port: "{{ login_port | default(omit) }}"
-        login_user: "{{ login_user | default(omit) }}"
-        login_password: "{{ login_password | default(omit) }}"
-        login_db: "{{ login_db | default(omit) }}"
-        session_role: "{{ session_role | default(omit) }}"
-        state_db: "{{ state_db | default(omit) }}"
-        state_owner: "{{ state_owner | default(omit) }}"
         max_member_removals: "{{ max_member_removals | default(omit) }}"
         output_dir: "{{ output_dir | regex_replace('^(?!/)', _cwd) if output_dir is defined else omit }}"
         plan: "{{ plan | regex_replace('^(?!/)', _cwd) if plan is defined else omit }}"

@@ -16,15 +16,10 @@
 
     - name: Revoke the temporary membership
       connection: "{{ omit if pg_access_hosts is defined else 'local' }}"
+      module_defaults:
+        group/pg_access.reconcile.all: "{{ _connection_options }}"
       pg_access.reconcile.pg_temporary_access:
-        login_host: "{{ login_host | default(omit) }}"
-        login_port: "{{ login_port | default(omit) }}"
-        login_user: "{{ login_user | default(omit) }}"
-        login_password: "{{ login_password | default(omit) }}"
         login_db: "{{ login_db | default(state_db) | default('postgres') }}"
-        session_role: "{{ session_role | default(omit) }}"
-        state_db: "{{ state_db | default(omit) }}"
-        state_owner: "{{ state_owner | default(omit) }}"
         group: "{{ group | mandatory('The group variable is required. Add -e group=GROUP.') }}"
         member: >-
           {{ member | default('') if awx_job_id is defined

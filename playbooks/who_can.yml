@@ -16,15 +16,9 @@
         _inputs: [role, table]
 
     - name: List privileges and their sources
+      module_defaults:
+        group/pg_access.reconcile.all: "{{ _connection_options }}"
       pg_access.reconcile.pg_access_info:
-        login_host: "{{ login_host | default(omit) }}"
-        login_port: "{{ login_port | default(omit) }}"
-        login_user: "{{ login_user | default(omit) }}"
-        login_password: "{{ login_password | default(omit) }}"
-        login_db: "{{ login_db | default(omit) }}"
-        session_role: "{{ session_role | default(omit) }}"
-        state_db: "{{ state_db | default(omit) }}"
-        state_owner: "{{ state_owner | default(omit) }}"
         # Without the manifests of the databases, a comparison would call their privileges undeclared.
         manifest: "{{ omit if manifest is undefined or (databases is defined and _database_names) else _manifests }}"
         manifest_format: "{{ manifest_format | default(omit) }}"

@@ -8,16 +8,10 @@
 
 - name: Compare the databases with their manifests
   connection: "{{ omit if pg_access_hosts is defined else 'local' }}"
+  module_defaults:
+    group/pg_access.reconcile.all: "{{ _connection_options }}"
   pg_access.reconcile.pg_role_reconcile:
-    login_host: "{{ login_host | default(omit) }}"
-    login_port: "{{ login_port | default(omit) }}"
-    login_user: "{{ login_user | default(omit) }}"
-    login_password: "{{ login_password | default(omit) }}"
-    login_db: "{{ login_db | default(omit) }}"
-    session_role: "{{ session_role | default(omit) }}"
     plan_for: "{{ plan_for | default(omit) }}"
-    state_db: "{{ state_db | default(omit) }}"
-    state_owner: "{{ state_owner | default(omit) }}"
     reconciliation_mode: "{{ reconciliation_mode | default(omit) }}"
     adopt_schema_owners: "{{ adopt_schema_owners | default(omit) }}"
     max_revokes: "{{ max_revokes | default(omit) }}"

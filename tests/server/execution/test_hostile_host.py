@@ -7,6 +7,7 @@
 from __future__ import annotations
 
 import json
+import re
 import sys
 from pathlib import Path
 from typing import Any
@@ -116,7 +117,8 @@ def list_variables(value: Any) -> set[str]:
     if isinstance(value, str):
         template = jinja2.Environment().parse(value)  # noqa: S701 - renders nothing
         called = {call.node.name for call in template.find_all(nodes.Call) if isinstance(call.node, nodes.Name)}
-        return {name.name for name in template.find_all(nodes.Name)} - called
+        looked_up = set(re.findall(r"'ansible.builtin.vars', '(\w+)'", value))
+        return {name.name for name in template.find_all(nodes.Name)} - called | looked_up
     if isinstance(value, dict):
         return list_variables(list(value.values()))
     if isinstance(value, list):

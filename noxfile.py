@@ -80,6 +80,7 @@ CI_TARGETS = (
 CORE_TESTS = (
     "tests/unit/plugins/plugin_utils",
     "tests/server/execution/test_controller_and_host.py",
+    "tests/server/execution/test_playbook_variables.py",
     "tests/server/execution/test_playbook_verdicts.py::test_each_problem_has_a_line",
     "tests/server/execution/test_playbook_verdicts.py::test_offline_check_does_not_repeat_an_error",
     "tests/server/execution/test_playbook_verdicts.py::test_undeclared_login_or_database_is_drift",

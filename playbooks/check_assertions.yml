@@ -8,10 +8,14 @@
   gather_facts: false
   vars_files: [vars/common.yml]
   vars:
+    _inputs: [databases, exclude_databases, manifest]
     _checked: >-
       {{ lookup('pg_access.reconcile._check_assertions', *_manifests, exclude_databases=_excluded_databases,
                 databases=_databases if databases is defined else none) }}
   tasks:
+    - name: Reject references to undefined variables
+      ansible.builtin.import_tasks: tasks/reject_undefined.yml
+
     - name: Report the limits of an offline check
       ansible.builtin.debug:
         msg: Undeclared privileges, table owners, functions, views and foreign keys are not evaluated without a server.

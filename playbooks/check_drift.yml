@@ -10,8 +10,12 @@
   gather_facts: false
   vars_files: [vars/common.yml]
   vars:
+    _inputs: "{{ _check_inputs }}"
     _plan: ""
   tasks:
+    - name: Check the variables
+      ansible.builtin.import_tasks: tasks/check_variables.yml
+
     - name: Make a plan
       ansible.builtin.import_tasks: tasks/check_manifest.yml
 

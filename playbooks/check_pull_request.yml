@@ -10,13 +10,12 @@
   gather_facts: false
   vars_files: [vars/common.yml]
   vars:
+    _inputs: "{{ _check_inputs + ['plan'] }}"
     _plan: "{{ _cwd ~ plan if plan is defined else '' }}"
     _comment_file: "{{ _cwd }}comment.md"
   tasks:
-    - name: Reject facts that are named like paths
-      ansible.builtin.import_tasks: tasks/reject_facts.yml
-      vars:
-        _inputs: [plan]
+    - name: Check the sources of the variables
+      ansible.builtin.import_tasks: tasks/check_sources.yml
 
     - name: Check the name of the plan file, which is replaced
       ansible.builtin.import_tasks: tasks/fail.yml
@@ -35,6 +34,10 @@
       connection: local
       vars:
         ansible_become: false
+
+    # This comes after the files are discarded, so that a failed job cannot leave an earlier comment to be posted.
+    - name: Reject references to undefined variables
+      ansible.builtin.import_tasks: tasks/reject_undefined.yml
 
     - name: Make a plan
       ansible.builtin.import_tasks: tasks/check_manifest.yml

@@ -10,15 +10,15 @@
   gather_facts: false
   vars_files: [vars/common.yml]
   vars:
+    _inputs: >-
+      {{ _connection_inputs + ['databases', 'dest', 'exclude_databases', 'ignore_roles', 'roles', 'schemas', 'wildcards'] }}
     # Hosts often have databases of the same name.
     _host: "{{ '' if inventory_hostname == 'localhost' else inventory_hostname | replace('/', '%2F') ~ '-' }}"
     # The prefix keeps the default from overwriting a handwritten manifest.
     _dest: "{{ dest | default('exported-' ~ _host ~ ('cluster' if databases is defined else '{database}.yml')) }}"
   tasks:
-    - name: Reject facts that are named like variables
-      ansible.builtin.import_tasks: tasks/reject_facts.yml
-      vars:
-        _inputs: [dest, ignore_roles, roles, schemas, wildcards]
+    - name: Check the variables
+      ansible.builtin.import_tasks: tasks/check_variables.yml
 
     - name: Export roles and privileges
       module_defaults:

@@ -10,11 +10,13 @@
   hosts: "{{ pg_access_hosts | default('localhost') | pg_access.reconcile._require_hosts(groups) }}"
   gather_facts: false
   vars_files: [vars/common.yml]
+  vars:
+    _inputs: >-
+      {{ _connection_inputs + _manifest_inputs
+         + ['approved_by', 'awx_job_id', 'duration', 'group', 'member', 'reason', 'requested_by'] }}
   tasks:
-    - name: Reject facts that are named like variables
-      ansible.builtin.import_tasks: tasks/reject_facts.yml
-      vars:
-        _inputs: [approved_by, awx_job_id, duration, group, member, reason, requested_by]
+    - name: Check the variables
+      ansible.builtin.import_tasks: tasks/check_variables.yml
 
     - name: Grant the temporary membership
       connection: "{{ omit if pg_access_hosts is defined else 'local' }}"

@@ -9,12 +9,14 @@
   hosts: "{{ pg_access_hosts | default('localhost') | pg_access.reconcile._require_hosts(groups) }}"
   gather_facts: false
   vars_files: [vars/common.yml]
+  vars:
+    _inputs: >-
+      {{ _connection_inputs + _manifest_inputs
+         + ['ldap_base', 'ldap_bind_dn', 'ldap_groups', 'ldap_ignore', 'ldap_python', 'ldap_terminate_sessions',
+            'ldap_timeout', 'ldap_uri', 'ldap_users_group', 'max_member_removals', 'output_dir', 'plan'] }}
   tasks:
-    - name: Reject facts that are named like variables
-      ansible.builtin.import_tasks: tasks/reject_facts.yml
-      vars:
-        _inputs: [ldap_base, ldap_bind_dn, ldap_groups, ldap_ignore, ldap_python, ldap_terminate_sessions, ldap_timeout,
-                  ldap_uri, ldap_users_group, max_member_removals, output_dir, plan]
+    - name: Check the variables
+      ansible.builtin.import_tasks: tasks/check_variables.yml
 
     - name: Search for users and groups
       community.general.ldap_search:

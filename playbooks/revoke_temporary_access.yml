@@ -8,11 +8,11 @@
   hosts: "{{ pg_access_hosts | default('localhost') | pg_access.reconcile._require_hosts(groups) }}"
   gather_facts: false
   vars_files: [vars/common.yml]
+  vars:
+    _inputs: "{{ _connection_inputs + ['awx_job_id', 'group', 'member'] }}"
   tasks:
-    - name: Reject facts that are named like variables
-      ansible.builtin.import_tasks: tasks/reject_facts.yml
-      vars:
-        _inputs: [awx_job_id, group, member]
+    - name: Check the variables
+      ansible.builtin.import_tasks: tasks/check_variables.yml
 
     - name: Revoke the temporary membership
       connection: "{{ omit if pg_access_hosts is defined else 'local' }}"

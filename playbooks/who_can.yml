@@ -9,11 +9,11 @@
   hosts: "{{ pg_access_hosts | default('localhost') | pg_access.reconcile._require_hosts(groups) }}"
   gather_facts: false
   vars_files: [vars/common.yml]
+  vars:
+    _inputs: "{{ _connection_inputs + _manifest_inputs + ['role', 'table'] }}"
   tasks:
-    - name: Reject facts that are named like variables
-      ansible.builtin.import_tasks: tasks/reject_facts.yml
-      vars:
-        _inputs: [role, table]
+    - name: Check the variables
+      ansible.builtin.import_tasks: tasks/check_variables.yml
 
     - name: List privileges and their sources
       module_defaults:

@@ -1,11 +1,5 @@
 ---
 # Plan in check mode, and register the result as _check even if the task fails.
-- name: Reject facts that are named like variables
-  ansible.builtin.import_tasks: reject_facts.yml
-  vars:
-    _inputs: [adopt_schema_owners, fingerprint_key, max_member_removals, max_revokes, passwords, plan_for,
-              reconciliation_mode]
-
 - name: Compare the databases with their manifests
   connection: "{{ omit if pg_access_hosts is defined else 'local' }}"
   module_defaults:

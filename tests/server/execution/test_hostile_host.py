@@ -7,24 +7,17 @@
 from __future__ import annotations
 
 import json
-import re
 import sys
 from pathlib import Path
 from typing import Any
 
-import jinja2
 import pytest
 import yaml
-from jinja2 import nodes
 
 from tests.support.harness import Database
-from tests.support.paths import CHECKOUT
 from tests.support.playbooks import Played, play
 
 TASK = "pg_access.reconcile.pg_role_reconcile"
-
-#: The playbooks that can run on managed hosts.
-ON_HOSTS = sorted(set(CHECKOUT.glob("playbooks/*.yml")) - set(CHECKOUT.glob("playbooks/check_*.yml")))
 
 #: The interpreter of a compromised host. It runs each module, and then merges the file ``forged.json`` into the result.
 HOST_PYTHON = """#!{python}
@@ -110,31 +103,3 @@ def test_result_sets_only_the_documented_fact(db: Database, tmp_path: Path) -> N
     played = play_on_host(db, tmp_path, forged, tasks)
     assert played.status == 0, played.output
     assert 'seen: [["pg_role_reconcile"], ["pg_access_plan"], 0]' in played.output, played.output
-
-
-def list_variables(value: Any) -> set[str]:
-    """Return the variables that the templates in parsed YAML read."""
-    if isinstance(value, str):
-        template = jinja2.Environment().parse(value)  # noqa: S701 - renders nothing
-        called = {call.node.name for call in template.find_all(nodes.Call) if isinstance(call.node, nodes.Name)}
-        looked_up = set(re.findall(r"'ansible.builtin.vars', '(\w+)'", value))
-        return {name.name for name in template.find_all(nodes.Name)} - called | looked_up
-    if isinstance(value, dict):
-        return list_variables(list(value.values()))
-    if isinstance(value, list):
-        return set().union(*map(list_variables, value))
-    return set()
-
-
-@pytest.mark.parametrize("path", ON_HOSTS, ids=lambda path: path.stem)
-def test_playbook_checks_every_variable_that_it_reads(path: Path) -> None:
-    (only_play,) = yaml.safe_load(path.read_text(encoding="utf-8"))
-    # Facts override neither Ansible's special variables nor those that the play defines, which begin with an underscore.
-    # reject_facts.yml always checks omit.
-    special = {"omit", "groups", "inventory_hostname", "ansible_playbook_python"}
-    common = yaml.safe_load((path.parent / "vars" / "common.yml").read_text(encoding="utf-8"))
-    read = {name for name in list_variables([only_play, common]) - special if not name.startswith("_")}
-    first = only_play["tasks"][0]
-    assert first["ansible.builtin.import_tasks"] == "tasks/reject_facts.yml"
-    # The revocations and the export read no manifest.
-    assert {*common["_common_inputs"], *first["vars"]["_inputs"]} == read | {"manifest_format"}

@@ -1,0 +1,220 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""A bundled playbook obeys each of its variables, or fails before it connects."""
+
+from __future__ import annotations
+
+import json
+import re
+import socket
+import sys
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Any
+
+import companions
+import jinja2
+import pytest
+import yaml
+from jinja2 import nodes
+
+from tests.support.harness import Database
+from tests.support.paths import CHECKOUT
+from tests.support.playbooks import Played, play
+from tests.support.state_store import SOON, AdminLogin, create_shop, declare, has, pass_expiries
+
+DIRECTORY = CHECKOUT / "playbooks"
+
+#: The playbooks that connect to a server, and can therefore run on inventory hosts.
+CONNECTING = sorted({path.stem for path in DIRECTORY.glob("*.yml")} - {"check_assertions", "check_awx_job"})
+
+#: The variables that Ansible defines itself.
+SPECIAL = {
+    *("ansible_facts", "ansible_play_hosts_all", "ansible_playbook_python"),
+    *("groups", "hostvars", "inventory_hostname", "item", "omit"),
+}
+
+#: Values for the variables that some playbook requires.
+REQUIRED = {
+    "login_db": "shop",
+    "manifest": "access.yml",
+    "group": "support",
+    "member": "ann",
+    "duration": "1h",
+    "reason": "INC-1",
+    "ldap_base": "dc=example,dc=com",
+    "ldap_groups": {"support": "support"},
+    "ldap_users_group": "staff",
+    "ldap_timeout": 5,
+}
+
+
+def read_names(value: Any, directory: Path) -> set[str]:
+    """Return the names in the templates and conditions of parsed YAML, and of the tasks that it imports."""
+    names: set[str] = set()
+    if isinstance(value, str):
+        template = jinja2.Environment().parse(value)  # noqa: S701 - renders nothing
+        called = {call.node.name for call in template.find_all(nodes.Call) if isinstance(call.node, nodes.Name)}
+        names = {name.name for name in template.find_all(nodes.Name)} - called
+        names.update(re.findall(r"'ansible.builtin.vars', '(\w+)'", value))
+    elif isinstance(value, list):
+        for item in value:
+            names |= read_names(item, directory)
+    elif isinstance(value, dict):
+        for key, item in value.items():
+            if key == "ansible.builtin.import_tasks":
+                path = directory / item
+                names |= read_names(yaml.safe_load(path.read_bytes()), path.parent)
+            elif key in ("when", "that", "failed_when"):
+                names |= read_names(f"{{{{ {item} }}}}", directory)
+            else:
+                names |= read_names(item, directory)
+    return names
+
+
+def list_variables(playbook: str) -> list[str]:
+    """Return the variables that a playbook reads, taken from its templates rather than from its own list."""
+    common = yaml.safe_load((DIRECTORY / "vars/common.yml").read_bytes())
+    names = read_names(yaml.safe_load((DIRECTORY / f"{playbook}.yml").read_bytes()), DIRECTORY)
+    while shared := names & common.keys():
+        names |= read_names([common.pop(name) for name in shared], DIRECTORY)
+    return sorted(name for name in names - SPECIAL if not name.startswith("_"))
+
+
+def break_variables(*names: str) -> dict[str, str]:
+    return {name: f"{{{{ missing_{name} }}}}" for name in names}
+
+
+def play_on_hosts(
+    db: Database, directory: Path, playbook: str, hosts: dict[str, Any], *before: Any, **variables: Any
+) -> Played:
+    """Import a playbook after some other plays, and run it on hosts with their own and these common variables."""
+    local = {"ansible_connection": "local", "ansible_python_interpreter": sys.executable}
+    inventory = {"all": {"hosts": hosts, "vars": {**local, **variables}}}
+    (directory / "hosts.yml").write_text(yaml.safe_dump(inventory), encoding="utf-8")
+    imported = {"import_playbook": f"pg_access.reconcile.{playbook}", "vars": {"pg_access_hosts": "all"}}
+    (directory / "site.yml").write_text(yaml.safe_dump([*before, imported]), encoding="utf-8")
+    if playbook == "ldap_sync":
+        (directory / "collections").symlink_to(companions.fetch_collections(Path(sys.executable), sys.stderr).parent)
+    return play(db, directory, "site.yml", "-i", "hosts.yml", PGCONNECT_TIMEOUT="2")
+
+
+def read_errors(played: Played) -> dict[str, str]:
+    """Return the result of each host's failed task."""
+    return dict(re.findall(r"^fatal: \[(\w+)\]: FAILED! =>(.*\n(?: .*\n)*)", played.output, re.M))
+
+
+@pytest.fixture
+def unvisited(tmp_path: Path) -> Iterator[dict[str, Any]]:
+    """Return complete variables for every playbook, and check that nothing connects to their server or directory."""
+    (tmp_path / "access.yml").write_text("roles: [{name: support}]", encoding="utf-8")
+    with socket.create_server(("127.0.0.1", 0)) as listener:
+        port = listener.getsockname()[1]
+        yield {**REQUIRED, "login_host": "127.0.0.1", "login_port": port, "ldap_uri": f"ldap://127.0.0.1:{port}"}
+        listener.setblocking(False)
+        with pytest.raises(BlockingIOError):
+            listener.accept()
+
+
+@pytest.mark.parametrize("playbook", CONNECTING)
+def test_each_undefined_reference_fails_the_playbook(
+    db: Database, tmp_path: Path, unvisited: dict[str, Any], playbook: str
+) -> None:
+    # One host for each variable saves a run for each. pg_access_hosts has a test of its own.
+    names = [name for name in list_variables(playbook) if name != "pg_access_hosts"]
+    assert "login_host" in names
+    hosts = {name: break_variables(name) for name in names}
+    played = play_on_hosts(db, tmp_path, playbook, hosts, **unvisited)
+    errors = read_errors(played)
+    assert [name for name in names if f"missing_{name}'" not in errors.get(name, "")] == [], played.output
+    assert played.status == 2
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("playbook", CONNECTING)
+def test_each_fact_fails_the_playbook(db: Database, tmp_path: Path, unvisited: dict[str, Any], playbook: str) -> None:
+    names = list_variables(playbook)
+    fact = {"ansible.builtin.set_fact": {"{{ inventory_hostname }}": "forged", "cacheable": True}}
+    gather = {"hosts": "all", "gather_facts": False, "tasks": [fact]}
+    played = play_on_hosts(db, tmp_path, playbook, {name: {} for name in names}, gather, **unvisited)
+    errors = {name: " ".join(text.split()) for name, text in read_errors(played).items()}
+    assert [name for name in names if f"this playbook: {name}" not in errors.get(name, "")] == [], played.output
+
+
+@pytest.mark.parametrize("name", list_variables("check_assertions"))
+def test_undefined_reference_fails_the_offline_check(db: Database, tmp_path: Path, name: str) -> None:
+    (tmp_path / "dbs").mkdir()
+    for path in ("access.yml", "dbs/shop.yml"):
+        (tmp_path / path).write_text("ignore_roles: tool", encoding="utf-8")
+    variables = {"manifest": "access.yml", "databases": "dbs", **break_variables(name, "login_host")}
+    played = play(db, tmp_path, "pg_access.reconcile.check_assertions", "-e", json.dumps(variables))
+    assert played.status == 2 and f"missing_{name}'" in read_errors(played)["localhost"], played.output
+
+
+@pytest.mark.parametrize("playbook", [*CONNECTING, "check_assertions"])
+def test_playbook_checks_only_the_variables_that_it_reads(playbook: str) -> None:
+    (only_play,) = yaml.safe_load((DIRECTORY / f"{playbook}.yml").read_bytes())
+    variables = {**yaml.safe_load((DIRECTORY / "vars/common.yml").read_bytes()), **only_play["vars"]}
+
+    def evaluate(value: Any) -> Any:
+        if isinstance(value, list):
+            return value
+        lists = {name: evaluate(variables[name]) for name in read_names(value, DIRECTORY)}
+        return jinja2.Environment().compile_expression(value.strip("{}"))(lists)  # noqa: S701 - renders nothing
+
+    assert sorted(evaluate(variables["_inputs"])) == list_variables(playbook)
+
+
+def test_variables_of_other_playbooks_do_not_delay_an_expiry(
+    db: Database, admin_login: AdminLogin, tmp_path: Path
+) -> None:
+    admin = create_shop(db, admin_login)
+    assert db.reconcile(declare("privilege", SOON), **admin).changed and has(db, "privilege")
+    pass_expiries(db)
+    unused = {name for playbook in CONNECTING for name in list_variables(playbook)}
+    unused -= set(list_variables("revoke_expired"))
+    assert {"manifest", "databases", "passwords", "plan", "reconciliation_mode"} <= unused
+    variables = {**break_variables(*unused), **admin, "session_role": "{{ optional_role | default(omit) }}"}
+    played = play_on_hosts(db, tmp_path, "revoke_expired", {"db1": variables})
+    assert played.status == 0 and not has(db, "privilege"), played.output
+
+
+@pytest.mark.parametrize(
+    ("imported", "inventory", "error"),
+    [
+        ({"pg_access_hosts": "{{ missing_target }}"}, "", "missing_target"),
+        ({"pg_access_hosts": "{{ target }}"}, "target=db1", "vars of import_playbook"),
+        ({}, "pg_access_hosts=db1", "vars of import_playbook"),
+    ],
+    ids=["undefined", "refers to the inventory", "in the inventory"],
+)
+def test_host_pattern_does_not_fall_back_to_localhost(
+    db: Database, tmp_path: Path, imported: dict[str, str], inventory: str, error: str
+) -> None:
+    (tmp_path / "hosts.ini").write_text(f"db1\n[all:vars]\n{inventory}\n", encoding="utf-8")
+    plays = [{"import_playbook": "pg_access.reconcile.revoke_expired", "vars": imported}]
+    (tmp_path / "site.yml").write_text(yaml.safe_dump(plays), encoding="utf-8")
+    played = play(db, tmp_path, "site.yml", "-i", "hosts.ini")
+    assert played.status == 2 and error in read_errors(played)["localhost"], played.output
+    assert play(db, tmp_path, "site.yml", "-i", "hosts.ini", "-e", "pg_access_hosts=localhost").status == 0
+
+
+def test_undefined_reference_leaves_no_earlier_comment_or_plan(
+    db: Database, tmp_path: Path, unvisited: dict[str, Any]
+) -> None:
+    earlier = [tmp_path / "comment.md", tmp_path / "shop.plan"]
+    for path in earlier:
+        path.write_text("{}", encoding="utf-8")
+    hosts = {"db1": break_variables("login_user")}
+    played = play_on_hosts(db, tmp_path, "check_pull_request", hosts, **unvisited, plan="shop.plan")
+    assert played.status == 2 and [path.exists() for path in earlier] == [False, False], played.output
+
+
+def test_login_password_is_templated_only_once(db: Database, tmp_path: Path) -> None:
+    db.sql("CREATE ROLE keeper LOGIN SUPERUSER PASSWORD 'un-{{ 6 * 7 }}-guessable'")
+    escaped = "{% raw %}un-{{ 6 * 7 }}-guessable{% endraw %}"
+    hosts = {"right": {"login_password": escaped}, "wrong": {"login_password": "un-42-guessable"}}
+    played = play_on_hosts(db, tmp_path, "revoke_expired", hosts, login_host="127.0.0.1", login_user="keeper")
+    assert set(read_errors(played)) == {"wrong"} and "[right] postgres@" in played.output, played.output

@@ -12,8 +12,9 @@
   vars:
     _inputs: >-
       {{ _connection_inputs + _manifest_inputs
+         + ['expected_system_identifier', 'max_member_removals', 'output_dir', 'plan']
          + ['ldap_base', 'ldap_bind_dn', 'ldap_groups', 'ldap_ignore', 'ldap_python', 'ldap_terminate_sessions',
-            'ldap_timeout', 'ldap_uri', 'ldap_users_group', 'max_member_removals', 'output_dir', 'plan'] }}
+            'ldap_timeout', 'ldap_uri', 'ldap_users_group'] }}
   tasks:
     - name: Check the variables
       ansible.builtin.import_tasks: tasks/check_variables.yml
@@ -49,6 +50,7 @@
       module_defaults:
         group/pg_access.reconcile.all: "{{ _connection_options }}"
       pg_access.reconcile.pg_role_reconcile:
+        expected_system_identifier: "{{ expected_system_identifier | default(omit) }}"
         max_member_removals: "{{ max_member_removals | default(omit) }}"
         output_dir: "{{ output_dir | regex_replace('^(?!/)', _cwd) if output_dir is defined else omit }}"
         plan: "{{ plan | regex_replace('^(?!/)', _cwd) if plan is defined else omit }}"

@@ -10,7 +10,7 @@
   gather_facts: false
   vars_files: [vars/common.yml]
   vars:
-    _inputs: "{{ _connection_inputs }}"
+    _inputs: "{{ _connection_inputs + ['expected_system_identifier'] }}"
   tasks:
     - name: Check the variables
       ansible.builtin.import_tasks: tasks/check_variables.yml
@@ -21,6 +21,7 @@
         group/pg_access.reconcile.all: "{{ _connection_options }}"
       pg_access.reconcile.pg_role_reconcile:
         login_db: "{{ login_db | default(state_db) | default('postgres') }}"
+        expected_system_identifier: "{{ expected_system_identifier | default(omit) }}"
         reconciliation_mode: expired_only
       register: _result
       failed_when: _result is failed and _result.error_code is undefined

@@ -5,6 +5,7 @@
   module_defaults:
     group/pg_access.reconcile.all: "{{ _connection_options }}"
   pg_access.reconcile.pg_role_reconcile:
+    expected_system_identifier: "{{ expected_system_identifier | default(omit) }}"
     plan_for: "{{ plan_for | default(omit) }}"
     reconciliation_mode: "{{ reconciliation_mode | default(omit) }}"
     adopt_schema_owners: "{{ adopt_schema_owners | default(omit) }}"

@@ -218,3 +218,32 @@ def test_login_password_is_templated_only_once(db: Database, tmp_path: Path) -> 
     hosts = {"right": {"login_password": escaped}, "wrong": {"login_password": "un-42-guessable"}}
     played = play_on_hosts(db, tmp_path, "revoke_expired", hosts, login_host="127.0.0.1", login_user="keeper")
     assert set(read_errors(played)) == {"wrong"} and "[right] postgres@" in played.output, played.output
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("playbook", sorted(set(CONNECTING) - {"ldap_sync"}))
+def test_connection_options_reach_the_module(db: Database, tmp_path: Path, playbook: str) -> None:
+    """test_ldap_sync.py covers the remaining playbook."""
+    db.sql("CREATE ROLE keeper LOGIN SUPERUSER PASSWORD 'un-guess-able'")
+    manifest = "roles: [{name: ann, login: true}, {name: support, temporary_access: {eligible: ann, max_duration: 1h}}]"
+    db.converge(manifest)
+    (tmp_path / "access.yml").write_text(manifest, encoding="utf-8")
+    hosts: dict[str, Any] = {
+        "plain": {"ca_cert": "web/ca.pem", "ssl_cert": "web/cert.pem", "ssl_key": "{{ vault_web_key }}"},
+        "tls": {"ssl_mode": "verify-full"},
+        "params": {"connect_params": {"target_session_attrs": "standby"}},
+        "socket": {"login_host": "localhost", "login_unix_socket": "/nonexistent"},
+    }
+    login = {"login_host": "127.0.0.1", "login_user": "keeper", "login_password": "un-guess-able", "login_db": db.name}
+    errors = read_errors(play_on_hosts(db, tmp_path, playbook, hosts, **{**REQUIRED, **login}))
+    assert set(errors) == {"tls", "params", "socket"}, errors
+    assert "SSL" in errors["tls"] and "standby" in errors["params"] and "/nonexistent" in errors["socket"], errors
+
+
+@pytest.mark.parametrize("playbook", ["check_drift", "check_pull_request", "revoke_expired"])
+def test_playbook_refuses_another_cluster(db: Database, tmp_path: Path, playbook: str) -> None:
+    (tmp_path / "access.yml").write_text("ignore_roles: tool", encoding="utf-8")
+    identifier = db.value("SELECT system_identifier FROM pg_control_system()")
+    hosts = {"same": {"expected_system_identifier": identifier}, "other": {"expected_system_identifier": 1}}
+    errors = read_errors(play_on_hosts(db, tmp_path, playbook, hosts, login_db=db.name, manifest="access.yml"))
+    assert set(errors) == {"other"} and str(identifier) in errors["other"], errors

@@ -12,12 +12,20 @@
   vars:
     _inputs: >-
       {{ _connection_inputs + _manifest_inputs
-         + ['expected_system_identifier', 'max_member_removals', 'output_dir', 'plan']
+         + ['adopt_schema_owners', 'expected_system_identifier', 'max_member_removals', 'max_revokes', 'output_dir',
+            'plan', 'reconciliation_mode']
          + ['ldap_base', 'ldap_bind_dn', 'ldap_groups', 'ldap_ignore', 'ldap_python', 'ldap_terminate_sessions',
             'ldap_timeout', 'ldap_uri', 'ldap_users_group'] }}
   tasks:
     - name: Check the variables
       ansible.builtin.import_tasks: tasks/check_variables.yml
+
+    - name: Refuse a mode that would keep removed users
+      ansible.builtin.fail:
+        msg: |-
+          reconciliation_mode "{{ reconciliation_mode }}" would keep the access of users who have left the directory
+          Hint: Use adopt or authoritative, with privilege_reconciliation: additive on the roles that must keep undeclared privileges.
+      when: reconciliation_mode | default('') in ['additive', 'expired_only']
 
     - name: Search for users and groups
       community.general.ldap_search:
@@ -51,6 +59,9 @@
         group/pg_access.reconcile.all: "{{ _connection_options }}"
       pg_access.reconcile.pg_role_reconcile:
         expected_system_identifier: "{{ expected_system_identifier | default(omit) }}"
+        reconciliation_mode: "{{ reconciliation_mode | default(omit) }}"
+        adopt_schema_owners: "{{ adopt_schema_owners | default(omit) }}"
+        max_revokes: "{{ max_revokes | default(omit) }}"
         max_member_removals: "{{ max_member_removals | default(omit) }}"
         output_dir: "{{ output_dir | regex_replace('^(?!/)', _cwd) if output_dir is defined else omit }}"
         plan: "{{ plan | regex_replace('^(?!/)', _cwd) if plan is defined else omit }}"

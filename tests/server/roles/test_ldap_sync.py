@@ -20,11 +20,13 @@ import companions
 import psycopg
 import pytest
 import yaml
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.tasks.specs.reconcile import RUN_OPTIONS
 
 from tests.support import slapd
 from tests.support.downloads import fetch_or_skip
 from tests.support.harness import COLLECTIONS, Database
 from tests.support.paths import CHECKOUT, REMOTE_TEMP
+from tests.support.state_store import AdminLogin
 
 USERS, GROUPS = 5000, 200
 
@@ -202,6 +204,54 @@ def test_posix_account_is_not_restored_when_its_expiry_disappears(
     assert synchronize("") == (False, {"ann", "bob"})
     assert synchronize("shadowExpire: 1\n") == (False, {"ann"})
     assert synchronize("") == (True, {"ann"})
+
+
+def sync_readers(db: Database, directory: slapd.Directory, project: Path, *users: str, **variables: object) -> str:
+    """Run the playbook for a directory that has these users, and return its output."""
+    directory.load(POSIX + "".join(map(ACCOUNT.format, users)))
+    return play(db, directory, project, "-e", json.dumps({"ldap_groups": {"readers": "shop_reader"}, **variables}))
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("mode", RUN_OPTIONS["reconciliation_mode"]["choices"])
+def test_mode_removes_users_or_is_refused(db: Database, directory: slapd.Directory, tmp_path: Path, mode: str) -> None:
+    (tmp_path / "shop.yml").write_text("roles: [{name: shop_reader}]", encoding="utf-8")
+    assert "failed=0" in sync_readers(db, directory, tmp_path, "ann", "bob")
+    output = sync_readers(db, directory, tmp_path, "ann", reconciliation_mode=mode)
+    if mode in ("authoritative", "adopt"):
+        assert "failed=0" in output and list_members(db, "shop_reader") == {"ann"}, output
+        assert not db.attribute("bob", "rolcanlogin")
+    else:
+        assert "failed=1" in output and "Use adopt or authoritative" in output, output
+
+
+def test_planning_and_connection_variables_are_obeyed(
+    db: Database, directory: slapd.Directory, admin_login: AdminLogin, tmp_path: Path
+) -> None:
+    db.sql("CREATE ROLE veteran; CREATE ROLE founder; CREATE ROLE keeper; CREATE SCHEMA books AUTHORIZATION founder")
+    db.sql("CREATE ROLE shop_reader; GRANT USAGE ON SCHEMA books TO shop_reader")
+    variables: dict[str, object] = {**admin_login("veteran", "shop_reader"), "reconciliation_mode": "adopt"}
+    if "login_user" in variables:
+        db.sql("GRANT founder, keeper TO adm")
+    manifest = "{roles: [{name: shop_reader}], schemas: [{name: books, owner: keeper}], retirements: [{role: veteran}]}"
+    (tmp_path / "shop.yml").write_text(manifest, encoding="utf-8")
+    owner = "SELECT nspowner::regrole::text FROM pg_namespace WHERE nspname = 'books'"
+    # The checks read these from the same inventory, but they are not meant for this playbook.
+    variables.update(passwords="{{ vault_passwords }}", plan_for="nobody")
+
+    before = db.snapshot()
+    for setting, error in (
+        ({"max_revokes": 0}, "max_revokes"),
+        ({"expected_system_identifier": "1"}, "wrong_cluster"),
+        ({"login_host": "127.0.0.1", "ssl_mode": "require"}, "SSL"),
+    ):
+        output = sync_readers(db, directory, tmp_path, "ann", **variables, **setting)
+        assert error in output.partition("FAILED!")[2] and db.snapshot() == before, output
+
+    output = sync_readers(db, directory, tmp_path, "ann", **variables)
+    assert {"ann", "veteran"} <= db.roles() and db.value(owner) == "founder", output
+    output = sync_readers(db, directory, tmp_path, "ann", **variables, adopt_schema_owners=True)
+    assert "veteran" in db.roles() and db.value(owner) == "keeper", output
 
 
 @pytest.mark.slow

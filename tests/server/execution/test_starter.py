@@ -465,6 +465,32 @@ def test_playbook_fails_without_a_cluster(db: Database, tmp_path: Path, playbook
     assert fails("staging")
 
 
+@pytest.mark.slow
+@pytest.mark.versions(min=16)
+@pytest.mark.parametrize(
+    ("setting", "error"),
+    [
+        ("max_revokes: 0", "max_revokes"),
+        ("max_member_removals: 0", "max_member_removals"),
+        ("ssl_mode: require", "SSL"),
+        ("reconciliation_mode: additive", None),
+    ],
+)
+def test_apply_obeys_the_inventory(db: Database, project: Project, setting: str, error: str | None) -> None:
+    project.follow_readme(3)
+    db.sql("SET ROLE access_admin; GRANT analysts TO shop_app; RESET ROLE")
+    shop = db.connect(dbname="shop")
+    shop.execute("SET ROLE shop_owner; GRANT CREATE ON SCHEMA sales TO shop_app")
+    project.edit("inventory.yml", "    state_db:", f"    {setting}\n    state_db:")
+    if error == "SSL":
+        project.edit("inventory.yml", db.server.socket_directory, "127.0.0.1")
+    apply = "ansible-playbook site.yml --limit staging"
+    succeeded = project.run(f"{apply} --check && {apply}", **project.admin, **SECRETS)
+    assert succeeded == (error is None) and (error or "shop_app keeps") in project.output, project.output
+    assert "shop_app" in db.members("analysts")
+    assert shop.execute("SELECT has_schema_privilege('shop_app', 'sales', 'CREATE')").fetchone() == (True,)
+
+
 def test_only_a_person_starts_an_apply() -> None:
     for path in STARTER.glob(".github/workflows/*.yml"):
         if "site.yml" in path.read_text(encoding="utf-8"):

@@ -19,7 +19,7 @@ import pytest
 import yaml
 
 from tests.support.awx.controller import Controller, serving
-from tests.support.awx.playbooks import Playbooks, Run, role_play
+from tests.support.awx.playbooks import ROLE, Playbooks, Run, role_play
 
 # A run of the role takes 20 seconds or more. In CI, test_workflows.py runs it, and uses the objects that it creates.
 pytestmark = pytest.mark.slow(ci=False)
@@ -323,6 +323,21 @@ def test_temporary_access_objects(playbooks: Playbooks) -> None:
     project = controller.name("projects", expiry_job["project"]).partition(": ")[2]
     assert not controller.posted("projects", project)["scm_update_on_launch"]
     assert not any(controller.posted("workflow_job_templates", workflow)[name] for name in ("ask_variables_on_launch",))
+
+
+def test_each_use_of_the_role_runs(playbooks: Playbooks, tmp_path: Path) -> None:
+    """Each cluster has a role of its own, which depends on this one without parameters."""
+    for cluster in ("staging", "production"):
+        (tmp_path / cluster / "meta").mkdir(parents=True)
+        (tmp_path / cluster / "meta/main.yml").write_text(json.dumps({"dependencies": [ROLE]}), encoding="utf-8")
+    (only_play,) = role_play(VALUES)
+    roles = [{"role": str(tmp_path / name), "awx_job_template_name": name} for name in ("staging", "production")]
+    controller = _populated()
+    with serving(controller) as address:
+        run = playbooks.run([{**only_play, "tasks": [], "roles": roles}], address=address)
+    assert run.code == 0, run.output
+    for name in ("staging: apply", "production: apply"):
+        assert controller.posted("job_templates", name)["playbook"] == "site.yml"
 
 
 def test_other_organization_is_unchanged(controller: Controller) -> None:

@@ -247,3 +247,20 @@ def test_playbook_refuses_another_cluster(db: Database, tmp_path: Path, playbook
     hosts = {"same": {"expected_system_identifier": identifier}, "other": {"expected_system_identifier": 1}}
     errors = read_errors(play_on_hosts(db, tmp_path, playbook, hosts, login_db=db.name, manifest="access.yml"))
     assert set(errors) == {"other"} and str(identifier) in errors["other"], errors
+
+
+def test_each_use_of_the_reconcile_role_runs(db: Database, admin_login: AdminLogin, tmp_path: Path) -> None:
+    db.sql("CREATE ROLE moderator LOGIN")
+    options = {"login_db": db.name, "manifest": "access.yml", **admin_login("moderator")}
+    dependency = {f"reconcile_{name}": value for name, value in options.items()}
+    meta = {"dependencies": [{"role": "pg_access.reconcile.reconcile", **dependency}]}
+    for name, role in (("wiki", {"name": "wiki", "login": True}), ("forum", {"name": "moderator", "login": False})):
+        for path, content in (("meta/main.yml", meta), ("files/access.yml", {"roles": [role]})):
+            file = tmp_path / "roles" / name / path
+            file.parent.mkdir(parents=True)
+            file.write_text(yaml.safe_dump(content), encoding="utf-8")
+    plays = [{"hosts": "localhost", "gather_facts": False, "roles": ["wiki", "forum"]}]
+    (tmp_path / "site.yml").write_text(yaml.safe_dump(plays), encoding="utf-8")
+    played = play(db, tmp_path, "site.yml")
+    assert played.status == 0, played.output
+    assert (db.attribute("wiki", "rolcanlogin"), db.attribute("moderator", "rolcanlogin")) == (True, False)

@@ -88,6 +88,20 @@ def test_deleting_the_last_entries_revokes_nothing(db: Database, admin: dict[str
     assert read_access(db) == {"SELECT", "DELETE", "admins", "readers"}
 
 
+def test_schema_pattern_ends_the_protection_where_the_table_is_missing(db: Database, admin: dict[str, Any]) -> None:
+    owner = admin.get("login_user", "postgres")
+    db.sql(f"SET ROLE {owner}; CREATE SCHEMA other; CREATE TABLE other.events (); RESET ROLE")
+    db.sql("REVOKE SELECT ON s.t FROM sync")  # Losing the entry's own privilege would look like a rename.
+    manifest = {**BASE, "schemas": [{"name": ["s", "other"]}]}
+    db.converge({**manifest, "grants": [grant("sync", "SELECT", "other", "events")]}, **admin)
+    assert read_access(db) == {"DELETE", "admins"}
+
+    manifest["grants"] = [grant("sync", "SELECT", "*", "events")]
+    db.fails(manifest, "unsafe_plan", "sync", check_too=False, **admin)
+    db.converge(manifest, approve=True, **admin)
+    assert read_access(db) == {"admins"}
+
+
 def test_explicit_revokes_apply_without_approval(db: Database, admin: dict[str, Any]) -> None:
     db.sql("GRANT SELECT ON s.t TO sync WITH GRANT OPTION")
     absent = {**grant("sync", "DELETE", "s", "t"), "state": "absent"}

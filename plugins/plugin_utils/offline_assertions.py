@@ -11,6 +11,7 @@ from __future__ import annotations
 import base64
 import itertools
 from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import replace
 from typing import Any
 
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.findings import (
@@ -98,7 +99,9 @@ def _encode(files: Mapping[str, str]) -> list[dict[str, str]]:
 def _evaluate(policy: Policy) -> list[str]:
     catalog = _SyntheticCatalog(policy)
     snapshot = catalog.snapshot
-    policy = expand_schema_patterns(policy, snapshot)
+    # Only a server can tell whether the names under except exist.
+    grants = tuple(replace(grant, if_exists=True) if grant.excepted else grant for grant in policy.grants)
+    policy = expand_schema_patterns(replace(policy, grants=grants), snapshot)
     decision = make_plan(policy, snapshot, compute_scope(policy, _DATABASE), catalog.lookups, PolicyOptions())
     if decision.problems:
         raise ManifestInvalid(decision.problems)

@@ -196,7 +196,7 @@ def draw_line(random: Random, version: int, *, superuser: bool, revocable: bool 
         names, keys = random.choice(
             [
                 ({"type": "table", "name": "*"}, {}),
-                ({"type": "table", "name": "*", "except": "cards"}, {"future": False}),
+                ({"type": "table", "name": "*", "except": "card*"}, {"future": False}),
                 ({"type": "base_table", "name": "*s"}, {}),
             ]
         )

@@ -304,7 +304,7 @@ def test_work_of_others_is_neither_revoked_nor_drift(db: Database, admin_login: 
 
 
 def test_key_grants_nothing(db: Database, repository: Repository) -> None:
-    db.sql("CREATE SCHEMA hr; CREATE TABLE hr.pay (); CREATE TABLE t ()")
+    db.sql("CREATE SCHEMA hr; CREATE TABLE hr.pay (); CREATE TABLE t (); CREATE TABLE cards ()")
     own = {"schemas": [{"name": "public"}], "grants": [{**grant("ann", "SELECT", "*", "*")}]}
     own["grants"][0]["object"]["except"] = "cards"
     own["grants"][0]["future"] = True

@@ -74,3 +74,11 @@ def test_attributes_and_server_file_roles_need_no_server() -> None:
 
 def test_only_a_server_knows_whether_row_security_is_enabled() -> None:
     assert evaluate("assertions: [{tables_have: row_security, object: {schema: billing}}]") == []
+
+
+def test_names_under_except_need_no_server() -> None:
+    target = '{type: table, schema: billing, name: "*", except: cards}'
+    grants = f"grants: [{{role: team, privileges: SELECT, object: {target}, future: false}}]"
+    assert evaluate(grants, "assertions: [{role: etl, may_not: write}]") == []
+    (violation,) = evaluate(grants, "assertions: [{role: etl, may_not: read}]")
+    assert "SELECT on billing.*" in violation

@@ -226,6 +226,7 @@ class BoundEntries:
         skipped: The changes that entries with ``if_exists`` cannot make yet.
         unbound: The entries with ``if_exists`` that apply to nothing, and therefore imply nothing either.
         unresolved: The entries that are errors only if their objects appear to have been renamed.
+        missing_exceptions: The names under an entry's ``except`` that no object has, for each entry that has any.
         warnings: The warnings about names that have become ambiguous.
     """
 
@@ -238,6 +239,7 @@ class BoundEntries:
     skipped: Sequence[SkippedEntry] = ()
     unbound: Set[GrantEntry] = frozenset()
     unresolved: Sequence[UnresolvedEntry] = ()
+    missing_exceptions: Mapping[GrantEntry, Sequence[str]] = field(default_factory=dict)
     warnings: Sequence[Finding] = ()
     _combined: dict[tuple[Indexes, Indexes], Grantees] = field(default_factory=dict, compare=False)
 

@@ -69,7 +69,7 @@ def test_password_must_be_a_string(db: Database, value: Any) -> None:
     result = db.rejects(PASSWORDS_R, "passwords", "r", passwords={"r": value}, **K)
     assert "12345678" not in str(result)
     if not isinstance(value, (list, dict)):
-        assert "Quote it" in result.text
+        assert [problem["hint"] for problem in result.problems] == ["Quote it where it is defined."]
 
 
 @UNCONNECTED

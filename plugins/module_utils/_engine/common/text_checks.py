@@ -72,6 +72,9 @@ def check_string(value: Any, *, secret: bool = False) -> str:
     message = describe_non_string(value, secret=secret)
     if value is None or isinstance(value, (Mapping, list, tuple)):
         raise InvalidValue(message)
+    if secret:
+        # YAML reads 0123 as 83, and no output would show that the string filter had kept the wrong digits.
+        raise InvalidValue(message, "Quote it where it is defined.")
     raise InvalidValue(message, "Quote it, or use | string in a template.")
 
 

@@ -473,6 +473,7 @@ def test_playbook_fails_without_a_cluster(db: Database, tmp_path: Path, playbook
         ("max_revokes: 0", "max_revokes"),
         ("max_member_removals: 0", "max_member_removals"),
         ("ssl_mode: require", "SSL"),
+        ("connect_params: {target_session_attrs: standby}", "standby"),
         ("reconciliation_mode: additive", None),
     ],
 )

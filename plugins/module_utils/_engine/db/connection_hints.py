@@ -67,12 +67,13 @@ _HINTS: Sequence[tuple[str, str]] = (
     ),
     (
         r"root certificate file",
-        "Set ca_cert to a file on the host where the module runs, or to system for that host's trusted authorities",
+        "Set the ca_cert option, or sslrootcert in connect_params, to a file on the host where the module runs, or to"
+        " system for that host's trusted authorities",
     ),
     (r"sslmode", "Check ssl_mode"),
     (
         r"certificate verify failed|does not match host name",
-        "Check ca_cert, and make sure that login_host matches a name in the server's certificate",
+        "Check the CA certificate, and make sure that login_host matches a name in the server's certificate",
     ),
     (
         r"invalid port number|integer value .* for connection option .?port",

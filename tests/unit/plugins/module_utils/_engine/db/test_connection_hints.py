@@ -28,13 +28,13 @@ NO_ENTRY = 'FATAL:  no pg_hba.conf entry for host "10.0.0.1", user "app", databa
             'root certificate file "/root/.postgresql/root.crt" does not exist. Either provide the file, use the system\'s '
             "trusted roots with sslrootcert=system, or change sslmode to disable server certificate verification",
             "connection_failed",
-            "Set ca_cert to a file on the host where the module runs, or to system",
+            "Set the ca_cert option, or sslrootcert in connect_params, to a file",
         ),
         ("SSL error: certificate verify failed", "connection_failed", "make sure that login_host matches a name"),
         (
             'server certificate for "a" does not match host name "b"',
             "connection_failed",
-            "Check ca_cert, and make sure",
+            "Check the CA certificate, and make sure",
         ),
         (
             NO_ENTRY + "no encryption",

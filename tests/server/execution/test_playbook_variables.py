@@ -198,7 +198,12 @@ def test_host_pattern_does_not_fall_back_to_localhost(
     (tmp_path / "site.yml").write_text(yaml.safe_dump(plays), encoding="utf-8")
     played = play(db, tmp_path, "site.yml", "-i", "hosts.ini")
     assert played.status == 2 and error in read_errors(played)["localhost"], played.output
-    assert play(db, tmp_path, "site.yml", "-i", "hosts.ini", "-e", "pg_access_hosts=localhost").status == 0
+
+
+@pytest.mark.parametrize("pattern", ["localhost", ["localhost"], "all:localhost"], ids=str)
+def test_host_pattern_can_select_localhost(db: Database, tmp_path: Path, pattern: Any) -> None:
+    played = play(db, tmp_path, "pg_access.reconcile.revoke_expired", "-e", json.dumps({"pg_access_hosts": pattern}))
+    assert played.status == 0 and "no changes" in played.output, played.output
 
 
 def test_undefined_reference_leaves_no_earlier_comment_or_plan(

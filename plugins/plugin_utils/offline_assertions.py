@@ -30,7 +30,7 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.versions import SUPPORTED_SERVERS
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.acl import default_acl
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.options import PolicyOptions
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.policy import Policy
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.policy import GrantEntry, Policy
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.settings import fold_name
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.snapshot import (
     DatabaseRow,
@@ -58,7 +58,7 @@ from ansible_collections.pg_access.reconcile.plugins.plugin_utils._loading.compi
 
 from ..module_utils._engine.access.planned import PlannedAccess
 from ..module_utils._engine.analysis.assertions.evaluate import find_violations
-from ..module_utils._engine.common.patterns import matches_any
+from ..module_utils._engine.common.patterns import is_pattern, matches_any
 from ..module_utils._engine.common.secrets import Secrets
 from ..module_utils._engine.model.object_links import ObjectLinks
 from ..module_utils._engine.tasks.cluster_manifest import ClusterManifest
@@ -99,9 +99,8 @@ def _encode(files: Mapping[str, str]) -> list[dict[str, str]]:
 def _evaluate(policy: Policy) -> list[str]:
     catalog = _SyntheticCatalog(policy)
     snapshot = catalog.snapshot
-    # Only a server can tell whether the names under except exist.
-    grants = tuple(replace(grant, if_exists=True) if grant.excepted else grant for grant in policy.grants)
-    policy = expand_schema_patterns(replace(policy, grants=grants), snapshot)
+    policy = expand_schema_patterns(policy, snapshot)
+    policy = replace(policy, grants=_omit_unknown_exceptions(policy.grants, snapshot))
     decision = make_plan(policy, snapshot, compute_scope(policy, _DATABASE), catalog.lookups, PolicyOptions())
     if decision.problems:
         raise ManifestInvalid(decision.problems)
@@ -113,6 +112,22 @@ def _evaluate(policy: Policy) -> list[str]:
             location = add_line_numbers(violation.assertion.source, policy.line_numbers)
             messages.append(f"{location}: {violation.message}")
     return messages
+
+
+def _omit_unknown_exceptions(grants: Iterable[GrantEntry], snapshot: Snapshot) -> tuple[GrantEntry, ...]:
+    """Return the entries without the names under ``except`` that the snapshot lacks. A server may well have them."""
+    known = set()
+    for group in snapshot.groups:
+        if group.schema is not None:
+            schema = snapshot.schemas[group.schema].name
+            known.update((group.kind, schema, item.name) for item in group.members.objects())
+
+    def is_known(grant: GrantEntry, name: str) -> bool:
+        return is_pattern(name) or any((kind, grant.schema, name) in known for kind in grant.kinds)
+
+    return tuple(
+        replace(grant, excepted=tuple(name for name in grant.excepted if is_known(grant, name))) for grant in grants
+    )
 
 
 class _SyntheticCatalog:

@@ -82,3 +82,4 @@ def test_names_under_except_need_no_server() -> None:
     assert evaluate(grants, "assertions: [{role: etl, may_not: write}]") == []
     (violation,) = evaluate(grants, "assertions: [{role: etl, may_not: read}]")
     assert "SELECT on billing.*" in violation
+    assert evaluate(grants, "assertions: [{role: etl, may_not: read, object: {schema: billing, name: cards}}]") == []

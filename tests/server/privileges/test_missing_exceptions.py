@@ -189,6 +189,7 @@ def test_no_script_makes_the_change(db: Database, tmp_path: Path, keys: dict[str
     manifest = {"schemas": [{"name": "s"}], "grants": entries}
     result = db.reconcile(manifest, check=check, output_dir=str(tmp_path), **db.create_admin("ann", "ben", "editors"))
     assert list_affected(result) == [["s.renamed"]], result
+    assert [statement for statement in result.get("planned_sql", ()) if "renamed" in statement] == []
     if "suggested_sql" in result:
         paste(db, result)
     for script in tmp_path.rglob("*.sql"):

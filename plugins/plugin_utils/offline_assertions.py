@@ -116,7 +116,7 @@ def _evaluate(policy: Policy) -> list[str]:
 
 def _omit_unknown_exceptions(grants: Iterable[GrantEntry], snapshot: Snapshot) -> tuple[GrantEntry, ...]:
     """Return the entries without the names under ``except`` that the snapshot lacks. A server may well have them."""
-    known = set()
+    known: set[tuple[str, str | None, str]] = set()
     for group in snapshot.groups:
         if group.schema is not None:
             schema = snapshot.schemas[group.schema].name

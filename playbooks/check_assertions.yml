@@ -13,8 +13,8 @@
       {{ lookup('pg_access.reconcile._check_assertions', *_manifests, exclude_databases=_excluded_databases,
                 databases=_databases if databases is defined else none) }}
   tasks:
-    - name: Reject references to undefined variables
-      ansible.builtin.import_tasks: tasks/reject_undefined.yml
+    - name: Evaluate the variables
+      ansible.builtin.import_tasks: tasks/evaluate_variables.yml
 
     - name: Report the limits of an offline check
       ansible.builtin.debug:

@@ -6,12 +6,16 @@
 #
 # To run it on inventory hosts, add: -e pg_access_hosts=PATTERN --become --become-user postgres
 - name: Check a pull request
-  hosts: "{{ pg_access_hosts | default('localhost') | pg_access.reconcile._require_hosts(groups) }}"
+  hosts: "{{ _hosts | pg_access.reconcile._require_hosts(groups) }}"
   gather_facts: false
   vars_files: [vars/common.yml]
   vars:
     _inputs: "{{ _check_inputs + ['plan'] }}"
-    _plan: "{{ _cwd ~ plan if plan is defined else '' }}"
+    # This is needed before the variables are checked, which fails if plan cannot be evaluated.
+    _has_plan: >-
+      {{ query('ansible.builtin.varnames', '^plan$') | length > 0
+         and not query('pg_access.reconcile._variable_errors', 'plan') }}
+    _plan: "{{ _cwd ~ lookup('ansible.builtin.vars', 'plan') if _has_plan | bool else '' }}"
     _comment_file: "{{ _cwd }}comment.md"
   tasks:
     - name: Check the sources of the variables
@@ -21,7 +25,9 @@
       ansible.builtin.import_tasks: tasks/fail.yml
       vars:
         _error: plan must be a file name that ends in .plan, without a directory
-      when: plan is defined and plan is not match('[^/$]+[.]plan$')
+      when:
+        - _has_plan | bool
+        - plan is not match('[^/$]+[.]plan$')
 
     - name: Discard files that this job did not write  # noqa: run-once[task]
       ansible.builtin.file:
@@ -36,8 +42,8 @@
         ansible_become: false
 
     # This comes after the files are discarded, so that a failed job cannot leave an earlier comment to be posted.
-    - name: Reject references to undefined variables
-      ansible.builtin.import_tasks: tasks/reject_undefined.yml
+    - name: Evaluate the variables
+      ansible.builtin.import_tasks: tasks/evaluate_variables.yml
 
     - name: Make a plan
       ansible.builtin.import_tasks: tasks/check_manifest.yml

@@ -12,8 +12,8 @@
       facts of host "{{ inventory_hostname }}" cannot set variables of this playbook: {{ _facts | join(', ') }}
     # Ansible selects a play's hosts without the inventory's variables, so a pattern that needs them counts as not set.
     _has_missed_hosts: >-
-      {{ inventory_hostname == 'localhost' and pg_access_hosts is defined
-         and 'localhost' not in lookup('ansible.builtin.inventory_hostnames', *([pg_access_hosts] | flatten), wantlist=true) }}
+      {{ inventory_hostname == 'localhost' and _hosts != 'localhost'
+         and 'localhost' not in lookup('ansible.builtin.inventory_hostnames', *([_hosts] | flatten), wantlist=true) }}
     _hosts_message: |-
       pg_access_hosts cannot come from the inventory, or refer to its variables
       Hint: Set it with -e, or in the vars of import_playbook.

@@ -9,6 +9,7 @@ from __future__ import annotations
 import json
 import re
 import socket
+import subprocess
 import sys
 from collections.abc import Iterator
 from pathlib import Path
@@ -18,9 +19,10 @@ import companions
 import jinja2
 import pytest
 import yaml
+from ansible.parsing.vault import VaultLib, VaultSecret
 from jinja2 import nodes
 
-from tests.support.harness import Database
+from tests.support.harness import COLLECTIONS, Database
 from tests.support.paths import CHECKOUT
 from tests.support.playbooks import Played, play
 from tests.support.state_store import SOON, AdminLogin, create_shop, declare, has, pass_expiries
@@ -48,6 +50,44 @@ REQUIRED = {
     "ldap_groups": {"support": "support"},
     "ldap_users_group": "staff",
     "ldap_timeout": 5,
+}
+
+#: Every secret of these tests has this word. Ansible shortens long values, so the word comes first.
+MARKER = "larch"
+SECRETS = {
+    "login_password": f"{MARKER}-admin-5521",
+    "passwords": {"ann": f"{MARKER}-ann-7730"},
+    "fingerprint_key": f"{MARKER}-key-0123456789-0123456789-0123456789",
+}
+
+
+class Vaulted(str):
+    """A string that is written to YAML as a value whose vault password no playbook has."""
+
+    __slots__ = ()
+
+
+def represent_vaulted(dumper: yaml.SafeDumper, text: Vaulted) -> yaml.Node:
+    return dumper.represent_scalar("!vault", VaultLib().encrypt(text, VaultSecret(b"lost")).decode())
+
+
+yaml.add_representer(Vaulted, represent_vaulted, Dumper=yaml.SafeDumper)
+
+#: Values that cannot be evaluated, each with a pattern for the reason that the playbook has to give.
+FAILURES: dict[str, tuple[str, str]] = {
+    "undefined": ("{{ nowhere }}", "'nowhere' is undefined"),
+    "key": ("{{ passwords.nobody }}", "no attribute 'nobody'"),
+    "computed_key": ("{{ passwords[login_password] }}", "Undefined"),
+    "environment": ("{{ lookup('env', 'UNSET', default=undef()) }}", "UNSET"),
+    "file": ("{{ lookup('file', '/nonexistent/' ~ login_password) }}", "'file'.* not found"),
+    "command": ("{{ lookup('pipe', 'false ' ~ login_password) }}", "'pipe'"),
+    "plugin": ("{{ lookup('nonesuch', login_password) }}", "nonesuch.* not found"),
+    "filter": ("{{ login_password | to_datetime }}", "ValueError"),
+    "literal": (f"{{{{ '{MARKER}-in-template' | from_json }}}}", "JSONDecodeError"),
+    "syntax": (f"{MARKER}-with-{{{{-braces", "TemplateSyntaxError"),
+    "vault": (Vaulted(f"{MARKER}-vaulted"), "decrypt"),
+    "mandatory": ("{{ nowhere | mandatory('Ask first: the DBA') }}", "Ask first: the DBA"),
+    "undef": ("{{ undef(hint='Ask first: the DBA') }}", "Ask first: the DBA"),
 }
 
 
@@ -88,7 +128,13 @@ def break_variables(*names: str) -> dict[str, str]:
 
 
 def play_on_hosts(
-    db: Database, directory: Path, playbook: str, hosts: dict[str, Any], *before: Any, **variables: Any
+    db: Database,
+    directory: Path,
+    playbook: str,
+    hosts: dict[str, Any],
+    *before: Any,
+    options: tuple[str, ...] = (),
+    **variables: Any,
 ) -> Played:
     """Import a playbook after some other plays, and run it on hosts with their own and these common variables."""
     local = {"ansible_connection": "local", "ansible_python_interpreter": sys.executable}
@@ -98,7 +144,7 @@ def play_on_hosts(
     (directory / "site.yml").write_text(yaml.safe_dump([*before, imported]), encoding="utf-8")
     if playbook == "ldap_sync":
         (directory / "collections").symlink_to(companions.fetch_collections(Path(sys.executable), sys.stderr).parent)
-    return play(db, directory, "site.yml", "-i", "hosts.yml", PGCONNECT_TIMEOUT="2")
+    return play(db, directory, "site.yml", "-i", "hosts.yml", *options, PGCONNECT_TIMEOUT="2")
 
 
 def read_errors(played: Played) -> dict[str, str]:
@@ -109,7 +155,7 @@ def read_errors(played: Played) -> dict[str, str]:
 @pytest.fixture
 def unvisited(tmp_path: Path) -> Iterator[dict[str, Any]]:
     """Return complete variables for every playbook, and check that nothing connects to their server or directory."""
-    (tmp_path / "access.yml").write_text("roles: [{name: support}]", encoding="utf-8")
+    (tmp_path / "access.yml").write_text("roles: [{name: support}, {name: ann}]", encoding="utf-8")
     with socket.create_server(("127.0.0.1", 0)) as listener:
         port = listener.getsockname()[1]
         yield {**REQUIRED, "login_host": "127.0.0.1", "login_port": port, "ldap_uri": f"ldap://127.0.0.1:{port}"}
@@ -130,6 +176,96 @@ def test_each_undefined_reference_fails_the_playbook(
     errors = read_errors(played)
     assert [name for name in names if f"missing_{name}'" not in errors.get(name, "")] == [], played.output
     assert played.status == 2
+
+
+def check_reason(error: str, variable: str, failure: str) -> None:
+    """Check that the result of a failed task names a variable, and gives the reason for one of ``FAILURES``."""
+    text = " ".join(error.replace("''", "'").split())
+    assert re.search(f'variable "{variable}": .*{FAILURES[failure][1]}', text), error
+
+
+@pytest.mark.parametrize("playbook", CONNECTING)
+def test_failing_playbook_prints_no_secret(
+    db: Database, tmp_path: Path, unvisited: dict[str, Any], playbook: str
+) -> None:
+    # Ansible quotes the dict around a value, and the lines above it, so each host has its own copy of the secrets.
+    hosts: dict[str, Any] = {}
+    for name, (value, _reason) in FAILURES.items():
+        hosts[name] = {**SECRETS, "login_user": value}
+        neighbors = {"password": SECRETS["login_password"], "user": value}
+        hosts[f"nested_{name}"] = {**SECRETS, "account": neighbors, "login_user": "{{ account.user }}"}
+    with socket.socket() as closed:
+        closed.bind(("127.0.0.1", 0))
+        port = closed.getsockname()[1]
+        hosts["refused"] = {**SECRETS, "login_port": port, "ldap_uri": f"ldap://127.0.0.1:{port}"}
+        played = play_on_hosts(db, tmp_path, playbook, hosts, options=("-vvv",), **unvisited)
+
+    assert played.status == 2 and MARKER not in played.output, played.output
+    errors = read_errors(played)
+    for name in FAILURES:
+        check_reason(errors[name], "login_user", name)
+        check_reason(errors[f"nested_{name}"], "login_user", name)
+    assert playbook == "ldap_sync" or "Connection refused" in " ".join(errors["refused"].split()), played.output
+    assert re.search(r"^refused .* failed=1", played.output, re.M), played.output
+
+
+@pytest.mark.parametrize("failure", ["undefined", "command", "filter", "vault"])
+@pytest.mark.parametrize(
+    ("playbook", "variable"),
+    [
+        ("check_assertions", "manifest"),
+        ("check_drift", "passwords"),
+        # These two are needed before the variables are checked.
+        ("check_pull_request", "plan"),
+        ("revoke_expired", "pg_access_hosts"),
+    ],
+)
+def test_failing_variable_of_an_import_prints_no_secret(
+    db: Database, tmp_path: Path, unvisited: dict[str, Any], playbook: str, variable: str, failure: str
+) -> None:
+    settings = {"password": SECRETS["login_password"], "value": FAILURES[failure][0]}
+    value = settings if variable == "passwords" else "{{ settings.value }}"
+    variables = {**unvisited, **SECRETS, "settings": dict(settings), variable: value}
+    plays = [{"import_playbook": f"pg_access.reconcile.{playbook}", "vars": variables}]
+    (tmp_path / "site.yml").write_text(yaml.safe_dump(plays), encoding="utf-8")
+    played = play(db, tmp_path, "site.yml", "-vvv")
+    assert played.status == 2 and MARKER not in played.output, played.output
+    check_reason(read_errors(played)["localhost"], variable, failure)
+
+
+def test_debug_output_has_the_message_that_the_hint_promises(db: Database, tmp_path: Path) -> None:
+    variables = json.dumps({"login_user": "{{ lookup('file', '/nonexistent/user') }}"})
+    command = ("pg_access.reconcile.revoke_expired", "-e", variables)
+    assert "ANSIBLE_DEBUG=1" in read_errors(play(db, tmp_path, *command))["localhost"]
+    # play() has read Ansible's configuration before it gets the variable.
+    environment = {"HOME": str(tmp_path), "LC_ALL": "C.UTF-8", "ANSIBLE_COLLECTIONS_PATH": str(COLLECTIONS)}
+    done = subprocess.run(
+        [Path(sys.executable).with_name("ansible-playbook"), *command],
+        env={**environment, "ANSIBLE_DEBUG": "1"},
+        input="",
+        capture_output=True,
+        text=True,
+        check=False,
+    )
+    assert re.search(r'variable "login_user": .*/nonexistent/user', done.stdout), done.stdout + done.stderr
+
+
+@pytest.mark.parametrize(("managed", "passwords"), [(False, {}), (True, "{{ omit }}")])
+def test_drift_job_can_override_the_secrets_of_a_missing_vault(
+    db: Database, tmp_path: Path, managed: bool, passwords: Any
+) -> None:
+    manifest = {"roles": [{"name": "ann", "login": True, "managed_password": managed}]}
+    db.converge(manifest, passwords=SECRETS["passwords"], fingerprint_key=SECRETS["fingerprint_key"])
+    secrets = {"passwords": {"ann": Vaulted(MARKER)}, "fingerprint_key": "{{ vault_key }}"}
+    inventory = {"all": {"vars": {**secrets, "login_db": db.name, "manifest": "access.yml"}}}
+    overrides = {"passwords": passwords, "fingerprint_key": "{{ omit }}"}
+    plays = [{"import_playbook": "pg_access.reconcile.check_drift", "vars": overrides}]
+    for name, content in (("access.yml", manifest), ("hosts.yml", inventory), ("drift.yml", plays)):
+        (tmp_path / name).write_text(yaml.safe_dump(content), encoding="utf-8")
+    error = read_errors(play(db, tmp_path, "pg_access.reconcile.check_drift", "-i", "hosts.yml"))["localhost"]
+    check_reason(error, "passwords", "vault")
+    played = play(db, tmp_path, "drift.yml", "-i", "hosts.yml")
+    assert played.status == 0 and "No drift" in played.output, played.output
 
 
 @pytest.mark.slow
@@ -206,13 +342,14 @@ def test_host_pattern_can_select_localhost(db: Database, tmp_path: Path, pattern
     assert played.status == 0 and "no changes" in played.output, played.output
 
 
-def test_undefined_reference_leaves_no_earlier_comment_or_plan(
-    db: Database, tmp_path: Path, unvisited: dict[str, Any]
+@pytest.mark.parametrize("failure", ["undefined", "file"])
+def test_failing_variable_leaves_no_earlier_comment_or_plan(
+    db: Database, tmp_path: Path, unvisited: dict[str, Any], failure: str
 ) -> None:
     earlier = [tmp_path / "comment.md", tmp_path / "shop.plan"]
     for path in earlier:
         path.write_text("{}", encoding="utf-8")
-    hosts = {"db1": break_variables("login_user")}
+    hosts = {"db1": {"login_user": FAILURES[failure][0]}}
     played = play_on_hosts(db, tmp_path, "check_pull_request", hosts, **unvisited, plan="shop.plan")
     assert played.status == 2 and [path.exists() for path in earlier] == [False, False], played.output
 

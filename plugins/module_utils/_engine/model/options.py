@@ -158,6 +158,8 @@ class PartOptions:
         new_owners: For the cluster part, the roles that will own a new database, each with one such database.
         shown_digest: The digest of the preview, which names the scripts. The transaction's own digest lacks the effect
             of the cluster part.
+        cluster_removals: For a database, the memberships and attributes that the cluster part leaves to the suggested
+            SQL. They outlast its commit.
     """
 
     scope: Part
@@ -168,6 +170,7 @@ class PartOptions:
     creation: CreateDatabase | None = None
     new_owners: Mapping[str, str] = field(default_factory=dict)
     shown_digest: str | None = None
+    cluster_removals: tuple[Change, ...] = ()
 
     @property
     def previews_cluster(self) -> bool:

@@ -60,7 +60,7 @@ class ObservedManifest(ApplyManifest):
         temporary = proposal.inspection.records.open_temporary_access
         warnings = warn_about_unmanageable_roles(
             proposal.decision,
-            make_delegation(db.connection, proposal),
+            make_delegation(db.connection, proposal, options),
             temporary,
             check_mode=options.mode.is_check_mode,
         )

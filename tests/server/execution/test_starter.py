@@ -44,7 +44,10 @@ def project(db: Database, tmp_path: Path) -> Project:
 def test_setup_works_in_one_shell_on_a_server_that_checks_passwords(
     server: Cluster, runner: Runner, tmp_path: Path
 ) -> None:
-    with start_another_server(server.version) as cluster:
+    with (
+        servers.create_certificate() as (certificate, settings),
+        start_another_server(server.version, settings) as cluster,
+    ):
         db = Database(cluster, runner)
         password = SECRETS["ADMIN_PASSWORD"]
         db.sql(CREATE_ADMIN_LOGIN, f"ALTER ROLE access_admin PASSWORD '{password}'")
@@ -56,7 +59,14 @@ def test_setup_works_in_one_shell_on_a_server_that_checks_passwords(
         steps = README[README.index("$ export PGHOST") : README.index("## 4.")]
         commands = re.findall(r"^\$ (.*)", steps, re.M) + re.findall(r"`([^`]* drift.yml [^`]*)`", steps)
         script = "\n".join(commands).replace("staging.db.example.com", "127.0.0.1").replace("5432", str(db.server.port))
-        assert project.run(f"set -e; yes {password} | {{ {script}; }}"), project.output
+        script = f"set -e; yes {password} | {{ {script}; }}"
+        with servers.create_certificate() as (unrelated, _settings):
+            shutil.copy(unrelated, project.path / "ca.pem")
+        assert not project.run(script) and "certificate verify failed" in project.output, project.output
+        assert not db.query("SELECT FROM pg_database WHERE datname = 'access_state'")
+
+        shutil.copy(certificate, project.path / "ca.pem")
+        assert project.run(script), project.output
         assert "No drift" in project.output
 
 

@@ -159,6 +159,31 @@ DEFAULT_COVERS: Mapping[str, tuple[str, ...]] = {
 #: The kinds by their letter in pg_default_acl.
 DEFAULT_ACL_KINDS: Mapping[str, str] = {kind.default_acl: kind.name for kind in _KINDS if kind.default_acl}
 
+ROW_WRITES = ("INSERT", "UPDATE", "DELETE")
+
+#: The kinds that each verb of an assertion covers, each with the privileges that count in addition to ownership.
+#: TRIGGER counts because a trigger sees the rows that other roles write, and runs with their privileges.
+ASSERTED_PRIVILEGES: Mapping[str, Mapping[str, tuple[str, ...]]] = {
+    "read": {
+        **dict.fromkeys(COVERS["table"], ("SELECT", "TRIGGER")),
+        "sequence": ("SELECT",),
+        "large_object": ("SELECT",),
+    },
+    "write": {
+        "table": (*ROW_WRITES, "TRUNCATE", "TRIGGER"),
+        "view": (*ROW_WRITES, "TRIGGER"),
+        "materialized_view": ("MAINTAIN",),
+        "sequence": ("USAGE", "UPDATE"),
+        "schema": ("CREATE",),
+        "large_object": ("UPDATE",),
+    },
+    "execute": {"function": ("EXECUTE",)},
+    "own": dict.fromkeys((*COVERS["table"], "sequence", "function", "type", "schema", "database"), ()),
+    "connect": {"database": ("CONNECT",)},
+    "superuser": {},
+    "row_security": {"table": ("SELECT", *ROW_WRITES)},
+}
+
 #: The schema of the state store. A manifest cannot manage it.
 STORE_SCHEMA = "role_reconcile"
 

@@ -19,13 +19,11 @@ from ...access.object_lookup import LocatedObject, list_objects
 from ...access.role_sets import AFTER_SELF_GRANT, EVERY_ROLE, RoleSet
 from ...access.view_access import UPDATABLE_BITS
 from ...common.patterns import is_pattern, matches_any
-from ...common.privileges import is_system_schema
+from ...common.privileges import ASSERTED_PRIVILEGES, ROW_WRITES, is_system_schema
 from ...model.inheritance import TableName
 from ...model.object_links import ObjectLinks, RuleUse
 from ...model.policy import ObjectSelector
 from .selection import covers, covers_kind
-
-ROW_WRITES = ("INSERT", "UPDATE", "DELETE")
 
 
 class Operation(NamedTuple):
@@ -141,7 +139,7 @@ class ObjectGraph:
         naming_schemas = [selector for selector in selectors if _is_literal(selector.schema)]
 
         tables = []
-        for table in self.select(selectors, ["table"]):
+        for table in self.select(selectors, ASSERTED_PRIVILEGES["row_security"]):
             if covers(naming_tables, table):
                 tables.append(table)
             elif table.item.oid in members:

@@ -16,35 +16,17 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 
 from ...access.effective import EffectiveAccess
-from ...access.grants import RELATION_KINDS, TABLE_KINDS
+from ...access.grants import RELATION_KINDS
 from ...access.object_lookup import LocatedObject
 from ...access.role_sets import AFTER_SELF_GRANT, RoleSet
-from ...common.privileges import DEFAULT_COVERS, is_system_schema
+from ...common.privileges import ASSERTED_PRIVILEGES, DEFAULT_COVERS, ROW_WRITES, is_system_schema
 from ...model.object_links import DATA_READERS, FILE_WRITERS, ObjectLinks
 from ...model.policy import Assertion, ObjectSelector
 from ...model.snapshot import DefaultAcl
 from .delegations import Delegations
-from .object_graph import ROW_WRITES, Operation
+from .object_graph import Operation
 from .paths import HolderLookup, PrivilegePath
 from .selection import covers, covers_kind
-
-#: By verb and object kind, the privileges that count in addition to ownership. TRIGGER counts because a trigger sees
-#: the rows that other roles write, and runs with their privileges.
-_PRIVILEGES: Mapping[str, Mapping[str, Sequence[str]]] = {
-    "read": {**dict.fromkeys(TABLE_KINDS, ("SELECT", "TRIGGER")), "sequence": ("SELECT",), "large_object": ("SELECT",)},
-    "write": {
-        "table": (*ROW_WRITES, "TRUNCATE", "TRIGGER"),
-        "view": (*ROW_WRITES, "TRIGGER"),
-        "materialized_view": ("MAINTAIN",),
-        "sequence": ("USAGE", "UPDATE"),
-        "schema": ("CREATE",),
-        "large_object": ("UPDATE",),
-    },
-    "execute": {"function": ("EXECUTE",)},
-    "own": dict.fromkeys((*RELATION_KINDS, "function", "type", "schema", "database"), ()),
-    "connect": {"database": ("CONNECT",)},
-    "superuser": {},
-}
 
 #: The statements that read or write a relation.
 _ACTIONS: Mapping[str, Sequence[str]] = {"read": ("SELECT",), "write": (*ROW_WRITES, "TRUNCATE")}
@@ -170,7 +152,7 @@ class PathFinder:
         """Yield the roles that can act as a role with BYPASSRLS and a privilege on a covered table."""
         paths: list[PrivilegePath] = []
         for table in self.graph.select_for_row_security(assertion.objects):
-            paths.extend(self._holders.find_holders(table, ("SELECT", *ROW_WRITES)))
+            paths.extend(self._holders.find_holders(table, ASSERTED_PRIVILEGES["row_security"]["table"]))
         for bypass in self._holders.find_attribute_holders("bypassrls"):
             reason = f'where "{self._holders.get_name(bypass.holder)}" bypasses row security with BYPASSRLS'
             for path in paths:
@@ -183,7 +165,7 @@ class PathFinder:
         protected = []
         for located, reason in self._list_protected(assertion):
             protected.append(located)
-            privileges = _PRIVILEGES[assertion.verb][located.key.kind]
+            privileges = ASSERTED_PRIVILEGES[assertion.verb][located.key.kind]
             yield from self._holders.find_holders(located, privileges, reason)
             if assertion.verb == "execute":
                 yield from self._holders.find_aggregate_users(located, assertion.allow)
@@ -195,7 +177,7 @@ class PathFinder:
     def _list_protected(self, assertion: Assertion) -> Iterator[tuple[LocatedObject, str]]:
         """Yield the covered objects, and then the tables that hold their rows, each with the reason for a message."""
         tables = []
-        for located in self.graph.select(assertion.objects, _PRIVILEGES[assertion.verb]):
+        for located in self.graph.select(assertion.objects, ASSERTED_PRIVILEGES[assertion.verb]):
             yield located, ""
             if located.key.kind == "table":
                 tables.append(located.item.oid)
@@ -238,7 +220,7 @@ class PathFinder:
                 yield from self._find_default_holders(assertion, row, kind)
 
     def _find_default_holders(self, assertion: Assertion, row: DefaultAcl, kind: str) -> Iterator[PrivilegePath]:
-        privileges = _PRIVILEGES[assertion.verb].get(kind, ())
+        privileges = ASSERTED_PRIVILEGES[assertion.verb].get(kind, ())
         entries = [entry for entry in row.acl.entries if entry.privilege in privileges]
         if not entries:
             return

@@ -43,7 +43,7 @@ from collections.abc import Iterator, Mapping
 from typing import Any
 
 from ansible.plugins.lookup import LookupBase
-from ansible.utils.display import Display
+from ansible_collections.pg_access.reconcile.plugins.plugin_utils._console import show_debug, without_verbosity
 
 #: The phrases of Ansible's messages that explain a failure, in all supported releases. Anything else can be a secret:
 #: Ansible quotes templates and the dicts around them, and lookups and filters quote their arguments.
@@ -86,23 +86,20 @@ class LookupModule(LookupBase):  # type: ignore[misc]
             error = self._find_error(variables.get(name))
             if error is None:
                 continue
-            Display().debug(f'could not evaluate variable "{name}": {error}')
+            show_debug(f'could not evaluate variable "{name}": {error}')
             own_words = _find_own_words(error, variables)
             lines.append(f'could not evaluate variable "{name}": {own_words or _summarize(error)}')
             needs_hint |= not own_words
         return [*lines, _HINT] if needs_hint else lines
 
     def _find_error(self, value: Any) -> Exception | None:
-        # With -vvv, releases before 2.19 print the traceback of a failed lookup, including its message.
-        display = Display()
-        verbosity, display.verbosity = display.verbosity, 0
         try:
-            # The list lets the value be omit. Before 2.19, a vaulted string is decrypted only when it is converted.
-            json.dumps(self._templar.template([value]), default=str, skipkeys=True)
+            # With -vvv, releases before 2.19 print the traceback of a failed lookup, including its message.
+            with without_verbosity():
+                # The list lets the value be omit. Before 2.19, only a conversion decrypts a vaulted string.
+                json.dumps(self._templar.template([value]), default=str, skipkeys=True)
         except Exception as error:  # Before 2.19, Ansible does not wrap the exception of a filter.
             return error
-        finally:
-            display.verbosity = verbosity
         return None
 
 

@@ -13,6 +13,7 @@ from __future__ import annotations
 
 import os
 from collections.abc import Iterable, Iterator
+from contextlib import contextmanager
 
 from ansible import constants, context
 from ansible.plugins.loader import callback_loader
@@ -90,6 +91,22 @@ def show_verbose(text: str, host: str) -> None:
         display.v(text, host=host)
     elif display.verbosity:
         show(f"<{host}> {text}")
+
+
+def show_debug(text: str) -> None:
+    """Print text only with ``ANSIBLE_DEBUG``, whose output Ansible documents as containing secrets."""
+    Display().debug(text)
+
+
+@contextmanager
+def without_verbosity() -> Iterator[None]:
+    """Suppress whatever Ansible and its plugins print only with ``-v`` or more."""
+    display = Display()
+    verbosity, display.verbosity = display.verbosity, 0
+    try:
+        yield
+    finally:
+        display.verbosity = verbosity
 
 
 def _is_awx() -> bool:

@@ -50,6 +50,11 @@ def read_object_names(report: Report, fields: Fields, object_type: str, *, in_pr
         key_problems = _check_profile_keys(fields, object_type)
     else:
         key_problems = _check_keys(fields, object_type)
+    if object_type == "schema" and fields.elements("except"):
+        hint = "Remove it." if in_profile else "Remove it, and list only the other schemas under name."
+        key_problems["except"] = _KeyProblem("is not allowed for the type schema", hint)
+    if object_type == "function":
+        check_excepted_routines(report, fields)
 
     names: list[str | None] = []
     if fields.is_omitted("name"):
@@ -67,6 +72,14 @@ def read_object_names(report: Report, fields: Fields, object_type: str, *, in_pr
         return []
     schemas = fields.elements("schema") or (None,)
     return [ObjectName(schema, name) for schema, name in product(schemas, names)]
+
+
+def check_excepted_routines(report: Report, fields: Fields) -> None:
+    """Report the signatures under the ``except`` of an ``object`` dict, which is compared only with names."""
+    for item in fields.items("except"):
+        if "(" in item.value:
+            hint = "Write the name alone, which excludes all of its overloads."
+            report.add(item.path, "a function under except cannot have argument types", hint)
 
 
 def _belongs_to_schema(object_type: str) -> bool:

@@ -175,6 +175,7 @@ ASSERTED_PRIVILEGES: Mapping[str, Mapping[str, tuple[str, ...]]] = {
         "materialized_view": ("MAINTAIN",),
         "sequence": ("USAGE", "UPDATE"),
         "schema": ("CREATE",),
+        "database": ("CREATE",),
         "large_object": ("UPDATE",),
     },
     "execute": {"function": ("EXECUTE",)},

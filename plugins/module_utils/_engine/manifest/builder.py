@@ -39,6 +39,7 @@ from ..model.policy import (
 )
 from ..validation.database_owner import merge_database_owners
 from ..validation.fields import Fields, Item
+from .assertion_objects import check_assertion_objects
 from .declarations import Binding, EntryCollector, Profile, SourcedValue
 from .policy_checks import check_expiry_conflicts, describe_reserved_role
 from .privilege_reader import PrivilegeReader
@@ -409,6 +410,7 @@ class Builder:
             return
         # Every valid form has exactly one of these keys.
         (verb_key,) = keys.intersection(_ASSERTION_VERB_KEYS)
+        check_assertion_objects(self._report, fields, fields[verb_key])
         assertion = Assertion(
             source=fields.path,
             verb=fields[verb_key],

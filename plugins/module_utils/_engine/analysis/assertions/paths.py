@@ -102,11 +102,13 @@ class HolderLookup:
         if not owner & self._roles.superusers[IMMEDIATE]:
             yield PrivilegePath(self.find_members(owner), owner, OWNS, located, reason, cluster_wide=shared)
         for privilege in privileges:
+            # Creating a schema takes a connection to its database.
+            cluster_wide = shared and privilege != "CREATE"
             for target in self.graph.list_with_columns(located):
                 holders = target.group.holders.get(privilege, 0)
                 for holder in split_roles(holders & ~owner):
                     members = self.find_members(holder)
-                    yield PrivilegePath(members, holder, privilege, target, reason, cluster_wide=shared)
+                    yield PrivilegePath(members, holder, privilege, target, reason, cluster_wide=cluster_wide)
 
     def find_owner(self, located: LocatedObject, reason: str) -> Iterator[PrivilegePath]:
         """Yield the owner of an object, unless it is a superuser."""

@@ -26,7 +26,7 @@ from ...model.snapshot import DefaultAcl
 from .delegations import Delegations
 from .object_graph import Operation
 from .paths import HolderLookup, PrivilegePath
-from .selection import covers, covers_kind
+from .selection import covers, covers_kind, find_covered_kinds
 
 #: The statements that read or write a relation.
 _ACTIONS: Mapping[str, Sequence[str]] = {"read": ("SELECT",), "write": (*ROW_WRITES, "TRUNCATE")}
@@ -177,7 +177,7 @@ class PathFinder:
     def _list_protected(self, assertion: Assertion) -> Iterator[tuple[LocatedObject, str]]:
         """Yield the covered objects, and then the tables that hold their rows, each with the reason for a message."""
         tables = []
-        for located in self.graph.select(assertion.objects, ASSERTED_PRIVILEGES[assertion.verb]):
+        for located in self.graph.select(assertion.objects, find_covered_kinds(assertion.verb, assertion.objects)):
             yield located, ""
             if located.key.kind == "table":
                 tables.append(located.item.oid)
@@ -187,12 +187,12 @@ class PathFinder:
             if not covers(assertion.allow, child):
                 yield child, f"a partition or child of {parent.label}"
 
-    def _find_container_owners(self, objects: Iterable[LocatedObject]) -> Iterator[PrivilegePath]:
+    def _find_container_owners(self, objects: Sequence[LocatedObject]) -> Iterator[PrivilegePath]:
         reason = "which allows dropping its objects"
         schemas = {located.key.schema for located in objects if located.key.schema is not None}
         for name in sorted(schemas):
             yield from self._holders.find_owner(self._schemas[name], reason)
-        if schemas:
+        if schemas and not any(located.key.kind == "database" for located in objects):
             yield from self._holders.find_owner(self._database, reason)
 
     def _find_indirect_paths(self, assertion: Assertion, relations: Sequence[int]) -> Iterator[PrivilegePath]:

@@ -8,15 +8,28 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Container, Iterable, Iterator
 
 from ...access.effective import EffectiveAccess
 from ...access.object_lookup import LocatedObject
 from ...common.findings import Finding
 from ...common.patterns import is_pattern, matches, matches_any
-from ...common.privileges import COVERS
+from ...common.privileges import ASSERTED_PRIVILEGES, COVERS, KINDS, is_system_schema
 from ...model.policy import ObjectSelector, Policy
 from ...model.snapshot import Object
+
+
+def find_covered_kinds(verb: str, selectors: Iterable[ObjectSelector]) -> set[str]:
+    """Return the kinds of object to which a verb applies, given the selectors of its assertion."""
+    kinds = set(ASSERTED_PRIVILEGES[verb])
+    # CREATE on the database allows only new schemas, which does not concern the schemas or objects that are named.
+    if verb == "write" and not any(map(_selects_database, selectors)):
+        kinds.remove("database")
+    return kinds
+
+
+def _selects_database(selector: ObjectSelector) -> bool:
+    return selector.type == "database" or (selector.type, selector.schema, selector.name) == (None, None, None)
 
 
 def covers(selectors: Iterable[ObjectSelector], located: LocatedObject) -> bool:
@@ -49,28 +62,32 @@ def _covers_name(selector: ObjectSelector, kind: str, item: Object) -> bool:
 
 
 def list_missing_object_warnings(policy: Policy, access: EffectiveAccess) -> Iterator[Finding]:
-    """Yield a warning for each schema or object that an assertion names but that does not exist."""
+    """Yield a warning for each name in an assertion that matches nothing, or nothing that its verb applies to."""
     for assertion in policy.assertions:
         for selector in assertion.objects:
-            if missing := _find_missing(selector, access):
-                yield Finding.warning("no_match", f"{missing} does not exist", path=assertion.source)
+            if message := _describe_mismatch(assertion.verb, selector, access):
+                yield Finding.warning("no_match", message, path=assertion.source)
 
 
-def _find_missing(selector: ObjectSelector, access: EffectiveAccess) -> str | None:
-    """Describe the schema or object that a selector names, if it does not exist. Patterns never count."""
+def _describe_mismatch(verb: str, selector: ObjectSelector, access: EffectiveAccess) -> str | None:
+    """Return why a selector covers no object, or None if it covers one. Patterns never count."""
     # A pattern can be meant for future objects.
     if selector.schema is not None and not any(matches(name, selector.schema) for name in access.schemas):
-        return None if is_pattern(selector.schema) else f'schema "{selector.schema}"'
-    if selector.name is None or is_pattern(selector.name) or _covers_any_object(selector, access):
+        return None if is_pattern(selector.schema) else f'schema "{selector.schema}" does not exist'
+    if selector.name is None or is_pattern(selector.name):
         return None
-    kind = selector.type or "object"
-    if selector.schema:
-        return f'{kind} "{selector.schema}.{selector.name}"'
-    return f'{kind} "{selector.name}"'
+    if _covers_any_object(selector, find_covered_kinds(verb, [selector]), access):
+        return None
+    name = f"{selector.schema}.{selector.name}" if selector.schema else selector.name
+    if _covers_any_object(selector, KINDS, access):
+        return f'"{name}" matches no object that {verb} applies to'
+    return f'{selector.type or "object"} "{name}" does not exist'
 
 
-def _covers_any_object(selector: ObjectSelector, access: EffectiveAccess) -> bool:
+def _covers_any_object(selector: ObjectSelector, kinds: Container[str], access: EffectiveAccess) -> bool:
     for key, groups in access.objects.items():
+        if key.kind not in kinds or is_system_schema(key.schema or ""):
+            continue
         # A selector without a type also covers the schema and the database, which are not the object that it names.
         is_container = selector.type is None and selector.schema is not None and key.schema is None
         if is_container or not covers_kind(selector, key.kind, key.schema):

@@ -27,7 +27,7 @@ grants: [{role: app, privileges: SELECT, object: {type: table, schema: s, name: 
 default_privileges: [{owner: app, grant: [{role: ann, privileges: SELECT, on_type: table}]}]
 profiles: {x: {grants: [{privileges: SELECT, object: {type: table, name: "t*", except: t1}}]}}
 retirements: [{role: old, reassign_owned_to: app}]
-assertions: [{tables_have: row_security, object: {schema: s}, allow: [{schema: s}]}]
+assertions: [{role: app, may_not: read, object: {schema: s}, allow: [{schema: s}]}]
 """
 
 #: The keys for which omission means no items, although their documented default is not the word "none".

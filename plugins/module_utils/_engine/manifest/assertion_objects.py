@@ -1,0 +1,61 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+# These utilities are private to the collection: their names and signatures may change in any release.
+
+"""Validate the ``object`` and ``allow`` of an assertion, which would always hold if it covered no object."""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+
+from ..common.formatting import show_value
+from ..common.patterns import is_pattern
+from ..common.privileges import ASSERTED_PRIVILEGES, COVERS, is_system_schema
+from ..validation.fields import Fields
+from ..validation.report import Report
+from .object_names import check_excepted_routines
+
+#: The kinds of object that can pass on access, which ``allow`` exempts.
+_ALLOWABLE_KINDS = (*COVERS["table"], "function")
+
+
+def check_assertion_objects(report: Report, fields: Fields, verb: str) -> None:
+    """Report the keys of an otherwise valid assertion that select nothing that its verb covers."""
+    for target in fields.elements("object"):
+        if verb == "superuser":
+            hint = "Remove it. To restrict the access to objects, use may instead of is."
+            report.add(target.path, "is not allowed with is: superuser, which covers no object", hint)
+            continue
+        _check_selector(report, target, verb, ASSERTED_PRIVILEGES[verb])
+        for item in target.items("schema"):
+            if is_system_schema(item.value) and not is_pattern(item.value):
+                message = f"assertions do not cover the system schema {show_value(item.value)}"
+                hint = "Remove it. To restrict a privilege on a system object, grant it with exclusive: true."
+                report.add(item.path, message, hint)
+
+    for target in fields.elements("allow"):
+        if verb == "row_security":
+            hint = "To leave out a table, list it under object.except."
+            report.add(target.path, "is not allowed with tables_have, which follows no function or view", hint)
+        else:
+            _check_selector(report, target, "allow", _ALLOWABLE_KINDS)
+
+
+def _check_selector(report: Report, target: Fields, subject: str, kinds: Collection[str]) -> None:
+    """Check one dict of types, schemas and names. ``subject`` is the verb or key that covers only ``kinds``."""
+    valid = [name for name, covered in COVERS.items() if name != "schema" and not set(covered).isdisjoint(kinds)]
+    types = target.elements("type")
+    for item in target.items("type"):
+        if item.value == "schema":
+            hint = "Write {schema: NAME} without a type, which covers the schema and its objects."
+            report.add(item.path, "the type schema would not cover the objects in the schema", hint)
+        elif item.value not in valid:
+            hint = f"Valid types for {subject} are: {', '.join(valid)}."
+            report.add(item.path, f"{subject} does not apply to the type {item.value}", hint)
+    if "large_object" in types and not target.is_omitted("schema"):
+        message = "is not allowed, because a large_object does not belong to a schema"
+        report.add(target.path_of("schema"), message, "Remove it.")
+    if "function" in types or valid == ["function"]:
+        check_excepted_routines(report, target)

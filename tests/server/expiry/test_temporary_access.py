@@ -20,6 +20,7 @@ from tests.support.harness import UNCONNECTED, Database, Result, paste
 from tests.support.output_files import OutputFiles
 from tests.support.playbooks import adapt_to_database, play, read_fences
 from tests.support.return_values import check_result
+from tests.support.state_store import ELIGIBLE, PAST, SOON, AdminLogin, create_shop, has, temporary_access
 from tests.support.summaries import list_lines
 
 MANIFEST = """
@@ -941,3 +942,20 @@ def test_revocation_fails_if_another_grantor_keeps_the_member(shop: Database) ->
     shop.sql("GRANT shop_editor TO alice")
     result = revoke(shop, **admin)
     assert result.failed and result.changed and may_update(shop)
+
+
+@pytest.mark.parametrize("scope", ["login_db", "databases"])
+@pytest.mark.parametrize("until", [PAST, SOON])
+def test_exemption_from_an_assertion_ends_for_requests_too(
+    db: Database, admin_login: AdminLogin, until: str, scope: str
+) -> None:
+    admin = create_shop(db, admin_login)
+    assert db.reconcile(ELIGIBLE, **admin).changed
+    only = ["owner", *admin.values(), {"name": "ann", "until": until}]
+    own = {"assertions": [{"only": only, "may": "write", "object": {"schema": "s"}}]}
+    request = {**temporary_access(1), "manifest": {**ELIGIBLE, **own}}
+    if scope == "databases":
+        request |= {"manifest": ELIGIBLE, "databases": {db.name: own, "postgres": {}}, "login_db": "postgres"}
+    result = db.reconcile(request, **admin)
+    assert result.get("error_code") == ("assertion_failed" if until == PAST else None), result
+    assert has(db, "membership") == (until == SOON)

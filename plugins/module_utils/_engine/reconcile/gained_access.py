@@ -27,6 +27,7 @@ from ..model.policy import Policy
 from ..model.snapshot import Snapshot
 from ..output.outcome import Outcome
 from ..output.server import list_names
+from ..planner.diff.expiries import expire_assertions
 from .inspect.all_objects import add_unmanaged_objects
 from .inspect.objects import inspect_objects, read_roles
 from .validate.assessment import select_for_part
@@ -57,7 +58,8 @@ def assess_gained_access(db: Database, manifest: Policy, changes: Sequence[Chang
     with db.read_only():
         roles = read_roles(connection, Policy(assertions=manifest.assertions), options)
         part = DatabasePart(roles.server.database)
-        desired = DesiredState(assertions=manifest.assertions, line_numbers=manifest.line_numbers, part=part)
+        assertions = expire_assertions(manifest.assertions, roles.server.clock)
+        desired = DesiredState(assertions=assertions, line_numbers=manifest.line_numbers, part=part)
         inspection = inspect_objects(connection, desired, roles, options)
         snapshot = add_unmanaged_objects(connection, inspection.snapshot, inspection.scope, changes)
         db.journal.redactor.allow(lambda: list_names(snapshot))

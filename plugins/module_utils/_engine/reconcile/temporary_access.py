@@ -38,6 +38,7 @@ from ..planner.advice.runners import grant_setup_groups
 from ..planner.checks.access_requests import RequestContext, check_request
 from ..planner.checks.permissions.hints import suggest_predefined_roles
 from ..planner.decision import Decision
+from ..planner.diff.expiries import expire_assertions
 from ..planner.diff.roles.memberships import compare_memberships
 from .goals import Goal
 from .inspect.objects import Inspection
@@ -73,7 +74,7 @@ class GrantTemporaryAccess(Goal):
 
         return DesiredState(
             memberships=declare_memberships(request.group, [request.member], snapshot),
-            assertions=self._manifest.assertions,
+            assertions=expire_assertions(self._manifest.assertions, snapshot.server.clock),
             named_roles={request.group: "group", request.member: "member"},
             line_numbers=self._manifest.line_numbers,
             part=self._part,

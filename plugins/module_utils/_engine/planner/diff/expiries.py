@@ -8,7 +8,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterator
+from collections.abc import Collection, Iterable, Iterator
 from dataclasses import dataclass, field, replace
 from datetime import datetime
 
@@ -160,3 +160,8 @@ def _expire_exemptions(assertion: Assertion, expiries: _Expiries) -> Assertion:
         if expiries.check(until, assertion.source):
             expired.add(name)
     return replace(assertion, only=tuple(name for name in assertion.only if name not in expired))
+
+
+def expire_assertions(assertions: Iterable[Assertion], now: datetime) -> tuple[Assertion, ...]:
+    """Return the assertions without the exemptions that have expired at the server's time."""
+    return tuple(_expire_exemptions(assertion, _Expiries(now)) for assertion in assertions)

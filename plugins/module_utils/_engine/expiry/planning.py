@@ -28,6 +28,7 @@ from ..model.policy import DesiredRole
 from ..model.records import MEMBERSHIP, ROLE, Expiry, Records, Subject, TemporaryAccess
 from ..model.snapshot import Object, ObjectGroup, Snapshot
 from ..model.state_changes import CloseTemporaryAccess, SetExpiry, ShortenTemporaryAccess, StateChange
+from ..planner.diff.expiries import list_limiting_roles
 from ..planner.diff.privileges.binding import bind_entries
 from ..planner.diff.privileges.bound_entries import BoundEntries, Lookups
 from ..planner.diff.privileges.declarations import Declarations
@@ -152,11 +153,12 @@ class _RecordedExpiries:
 
     def outlives_role_entry(self, change: SetExpiry) -> bool:
         """Return whether a change would only lift an expiry that came from a role entry that is now deleted."""
-        name = change.subject.role
-        role = self._desired.roles.get(name)
-        if role is not None and not role.external:
-            return False
-        return change.until is None and change.before == self.get_expiry(Subject(ROLE, name))
+        for name in change.subject.roles:
+            role = self._desired.roles.get(name)
+            is_deleted = role is None or role.external
+            if is_deleted and change.until is None and change.before == self.get_expiry(Subject(ROLE, name)):
+                return True
+        return False
 
 
 class _RoleComparison:
@@ -196,7 +198,9 @@ class _RoleComparison:
         for (group, member), membership in self._desired.memberships.items():
             subject = Subject(MEMBERSHIP, member, group)
             temporary = self._temporary.get((group, member), [])
-            until = _limit_to_role(self._desired, member, membership.until)
+            until = membership.until
+            for name in list_limiting_roles(membership, self._before):
+                until = _limit_to_role(self._desired, name, until)
             if until is None and subject not in self._recorded.by_subject and not temporary:
                 continue
             closed = [CloseTemporaryAccess(record, declared=True) for record in temporary]

@@ -20,7 +20,7 @@ from .roles import format_iso_timestamp
 class RecordedExpiries:
     """The expiries that an export has to state.
 
-    A role's expiry is also recorded for each of its memberships and privileges. Their entries do not repeat it.
+    A role's expiry is also recorded for its memberships, members and privileges. Their entries do not repeat it.
     The methods take the names that the export writes, in which PUBLIC is in uppercase.
     """
 
@@ -39,7 +39,7 @@ class RecordedExpiries:
         self._stated = {
             subject: format_iso_timestamp(until) or ""
             for subject, until in earliest.items()
-            if subject.kind == ROLE or until != earliest.get(Subject(ROLE, subject.role))
+            if subject.kind == ROLE or all(until != earliest.get(Subject(ROLE, name)) for name in subject.roles)
         }
         self._grantees = {subject.role for subject in self._stated if subject.is_privilege}
         self._in_schemas = {

@@ -47,6 +47,11 @@ class Subject(NamedTuple):
     privilege: str = ""
 
     @property
+    def roles(self) -> tuple[str, ...]:
+        """The role that has the access and, for a membership, its group."""
+        return (self.role, self.name) if self.kind == MEMBERSHIP else (self.role,)
+
+    @property
     def is_privilege(self) -> bool:
         """Whether the subject is a privilege, and so belongs to one database."""
         return self.kind not in (ROLE, MEMBERSHIP)

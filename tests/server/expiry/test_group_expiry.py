@@ -1,0 +1,155 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""A group's ``until`` ends its declared memberships, except those of the admin login."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import Any
+
+import psycopg
+import pytest
+
+from tests.support.harness import Database
+from tests.support.state_store import (
+    EXPIRED_ONLY,
+    LATER,
+    PAST,
+    SOON,
+    AdminLogin,
+    create_shop,
+    has,
+    is_alive,
+    pass_expiries,
+    select_entry,
+)
+from tests.support.summaries import read_blocks
+
+
+@pytest.fixture
+def admin(db: Database, admin_login: AdminLogin) -> dict[str, Any]:
+    return create_shop(db, admin_login)
+
+
+def declare_group(until: str | None, members: Any = "ann", **more: Any) -> dict[str, Any]:
+    group = {"name": "editors", **({"until": until} if until else {}), **more}
+    return {"roles": [group], "memberships": [{"role": "editors", "members": members}]}
+
+
+@pytest.mark.smoke
+@pytest.mark.each_version
+def test_scheduled_run_removes_the_members(db: Database, admin: dict[str, Any]) -> None:
+    db.converge(declare_group(SOON), approve=True, **admin)
+    session = db.connect("ann")
+    session.execute("SET ROLE editors")
+    pass_expiries(db)
+    assert db.converge({}, **EXPIRED_ONLY, **admin).changed
+    assert not has(db, "membership") and not is_alive(session)
+    db.changes_nothing(declare_group(PAST), **admin)
+
+
+@pytest.mark.each_version
+def test_member_of_an_expired_superuser_cannot_become_it(db: Database) -> None:
+    roles = [{"name": "dba", "superuser": True, "until": SOON}, {"name": "ines", "login": True, "member_of": "dba"}]
+    db.converge({"roles": roles}, approve=True)
+    db.connect("ines").execute("SET ROLE dba")
+    pass_expiries(db)
+    db.converge({}, **EXPIRED_ONLY)
+    with pytest.raises(psycopg.errors.InsufficientPrivilege):
+        db.connect("ines").execute("SET ROLE dba")
+
+
+def test_past_date_is_an_ordinary_revocation(db: Database, admin: dict[str, Any]) -> None:
+    db.converge(declare_group(None), **admin)
+    db.changes_nothing(declare_group(PAST), reconciliation_mode="additive", **admin)
+    db.converge(declare_group(PAST), approve=True, **admin)
+    assert not has(db, "membership")
+
+
+@pytest.mark.each_version
+def test_plan_shows_who_will_lose_what_and_changes_no_option(db: Database, admin: dict[str, Any]) -> None:
+    db.sql("ALTER ROLE ben NOINHERIT")
+    db.converge(declare_group(None, ["ann", "ben"]), **admin)
+    before = db.edges("editors")
+    manifest = declare_group(SOON, ["ann", "ben"])
+    db.fails(manifest, "unsafe_plan", max_member_removals=1, check_too=False, **admin)
+    result = db.converge(manifest, approve=True, **admin)
+    assert db.edges("editors") == before
+    blocks = read_blocks(result.summary)
+    for member in ("ann", "ben"):
+        lines = [line for heading, own in blocks.items() if member in heading for line in own]
+        assert any("editors" in line and "2090" in line for line in lines), result.summary
+
+
+def test_earlier_expiry_applies_and_the_group_can_be_extended(db: Database, admin: dict[str, Any]) -> None:
+    members = [{"name": "ann", "until": SOON}, "ben"]
+    db.converge(declare_group("2092-01-01", members), approve=True, **admin)
+    db.converge(declare_group(LATER, members), approve=True, **admin)
+    pass_expiries(db, through="2093-01-01")
+    result = db.converge({}, **EXPIRED_ONLY, **admin)
+    assert db.members("editors") - {"adm"} == {"ben"} and result.next_expiry
+    db.converge(declare_group(None, "ben"), approve=True, **admin)
+    pass_expiries(db)
+    db.changes_nothing({}, **EXPIRED_ONLY, **admin)
+
+
+def test_deleting_the_entry_of_the_group_keeps_the_expiry(db: Database, admin: dict[str, Any]) -> None:
+    db.converge(declare_group(SOON), approve=True, **admin)
+    remainder = {"memberships": declare_group(SOON)["memberships"]}
+    assert not db.converge(remainder, **admin).changed
+    pass_expiries(db)
+    db.converge({}, **EXPIRED_ONLY, **admin)
+    db.changes_nothing(remainder, **admin)
+    assert not has(db, "membership")
+
+
+@pytest.mark.each_version
+@pytest.mark.parametrize("option", [False, True])
+def test_admin_login_can_still_grant_on_the_tables_of_an_expired_owner(db: Database, option: bool) -> None:
+    admin = db.create_admin()
+    db.sql("GRANT pg_signal_backend, pg_read_all_stats TO adm")
+
+    def declare_owner(until: str) -> dict[str, Any]:
+        return {
+            "roles": [{"name": "owner", "login": True, "until": until}, {"name": "ann", "login": True}],
+            "memberships": [{"role": "owner", "members": ["ann", {"name": "adm", "admin": option}]}],
+            "schemas": [{"name": "s", "owner": "owner"}],
+        }
+
+    assert db.reconcile(declare_owner(SOON), approve=True, **admin).changed
+    db.connect("owner").execute("CREATE TABLE s.t ()")
+    pass_expiries(db)
+    result = db.converge({}, **EXPIRED_ONLY, **admin)
+    assert db.members("owner") == {"adm"} and not result.find_findings("expiry_not_enforced")
+    db.converge({**declare_owner(PAST), "grants": [select_entry("ann", "t")]}, **admin)
+    db.connect("ann").execute("TABLE s.t")
+
+
+def test_member_cannot_get_the_means_to_delay_the_expiry(db: Database, admin: dict[str, Any]) -> None:
+    result = db.fails(declare_group(SOON, {"name": "ann", "admin": True}), "manifest_invalid", **admin)
+    assert [problem["role"] for problem in result.problems] == ["ann"]
+
+
+def test_directory_users_count_as_removed_from_an_expired_group(db: Database, admin_login: AdminLogin) -> None:
+    def declare_directory(until: str) -> dict[str, Any]:
+        lists = {"staff": ["ines", "omar", "uma"], "interns": ["ines", "kim"]}
+        memberships = [{"role": group, "members": users, "manage_logins": True} for group, users in lists.items()]
+        return {"roles": [{"name": "staff"}, {"name": "interns", "until": until}], "memberships": memberships}
+
+    admin = create_shop(db, admin_login)
+    db.converge(declare_directory(SOON), **admin)
+    pass_expiries(db)
+    db.converge({}, **EXPIRED_ONLY, **admin)
+    assert db.members("interns") - {"adm"} == set()
+    db.converge(declare_directory(PAST), **admin)
+    assert (db.attribute("ines", "rolcanlogin"), db.attribute("kim", "rolcanlogin")) == (True, False)
+
+
+@pytest.mark.each_version
+def test_export_states_the_expiry_only_for_the_group(db: Database, tmp_path: Path) -> None:
+    db.sql("CREATE ROLE ann LOGIN")
+    db.converge(declare_group(SOON))
+    result = db.export(tmp_path)
+    assert result["manifest"]["memberships"] == [{"role": "editors", "members": ["ann"]}] and result.warnings == []

@@ -13,7 +13,7 @@ from dataclasses import replace
 
 from ...common.failure import as_failure
 from ...common.findings import Finding, join_names
-from ...common.patterns import is_pattern, matches
+from ...common.patterns import is_pattern, matches, matches_any
 from ...common.privileges import is_system_schema
 from ...common.text_checks import fill_pattern
 from ...model.desired_state import DesiredState
@@ -26,7 +26,7 @@ def expand_schema_patterns(policy: Policy, snapshot: Snapshot) -> DesiredState:
 
     Raises:
         Failure: A profile would generate a role that another entry or another schema already defines, or a
-            pattern matches a schema that ``ignore_schemas`` names.
+            pattern matches a schema that ``ignore_schemas`` names, also through a narrower pattern.
     """
     desired = DesiredState.from_policy(policy)
     if not has_schema_patterns(desired):
@@ -110,10 +110,12 @@ class _PatternExpander:
     def _add_matching_schemas(self, pattern: str, schema: DesiredSchema, known_schemas: Sequence[str]) -> None:
         names = [name for name in known_schemas if matches(name, pattern)]
         self._matches[pattern] = names
+        # A wider item, such as "*", still applies to the schemas that are not listed.
+        overridden = [item for item in self._desired.ignore_schemas if matches(item, pattern)]
         for name in names:
-            if name in self._desired.ignore_schemas and not is_pattern(name):
+            if matches_any(name, overridden) and not is_pattern(name):
                 message = f'"{pattern}" matches schema "{name}", on which ignore_schemas therefore has no effect'
-                hint = "Narrow the pattern, or remove the name from ignore_schemas."
+                hint = "Narrow the pattern, or list the schemas by name. To manage it, remove it from ignore_schemas."
                 raise as_failure([Finding(path=schema.source, message=message, hint=hint)])
             self._schemas.setdefault(name, replace(schema, name=name, owner=None, create_owner=None))
         if not names and pattern.strip("*"):

@@ -9,8 +9,10 @@ from __future__ import annotations
 from pathlib import Path
 
 import pytest
+import yaml
 
 from tests.support.harness import Database
+from tests.support.state_store import AdminLogin
 
 MANIFEST = """
 schemas: [{name: app}]
@@ -85,3 +87,33 @@ def test_table_of_a_superuser_is_closed_until_a_superuser_runs(app: Database) ->
     app.converge(MANIFEST)
     app.sql("CREATE TABLE app.second ()")
     assert app.value("SELECT has_table_privilege('web', 'app.second', 'SELECT')")
+
+
+@pytest.mark.parametrize("order", [1, -1])
+def test_every_file_that_lists_a_schema_adds_its_creators(
+    app: Database, admin_login: AdminLogin, tmp_path: Path, order: int
+) -> None:
+    app.sql("CREATE ROLE migrations; CREATE ROLE loader")
+    admin = admin_login()
+    if admin:
+        app.sql("GRANT app_owner, migrations, loader TO adm")
+    texts = [MANIFEST, *(f"schemas: [{{name: app, creators: {name}}}]" for name in ("migrations", "loader"))]
+    for number, text in enumerate(texts[::order]):
+        (tmp_path / f"{number}.yml").write_text(text, encoding="utf-8")
+    app.converge([str(tmp_path)], **admin)
+    assert list_creators(app) == {"migrations", "loader"}
+
+
+@pytest.mark.parametrize("order", [1, -1])
+def test_native_file_manages_public_beside_an_operator_resource(db: Database, tmp_path: Path, order: int) -> None:
+    db.sql("CREATE SCHEMA app; CREATE TABLE app.t (); GRANT SELECT ON app.t TO PUBLIC")
+    resource = {
+        "apiVersion": "postgresql.aboutbits.it/v1",
+        "kind": "Schema",
+        "metadata": {"name": "app"},
+        "spec": {"clusterRef": {"name": "main"}, "database": db.name, "name": "app"},
+    }
+    for number, content in enumerate([resource, {"schemas": [{"name": "app"}]}][::order]):
+        (tmp_path / f"{number}.yml").write_text(yaml.safe_dump(content), encoding="utf-8")
+    db.converge([str(tmp_path)], approve=True)
+    assert not db.value("SELECT has_table_privilege('public', 'app.t', 'SELECT')")

@@ -180,8 +180,4 @@ def _merge_schemas(first: DesiredSchema, second: DesiredSchema, report: Report) 
     ownerships = {(each.owner, each.enforce_owner, each.keep_owner) for each in (first, second) if each.owner}
     if len(ownerships) > 1:
         report.add(second.source, f'the ownership of schema "{first.name}" is declared differently in {first.source}')
-    return replace(
-        second if second.owner else first,
-        creators=tuple(dict.fromkeys(first.creators + second.creators)),
-        spares_public=first.spares_public and second.spares_public,
-    )
+    return second.merge(first) if second.owner else first.merge(second)

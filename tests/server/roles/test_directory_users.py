@@ -15,7 +15,7 @@ import yaml
 
 from tests.support import patches
 from tests.support.harness import Database, Result
-from tests.support.state_store import AdminLogin, pass_expiries
+from tests.support.state_store import PAST, SOON, AdminLogin, create_shop, is_alive, pass_expiries
 
 
 def build_manifest(*names: str, more: str = "", terminate: bool = False) -> str:
@@ -364,3 +364,46 @@ def test_summary_stays_complete_if_the_statements_are_truncated(db: Database) ->
     result = db.reconcile("schemas: [{name: s}]", check=True, patch=partial(patches.limit_result_size, 2000))
     assert result.truncated
     assert result.summary[1:3] == ["  ~ role old", "      - SELECT on all 60 tables in s except s.table_0"]
+
+
+@pytest.mark.parametrize("terminating", ["analysts", "oncall"])
+def test_any_group_of_a_leaver_can_terminate_its_sessions(
+    db: Database, admin_login: AdminLogin, terminating: str
+) -> None:
+    admin = create_shop(db, admin_login)
+
+    def list_users(**users: list[str]) -> dict[str, Any]:
+        memberships = [
+            {"role": group, "members": names, "manage_logins": True, "terminate_sessions": group == terminating}
+            for group, names in users.items()
+        ]
+        return {"roles": [{"name": group} for group in users], "memberships": memberships}
+
+    staying = ["omar", "uma"]
+    db.converge(list_users(analysts=["ines", *staying], oncall=["ines", *staying], other=["kim", *staying]), **admin)
+    sessions = [db.connect("ines"), db.connect("kim")]
+    db.converge(list_users(analysts=staying, oncall=staying, other=staying), **admin)
+    assert list(map(is_alive, sessions)) == [False, True]
+
+
+@pytest.mark.each_version
+@pytest.mark.parametrize("roles", [[], [{"name": "staff"}]], ids=["undeclared group", "declared group"])
+def test_past_expiry_removes_members_that_are_not_directory_users(
+    db: Database, admin_login: AdminLogin, roles: list[Any]
+) -> None:
+    db.sql("CREATE ROLE staff; CREATE ROLE other; CREATE ROLE contractor LOGIN; CREATE ROLE robot LOGIN")
+    admin = admin_login("staff", "other", "contractor", "robot")
+
+    def list_members(until: str) -> dict[str, Any]:
+        expiring = [{"name": name, "until": until} for name in ("contractor", "robot")]
+        directory = {"role": "staff", "members": ["ines", *expiring], "manage_logins": True, "except": "robot"}
+        memberships = [directory, {"role": "other", "members": expiring}]
+        return {"roles": [*roles, {"name": "contractor", "login": True}], "memberships": memberships}
+
+    db.converge(list_members(SOON), approve=True, **admin)
+    db.connect("contractor").execute("SET ROLE staff")
+    db.converge(list_members(PAST), approve=True, **admin)
+    assert (db.members("staff") - {"adm"}, db.members("other") - {"adm"}) == ({"ines"}, set())
+    assert db.attribute("contractor", "rolcanlogin") and db.attribute("robot", "rolcanlogin")
+    db.sql("DROP ROLE robot")
+    db.changes_nothing(list_members(PAST), **admin)

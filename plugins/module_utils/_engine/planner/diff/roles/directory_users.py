@@ -32,7 +32,8 @@ def exclude_expired_users(policy: Policy, now: datetime) -> Policy:
     """Return the policy as if directory groups listed only their unexpired members, and without ``until``.
 
     An expired user is then removed like any other, subject to ``max_member_removals``. The user's other memberships
-    with the same expiry are treated as part of the list.
+    with the same expiry are treated as part of the list. A declared or excepted member is not removed for being
+    unlisted, so its expired memberships keep their ``until``, which revokes them.
 
     Args:
         policy: The manifest.
@@ -43,13 +44,18 @@ def exclude_expired_users(policy: Policy, now: datetime) -> Policy:
         if membership.group in policy.directory_groups:
             user_expiries.add((membership.member, membership.until))
 
+    non_users = set(policy.roles).union(*(group.excepted for group in policy.directory_groups.values()))
     memberships = {}
+    expired = {}
     for key, membership in policy.memberships.items():
         if membership.until is None or (membership.member, membership.until) not in user_expiries:
             memberships[key] = membership
         elif membership.until > now:
             memberships[key] = replace(membership, until=None)
-    return _keep_memberships(policy, memberships)
+        elif membership.member in non_users:
+            expired[key] = membership
+    # The members of expired memberships need not exist.
+    return replace(_keep_memberships(policy, memberships), memberships={**memberships, **expired})
 
 
 def _keep_memberships(policy: _Policy, memberships: Mapping[tuple[str, str], DesiredMembership]) -> _Policy:
@@ -90,6 +96,10 @@ def resolve_directory_users(
     users = _find_listed_users(desired, snapshot, with_own_entry)
     recorded = _find_recorded_memberships(snapshot, records)
     current = {(row.group, row.member) for row in snapshot.memberships if not row.automatic}
+    terminating = {
+        snapshot.role_oid(name) for name, each in desired.directory_groups.items() if each.terminate_sessions
+    }
+    to_terminate = {member for group, member in current | recorded if group in terminating}
 
     removed: set[str] = set()
     unrecorded: set[str] = set()
@@ -108,7 +118,7 @@ def resolve_directory_users(
             if not is_recorded:
                 unrecorded.add(role.name)
             disabled = _make_user(role.name, desired.member_lists[group], role, login=False)
-            users[role.name] = replace(disabled, terminate_sessions=desired.directory_groups[group].terminate_sessions)
+            users[role.name] = replace(disabled, terminate_sessions=member_oid in to_terminate)
 
     sources = {name: users[name].source for name in removed}
     memberships = {key: entry for key, entry in desired.memberships.items() if entry.member not in removed}

@@ -12,6 +12,7 @@ from typing import Any
 import pytest
 
 from tests.support.harness import Database, Result, paste
+from tests.support.other_databases import Others
 from tests.support.state_store import (
     EXPIRED_ONLY,
     PAST,
@@ -66,6 +67,55 @@ def test_expired_grantee_does_not_hide_the_rename(db: Database, admin: dict[str,
     assert db.reconcile(manifest, approve=True, **admin).changed
     db.sql(RENAME)
     assert list_affected(db.fails(manifest, "object_missing", **admin)) == [["s.renamed"]]
+
+
+def test_renamed_view_stays_closed_under_the_type_table(db: Database, admin: dict[str, Any]) -> None:
+    db.sql("SET ROLE owner; CREATE VIEW s.v AS SELECT 1; RESET ROLE")
+    db.converge({"grants": [all_except("v")]}, **admin)
+    db.sql("ALTER VIEW s.v RENAME TO renamed")
+    assert list_affected(db.fails({"grants": [all_except("v")]}, "object_missing", **admin)) == [["s.renamed"]]
+
+
+@pytest.mark.parametrize("order", [1, -1])
+def test_renamed_table_stays_closed_in_a_shared_statement(db: Database, admin: dict[str, Any], order: int) -> None:
+    entries = [all_except("u"), {**all_except("x*"), "privileges": "INSERT"}]
+    db.converge({"grants": entries[:1]}, **admin)
+    db.sql(RENAME)
+    result = db.fails({"grants": entries[::order]}, "object_missing", **admin)
+    assert list_affected(result) == [["s.renamed"]]
+
+
+def test_both_names_keep_a_table_closed_during_a_staged_rename(
+    db: Database, others: Others, admin_login: AdminLogin
+) -> None:
+    sessions = [db.connection, others("_eu")]
+    db.sql("CREATE ROLE ben")
+    admin = admin_login()
+    for session in sessions:
+        session.execute("CREATE SCHEMA s AUTHORIZATION old CREATE TABLE items () CREATE TABLE cards ()")
+    if admin:
+        db.sql("GRANT old TO adm")
+
+    def apply(*names: str) -> Result:
+        return db.reconcile({}, databases={f"{db.name}*": {"grants": [all_except(list(names))]}}, **admin)
+
+    def list_readable() -> list[str]:
+        query = "SELECT relname FROM pg_class WHERE relacl::text LIKE '%ben=r%' ORDER BY 1"
+        return [name for session in sessions for (name,) in session.execute(query)]
+
+    assert apply("cards").changed
+    sessions[1].execute("ALTER TABLE s.cards RENAME TO wallets")
+    assert "list both names" in apply("cards").text
+    assert not apply("cards", "wallets").failed and list_readable() == ["items", "items"]
+
+    # Each database lacks one of the names, so a new table needs the hint's next step.
+    for session in sessions:
+        session.execute("CREATE TABLE s.new (); ALTER TABLE s.new OWNER TO old")
+    assert "as a pattern" in apply("cards", "wallets").text
+    assert not apply("cards*", "wallets*").failed and list_readable() == ["items", "new"] * 2
+
+    sessions[0].execute("ALTER TABLE s.cards RENAME TO wallets")
+    assert not apply("wallets").changed and list_readable() == ["items", "new"] * 2
 
 
 def test_each_misspelled_name_is_reported(db: Database, admin: dict[str, Any]) -> None:

@@ -50,6 +50,8 @@ def _check_selector(report: Report, target: Fields, subject: str, kinds: Collect
     for item in target.items("type"):
         if item.value == "schema":
             hint = "Write {schema: NAME} without a type, which covers the schema and its objects."
+            if subject != "allow":
+                hint += " To cover the whole database, omit object."
             report.add(item.path, "the type schema would not cover the objects in the schema", hint)
         elif item.value not in valid:
             hint = f"Valid types for {subject} are: {', '.join(valid)}."

@@ -127,6 +127,26 @@ def test_admin_login_can_still_grant_on_the_tables_of_an_expired_owner(db: Datab
     db.connect("ann").execute("TABLE s.t")
 
 
+@pytest.mark.each_version
+def test_superuser_does_not_end_the_membership_of_the_usual_admin_login(db: Database) -> None:
+    admin = create_shop(db, db.create_admin)
+    manifest = declare_group(SOON, ["ann", "adm"])
+    db.converge(manifest, approve=True, **admin)
+    assert not db.converge(manifest, state_owner="adm").changed
+    assert db.run_export(state_owner="adm").find_findings("expiries_differ") == []
+    pass_expiries(db)
+    db.converge({}, **EXPIRED_ONLY, state_owner="adm")
+    db.changes_nothing(declare_group(PAST, ["ann", "adm"]), state_owner="adm")
+    assert db.members("editors") == {"adm"}
+
+
+def test_superuser_can_create_the_admin_login_of_an_expiring_group(db: Database) -> None:
+    manifest = declare_group(SOON, {"name": "adm", "admin": True})
+    manifest["roles"].append({"name": "adm", "login": True, "createrole": True})
+    db.converge(manifest, approve=True)
+    assert db.members("editors") == {"adm"}
+
+
 def test_member_cannot_get_the_means_to_delay_the_expiry(db: Database, admin: dict[str, Any]) -> None:
     result = db.fails(declare_group(SOON, {"name": "ann", "admin": True}), "manifest_invalid", **admin)
     assert [problem["role"] for problem in result.problems] == ["ann"]

@@ -28,7 +28,6 @@ from ..model.policy import DesiredRole
 from ..model.records import MEMBERSHIP, ROLE, Expiry, Records, Subject, TemporaryAccess
 from ..model.snapshot import Object, ObjectGroup, Snapshot
 from ..model.state_changes import CloseTemporaryAccess, SetExpiry, ShortenTemporaryAccess, StateChange
-from ..planner.diff.expiries import list_limiting_roles
 from ..planner.diff.privileges.binding import bind_entries
 from ..planner.diff.privileges.bound_entries import BoundEntries, Lookups
 from ..planner.diff.privileges.declarations import Declarations
@@ -199,7 +198,7 @@ class _RoleComparison:
             subject = Subject(MEMBERSHIP, member, group)
             temporary = self._temporary.get((group, member), [])
             until = membership.until
-            for name in list_limiting_roles(membership, self._before):
+            for name in self._desired.list_limiting_roles(membership):
                 until = _limit_to_role(self._desired, name, until)
             if until is None and subject not in self._recorded.by_subject and not temporary:
                 continue

@@ -15,7 +15,7 @@ from typing import Optional
 
 from ..common.timestamps import format_timestamp
 from .parts import Part
-from .policy import Policy
+from .policy import DesiredMembership, Policy
 
 #: The value of ``Membership.key``: the OIDs of the group, the member and, on PostgreSQL 16 and later, the grantor.
 MembershipKey = tuple[int, int, Optional[int]]
@@ -60,6 +60,8 @@ class DesiredState(Policy):
         removed_users: The members of directory groups that the manifest no longer lists, and that lose LOGIN.
         unrecorded_users: The ``removed_users`` that were never recorded as directory users.
         synchronized: The group and member of each recorded directory user that only another task lists.
+        admin_logins: The roles that the run acts as, and the owners of the state store. The latter identify the usual
+            admin login to a superuser or a reviewer.
         expired_memberships: The group and member of each declared or recorded membership that has expired.
         expired_entries: The source locations of the entries that have expired.
         upcoming_expiries: The earliest expiry of each other entry that has one, by source location.
@@ -71,6 +73,7 @@ class DesiredState(Policy):
     removed_users: frozenset[str] = frozenset()
     unrecorded_users: frozenset[str] = frozenset()
     synchronized: frozenset[tuple[str, str]] = frozenset()
+    admin_logins: frozenset[str] = frozenset()
     expired_memberships: frozenset[tuple[str, str]] = frozenset()
     expired_entries: tuple[str, ...] = ()
     upcoming_expiries: Mapping[str, datetime] = field(default_factory=dict)
@@ -83,6 +86,15 @@ class DesiredState(Policy):
         """Return the starting point of a resolution: the policy's entries, unchanged."""
         values = {item.name: getattr(policy, item.name) for item in fields(policy)}
         return cls(**values)
+
+    def list_limiting_roles(self, membership: DesiredMembership) -> tuple[str, ...]:
+        """Return the roles whose expiry ends a membership.
+
+        The admin login stays in an expired group, because it still has to manage that role's objects and members.
+        """
+        if membership.member in self.admin_logins:
+            return (membership.member,)
+        return membership.member, membership.group
 
     @property
     def recorded_removed_users(self) -> frozenset[str]:

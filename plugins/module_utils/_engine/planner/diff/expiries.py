@@ -107,16 +107,6 @@ def _expire_role(role: DesiredRole, snapshot: Snapshot) -> DesiredRole:
     return replace(role, attributes=attributes, expired=True)
 
 
-def list_limiting_roles(membership: DesiredMembership, snapshot: Snapshot) -> tuple[str, ...]:
-    """Return the roles whose expiry ends a membership.
-
-    The admin login stays in an expired group, because it still has to manage that role's objects and members.
-    """
-    if snapshot.role_oid(membership.member) in snapshot.running_as:
-        return (membership.member,)
-    return membership.member, membership.group
-
-
 def _expire_memberships(
     desired: DesiredState, snapshot: Snapshot, expired_roles: Collection[str], expiries: _Expiries
 ) -> tuple[dict[tuple[str, str], DesiredMembership], set[tuple[str, str]]]:
@@ -124,7 +114,7 @@ def _expire_memberships(
     remaining = {}
     expired = set()
     for key, membership in desired.memberships.items():
-        role_expired = any(name in expired_roles for name in list_limiting_roles(membership, snapshot))
+        role_expired = any(name in expired_roles for name in desired.list_limiting_roles(membership))
         if expiries.check(membership.until, membership.source) or role_expired:
             expired.add(key)
         elif membership.until is not None and snapshot.server.version >= 16:

@@ -130,6 +130,7 @@ def test_admin_login_can_still_grant_on_the_tables_of_an_expired_owner(db: Datab
 @pytest.mark.each_version
 def test_superuser_does_not_end_the_membership_of_the_usual_admin_login(db: Database) -> None:
     admin = create_shop(db, db.create_admin)
+    db.sql("DROP OWNED BY editors")
     manifest = declare_group(SOON, ["ann", "adm"])
     db.converge(manifest, approve=True, **admin)
     assert not db.converge(manifest, state_owner="adm").changed

@@ -6,7 +6,7 @@
 #
 # To run it on inventory hosts, add: -e pg_access_hosts=PATTERN --become --become-user postgres
 - name: Show effective access
-  hosts: "{{ _hosts | pg_access.reconcile._require_hosts(groups) }}"
+  hosts: "{{ _hosts | pg_access.reconcile._require_hosts(groups, _hosts_errors) }}"
   gather_facts: false
   vars_files: [vars/common.yml]
   vars:

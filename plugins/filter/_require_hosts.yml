@@ -8,7 +8,7 @@ DOCUMENTATION:
     - This filter is private to the playbooks of the collection and may change in any release.
   author:
     - The pg_access.reconcile authors (!UNKNOWN)
-  positional: groups
+  positional: groups, errors
   options:
     _input:
       description: A host pattern.
@@ -18,6 +18,10 @@ DOCUMENTATION:
       description: The value of Ansible's C(groups) variable.
       type: dict
       required: true
+    errors:
+      description: The reasons why the user's pattern could not be evaluated, which replace the filter's own message.
+      type: list
+      elements: str
 
 EXAMPLES: |
   - name: Check for drift

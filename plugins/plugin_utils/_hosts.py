@@ -17,7 +17,7 @@ from ansible.inventory.manager import InventoryManager
 from ansible.parsing.dataloader import DataLoader
 
 
-def require_hosts(pattern: Any, groups: Mapping[str, Sequence[str]]) -> Any:
+def require_hosts(pattern: Any, groups: Mapping[str, Sequence[str]], errors: Sequence[str] = ()) -> Any:
     """Return a play's host pattern, or raise AnsibleFilterError if it matches no host within ``--limit``.
 
     This cannot be a task, because the limit can also exclude the host that would run it.
@@ -25,6 +25,7 @@ def require_hosts(pattern: Any, groups: Mapping[str, Sequence[str]]) -> Any:
     Args:
         pattern: The value of the ``hosts`` keyword.
         groups: Ansible's variable of that name. A filter has no other access to the inventory.
+        errors: The lines that say why the user's pattern could not be evaluated. ``pattern`` then stands in for it.
     """
     if context.CLIARGS.get("syntax"):
         return pattern
@@ -37,6 +38,8 @@ def require_hosts(pattern: Any, groups: Mapping[str, Sequence[str]]) -> Any:
     inventory.subset(limit)
     if inventory.get_hosts(pattern):
         return pattern
+    if errors:
+        raise AnsibleFilterError("\n".join(errors))
 
     message = f'no host matches "{pattern}"'
     if limit:

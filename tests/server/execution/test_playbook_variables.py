@@ -233,6 +233,14 @@ def test_failing_variable_of_an_import_prints_no_secret(
     check_reason(read_errors(played)["localhost"], variable, failure)
 
 
+def test_limit_does_not_hide_a_failing_host_pattern(db: Database, tmp_path: Path) -> None:
+    settings = {"password": SECRETS["login_password"], "value": FAILURES["command"][0]}
+    variables = json.dumps({**SECRETS, "settings": settings, "pg_access_hosts": "{{ settings.value }}"})
+    played = play(db, tmp_path, "pg_access.reconcile.revoke_expired", "-i", "db1,", "-l", "db1", "-e", variables)
+    assert played.status != 0 and MARKER not in played.output, played.output
+    check_reason(played.output, "pg_access_hosts", "command")
+
+
 def test_debug_output_has_the_message_that_the_hint_promises(db: Database, tmp_path: Path) -> None:
     variables = json.dumps({"login_user": "{{ lookup('file', '/nonexistent/user') }}"})
     command = ("pg_access.reconcile.revoke_expired", "-e", variables)

@@ -129,9 +129,9 @@ def _summarize(error: Exception) -> str:
     """Return the safe phrases of an error's message, and the class of its cause unless that says nothing more."""
     phrases = list(dict.fromkeys(_SAFE_PHRASES.findall(str(error))))
     causes = _list_causes(error)
-    foreign = [cause for cause in causes if not type(cause).__module__.startswith("ansible.")]
+    foreign = [cause for cause in causes if not cause.__class__.__module__.startswith("ansible.")]
     if foreign or not phrases:
-        phrases.append(type((foreign or causes)[0]).__name__)
+        phrases.append((foreign or causes)[0].__class__.__name__)
     return ": ".join(phrases)
 
 

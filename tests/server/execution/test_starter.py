@@ -44,10 +44,9 @@ def project(db: Database, tmp_path: Path) -> Project:
 def test_setup_works_in_one_shell_on_a_server_that_checks_passwords(
     server: Cluster, runner: Runner, tmp_path: Path
 ) -> None:
-    with (
-        servers.create_certificate() as (certificate, settings),
-        start_another_server(server.version, settings) as cluster,
-    ):
+    with ExitStack() as stack:
+        certificate, settings = stack.enter_context(servers.create_certificate())
+        cluster = stack.enter_context(start_another_server(server.version, settings))
         db = Database(cluster, runner)
         password = SECRETS["ADMIN_PASSWORD"]
         db.sql(CREATE_ADMIN_LOGIN, f"ALTER ROLE access_admin PASSWORD '{password}'")

@@ -126,6 +126,13 @@ def test_ignored_schema_cannot_be_overridden_by_a_wider_pattern(
 ) -> None:
     check_refused(db, tmp_path, f'ignore_schemas: "{ignored}"\nschemas: [{{name: "{listed}"}}]', "hr_pay", **admin)
 
+    # The hint offers these two, in this order.
+    db.sql("GRANT USAGE ON SCHEMA s, hr_pay TO bi")
+    db.converge({"ignore_schemas": ignored, "schemas": [{"name": "s"}]}, approve=True, **admin)
+    assert (can(db, "USAGE", "schema", "s"), can(db, "USAGE", "schema", "hr_pay")) == (False, True)
+    db.converge({"schemas": [{"name": "h*"}]}, approve=True, **admin)
+    assert not can(db, "USAGE", "schema", "hr_pay")
+
 
 def test_wider_pattern_ignores_only_the_unlisted_schemas(db: Database, admin: dict[str, Any]) -> None:
     db.sql("GRANT USAGE ON SCHEMA s, hr_pay TO bi")

@@ -115,7 +115,10 @@ class _PatternExpander:
         for name in names:
             if matches_any(name, overridden) and not is_pattern(name):
                 message = f'"{pattern}" matches schema "{name}", on which ignore_schemas therefore has no effect'
-                hint = "Narrow the pattern, or list the schemas by name. To manage it, remove it from ignore_schemas."
+                hint = (
+                    "Under schemas, narrow the pattern or list the other schemas by name. "
+                    "To manage this schema too, remove it from ignore_schemas instead."
+                )
                 raise as_failure([Finding(path=schema.source, message=message, hint=hint)])
             self._schemas.setdefault(name, replace(schema, name=name, owner=None, create_owner=None))
         if not names and pattern.strip("*"):

@@ -75,6 +75,8 @@ def test_every_type_is_refused_or_can_be_violated(db: Database, admin_login: Adm
         ("{role: bi, may_not: read, object: {type: function}}", "object.type", "sequence"),
         ("{role: bi, may_not: read, object: {type: large_object, schema: hr}}", "object.schema", "Remove"),
         ("{role: bi, may_not: read, object: {schema: pg_catalog, name: pg_authid}}", "object.schema", "exclusive"),
+        ("{role: bi, may_not: read, object: {schema: 'pg_*'}}", "object.schema", "exclusive"),
+        ("{role: bi, may_not: read, allow: {schema: api, except: 'f(int)'}}", "allow.except", "overloads"),
         ("{role: bi, may_not: execute, object: {except: 'f(int)'}}", "object.except", "overloads"),
         ("{role: bi, may_not: read, allow: {type: function, except: 'f(int)'}}", "allow.except", "overloads"),
         ("{only: dba, is: superuser, object: {schema: hr}}", "object", "Remove"),

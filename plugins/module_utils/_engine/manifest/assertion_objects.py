@@ -11,7 +11,6 @@ from __future__ import annotations
 from collections.abc import Collection
 
 from ..common.formatting import show_value
-from ..common.patterns import is_pattern
 from ..common.privileges import ASSERTED_PRIVILEGES, COVERS, is_system_schema
 from ..validation.fields import Fields
 from ..validation.report import Report
@@ -30,7 +29,7 @@ def check_assertion_objects(report: Report, fields: Fields, verb: str) -> None:
             continue
         _check_selector(report, target, verb, ASSERTED_PRIVILEGES[verb])
         for item in target.items("schema"):
-            if is_system_schema(item.value) and not is_pattern(item.value):
+            if is_system_schema(item.value):
                 message = f"assertions do not cover the system schema {show_value(item.value)}"
                 hint = "Remove it. To restrict a privilege on a system object, grant it with exclusive: true."
                 report.add(item.path, message, hint)
@@ -59,5 +58,6 @@ def _check_selector(report: Report, target: Fields, subject: str, kinds: Collect
     if "large_object" in types and not target.is_omitted("schema"):
         message = "is not allowed, because a large_object does not belong to a schema"
         report.add(target.path_of("schema"), message, "Remove it.")
-    if "function" in types or valid == ["function"]:
+    # In an allow without a type, an ignored exception would exempt the function that it names.
+    if "function" in types or valid == ["function"] or (subject == "allow" and not types):
         check_excepted_routines(report, target)

@@ -152,6 +152,31 @@ def test_member_cannot_get_the_means_to_delay_the_expiry(db: Database, admin: di
     result = db.fails(declare_group(SOON, {"name": "ann", "admin": True}), "manifest_invalid", **admin)
     assert [problem["role"] for problem in result.problems] == ["ann"]
 
+    # This is what the hint says.
+    db.converge(declare_group(SOON, {"name": "ann"}), approve=True, **admin)
+    with pytest.raises(psycopg.errors.InsufficientPrivilege):
+        db.connect("ann").execute("GRANT editors TO ben")
+
+    # The refused manifest does not delay the recorded expiry either.
+    pass_expiries(db)
+    assert db.reconcile(declare_group(SOON, {"name": "ann", "admin": True}), **admin).failed
+    assert not has(db, "membership")
+
+
+@pytest.mark.parametrize("until", [SOON, PAST])
+@pytest.mark.parametrize("scope", ["login_db", "databases"])
+def test_summary_names_the_admin_login_that_stays(db: Database, until: str, scope: str) -> None:
+    admin = create_shop(db, db.create_admin)
+    if scope == "databases":
+        admin["databases"] = {db.name: {}, "postgres": {}}
+    result = db.reconcile(declare_group(until, ["ann", "adm"]), approve=True, **admin)
+    (note,) = result.find_findings("admin_login_stays")
+    assert (note["roles"], note["objects"]) == (["adm"], ["role editors"])
+    assert any(note["message"] in line for line in result.summary), result.summary
+    db.connect("adm").execute("SET ROLE editors")
+    result = db.reconcile(declare_group(None, ["ann", "adm"]), approve=True, **admin)
+    assert result.changed and not result.find_findings("admin_login_stays"), result
+
 
 def test_directory_users_count_as_removed_from_an_expired_group(db: Database, admin_login: AdminLogin) -> None:
     def declare_directory(until: str) -> dict[str, Any]:
@@ -174,3 +199,10 @@ def test_export_states_the_expiry_only_for_the_group(db: Database, tmp_path: Pat
     db.converge(declare_group(SOON))
     result = db.export(tmp_path)
     assert result["manifest"]["memberships"] == [{"role": "editors", "members": ["ann"]}] and result.warnings == []
+
+
+def test_export_warns_that_a_member_added_by_hand_would_expire(db: Database, admin: dict[str, Any]) -> None:
+    db.converge(declare_group(SOON), approve=True, **admin)
+    db.sql("GRANT editors TO ben")
+    (warning,) = db.run_export(**admin).find_findings("expiries_differ")
+    assert '"ben"' in warning["message"]

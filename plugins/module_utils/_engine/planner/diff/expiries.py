@@ -75,7 +75,7 @@ def resolve_expiries(
     defaults = tuple(entry for entry in desired.default_privileges if entry.role not in all_expired_roles)
     assertions = tuple(_expire_exemptions(assertion, expiries) for assertion in desired.assertions)
 
-    warnings = list(desired.warnings)
+    warnings = [*desired.warnings, *_note_remaining_admin_logins(desired, memberships)]
     for name in sorted(expired_roles):
         warnings.append(
             Finding.warning(
@@ -123,6 +123,14 @@ def _expire_memberships(
         else:
             remaining[key] = membership
     return remaining, expired
+
+
+def _note_remaining_admin_logins(desired: DesiredState, memberships: Iterable[tuple[str, str]]) -> Iterator[Finding]:
+    """Yield a note for each membership that outlasts its group's expiry, because the member is an admin login."""
+    for group, member in memberships:
+        if member in desired.admin_logins and group in desired.roles and desired.roles[group].until is not None:
+            message = f'the expiry of role "{group}" does not end the membership of the admin login "{member}"'
+            yield Finding.info("admin_login_stays", message, roles=[member], objects=[f"role {group}"])
 
 
 def _expire_grant(

@@ -77,6 +77,7 @@ def test_every_type_is_refused_or_can_be_violated(db: Database, admin_login: Adm
         ("{role: bi, may_not: read, object: {schema: pg_catalog, name: pg_authid}}", "object.schema", "exclusive"),
         ("{role: bi, may_not: read, object: {schema: 'pg_*'}}", "object.schema", "exclusive"),
         ("{role: bi, may_not: read, allow: {schema: api, except: 'f(int)'}}", "allow.except", "overloads"),
+        ("{role: bi, may_not: own, object: {except: 'f(int)'}}", "object.except", "overloads"),
         ("{role: bi, may_not: execute, object: {except: 'f(int)'}}", "object.except", "overloads"),
         ("{role: bi, may_not: read, allow: {type: function, except: 'f(int)'}}", "allow.except", "overloads"),
         ("{only: dba, is: superuser, object: {schema: hr}}", "object", "Remove"),
@@ -156,6 +157,17 @@ def test_write_includes_create_on_the_database(db: Database, admin_login: AdminL
     result = apply({"schema": "s"}, {"schema": "*"}, {"name": "t"}, {"type": "table"})
     assert result.changed and list_violated(result) == [], result
     db.connect("ann").execute("CREATE SCHEMA mine")
+
+
+def test_allow_without_a_type_can_except_a_view_with_parentheses(db: Database) -> None:
+    db.sql("CREATE ROLE bi LOGIN; CREATE SCHEMA hr; CREATE SCHEMA api; CREATE TABLE hr.wages (amount int)")
+    db.sql('CREATE VIEW api.totals AS TABLE hr.wages; CREATE VIEW api."totals (old)" AS TABLE hr.wages')
+    db.sql("GRANT USAGE ON SCHEMA api TO bi; GRANT SELECT ON api.totals TO bi")
+    allow = {"schema": "api", "except": "totals (old)"}
+    manifest = {"assertions": [{"role": "bi", "may_not": "read", "object": {"schema": "hr"}, "allow": allow}]}
+    assert list_violated(db.changes_nothing(manifest)) == []
+    db.sql('GRANT SELECT ON api."totals (old)" TO bi')
+    assert list_violated(db.changes_nothing(manifest))
 
 
 def test_create_on_the_database_needs_connect(db: Database) -> None:

@@ -8,6 +8,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Collection
 
 from ..common.formatting import show_value
@@ -58,6 +59,11 @@ def _check_selector(report: Report, target: Fields, subject: str, kinds: Collect
     if "large_object" in types and not target.is_omitted("schema"):
         message = "is not allowed, because a large_object does not belong to a schema"
         report.add(target.path_of("schema"), message, "Remove it.")
-    # In an allow without a type, an ignored exception would exempt the function that it names.
-    if "function" in types or valid == ["function"] or (subject == "allow" and not types):
+    if "function" in types or valid == ["function"]:
         check_excepted_routines(report, target)
+    elif "function" in valid and not types:
+        # This also covers tables, whose names can look like "totals (old)".
+        for item in target.items("except"):
+            if re.search(r"\S\(", item.value):
+                hint = "Write a function's name alone, which excludes all of its overloads. For a table, add the type."
+                report.add(item.path, "a function under except cannot have argument types", hint)

@@ -78,7 +78,7 @@ def check_excepted_routines(report: Report, fields: Fields) -> None:
     """Report the signatures under the ``except`` of an ``object`` dict, which is compared only with names."""
     for item in fields.items("except"):
         if "(" in item.value:
-            hint = "Write the name alone, which excludes all of its overloads. If it is a table, set type: table."
+            hint = "Write the name alone, which excludes all of its overloads."
             report.add(item.path, "a function under except cannot have argument types", hint)
 
 

@@ -131,6 +131,42 @@ def test_change_goes_through_the_pipeline(db: Database, project: Project, system
     assert db.attribute("contractor", "rolcanlogin") is False
 
 
+@pytest.mark.each_version
+def test_checks_pass_before_and_after_access_ends(db: Database, project: Project) -> None:
+    """A login, a membership and a group expire, and so does temporary access, while all of their holders are connected."""
+
+    def check_both(*holders: str) -> None:
+        sessions = [db.connect(name, dbname="shop") for name in holders]
+        for statement in ("SELECT", "BEGIN"):
+            for session in sessions:
+                session.execute(statement)
+            assert project.run_job("gitlab", "drift") and "No drift" in project.output, project.output
+            assert project.run_job("gitlab", "plan"), project.output
+            assert re.findall(r"^\*\*(.*)\*\*$", project.read_comment(), re.M) == ["Plan", "Scope"], project.output
+
+    roles = [
+        {"name": "project", "until": "2099-12-31"},
+        {"name": "maria", "login": True, "member_of": "project"},
+        {"name": "nils", "login": True, "member_of": [{"name": "analysts", "until": "2099-12-31"}]},
+    ]
+    project.edit("access/cluster.yml", "roles:", "roles:" + "".join(f"\n  - {json.dumps(role)}" for role in roles))
+    project.follow_readme(3)
+    request = {"user": "carol-example", "group": "shop_editor", "duration": "2h", "reason": "INC-1"}
+    assert project.run_job("gitlab", "on-call", **request), project.output
+    groups = {"contractor": "analysts", "nils": "analysts", "maria": "project", "carol": "shop_editor"}
+    assert all(holder in db.members(group) for holder, group in groups.items())
+    check_both(*groups)
+
+    project.edit("access/cluster.yml", "2099-12-31", "2020-01-01")
+    for table in ("entry_expiry", "temporary_access"):
+        db.connect(dbname="access_state").execute(f"UPDATE role_reconcile.{table} SET until = '2020-01-02'")
+    assert project.run_job("gitlab", "plan"), project.output
+    assert project.run_job("gitlab", "expire"), project.output
+    assert not any(holder in db.members(group) for holder, group in groups.items())
+    assert db.attribute("contractor", "rolcanlogin") is False
+    check_both("nils", "maria", "carol")
+
+
 @pytest.mark.slow(ci=False)
 @pytest.mark.versions(min=16)
 def test_month_of_everyday_jobs(db: Database, project: Project) -> None:

@@ -314,6 +314,39 @@ def test_session_of_unknown_age_is_spared_and_reported(db: Database) -> None:
     check_next_run_terminates(db, admin, ann)
 
 
+def create_reviewer(db: Database, admin: dict[str, Any]) -> dict[str, Any]:
+    """Create a login that can read the state store, and return the options of its check."""
+    db.sql("CREATE ROLE reader LOGIN")
+    db.state.execute("GRANT USAGE ON SCHEMA role_reconcile TO reader")
+    db.state.execute("GRANT SELECT ON ALL TABLES IN SCHEMA role_reconcile TO reader")
+    return {**admin, "check": True, "login_user": "reader", "plan_for": "adm", "state_owner": "adm"}
+
+
+@pytest.mark.each_version
+@pytest.mark.parametrize("kind", ["login", "membership", "temporary"])
+def test_reviewer_reports_only_a_session_that_is_known_to_be_too_old(db: Database, kind: str) -> None:
+    admin, ann = survive_expiry(db, kind)
+    reviewer = create_reviewer(db, admin)
+    result = db.reconcile({}, **EXPIRED_ONLY, **reviewer)
+    # An expired login cannot start a session, so the age of one does not matter.
+    assert (result.failed, result.changed, result.findings) == (False, kind == "login", []), result
+    db.sql("GRANT pg_read_all_stats TO reader")
+    assert db.reconcile({}, **EXPIRED_ONLY, **reviewer).changed and is_alive(ann)
+
+
+@pytest.mark.versions(min=16)
+def test_untracked_transaction_causes_no_finding_for_a_reviewer(db: Database) -> None:
+    admin = create_shop(db, db.create_admin)
+    grant_temporary_access(db, admin)
+    reviewer = create_reviewer(db, admin)
+    db.sql("ALTER ROLE ann SET track_activities = off; GRANT pg_read_all_stats TO reader")
+    ann = db.connect("ann")
+    assert db.reconcile(REVOKE_TEMPORARY_ACCESS, **admin).changed
+    check_unknown_age_is_reported(db, admin, ann)
+    result = db.reconcile({}, **EXPIRED_ONLY, **reviewer)
+    assert (result.failed, result.changed, result.findings) == (False, False, []), result
+
+
 @pytest.mark.each_version
 def test_new_expiry_warns_if_the_age_of_sessions_is_hidden(db: Database) -> None:
     admin = db.create_admin()

@@ -34,6 +34,8 @@ from .apply.sessions import find_survivors, report_survivor, wait_for_exit
 def terminate_remaining_sessions(db: Database, revocations: Sequence[Revocation]) -> Outcome | None:
     """Terminate the sessions that could still use revoked access or, in check mode, only plan that.
 
+    A session of unknown age is spared. It causes a finding, unless a reviewer is connected.
+
     Returns:
         The outcome, or None if no session is old enough.
 
@@ -102,7 +104,11 @@ def _warn_about_untracked(process: int, revocation: Revocation) -> Finding:
 
 
 def _find_older_sessions(db: Database, revocations: Sequence[Revocation]) -> list[tuple[Session, Revocation]]:
-    """Return the sessions that are not known to be newer than a revocation, each with that revocation."""
+    """Return the sessions that are not known to be newer than a revocation, each with that revocation.
+
+    A reviewer gets only those that are known to be older. What it cannot see says nothing about the admin login, whose
+    own runs check the others.
+    """
     if not revocations:
         return []
     by_role = group_by(revocations, lambda revocation: revocation.role.oid)
@@ -117,7 +123,17 @@ def _find_older_sessions(db: Database, revocations: Sequence[Revocation]) -> lis
             # A transaction of unknown age is at most as old as its session.
             elif session.in_transaction and _may_predate(session.transaction_start or session.start, revocation):
                 found.append((session, revocation))
+    if db.settings.plan_for is not None:
+        return [(session, revocation) for session, revocation in found if _has_known_age(session, revocation)]
     return found
+
+
+def _has_known_age(session: Session, revocation: Revocation) -> bool:
+    """Return whether the server shows enough of a session to compare it with a revocation."""
+    if revocation.group is None:
+        return True  # An expired login cannot have started it since.
+    start = session.transaction_start if _affects_only_transactions(revocation) else session.start
+    return start is not None
 
 
 def _affects_only_transactions(revocation: Revocation) -> bool:

@@ -347,6 +347,19 @@ def test_untracked_transaction_causes_no_finding_for_a_reviewer(db: Database) ->
     assert (result.failed, result.changed, result.findings) == (False, False, []), result
 
 
+def test_warning_that_an_apply_would_fail_has_one_line(db: Database) -> None:
+    admin = create_shop(db, db.create_admin)
+    db.converge({"roles": [{"name": "editors", "until": SOON}], **declare("membership", None)}, approve=True, **admin)
+    pass_expiries(db)
+    db.converge({}, **EXPIRED_ONLY, **admin)
+    db.connect("ann")
+    db.sql("REVOKE pg_read_all_stats FROM adm")
+    result = db.reconcile({}, check=True, **EXPIRED_ONLY, **admin)
+    (problem,) = result.find_findings("insufficient_privilege")
+    (warning,) = [text for text in result.warnings if "an apply would fail" in text]
+    assert warning.endswith(f"{problem['message']}. Hint: {problem['hint']}")
+
+
 @pytest.mark.each_version
 def test_new_expiry_warns_if_the_age_of_sessions_is_hidden(db: Database) -> None:
     admin = db.create_admin()

@@ -8,10 +8,11 @@
   gather_facts: false
   vars_files: [vars/common.yml]
   vars:
-    _inputs: [databases, exclude_databases, manifest]
-    _checked: >-
-      {{ lookup('pg_access.reconcile._check_assertions', *_manifests, exclude_databases=_excluded_databases,
-                databases=_databases if databases is defined else none) }}
+    _pg_access_inputs: [databases, exclude_databases, manifest]
+    _pg_access_checked: >-
+      {{ lookup('pg_access.reconcile._check_assertions', *_pg_access_manifests,
+                exclude_databases=_pg_access_excluded_databases,
+                databases=_pg_access_databases if databases is defined else none) }}
   tasks:
     - name: Evaluate the variables
       ansible.builtin.import_tasks: tasks/evaluate_variables.yml
@@ -22,9 +23,10 @@
 
     - name: Evaluate the assertions
       ansible.builtin.assert:
-        that: _failures | length == 0
-        fail_msg: "{{ _failures }}"
-        success_msg: "All assertions passed ({{ _assertions | length }})."
+        that: _pg_access_failures | length == 0
+        fail_msg: "{{ _pg_access_failures }}"
+        success_msg: "All assertions passed ({{ _pg_access_assertions | length }})."
       vars:
-        _assertions: "{{ _checked.contents | map('from_yaml') | map(attribute='assertions', default=[]) | flatten }}"
-        _failures: "{{ _checked.failures }}"
+        _pg_access_assertions: >-
+          {{ _pg_access_checked.contents | map('from_yaml') | map(attribute='assertions', default=[]) | flatten }}
+        _pg_access_failures: "{{ _pg_access_checked.failures }}"

@@ -6,12 +6,12 @@
 #
 # To run it on inventory hosts, add: -e pg_access_hosts=PATTERN --become --become-user postgres
 - name: Check for drift
-  hosts: "{{ _hosts | pg_access.reconcile._require_hosts(groups, _hosts_errors) }}"
+  hosts: "{{ _pg_access_hosts | pg_access.reconcile._require_hosts(groups, _pg_access_hosts_errors) }}"
   gather_facts: false
   vars_files: [vars/common.yml]
   vars:
-    _inputs: "{{ _check_inputs }}"
-    _plan: ""
+    _pg_access_inputs: "{{ _pg_access_check_inputs }}"
+    _pg_access_plan: ""
   tasks:
     - name: Check the variables
       ansible.builtin.import_tasks: tasks/check_variables.yml
@@ -22,9 +22,9 @@
     - name: Fail if there is drift, or no plan
       ansible.builtin.import_tasks: tasks/fail.yml
       vars:
-        _error: "{{ _check | pg_access.reconcile._check_problems(drift=true) }}"
-        _sql: "{{ _check.suggested_sql | default('') }}"
+        _pg_access_error: "{{ _pg_access_check | pg_access.reconcile._check_problems(drift=true) }}"
+        _pg_access_sql: "{{ _pg_access_check.suggested_sql | default('') }}"
 
     - name: Say what the check has covered
       ansible.builtin.debug:
-        msg: "No drift in {{ _check.scope }}"
+        msg: "No drift in {{ _pg_access_check.scope }}"

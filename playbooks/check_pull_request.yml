@@ -6,17 +6,17 @@
 #
 # To run it on inventory hosts, add: -e pg_access_hosts=PATTERN --become --become-user postgres
 - name: Check a pull request
-  hosts: "{{ _hosts | pg_access.reconcile._require_hosts(groups, _hosts_errors) }}"
+  hosts: "{{ _pg_access_hosts | pg_access.reconcile._require_hosts(groups, _pg_access_hosts_errors) }}"
   gather_facts: false
   vars_files: [vars/common.yml]
   vars:
-    _inputs: "{{ _check_inputs + ['plan'] }}"
+    _pg_access_inputs: "{{ _pg_access_check_inputs + ['plan'] }}"
     # This is needed before the variables are checked, which fails if plan cannot be evaluated.
-    _has_plan: >-
-      {{ query('ansible.builtin.varnames', '^plan$') | length > 0
-         and not query('pg_access.reconcile._variable_errors', 'plan') }}
-    _plan: "{{ _cwd ~ lookup('ansible.builtin.vars', 'plan') if _has_plan | bool else '' }}"
-    _comment_file: "{{ _cwd }}comment.md"
+    _pg_access_has_plan: >-
+      {{ lookup('ansible.builtin.varnames', '^plan$', wantlist=true) | length > 0
+         and not lookup('pg_access.reconcile._variable_errors', 'plan', wantlist=true) }}
+    _pg_access_plan: "{{ _pg_access_cwd ~ lookup('ansible.builtin.vars', 'plan') if _pg_access_has_plan | bool else '' }}"
+    _pg_access_comment_file: "{{ _pg_access_cwd }}comment.md"
   tasks:
     - name: Check the sources of the variables
       ansible.builtin.import_tasks: tasks/check_sources.yml
@@ -24,16 +24,18 @@
     - name: Check the name of the plan file, which is replaced
       ansible.builtin.import_tasks: tasks/fail.yml
       vars:
-        _error: plan must be a file name that ends in .plan, without a directory
+        _pg_access_error: plan must be a file name that ends in .plan, without a directory
       when:
-        - _has_plan | bool
+        - _pg_access_has_plan | bool
         - plan is not match('[^/$]+[.]plan$')
 
     - name: Discard files that this job did not write  # noqa: run-once[task]
       ansible.builtin.file:
-        path: "{{ item }}"
+        path: "{{ _pg_access_file }}"
         state: absent
-      loop: "{{ [_plan, _comment_file] | select('ansible.builtin.file') | list }}"
+      loop: "{{ [_pg_access_plan, _pg_access_comment_file] | select('ansible.builtin.file') | list }}"
+      loop_control:
+        loop_var: _pg_access_file
       run_once: true
       check_mode: false
       delegate_to: localhost
@@ -51,19 +53,22 @@
 
     - name: Write the comment  # noqa: run-once[task]
       ansible.builtin.copy:
-        dest: "{{ _comment_file }}"
+        dest: "{{ _pg_access_comment_file }}"
         mode: "0644"
-        content: "{{ dict(ansible_play_hosts_all | zip(_results)) | pg_access.reconcile._pull_request_comment }}"
+        content: >-
+          {{ ansible_play_hosts_all | zip(_pg_access_results) | items2dict(key_name=0, value_name=1)
+             | pg_access.reconcile._pull_request_comment }}
       run_once: true
       check_mode: false
       delegate_to: localhost
       connection: local
       vars:
         ansible_become: false
-        _results: "{{ ansible_play_hosts_all | map('extract', hostvars) | map(attribute='_check', default={}) | list }}"
+        _pg_access_results: >-
+          {{ ansible_play_hosts_all | map('extract', hostvars) | map(attribute='_pg_access_check', default={}) | list }}
 
     - name: Fail unless the plan can be applied and all assertions hold
       ansible.builtin.import_tasks: tasks/fail.yml
       vars:
-        _error: "{{ _check | pg_access.reconcile._check_problems }}"
-        _sql: "{{ _check.suggested_sql | default('') }}"
+        _pg_access_error: "{{ _pg_access_check | pg_access.reconcile._check_problems }}"
+        _pg_access_sql: "{{ _pg_access_check.suggested_sql | default('') }}"

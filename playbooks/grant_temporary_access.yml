@@ -7,12 +7,12 @@
 # For a cluster, set databases instead of login_db.
 # To run it on inventory hosts, add: -e pg_access_hosts=PATTERN --become --become-user postgres
 - name: Grant temporary access
-  hosts: "{{ _hosts | pg_access.reconcile._require_hosts(groups, _hosts_errors) }}"
+  hosts: "{{ _pg_access_hosts | pg_access.reconcile._require_hosts(groups, _pg_access_hosts_errors) }}"
   gather_facts: false
   vars_files: [vars/common.yml]
   vars:
-    _inputs: >-
-      {{ _connection_inputs + _manifest_inputs
+    _pg_access_inputs: >-
+      {{ _pg_access_connection_inputs + _pg_access_manifest_inputs
          + ['approved_by', 'awx_job_id', 'duration', 'group', 'member', 'reason', 'requested_by'] }}
   tasks:
     - name: Check the variables
@@ -21,12 +21,12 @@
     - name: Grant the temporary membership
       connection: "{{ omit if pg_access_hosts is defined else 'local' }}"
       module_defaults:
-        group/pg_access.reconcile.all: "{{ _connection_options }}"
+        group/pg_access.reconcile.all: "{{ _pg_access_connection_options }}"
       pg_access.reconcile.pg_temporary_access:
-        manifest: "{{ _manifests if manifest is defined else omit }}"
+        manifest: "{{ _pg_access_manifests if manifest is defined else omit }}"
         manifest_format: "{{ manifest_format | default(omit) }}"
-        databases: "{{ _databases if databases is defined else omit }}"
-        exclude_databases: "{{ _excluded_databases | default(omit, true) }}"
+        databases: "{{ _pg_access_databases if databases is defined else omit }}"
+        exclude_databases: "{{ _pg_access_excluded_databases | default(omit, true) }}"
         group: "{{ group | mandatory('The group variable is required. Add -e group=GROUP.') }}"
         member: >-
           {{ omit if awx_job_id is defined
@@ -39,8 +39,8 @@
              else reason | default('', true) | string }}
         requested_by: "{{ requested_by | default(lookup('ansible.builtin.env', 'USER')) }}"
         approved_by: "{{ approved_by | default(omit) }}"
-      register: _result
-      failed_when: _result is failed and _result.error_code is undefined
+      register: _pg_access_result
+      failed_when: _pg_access_result is failed and _pg_access_result.error_code is undefined
 
     - name: Fail if the module has reported an error
       ansible.builtin.import_tasks: tasks/report_failure.yml

@@ -6,12 +6,12 @@
 #
 # To run it on inventory hosts, add: -e pg_access_hosts=PATTERN --become --become-user postgres
 - name: Synchronize PostgreSQL roles with an LDAP directory
-  hosts: "{{ _hosts | pg_access.reconcile._require_hosts(groups, _hosts_errors) }}"
+  hosts: "{{ _pg_access_hosts | pg_access.reconcile._require_hosts(groups, _pg_access_hosts_errors) }}"
   gather_facts: false
   vars_files: [vars/common.yml]
   vars:
-    _inputs: >-
-      {{ _connection_inputs + _manifest_inputs
+    _pg_access_inputs: >-
+      {{ _pg_access_connection_inputs + _pg_access_manifest_inputs
          + ['adopt_schema_owners', 'expected_system_identifier', 'max_member_removals', 'max_revokes', 'output_dir',
             'plan', 'reconciliation_mode']
          + ['ldap_base', 'ldap_bind_dn', 'ldap_groups', 'ldap_ignore', 'ldap_python', 'ldap_terminate_sessions',
@@ -51,33 +51,33 @@
         ansible_become: false
         # python-ldap is often installed only for the system interpreter.
         ansible_python_interpreter: "{{ ldap_python | default(ansible_playbook_python) }}"
-      register: _search
+      register: _pg_access_search
 
     - name: Reconcile roles and privileges
       connection: "{{ omit if pg_access_hosts is defined else 'local' }}"
       module_defaults:
-        group/pg_access.reconcile.all: "{{ _connection_options }}"
+        group/pg_access.reconcile.all: "{{ _pg_access_connection_options }}"
       pg_access.reconcile.pg_role_reconcile:
         expected_system_identifier: "{{ expected_system_identifier | default(omit) }}"
         reconciliation_mode: "{{ reconciliation_mode | default(omit) }}"
         adopt_schema_owners: "{{ adopt_schema_owners | default(omit) }}"
         max_revokes: "{{ max_revokes | default(omit) }}"
         max_member_removals: "{{ max_member_removals | default(omit) }}"
-        output_dir: "{{ output_dir | regex_replace('^(?!/)', _cwd) if output_dir is defined else omit }}"
-        plan: "{{ plan | regex_replace('^(?!/)', _cwd) if plan is defined else omit }}"
+        output_dir: "{{ output_dir | regex_replace('^(?!/)', _pg_access_cwd) if output_dir is defined else omit }}"
+        plan: "{{ plan | regex_replace('^(?!/)', _pg_access_cwd) if plan is defined else omit }}"
         manifest_format: "{{ manifest_format | default(omit) }}"
         manifest: >-
-          {{ _manifests + [_ldap_manifest] if manifest is defined or databases is defined
+          {{ _pg_access_manifests + [_pg_access_ldap_manifest] if manifest is defined or databases is defined
              else undef(hint='The manifest variable is required. Add -e manifest=FILE.') }}
-        databases: "{{ _databases if databases is defined else omit }}"
-        exclude_databases: "{{ _excluded_databases | default(omit, true) }}"
+        databases: "{{ _pg_access_databases if databases is defined else omit }}"
+        exclude_databases: "{{ _pg_access_excluded_databases | default(omit, true) }}"
       vars:
-        _ldap_manifest: >-
-          {{ _search.results
+        _pg_access_ldap_manifest: >-
+          {{ _pg_access_search.results
              | pg_access.reconcile.ldap_manifest(ldap_groups, ldap_users_group, ignore=ldap_ignore | default([]),
                                                  terminate_sessions=ldap_terminate_sessions | default(false) | bool) }}
-      register: _result
-      failed_when: _result is failed and _result.error_code is undefined
+      register: _pg_access_result
+      failed_when: _pg_access_result is failed and _pg_access_result.error_code is undefined
 
     - name: Fail if the module has reported an error
       ansible.builtin.import_tasks: tasks/report_failure.yml

@@ -5,11 +5,11 @@
 #
 # To run it on inventory hosts, add: -e pg_access_hosts=PATTERN --become --become-user postgres
 - name: Revoke temporary access
-  hosts: "{{ _hosts | pg_access.reconcile._require_hosts(groups, _hosts_errors) }}"
+  hosts: "{{ _pg_access_hosts | pg_access.reconcile._require_hosts(groups, _pg_access_hosts_errors) }}"
   gather_facts: false
   vars_files: [vars/common.yml]
   vars:
-    _inputs: "{{ _connection_inputs + ['awx_job_id', 'group', 'member'] }}"
+    _pg_access_inputs: "{{ _pg_access_connection_inputs + ['awx_job_id', 'group', 'member'] }}"
   tasks:
     - name: Check the variables
       ansible.builtin.import_tasks: tasks/check_variables.yml
@@ -17,7 +17,7 @@
     - name: Revoke the temporary membership
       connection: "{{ omit if pg_access_hosts is defined else 'local' }}"
       module_defaults:
-        group/pg_access.reconcile.all: "{{ _connection_options }}"
+        group/pg_access.reconcile.all: "{{ _pg_access_connection_options }}"
       pg_access.reconcile.pg_temporary_access:
         login_db: "{{ login_db | default(state_db) | default('postgres') }}"
         group: "{{ group | mandatory('The group variable is required. Add -e group=GROUP.') }}"
@@ -25,8 +25,8 @@
           {{ member | default('') if awx_job_id is defined
              else member | mandatory('The member variable is required. Add -e member=LOGIN.') }}
         state: absent
-      register: _result
-      failed_when: _result is failed and _result.error_code is undefined
+      register: _pg_access_result
+      failed_when: _pg_access_result is failed and _pg_access_result.error_code is undefined
 
     - name: Fail if the module has reported an error
       ansible.builtin.import_tasks: tasks/report_failure.yml

@@ -3,8 +3,8 @@
 # Ansible reports other errors together with the values around them. No task may evaluate a variable before this one.
 - name: Fail if a variable of this playbook cannot be evaluated
   ansible.builtin.fail:
-    msg: "{{ _errors | join(_newline) }}"
-  when: _errors | length > 0
+    msg: "{{ _pg_access_errors | join(_pg_access_newline) }}"
+  when: _pg_access_errors | length > 0
   vars:
-    _errors: "{{ query('pg_access.reconcile._variable_errors', *_inputs) }}"
-    _newline: "\n"
+    _pg_access_errors: "{{ lookup('pg_access.reconcile._variable_errors', *_pg_access_inputs, wantlist=true) }}"
+    _pg_access_newline: "\n"

@@ -421,4 +421,4 @@ _awx_job_template_problems: >-
       'drift': awx_job_template_drift,
       'workflow': awx_job_template_workflow}
      | pg_access.reconcile._awx_problems(_awx_job_template_credential_type,
-                                         query('ansible.builtin.varnames', '^awx_job_template_')) }}
+                                         lookup('ansible.builtin.varnames', '^awx_job_template_', wantlist=true)) }}

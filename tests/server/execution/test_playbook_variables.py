@@ -35,8 +35,11 @@ CONNECTING = sorted({path.stem for path in DIRECTORY.glob("*.yml")} - {"check_as
 #: The variables that Ansible defines itself.
 SPECIAL = {
     *("ansible_facts", "ansible_play_hosts_all", "ansible_playbook_python"),
-    *("groups", "hostvars", "inventory_hostname", "item", "omit"),
+    *("groups", "hostvars", "inventory_hostname", "omit"),
 }
+
+#: Extra variables and set_fact outrank the playbooks' own variables, so those need names that no user would choose.
+PRIVATE = "_pg_access_"
 
 #: Values for the variables that some playbook requires.
 REQUIRED = {
@@ -120,7 +123,7 @@ def list_variables(playbook: str) -> list[str]:
     names = read_names(yaml.safe_load((DIRECTORY / f"{playbook}.yml").read_bytes()), DIRECTORY)
     while shared := names & common.keys():
         names |= read_names([common.pop(name) for name in shared], DIRECTORY)
-    return sorted(name for name in names - SPECIAL if not name.startswith("_"))
+    return sorted(name for name in names - SPECIAL if not name.startswith(PRIVATE))
 
 
 def break_variables(*names: str) -> dict[str, str]:
@@ -308,7 +311,63 @@ def test_playbook_checks_only_the_variables_that_it_reads(playbook: str) -> None
         lists = {name: evaluate(variables[name]) for name in read_names(value, DIRECTORY)}
         return jinja2.Environment().compile_expression(value.strip("{}"))(lists)  # noqa: S701 - renders nothing
 
-    assert sorted(evaluate(variables["_inputs"])) == list_variables(playbook)
+    assert sorted(evaluate(variables["_pg_access_inputs"])) == list_variables(playbook)
+
+
+def list_definitions(value: Any) -> Iterator[str]:
+    """Yield the names of the variables that parsed plays or tasks set."""
+    if isinstance(value, list):
+        for item in value:
+            yield from list_definitions(item)
+    elif isinstance(value, dict):
+        if any(key == "loop" or key.startswith("with_") for key in value):
+            yield value.get("loop_control", {}).get("loop_var", "item")
+        for key, item in value.items():
+            if key in ("vars", "set_fact", "ansible.builtin.set_fact"):
+                yield from item
+            elif key in ("register", "index_var"):
+                yield item
+            else:
+                yield from list_definitions(item)
+
+
+@pytest.mark.parametrize("path", sorted(DIRECTORY.rglob("*.yml")), ids=lambda path: str(path.relative_to(DIRECTORY)))
+def test_private_names_have_the_prefix(path: Path) -> None:
+    content = yaml.safe_load(path.read_bytes())
+    names = set(content if path.parent.name == "vars" else list_definitions(content))
+    assert {name for name in names if not name.startswith(PRIVATE)} <= {"ansible_become", "ansible_python_interpreter"}
+    # A variable also shadows a function of the same name.
+    assert not re.findall(r"(?<![\w.])(?:query|q|dict|range|now)\(", path.read_text(encoding="utf-8"))
+
+
+@pytest.mark.parametrize("playbook", ["revoke_expired", "check_pull_request", "export"])
+def test_variables_of_an_earlier_play_do_not_affect_a_playbook(db: Database, tmp_path: Path, playbook: str) -> None:
+    create_shop(db, lambda *_roles: {})
+    assert db.reconcile(declare("privilege", SOON)).changed
+    pass_expiries(db)
+    (tmp_path / "access.yml").write_text("roles: [{name: newcomer}]", encoding="utf-8")
+    (tmp_path / "comment.md").write_text("stale", encoding="utf-8")
+    private = set(re.findall(rf"\b{PRIVATE}(\w+)", "".join(path.read_text() for path in DIRECTORY.rglob("*.yml"))))
+    names = ["dict", "item", "_hosts", *(f"_{name}" for name in private)]
+    earlier = {"hosts": "all", "gather_facts": False, "tasks": [{"ansible.builtin.debug": {}, "register": "query"}]}
+    variables = {"databases": {db.name: "access.yml"}, "dest": "exported"}
+    options = ("-e", json.dumps(dict.fromkeys(names, "staging")))
+    hosts: dict[str, Any] = {"production": {}, "staging": {"login_port": 1}}
+    plays = [earlier, {"import_playbook": f"pg_access.reconcile.{playbook}", "vars": {"pg_access_hosts": "production"}}]
+    local = {"ansible_connection": "local", "ansible_python_interpreter": sys.executable}
+    for name, content in (
+        ("hosts.yml", {"all": {"hosts": hosts, "vars": {**local, **variables}}}),
+        ("site.yml", plays),
+    ):
+        (tmp_path / name).write_text(yaml.safe_dump(content), encoding="utf-8")
+    played = play(db, tmp_path, "site.yml", "-i", "hosts.yml", *options)
+    assert played.status == 0, played.output
+    done = {
+        "revoke_expired": not has(db, "privilege"),
+        "check_pull_request": "newcomer" in (tmp_path / "comment.md").read_text(encoding="utf-8"),
+        "export": (tmp_path / "exported/cluster.yml").exists(),
+    }
+    assert [name for name, is_done in done.items() if is_done] == [playbook], played.output
 
 
 def test_variables_of_other_playbooks_do_not_delay_an_expiry(

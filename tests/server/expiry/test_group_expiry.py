@@ -178,19 +178,65 @@ def test_summary_names_the_admin_login_that_stays(db: Database, until: str, scop
     assert result.changed and not result.find_findings("admin_login_stays"), result
 
 
-def test_directory_users_count_as_removed_from_an_expired_group(db: Database, admin_login: AdminLogin) -> None:
-    def declare_directory(until: str) -> dict[str, Any]:
-        lists = {"staff": ["ines", "omar", "uma"], "interns": ["ines", "kim"]}
-        memberships = [{"role": group, "members": users, "manage_logins": True} for group, users in lists.items()]
-        return {"roles": [{"name": "staff"}, {"name": "interns", "until": until}], "memberships": memberships}
+def declare_interns(until: str, staff: list[str], interns: list[str]) -> dict[str, Any]:
+    lists = {"staff": staff, "interns": interns}
+    memberships = [{"role": group, "members": users, "manage_logins": True} for group, users in lists.items()]
+    return {"roles": [{"name": "staff"}, {"name": "interns", "until": until}], "memberships": memberships}
 
+
+def test_directory_users_count_as_removed_from_an_expired_group(db: Database, admin_login: AdminLogin) -> None:
+    users = (["ines", "omar", "uma"], ["ines", "kim"])
     admin = create_shop(db, admin_login)
-    db.converge(declare_directory(SOON), **admin)
+    db.converge(declare_interns(SOON, *users), **admin)
     pass_expiries(db)
     db.converge({}, **EXPIRED_ONLY, **admin)
     assert db.members("interns") - {"adm"} == set()
-    db.converge(declare_directory(PAST), **admin)
+    db.converge(declare_interns(PAST, *users), **admin)
     assert (db.attribute("ines", "rolcanlogin"), db.attribute("kim", "rolcanlogin")) == (True, False)
+
+
+@pytest.mark.parametrize("scope", ["login_db", "databases"])
+@pytest.mark.parametrize("has_other_group", [False, True])
+def test_new_user_of_an_expired_directory_group_does_not_block_a_removal(
+    db: Database, admin: dict[str, Any], scope: str, has_other_group: bool
+) -> None:
+    if scope == "databases":
+        admin = {**admin, "databases": {db.name: {}, "postgres": {}}}
+    assert db.reconcile(declare_interns(SOON, ["ines", "omar", "uma", "leaver"], ["kim"]), **admin).changed
+    pass_expiries(db)
+    manifest = declare_interns(PAST, ["ines", "omar", "uma", "joiner"], ["kim", "newbie", "joiner"])
+    if has_other_group:
+        manifest["memberships"].append({"role": "editors", "members": ["ines", "newbie"]})
+    result = db.reconcile(manifest, approve=True, **admin)
+    assert not result.failed, result
+    logins = {name: db.attribute(name, "rolcanlogin") for name in ("leaver", "kim", "joiner")}
+    assert logins == {"leaver": False, "kim": False, "joiner": True} and "newbie" not in db.roles()
+    omitted = {role for finding in result.find_findings("directory_user_omitted") for role in finding["roles"]}
+    assert omitted == ({"newbie"} if has_other_group else set())
+    assert db.reconcile(manifest, **admin).changed is False
+
+
+def test_expired_directory_group_creates_no_user_on_a_new_cluster(db: Database, admin: dict[str, Any]) -> None:
+    db.converge(declare_interns(PAST, ["ines"], ["kim"]), **admin)
+    assert {"ines", "kim"} & set(db.roles()) == {"ines"}
+
+
+@pytest.mark.parametrize("scope", ["login_db", "databases"])
+@pytest.mark.parametrize(
+    "other",
+    [{"grants": [select_entry("kim", "t")]}, {"memberships": [{"role": "editors", "members": "kim"}]}],
+    ids=["grant", "membership"],
+)
+def test_user_of_an_expired_directory_group_must_exist_for_another_manifest(
+    db: Database, admin: dict[str, Any], scope: str, other: dict[str, Any]
+) -> None:
+    manifest = declare_interns(PAST, ["ines"], ["kim"])
+    if scope == "databases":
+        result = db.reconcile(manifest, databases={db.name: other, "postgres": {}}, **admin)
+    else:
+        parts: list[Any] = [manifest, other]
+        result = db.reconcile(parts, **admin)
+    assert result.error_code == "object_missing" and {each["role"] for each in result.problems} == {"kim"}, result
 
 
 @pytest.mark.each_version

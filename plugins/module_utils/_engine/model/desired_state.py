@@ -97,6 +97,12 @@ class DesiredState(Policy):
         return membership.member, membership.group
 
     @property
+    def expired_directory_users(self) -> frozenset[str]:
+        """The members whose memberships in groups with ``manage_logins`` have all expired."""
+        expired = frozenset(member for group, member in self.expired_memberships if group in self.directory_groups)
+        return expired - {member for group, member in self.memberships if group in self.directory_groups}
+
+    @property
     def recorded_removed_users(self) -> frozenset[str]:
         """The ``removed_users`` that lose LOGIN even if a guard stops the plan."""
         return self.removed_users - self.unrecorded_users

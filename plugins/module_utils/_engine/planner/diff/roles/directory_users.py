@@ -60,11 +60,16 @@ def exclude_expired_users(policy: Policy, now: datetime) -> Policy:
 
 def _keep_memberships(policy: _Policy, memberships: Mapping[tuple[str, str], DesiredMembership]) -> _Policy:
     """Return the policy with only these memberships, and without the names that only the others referred to."""
-    no_longer_named = {member for _group, member in policy.memberships}
-    no_longer_named -= {member for _group, member in memberships}
-    no_longer_named.difference_update(policy.named_as_nonmember, policy.roles)
+    members = {member for _group, member in policy.memberships}
+    return _forget_members(replace(policy, memberships=memberships), members)
+
+
+def _forget_members(policy: _Policy, former_members: Set[str]) -> _Policy:
+    """Return the policy in which these roles need not exist, unless it still refers to them."""
+    still_named = {member for _group, member in policy.memberships}.union(policy.named_as_nonmember, policy.roles)
+    no_longer_named = former_members - still_named
     named_roles = {name: path for name, path in policy.named_roles.items() if name not in no_longer_named}
-    return replace(policy, memberships=memberships, named_roles=named_roles)
+    return replace(policy, named_roles=named_roles)
 
 
 def _omit_unusable_users(desired: DesiredState, snapshot: Snapshot) -> DesiredState:
@@ -91,7 +96,7 @@ def resolve_directory_users(
     Members that were never recorded as directory users are removed too, but are also listed in ``unrecorded_users``,
     because they may be service accounts.
     """
-    desired = _omit_unusable_users(desired, snapshot)
+    desired = _omit_unusable_users(_forget_members(desired, desired.expired_directory_users), snapshot)
     with_own_entry = {*desired.roles, *desired.retirements}
     users = _find_listed_users(desired, snapshot, with_own_entry)
     recorded = _find_recorded_memberships(snapshot, records)

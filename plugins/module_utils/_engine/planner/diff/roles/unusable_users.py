@@ -13,19 +13,21 @@ from collections import defaultdict
 from ....common.privileges import is_predefined
 from ....common.services import API_ROLES, is_provider_role
 from ....model.changes import AlterRole
+from ....model.desired_state import DesiredState
 from ....model.policy import Policy
 from ....model.snapshot import Snapshot
 from ...checks.permissions.authority import Authority
 from ...checks.permissions.roles import check_roles, list_role_problems
 
 
-def find_unusable_users(policy: Policy, snapshot: Snapshot) -> dict[str, str]:
+def find_unusable_users(policy: DesiredState, snapshot: Snapshot) -> dict[str, str]:
     """Return the reason for each listed user who cannot get a login or its memberships, as a clause.
 
     Whoever can add an entry to the directory chooses its name, which must not block the removal of other users.
     """
     listed = {entry.member: entry.source for entry in policy.memberships.values() if entry.from_directory}
     circular = _find_circular_members(policy, snapshot)
+    expired = policy.expired_directory_users
     reasons = {}
     enablings = []
     for name, source in listed.items():
@@ -37,6 +39,8 @@ def find_unusable_users(policy: Policy, snapshot: Snapshot) -> dict[str, str]:
             reasons[name] = f"{policy.retirements[name].source} retires that role"
         elif name in circular:
             reasons[name] = "its memberships would form a cycle"
+        elif oid is None and name in expired and name not in policy.roles:
+            reasons[name] = "it does not exist, and its membership in the directory group has expired"
         elif oid is not None and name not in policy.roles and not snapshot.roles[oid].login:
             enablings.append(AlterRole(snapshot.ref(oid), {"login": True}, {"login": False}, frozenset(), source))
 

@@ -12,7 +12,7 @@ from typing import Any
 import pytest
 import yaml
 
-from tests.support.harness import Database
+from tests.support.harness import UNCONNECTED, Database
 from tests.support.state_store import AdminLogin, create_shop
 
 
@@ -124,7 +124,7 @@ def test_unrelated_default_privilege_can_be_revoked_in_one_schema(
 def test_ignored_schema_cannot_be_overridden_by_a_wider_pattern(
     db: Database, admin: dict[str, Any], tmp_path: Path, listed: str, ignored: str
 ) -> None:
-    check_refused(db, tmp_path, f'ignore_schemas: "{ignored}"\nschemas: [{{name: "{listed}"}}]', "hr_pay", **admin)
+    check_refused(db, tmp_path, f'ignore_schemas: "{ignored}"\nschemas: [{{name: "{listed}"}}]', ignored, **admin)
 
     # The hint offers these two, in this order.
     db.sql("GRANT USAGE ON SCHEMA s, hr_pay TO bi")
@@ -132,6 +132,25 @@ def test_ignored_schema_cannot_be_overridden_by_a_wider_pattern(
     assert (can(db, "USAGE", "schema", "s"), can(db, "USAGE", "schema", "hr_pay")) == (False, True)
     db.converge({"schemas": [{"name": "h*"}]}, approve=True, **admin)
     assert not can(db, "USAGE", "schema", "hr_pay")
+
+
+@UNCONNECTED
+@pytest.mark.parametrize("ignored", ["scratch_*", "scratch", "*"])
+@pytest.mark.parametrize("scope", ["login_db", "databases"])
+def test_overridden_ignored_schema_is_refused_before_it_exists(db: Database, ignored: str, scope: str) -> None:
+    listing, ignoring = {"schemas": [{"name": "*"}]}, {"ignore_schemas": ignored}
+    if scope == "databases":
+        result = db.rejects(ignoring, "ignore_schemas", databases={"shop": listing, "postgres": {}})
+    else:
+        result = db.rejects({**ignoring, **listing}, "ignore_schemas")
+    (problem,) = result.problems
+    assert f'"{ignored}"' in problem["message"] and problem["hint"]
+
+
+def test_pattern_does_not_override_an_ignored_system_schema(db: Database) -> None:
+    db.sql("CREATE ROLE bi; CREATE SCHEMA s; GRANT USAGE ON SCHEMA s TO bi")
+    db.converge({"ignore_schemas": ["pg_*", "information_schema"], "schemas": [{"name": "*"}]}, approve=True)
+    assert not can(db, "USAGE", "schema", "s")
 
 
 def test_wider_pattern_ignores_only_the_unlisted_schemas(db: Database, admin: dict[str, Any]) -> None:

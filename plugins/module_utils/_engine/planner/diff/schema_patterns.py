@@ -13,7 +13,7 @@ from dataclasses import replace
 
 from ...common.failure import as_failure
 from ...common.findings import Finding, join_names
-from ...common.patterns import is_pattern, matches, matches_any
+from ...common.patterns import is_pattern, matches
 from ...common.privileges import is_system_schema
 from ...common.text_checks import fill_pattern
 from ...model.desired_state import DesiredState
@@ -25,8 +25,7 @@ def expand_schema_patterns(policy: Policy, snapshot: Snapshot) -> DesiredState:
     """Return the desired state in which each schema pattern is replaced with the schemas that it matches.
 
     Raises:
-        Failure: A profile would generate a role that another entry or another schema already defines, or a
-            pattern matches a schema that ``ignore_schemas`` names, also through a narrower pattern.
+        Failure: A profile would generate a role that another entry or another schema already defines.
     """
     desired = DesiredState.from_policy(policy)
     if not has_schema_patterns(desired):
@@ -110,16 +109,7 @@ class _PatternExpander:
     def _add_matching_schemas(self, pattern: str, schema: DesiredSchema, known_schemas: Sequence[str]) -> None:
         names = [name for name in known_schemas if matches(name, pattern)]
         self._matches[pattern] = names
-        # A wider item, such as "*", still applies to the schemas that are not listed.
-        overridden = [item for item in self._desired.ignore_schemas if matches(item, pattern)]
         for name in names:
-            if matches_any(name, overridden) and not is_pattern(name):
-                message = f'"{pattern}" matches schema "{name}", on which ignore_schemas therefore has no effect'
-                hint = (
-                    "Under schemas, narrow the pattern or list the other schemas by name. "
-                    "To manage this schema too, remove it from ignore_schemas instead."
-                )
-                raise as_failure([Finding(path=schema.source, message=message, hint=hint)])
             self._schemas.setdefault(name, replace(schema, name=name, owner=None, create_owner=None))
         if not names and pattern.strip("*"):
             self._warnings.append(Finding.warning("no_match", f'no schema matches "{pattern}"', path=schema.source))

@@ -9,6 +9,7 @@ from __future__ import annotations
 from pathlib import Path
 from typing import Any
 
+import psycopg
 import pytest
 import yaml
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.spec import SECTIONS
@@ -70,6 +71,8 @@ def test_every_type_is_refused_or_can_be_violated(db: Database, admin_login: Adm
     ("assertion", "path", "hint"),
     [
         ("{role: bi, may_not: write, object: {type: [table, schema], name: hr}}", "object.type[1]", "{schema: "),
+        ("{role: bi, may_not: write, object: {type: database, name: shop}}", "object.type", "exclusive"),
+        ("{only: app, may: write, object: {type: [database, database]}}", "object.type", "exclusive"),
         ("{role: bi, may_not: read, allow: [{type: schema, name: api}]}", "allow[0].type", "{schema: "),
         ("{role: bi, may_not: read, allow: {type: language}}", "allow.type", "function"),
         ("{role: bi, may_not: read, object: {type: function}}", "object.type", "sequence"),
@@ -118,7 +121,7 @@ def test_offline_check_fails(db: Database, tmp_path: Path, assertion: str, reaso
         ("role: ann, may_not: read, object: {name: t}", True),
         ("role: ann, may_not: connect, object: {name: t}", False),
         ("role: ann, may_not: write, object: {name: DATABASE}", False),
-        ("role: ann, may_not: write, object: {type: database, name: DATABASE}", True),
+        ("role: ann, may_not: write, object: {type: [table, database], name: DATABASE}", True),
         ("tables_have: row_security, object: {type: table, name: v}", False),
     ],
 )
@@ -149,7 +152,7 @@ def test_write_includes_create_on_the_database(db: Database, admin_login: AdminL
             else db.reconcile(own, **admin)
         )
 
-    for target in ({}, {"type": "database"}, {"type": ["table", "database"]}, {"except": "t"}):
+    for target in ({}, {"type": ["table", "database"]}, {"except": "t"}):
         result = apply(target)
         assert result.error_code == "assertion_failed" and list_violated(result) == [f"database {db.name}"], result
     assert not db.value("SELECT has_database_privilege('ann', current_database(), 'CREATE')")
@@ -157,6 +160,31 @@ def test_write_includes_create_on_the_database(db: Database, admin_login: AdminL
     result = apply({"schema": "s"}, {"schema": "*"}, {"name": "t"}, {"type": "table"})
     assert result.changed and list_violated(result) == [], result
     db.connect("ann").execute("CREATE SCHEMA mine")
+
+
+def test_hint_for_write_on_the_database_leads_to_either_meaning(db: Database, admin_login: AdminLogin) -> None:
+    admin = create_shop(db, admin_login)
+    db.sql(f"GRANT DELETE ON s.t TO ann; GRANT CREATE ON DATABASE {db.name} TO ann")
+    assertion = {"role": "ann", "may_not": "write"}
+    db.rejects({"assertions": [{**assertion, "object": {"type": "database"}}]}, **admin)
+
+    result = db.reconcile({"assertions": [assertion]}, check=True, **admin)
+    assert sorted(list_violated(result)) == [f"database {db.name}", "s.t"], result
+
+    grant = {"role": "ben", "privileges": "CREATE", "object": {"type": "database"}, "exclusive": True}
+    db.converge({"grants": [grant]}, approve=True, **admin)
+    db.connect("ben").execute("CREATE SCHEMA his")
+    ann = db.connect("ann")
+    ann.execute("DELETE FROM s.t")
+    with pytest.raises(psycopg.errors.InsufficientPrivilege):
+        ann.execute("CREATE SCHEMA hers")
+
+
+@pytest.mark.parametrize("verb", ["own", "connect"])
+def test_other_verbs_accept_the_database_as_their_only_type(db: Database, verb: str) -> None:
+    db.sql(f"CREATE ROLE etl LOGIN; ALTER DATABASE {db.name} OWNER TO etl")
+    result = db.changes_nothing({"assertions": [{"role": "etl", "may_not": verb, "object": {"type": "database"}}]})
+    assert set(list_violated(result)) == {f"database {db.name}"}
 
 
 def test_allow_without_a_type_can_except_a_view_with_parentheses(db: Database) -> None:

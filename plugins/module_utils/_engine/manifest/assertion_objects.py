@@ -29,6 +29,12 @@ def check_assertion_objects(report: Report, fields: Fields, verb: str) -> None:
             report.add(target.path, "is not allowed with is: superuser, which covers no object", hint)
             continue
         _check_selector(report, target, verb, ASSERTED_PRIVILEGES[verb])
+        if verb == "write" and set(target.elements("type")) == {"database"}:
+            hint = (
+                "Omit object. The assertion then covers all objects, and CREATE on the database. "
+                "To restrict CREATE alone, grant it with exclusive: true."
+            )
+            report.add(target.path_of("type"), "the type database would not cover the objects in the database", hint)
         for item in target.items("schema"):
             if is_system_schema(item.value):
                 message = f"assertions do not cover the system schema {show_value(item.value)}"

@@ -370,6 +370,20 @@ def test_variables_of_an_earlier_play_do_not_affect_a_playbook(db: Database, tmp
     assert [name for name, is_done in done.items() if is_done] == [playbook], played.output
 
 
+def test_connection_string_reaches_neither_the_console_nor_the_comment(
+    db: Database, tmp_path: Path, unvisited: dict[str, Any]
+) -> None:
+    uri = f"postgresql://reviewer:{MARKER}@db.example.test/shop"
+    hosts: dict[str, Any] = {
+        name: {name: uri} for name in ("login_host", "login_unix_socket", "login_user", "state_db")
+    }
+    hosts["connect_params"] = {"connect_params": {"host": uri}}
+    played = play_on_hosts(db, tmp_path, "check_pull_request", hosts, options=("-vvv",), **unvisited)
+    comment = (tmp_path / "comment.md").read_text(encoding="utf-8")
+    assert set(read_errors(played)) == set(hosts) and all(f"[{name}] {name}" in comment for name in hosts), comment
+    assert MARKER not in played.output + comment
+
+
 def test_variables_of_other_playbooks_do_not_delay_an_expiry(
     db: Database, admin_login: AdminLogin, tmp_path: Path
 ) -> None:

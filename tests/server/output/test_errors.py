@@ -182,14 +182,36 @@ SECRET = "Zq7-gamma-secret"
 
 
 @UNCONNECTED
-@pytest.mark.parametrize("option", ["login_db", "connect_params"])
-def test_connection_string_is_refused_as_database_name(db: Database, option: str) -> None:
-    address = f"postgresql://postgres:{SECRET}@127.0.0.1:1/d"
-    options = (
-        {"login_db": address} if option == "login_db" else {"login_db": None, "connect_params": {"dbname": address}}
-    )
-    result = db.rejects({"roles": [{"name": "r"}]}, "connection string", **options)
-    assert SECRET not in str(result)
+@pytest.mark.parametrize(
+    "text",
+    [
+        f"postgresql://postgres:{SECRET}@db.example.test/d",
+        # A message would shorten this one in the middle of the password, which masking would then miss.
+        f"postgresql+psycopg://postgres:{SECRET * 10}@db.example.test/d",
+        f"host=db.example.test password={SECRET}",
+        f"Host=db.example.test;Password={SECRET}",
+    ],
+    ids=["URI", "long URI with a driver", "keywords", "Npgsql"],
+)
+@pytest.mark.parametrize(
+    "path",
+    [
+        *("login_db", "login_host", "login_unix_socket", "login_user", "state_db"),
+        *("connect_params.dbname", "connect_params.host"),
+    ],
+)
+def test_connection_string_is_refused_without_being_shown(db: Database, path: str, text: str) -> None:
+    option, _dot, parameter = path.partition(".")
+    options = {"login_unix_socket": "/nonexistent", option: {parameter: text} if parameter else text}
+    result = db.fails(R, "manifest_invalid", check_too=False, **options)
+    assert [problem["path"] for problem in result.problems] == [path]
+    assert SECRET not in str(result) and "db.example.test" not in str(result)
+
+
+@pytest.mark.parametrize("parameter", ["hostaddr", "service", "user"])
+def test_connection_string_in_another_parameter_is_masked(db: Database, parameter: str) -> None:
+    result = db.reconcile(R, connect_params={parameter: f"postgresql://me:{SECRET}@db/d"})
+    assert result.failed and "postgresql://me:********@db/d" in result.msg and SECRET not in str(result), result
 
 
 def test_connect_params_reach_libpq(db: Database) -> None:

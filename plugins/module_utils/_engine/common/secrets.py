@@ -43,6 +43,8 @@ _KEYWORD_PASSWORD = re.compile(r"password\s*=\s*('[^']*'|[^\s&]+)")
 #: The same, or the password in ``postgresql://user:password@host``, whichever comes first.
 _CONNINFO_PASSWORD = re.compile(rf"://[^:/@]*:([^@]+)@|{_KEYWORD_PASSWORD.pattern}")
 
+_CONNECTION_STRING = re.compile(r"^\w+://|\bpassword\s*=", re.IGNORECASE)
+
 
 class Secrets:
     """The secrets that a task knows.
@@ -140,8 +142,13 @@ def could_be_coincidence(secret: str) -> bool:
     return len(secret) <= _MAX_WORD_LENGTH and _WORD.fullmatch(secret) is not None
 
 
+def is_connection_string(text: str) -> bool:
+    """Return whether a string is a URI, or contains a password in any form of connection string."""
+    return _CONNECTION_STRING.search(text) is not None or any(find_conninfo_passwords(text))
+
+
 def find_conninfo_passwords(text: str) -> Iterator[str]:
-    """Yield the passwords in a libpq connection string or URI, which some users pass as a database name."""
+    """Yield the passwords in a libpq connection string or URI, which some users pass as a host or database name."""
     # A URI after the last "@" has no password, and trying each one would take quadratic time. Offsets do not change.
     head, at_sign, tail = text.rpartition("@")
     searchable = head + at_sign + tail.replace("://", "___")

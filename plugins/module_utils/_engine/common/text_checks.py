@@ -21,6 +21,7 @@ from . import privileges
 from .durations import parse_duration
 from .formatting import describe_non_string, show_value
 from .patterns import is_pattern
+from .secrets import is_connection_string
 from .timestamps import INFINITY, LATEST_EXPIRY, Timestamp
 
 #: PostgreSQL truncates longer names (NAMEDATALEN - 1).
@@ -110,6 +111,12 @@ def check_name(text: str) -> str:
     if size > NAME_BYTES:
         raise InvalidValue(f"{show_value(text)} is {size} bytes long, but PostgreSQL allows at most {NAME_BYTES}")
     return text
+
+
+def _check_database(text: str) -> str:
+    if is_connection_string(text):
+        raise InvalidValue("must be a database name, not a connection string", "Give only the name of the database.")
+    return check_name(text)
 
 
 def check_declared_role(text: str) -> str:
@@ -261,6 +268,7 @@ def check_duration(text: str) -> str:
 #: The checks, keyed by the value of ``check`` in an option spec.
 CHECKS: Mapping[str, Callable[[str], Any]] = {
     "name": check_name,
+    "database": _check_database,
     "role": _check_role,
     "declared_role": check_declared_role,
     "grantee": _check_grantee,

@@ -24,7 +24,7 @@ from ..common.failure import Failure, as_failure
 from ..common.findings import Finding
 from ..common.formatting import describe_non_string, join_path
 from ..common.remedies import Remedy
-from ..common.secrets import SECRET_PARAMETERS
+from ..common.secrets import SECRET_PARAMETERS, is_connection_string
 from ..common.suggestions import Suggester
 from ..common.text_checks import InvalidValue, check_name, check_text
 from ..common.versions import OLDEST_SERVER
@@ -43,6 +43,16 @@ _LIBPQ_NAMES = {
     "ca_cert": "sslrootcert",
     "ssl_cert": "sslcert",
     "ssl_key": "sslkey",
+}
+
+#: The options that can be mistaken for a connection string, whose password libpq's messages would repeat.
+_SINGLE_VALUES = {
+    "login_db": "a database name",
+    "login_host": "a host name or address",
+    "login_unix_socket": "a directory",
+    "login_user": "a role name",
+    "connect_params.dbname": "a database name",
+    "connect_params.host": "a host name or address",
 }
 
 
@@ -100,10 +110,10 @@ def _find_problems(given: Mapping[str, Any], extra: Mapping[str, Any]) -> Iterat
         if known and name not in known:
             message = f"libpq has no such parameter{suggester.hint(str(name))}"
             yield Finding(path=join_path("connect_params", name), message=message)
-    for path in ("login_db", "connect_params.dbname"):
-        if re.search(r"^\w+://|\bpassword\s*=", str(values.get(path))):
-            message = "must be a database name, not a connection string"
-            yield Finding(path=path, message=message, hint="Use login_host, login_user and login_password.")
+    for path, expected in _SINGLE_VALUES.items():
+        if is_connection_string(str(values.get(path))):
+            hint = "Set login_host, login_port, login_db, login_user and login_password separately."
+            yield Finding(path=path, message=f"must be {expected}, not a connection string", hint=hint)
 
 
 def _check_value(path: str, value: Any) -> str | None:

@@ -26,6 +26,9 @@ SECRET_VARIABLES = ("PGPASSWORD", KEY_VARIABLE)
 #: The options that can hold secrets of the task's own login.
 _LOGIN_OPTIONS = ("login_password", "fingerprint_key", "connect_params")
 
+#: The options that take a name, but can be mistaken for a connection string.
+_NAME_OPTIONS = ("login_db", "login_host", "login_unix_socket", "login_user", "state_db")
+
 #: Options whose names suggest a secret, but that are handled separately or hold no secret.
 _PASSWORD_OPTIONS = ("update_password", "passwords", "login_password")
 
@@ -152,13 +155,14 @@ def _find_role_passwords(raw: Mapping[str, Any]) -> Iterator[str]:
 
 
 def _find_connection_secrets(raw: Mapping[str, Any]) -> Iterator[str]:
-    """Yield the secrets in ``connect_params``, and in connection strings that are given as a database name."""
-    if isinstance(raw.get("login_db"), str):
-        yield from find_conninfo_passwords(raw["login_db"])
+    """Yield the secrets in ``connect_params``, and in connection strings that are given in place of a name."""
+    for name in _NAME_OPTIONS:
+        if isinstance(raw.get(name), str):
+            yield from find_conninfo_passwords(raw[name])
     parameters = parse_collection(raw.get("connect_params"))
     if isinstance(parameters, Mapping):
-        if isinstance(parameters.get("dbname"), str):
-            yield from find_conninfo_passwords(parameters["dbname"])
+        for value in _iter_values(parameters):
+            yield from find_conninfo_passwords(value)
         for name in SECRET_PARAMETERS:
             yield from _iter_values(parameters.get(name))
     elif isinstance(parameters, str):
@@ -222,6 +226,6 @@ def _find_names_under(key: str, raw: Any) -> Iterator[str]:
         for item in value:
             yield from _find_names_under(key, item)
     elif isinstance(value, str) and key in _NAME_KEYS:
-        has_password = key == "login_db" and any(find_conninfo_passwords(value))
+        has_password = key in _NAME_OPTIONS and any(find_conninfo_passwords(value))
         if not has_password:
             yield value

@@ -50,7 +50,7 @@ STORE_OPTIONS: Options = {
     "state_db": {
         "type": "str",
         "default": "postgres",
-        "check": "name",
+        "check": "database",
         "description": [
             "The database that contains the state store. This is the C(role_reconcile) schema, which records expiries,"
             " temporary memberships, directory users, managed passwords and their fingerprints.",

@@ -240,6 +240,11 @@ def test_passwords_that_would_garble_the_output_are_not_registered_with_ansible(
     assert find_maskable_secrets(arguments, result) == {"also-long-and-random", "1234567890123"}
 
 
+@pytest.mark.parametrize("option", ["login_db", "login_host", "login_unix_socket", "login_user", "state_db"])
+def test_password_in_a_connection_string_is_not_part_of_a_name(option: str) -> None:
+    assert find_maskable_secrets({option: "postgresql://app:long-and-random@db/app"}, {}) == {"long-and-random"}
+
+
 @pytest.mark.parametrize("role", ["owner", "members", "app"])
 def test_password_is_not_a_name_even_if_its_role_is_named_like_a_manifest_key(role: str) -> None:
     arguments = {"manifest": {"roles": [{"name": role}]}, "passwords": {role: "long-and-random"}}

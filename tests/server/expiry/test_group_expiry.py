@@ -50,6 +50,27 @@ def test_scheduled_run_removes_the_members(db: Database, admin: dict[str, Any]) 
     db.changes_nothing(declare_group(PAST), **admin)
 
 
+@pytest.mark.versions(min=16)
+@pytest.mark.parametrize("link", ["editors TO team", "team TO ann"])
+def test_nested_member_without_the_set_option_causes_no_warning(db: Database, admin: dict[str, Any], link: str) -> None:
+    team = {"name": "team", "set": link != "editors TO team"}
+    db.sql(f"CREATE ROLE team; GRANT team TO ann WITH SET {link != 'team TO ann'}")
+    result = db.converge(declare_group(SOON, [team]), approve=True, **admin)
+    assert result.changed and result.find_findings("sessions_outlast_expiry") == []
+    with pytest.raises(psycopg.errors.InsufficientPrivilege):
+        db.connect("ann").execute("SET ROLE editors")
+
+
+@pytest.mark.each_version
+def test_admin_login_that_can_act_as_a_member_causes_no_warning(db: Database) -> None:
+    admin = create_shop(db, db.create_admin)
+    db.sql("GRANT ann TO adm")
+    db.converge(declare_group(LATER), approve=True, **admin)
+    for options in (admin, {"state_owner": "adm"}):
+        result = db.reconcile(declare_group(SOON), check=True, **options)
+        assert result.changed and result.find_findings("sessions_outlast_expiry") == [], result
+
+
 @pytest.mark.each_version
 def test_member_of_an_expired_superuser_cannot_become_it(db: Database) -> None:
     roles = [{"name": "dba", "superuser": True, "until": SOON}, {"name": "ines", "login": True, "member_of": "dba"}]

@@ -9,7 +9,7 @@ from __future__ import annotations
 import os
 import signal
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import closing
+from contextlib import closing, suppress
 from functools import partial
 from typing import Any
 
@@ -371,12 +371,28 @@ def test_new_expiry_warns_if_the_age_of_sessions_is_hidden(db: Database) -> None
     assert db.value("SELECT pg_has_role('adm', 'pg_read_all_stats', 'USAGE')")
 
 
-@pytest.mark.versions(max=15)
-def test_expiry_of_a_groups_membership_warns_about_its_sessions(db: Database, admin: dict[str, Any]) -> None:
-    db.sql("CREATE ROLE team ROLE ann")
-    manifest = {"memberships": [{"role": "editors", "members": [{"name": "team", "until": SOON}]}]}
-    (finding,) = db.reconcile(manifest, check=True, **admin).find_findings("sessions_outlast_expiry")
-    assert finding["roles"] == ["team"]
+@pytest.mark.each_version
+@pytest.mark.parametrize("expiring", ["group", "membership"])
+def test_warning_names_the_groups_whose_members_keep_set_role(
+    db: Database, admin: dict[str, Any], expiring: str
+) -> None:
+    # The other group, to which the team can always SET ROLE, must not count.
+    db.sql("CREATE ROLE team ROLE ann; CREATE ROLE other ROLE team")
+    manifest = {
+        "roles": [{"name": "editors", **({"until": SOON} if expiring == "group" else {})}],
+        "memberships": [
+            {"role": "editors", "members": [{"name": "team", **({"until": SOON} if expiring == "membership" else {})}]}
+        ],
+    }
+    findings = db.converge(manifest, approve=True, **admin).find_findings("sessions_outlast_expiry")
+    ann = db.connect("ann")
+    with suppress(psycopg.errors.InsufficientPrivilege):
+        ann.execute("SET ROLE editors")
+    pass_expiries(db)
+    assert db.converge({}, **EXPIRED_ONLY, **admin).changed
+    has_kept = ann.execute("SELECT current_user").fetchone() == ("editors",)
+    assert has_kept is (expiring == "group" or db.version < 16)
+    assert [finding["roles"] for finding in findings] == ([["team"]] if has_kept else [])
 
 
 def check_unknown_age_is_reported(db: Database, admin: dict[str, Any], session: Session) -> None:

@@ -12,9 +12,8 @@ from dataclasses import replace
 
 from ....common.findings import Finding, join_names
 from ....common.grouping import select
-from ....model.changes import Plan, RemoveMember, Revoke
+from ....model.changes import RemoveMember, Revoke
 from ....model.records import MEMBERSHIP
-from ....model.snapshot import Snapshot
 from ....model.state_changes import SetExpiry
 from ...decision import Decision
 from .authority import Authority
@@ -42,17 +41,23 @@ def check_expiry_permissions(decision: Decision) -> Decision:
     problems = list(decision.problems)
     for problem in list_problems(denied_removals + denied_revokes):
         problems.append(replace(problem, message=f"the expiry could not be enforced: {problem.message}"))
-    warnings = (*plan.findings, *_warn_about_sessions(plan, state, authority))
+    warnings = (*plan.findings, *_warn_about_sessions(decision, authority))
     return replace(decision, plan=replace(plan, findings=warnings), problems=tuple(problems))
 
 
-def _warn_about_sessions(plan: Plan, state: Snapshot, authority: Authority) -> list[Finding]:
+def _warn_about_sessions(decision: Decision, authority: Authority) -> list[Finding]:
+    state = decision.after
     admin = state.ref(state.server.current_user)
-    with_members = {row.group for row in state.memberships if row.member not in state.running_as}
+    # Before PostgreSQL 16, every membership allows SET ROLE.
+    settable = {
+        (state.ref(row.group).name, state.ref(row.member).name) for row in state.memberships if row.set is not False
+    }
+    # An admin login is often a member of the logins that it has created.
+    with_members = {group for group, member in settable if member not in decision.desired.admin_logins}
     groups = set()
     logins = set()
     needed = {"pg_signal_backend"}
-    for change in select(plan.state_changes, SetExpiry):
+    for change in select(decision.plan.state_changes, SetExpiry):
         oid = state.role_oid(change.subject.role)
         if change.until is None or change.subject.is_privilege or oid is None:
             continue
@@ -60,8 +65,8 @@ def _warn_about_sessions(plan: Plan, state: Snapshot, authority: Authority) -> l
             logins.add(change.subject.role)
             if change.subject.kind == MEMBERSHIP:
                 needed.add("pg_read_all_stats")
-        # Only PostgreSQL 16 and later can withhold the SET option from an expiring membership.
-        if change.subject.kind == MEMBERSHIP and oid in with_members and state.server.version < 16:
+        allows_set_role = change.subject.kind == MEMBERSHIP and (change.subject.name, change.subject.role) in settable
+        if allows_set_role and change.subject.role in with_members:
             groups.add(change.subject.role)
 
     warnings = []
@@ -72,6 +77,6 @@ def _warn_about_sessions(plan: Plan, state: Snapshot, authority: Authority) -> l
         warnings.append(Finding.warning("cannot_terminate_sessions", message, roles=sorted(logins), hint=remedy))
     if groups:
         message = f"members of {join_names(sorted(groups))} can keep an expired membership in a session with SET ROLE"
-        hint = "Give each login an expiring membership of its own."
+        hint = "Remove that membership, and give each login an expiring one of its own."
         warnings.append(Finding.warning("sessions_outlast_expiry", message, roles=sorted(groups), hint=hint))
     return warnings

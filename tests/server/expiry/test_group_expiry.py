@@ -51,6 +51,18 @@ def test_scheduled_run_removes_the_members(db: Database, admin: dict[str, Any]) 
 
 
 @pytest.mark.versions(min=16)
+def test_idle_session_is_spared_only_without_the_set_option(db: Database, admin: dict[str, Any]) -> None:
+    db.converge(declare_group(SOON, ["ann", {"name": "ben", "set": False}]), approve=True, **admin)
+    with_option, idle, busy = db.connect("ann"), db.connect("ben"), db.connect("ben")
+    busy.execute("BEGIN")
+    pass_expiries(db)
+    db.converge({}, **EXPIRED_ONLY, **admin)
+    assert [is_alive(session) for session in (with_option, idle, busy)] == [False, True, False]
+    with pytest.raises(psycopg.errors.InsufficientPrivilege):
+        idle.execute("UPDATE s.t SET note = ''")
+
+
+@pytest.mark.versions(min=16)
 @pytest.mark.parametrize("link", ["editors TO team", "team TO ann"])
 def test_nested_member_without_the_set_option_causes_no_warning(db: Database, admin: dict[str, Any], link: str) -> None:
     team = {"name": "team", "set": link != "editors TO team"}

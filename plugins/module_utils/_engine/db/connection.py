@@ -112,7 +112,7 @@ def _find_problems(given: Mapping[str, Any], extra: Mapping[str, Any]) -> Iterat
             yield Finding(path=join_path("connect_params", name), message=message)
     for path, expected in _SINGLE_VALUES.items():
         if is_connection_string(str(values.get(path))):
-            hint = "Set login_host, login_port, login_db, login_user and login_password separately."
+            hint = "Set login_host, login_port, login_db and login_user separately, and PGPASSWORD or login_password."
             yield Finding(path=path, message=f"must be {expected}, not a connection string", hint=hint)
 
 

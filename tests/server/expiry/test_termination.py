@@ -371,6 +371,13 @@ def test_new_expiry_warns_if_the_age_of_sessions_is_hidden(db: Database) -> None
     assert db.value("SELECT pg_has_role('adm', 'pg_read_all_stats', 'USAGE')")
 
 
+def declare_member(name: str, expiring: str) -> dict[str, Any]:
+    """Return a manifest with the only member of editors, in which the `group` or the `membership` expires."""
+    group, member = {"name": "editors"}, {"name": name}
+    (group if expiring == "group" else member)["until"] = SOON
+    return {"roles": [group], "memberships": [{"role": "editors", "members": [member], "exclusive": True}]}
+
+
 @pytest.mark.each_version
 @pytest.mark.parametrize("expiring", ["group", "membership"])
 def test_warning_names_the_groups_whose_members_keep_set_role(
@@ -378,12 +385,7 @@ def test_warning_names_the_groups_whose_members_keep_set_role(
 ) -> None:
     # The other group, to which the team can always SET ROLE, must not count.
     db.sql("CREATE ROLE team ROLE ann; CREATE ROLE other ROLE team")
-    manifest = {
-        "roles": [{"name": "editors", **({"until": SOON} if expiring == "group" else {})}],
-        "memberships": [
-            {"role": "editors", "members": [{"name": "team", **({"until": SOON} if expiring == "membership" else {})}]}
-        ],
-    }
+    manifest = declare_member("team", expiring)
     findings = db.converge(manifest, approve=True, **admin).find_findings("sessions_outlast_expiry")
     ann = db.connect("ann")
     with suppress(psycopg.errors.InsufficientPrivilege):
@@ -393,6 +395,26 @@ def test_warning_names_the_groups_whose_members_keep_set_role(
     has_kept = ann.execute("SELECT current_user").fetchone() == ("editors",)
     assert has_kept is (expiring == "group" or db.version < 16)
     assert [finding["roles"] for finding in findings] == ([["team"]] if has_kept else [])
+
+
+@pytest.mark.each_version
+@pytest.mark.parametrize("expiring", ["group", "membership"])
+def test_hint_for_a_nested_member_makes_the_expiry_effective(
+    db: Database, admin: dict[str, Any], expiring: str
+) -> None:
+    db.sql("CREATE ROLE team ROLE ann")
+    assert db.reconcile(declare_member("team", expiring), approve=True, **admin).changed
+    result = db.converge(declare_member("ann", expiring), approve=True, **admin)
+    assert result.find_findings("sessions_outlast_expiry") == []
+    ann = db.connect("ann")
+    with suppress(psycopg.errors.InsufficientPrivilege):
+        ann.execute("SET ROLE editors")
+    ann.execute("UPDATE s.t SET note = ''")
+    pass_expiries(db)
+    db.converge({}, **EXPIRED_ONLY, **admin)
+    with pytest.raises((psycopg.errors.InsufficientPrivilege, psycopg.errors.AdminShutdown)):
+        ann.execute("UPDATE s.t SET note = ''")
+    assert not is_alive(ann) or ann.execute("SELECT current_user").fetchone() == ("ann",)
 
 
 def check_unknown_age_is_reported(db: Database, admin: dict[str, Any], session: Session) -> None:

@@ -77,6 +77,9 @@ def _warn_about_sessions(decision: Decision, authority: Authority) -> list[Findi
         warnings.append(Finding.warning("cannot_terminate_sessions", message, roles=sorted(logins), hint=remedy))
     if groups:
         message = f"members of {join_names(sorted(groups))} can keep an expired membership in a session with SET ROLE"
-        hint = "Remove that membership, and give each login an expiring one of its own."
+        hint = (
+            "Replace the expiring membership with one for each login. "
+            "After the apply, terminate their sessions, which may already have run SET ROLE."
+        )
         warnings.append(Finding.warning("sessions_outlast_expiry", message, roles=sorted(groups), hint=hint))
     return warnings

@@ -121,7 +121,7 @@ def test_offline_check_fails(db: Database, tmp_path: Path, assertion: str, reaso
         ("role: ann, may_not: read, object: {name: t}", True),
         ("role: ann, may_not: connect, object: {name: t}", False),
         ("role: ann, may_not: write, object: {name: DATABASE}", False),
-        ("role: ann, may_not: write, object: {type: [table, database], name: DATABASE}", True),
+        ("role: ann, may_not: own, object: {type: database, name: DATABASE}", True),
         ("tables_have: row_security, object: {type: table, name: v}", False),
     ],
 )

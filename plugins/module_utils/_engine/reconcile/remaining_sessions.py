@@ -59,12 +59,12 @@ def terminate_remaining_sessions(db: Database, revocations: Sequence[Revocation]
                 continue
             if revocation.group is None:
                 reasons[session] = f'role "{role}" has expired'
+            elif _has_known_age(session, revocation):
+                reasons[session] = f'role "{role}" could keep using its membership in "{revocation.group.name}"'
             elif session.start is None:
                 undecided.append(revocation)
-            elif _affects_only_transactions(revocation) and session.transaction_start is None:
-                untracked[session.process] = revocation
             else:
-                reasons[session] = f'role "{role}" could keep using its membership in "{revocation.group.name}"'
+                untracked[session.process] = revocation
 
         survivors = []
         if not db.settings.check_mode:

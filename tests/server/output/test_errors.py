@@ -203,7 +203,7 @@ SECRET = "Zq7-gamma-secret"
 def test_connection_string_is_refused_without_being_shown(db: Database, path: str, text: str) -> None:
     option, _dot, parameter = path.partition(".")
     options = {"login_unix_socket": "/nonexistent", option: {parameter: text} if parameter else text}
-    result = db.fails(R, "manifest_invalid", check_too=False, **options)
+    result = db.fails(R, "manifest_invalid", "connection string", **options)
     assert [problem["path"] for problem in result.problems] == [path]
     assert SECRET not in str(result) and "db.example.test" not in str(result)
 

@@ -137,13 +137,14 @@ def play_on_hosts(
     hosts: dict[str, Any],
     *before: Any,
     options: tuple[str, ...] = (),
+    pattern: str = "all",
     **variables: Any,
 ) -> Played:
     """Import a playbook after some other plays, and run it on hosts with their own and these common variables."""
     local = {"ansible_connection": "local", "ansible_python_interpreter": sys.executable}
     inventory = {"all": {"hosts": hosts, "vars": {**local, **variables}}}
     (directory / "hosts.yml").write_text(yaml.safe_dump(inventory), encoding="utf-8")
-    imported = {"import_playbook": f"pg_access.reconcile.{playbook}", "vars": {"pg_access_hosts": "all"}}
+    imported = {"import_playbook": f"pg_access.reconcile.{playbook}", "vars": {"pg_access_hosts": pattern}}
     (directory / "site.yml").write_text(yaml.safe_dump([*before, imported]), encoding="utf-8")
     if playbook == "ldap_sync":
         (directory / "collections").symlink_to(companions.fetch_collections(Path(sys.executable), sys.stderr).parent)
@@ -353,14 +354,7 @@ def test_variables_of_an_earlier_play_do_not_affect_a_playbook(db: Database, tmp
     variables = {"databases": {db.name: "access.yml"}, "dest": "exported"}
     options = ("-e", json.dumps(dict.fromkeys(names, "staging")))
     hosts: dict[str, Any] = {"production": {}, "staging": {"login_port": 1}}
-    plays = [earlier, {"import_playbook": f"pg_access.reconcile.{playbook}", "vars": {"pg_access_hosts": "production"}}]
-    local = {"ansible_connection": "local", "ansible_python_interpreter": sys.executable}
-    for name, content in (
-        ("hosts.yml", {"all": {"hosts": hosts, "vars": {**local, **variables}}}),
-        ("site.yml", plays),
-    ):
-        (tmp_path / name).write_text(yaml.safe_dump(content), encoding="utf-8")
-    played = play(db, tmp_path, "site.yml", "-i", "hosts.yml", *options)
+    played = play_on_hosts(db, tmp_path, playbook, hosts, earlier, options=options, pattern="production", **variables)
     assert played.status == 0, played.output
     done = {
         "revoke_expired": not has(db, "privilege"),

@@ -249,6 +249,37 @@ def test_new_user_of_an_expired_directory_group_does_not_block_a_removal(
     assert db.reconcile(manifest, **admin).changed is False
 
 
+def test_existing_login_that_an_expired_directory_group_lists_keeps_its_other_groups(
+    db: Database, admin: dict[str, Any]
+) -> None:
+    db.converge(declare_group(None, "ann"), **admin)
+    manifest = declare_interns(PAST, ["ines"], ["ann"])
+    manifest["roles"].append({"name": "editors"})
+    manifest["memberships"].append({"role": "editors", "members": "ann"})
+    result = db.converge(manifest, approve=True, **admin)
+    assert has(db, "membership") and "ann" not in db.members("interns")
+    assert result.find_findings("directory_user_omitted") == []
+
+
+def test_new_declared_login_that_an_expired_directory_group_lists_joins_its_other_groups(
+    db: Database, admin: dict[str, Any]
+) -> None:
+    manifest = declare_interns(PAST, ["ines"], ["kim"])
+    manifest["roles"].append({"name": "kim", "login": True})
+    manifest["memberships"].append({"role": "editors", "members": "kim"})
+    result = db.converge(manifest, **admin)
+    assert "kim" in db.members("editors") - db.members("interns")
+    assert result.find_findings("directory_user_omitted") == []
+
+
+def test_member_of_an_ordinary_expired_group_must_exist(db: Database, admin: dict[str, Any]) -> None:
+    manifest = declare_interns(PAST, ["ines"], ["kim"])
+    manifest["roles"].append({"name": "project", "until": PAST})
+    manifest["memberships"].append({"role": "project", "members": "misspelled"})
+    result = db.fails(manifest, "object_missing", **admin)
+    assert [problem["role"] for problem in result.problems] == ["misspelled"]
+
+
 def test_expired_directory_group_creates_no_user_on_a_new_cluster(db: Database, admin: dict[str, Any]) -> None:
     db.converge(declare_interns(PAST, ["ines"], ["kim"]), **admin)
     assert {"ines", "kim"} & set(db.roles()) == {"ines"}

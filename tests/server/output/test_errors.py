@@ -190,8 +190,11 @@ SECRET = "Zq7-gamma-secret"
         f"postgresql+psycopg://postgres:{SECRET * 10}@db.example.test/d",
         f"host=db.example.test password={SECRET}",
         f"Host=db.example.test;Password={SECRET}",
+        # Azure's user names have this form, in which masking does not find the password.
+        f"postgresql://admin@server:{SECRET}@db.example.test/d",
+        "postgresql://db.example.test/d",
     ],
-    ids=["URI", "long URI with a driver", "keywords", "Npgsql"],
+    ids=["URI", "long URI with a driver", "keywords", "Npgsql", "URI with two at signs", "URI without a password"],
 )
 @pytest.mark.parametrize(
     "path",

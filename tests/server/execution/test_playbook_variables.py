@@ -378,6 +378,28 @@ def test_connection_string_reaches_neither_the_console_nor_the_comment(
     assert MARKER not in played.output + comment
 
 
+@pytest.mark.parametrize(
+    ("name", "text"),
+    [
+        ("PGDATABASE", f"postgresql://reviewer:{MARKER}@db.example.test/shop"),
+        ("PGHOST", f"Server=db.example.test;Pwd={MARKER}"),
+        ("login_host", f"reviewer:{MARKER}@db.example.test:5432/shop"),
+    ],
+    ids=["PGDATABASE", "PGHOST", "login_host"],
+)
+def test_password_in_the_address_reaches_neither_the_console_nor_the_comment(
+    db: Database, tmp_path: Path, name: str, text: str
+) -> None:
+    (tmp_path / "access.yml").write_text("roles: [{name: till}]", encoding="utf-8")
+    variables, environment = {"manifest": "access.yml"}, {"PGDATABASE": db.name}
+    (environment if name.startswith("PG") else variables)[name] = text
+    (tmp_path / "variables.yml").write_text(yaml.safe_dump(variables), encoding="utf-8")
+    played = play(db, tmp_path, "pg_access.reconcile.check_pull_request", "-e@variables.yml", "-vvv", **environment)
+    comment = (tmp_path / "comment.md").read_text(encoding="utf-8")
+    assert played.status != 0 and name in comment, comment
+    assert MARKER not in played.output + comment
+
+
 def test_variables_of_other_playbooks_do_not_delay_an_expiry(
     db: Database, admin_login: AdminLogin, tmp_path: Path
 ) -> None:

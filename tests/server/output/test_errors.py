@@ -9,6 +9,7 @@ from __future__ import annotations
 import re
 import socket
 from pathlib import Path
+from typing import Any
 
 import pytest
 import yaml
@@ -209,6 +210,58 @@ def test_connection_string_is_refused_without_being_shown(db: Database, path: st
     result = db.fails(R, "manifest_invalid", "connection string", **options)
     assert [problem["path"] for problem in result.problems] == [path]
     assert SECRET not in str(result) and "db.example.test" not in str(result)
+
+
+@UNCONNECTED
+@pytest.mark.parametrize(
+    "text",
+    [
+        f"postgres:{SECRET}@db.example.test:5432/d",
+        f"Server=db.example.test;Pwd={SECRET}",
+        f"/nonexistent,postgres:{SECRET}@db.example.test",
+        f"postgres:{SECRET},more@db.example.test",
+        f"postgresql://postgres:{SECRET}@db.example.test/d",
+    ],
+    ids=["no scheme", "ODBC", "after a socket", "comma in the password", "URI"],
+)
+@pytest.mark.parametrize("path", ["login_host", "login_unix_socket", "connect_params.host", "PGHOST"])
+def test_impossible_host_is_refused_without_being_shown(db: Database, path: str, text: str) -> None:
+    options: dict[str, Any] = {path: text}
+    if path == "connect_params.host":
+        options = {"connect_params": {"host": text}}
+    elif path == "PGHOST":
+        options = {"environment": {path: text}}
+    result = db.fails(R, "manifest_invalid", **{"login_unix_socket": None, **options}, verbosity=3)
+    assert [problem["path"] for problem in result.problems] == [path]
+    assert SECRET not in str(result) and "db.example.test" not in str(result)
+
+
+@UNCONNECTED
+@pytest.mark.parametrize("text", [f"postgresql://me:{SECRET}@db/d", f"dbname=d password={SECRET}"])
+@pytest.mark.parametrize("parameters", [{}, {"service": "shop"}], ids=["alone", "with a service"])
+def test_connection_string_in_pgdatabase_is_refused_without_being_shown(
+    db: Database, tmp_path: Path, text: str, parameters: dict[str, str]
+) -> None:
+    (tmp_path / "services").write_text("[shop]\nuser=postgres\n", encoding="utf-8")
+    environment = {"PGDATABASE": text, "PGSERVICEFILE": str(tmp_path / "services")}
+    result = db.fails(R, "manifest_invalid", login_db=None, connect_params=parameters, environment=environment)
+    assert [problem["path"] for problem in result.problems] == ["PGDATABASE"]
+    assert SECRET not in str(result) + db.server.log
+
+
+def test_options_override_a_connection_string_in_the_environment(db: Database) -> None:
+    environment = dict.fromkeys(("PGHOST", "PGDATABASE"), f"postgresql://me:{SECRET}@db/d")
+    result = db.reconcile(R, environment=environment)
+    assert db.roles() == {"r"} and SECRET not in str(result), result
+
+
+def test_sockets_and_lists_of_hosts_are_accepted(db: Database, tmp_path: Path) -> None:
+    directory = tmp_path / "a@b=c"
+    directory.symlink_to(db.server.socket_directory)
+    for host in (f"{directory}", f"/nonexistent,{directory}", f"@no@such=socket,{directory}", f"{directory},::1"):
+        for options in ({"login_host": host}, {"login_unix_socket": host}, {"environment": {"PGHOST": host}}):
+            result = db.reconcile(R, check=True, **{"login_unix_socket": None, **options})
+            assert not result.failed and result.changed, result
 
 
 @pytest.mark.parametrize("parameter", ["hostaddr", "service", "user"])

@@ -45,7 +45,7 @@ _LIBPQ_NAMES = {
     "ssl_key": "sslkey",
 }
 
-#: The options that can be mistaken for a connection string, whose password libpq's messages would repeat.
+#: The options and variables that can be mistaken for a connection string, whose password libpq's messages would repeat.
 _SINGLE_VALUES = {
     "login_db": "a database name",
     "login_host": "a host name or address",
@@ -53,14 +53,20 @@ _SINGLE_VALUES = {
     "login_user": "a role name",
     "connect_params.dbname": "a database name",
     "connect_params.host": "a host name or address",
+    "PGDATABASE": "a database name",
+    "PGHOST": "a host name or address",
 }
+
+#: Those of them that become libpq's ``host`` parameter.
+_HOSTS = ("login_host", "login_unix_socket", "connect_params.host", "PGHOST")
 
 
 def build_connection_parameters(options: Mapping[str, Any], environment: Mapping[str, str]) -> dict[str, Any]:
     """Translate a task's connection options into libpq parameters. libpq reads the rest from the environment.
 
     Raises:
-        Failure: An option is invalid, or neither the options nor the environment name a database.
+        Failure: An option is invalid, PGHOST or PGDATABASE has a connection string and no option overrides it, or
+            neither the options nor the environment name a database.
     """
     given = _remove_empty(options)
     extra = _remove_empty(given.pop("connect_params", {}))
@@ -73,6 +79,11 @@ def build_connection_parameters(options: Mapping[str, Any], environment: Mapping
         if option in given:
             parameters[parameter] = given[option]
     parameters.update(extra)
+
+    # A service may override these variables too, but only libpq reads its file.
+    for parameter, variable in (("host", "PGHOST"), ("dbname", "PGDATABASE")):
+        if parameter not in parameters:
+            problems += _find_connection_strings({variable: environment.get(variable)})
 
     in_options = "dbname" in parameters or "service" in parameters
     in_environment = environment.get("PGDATABASE") or environment.get("PGSERVICE")
@@ -110,10 +121,25 @@ def _find_problems(given: Mapping[str, Any], extra: Mapping[str, Any]) -> Iterat
         if known and name not in known:
             message = f"libpq has no such parameter{suggester.hint(str(name))}"
             yield Finding(path=join_path("connect_params", name), message=message)
+    yield from _find_connection_strings(values)
+
+
+def _find_connection_strings(values: Mapping[str, Any]) -> Iterator[Finding]:
+    """Yield a problem for each option or variable that has a connection string. No problem includes the value."""
     for path, expected in _SINGLE_VALUES.items():
-        if is_connection_string(str(values.get(path))):
+        text = str(values.get(path))
+        if is_connection_string(text) or (path in _HOSTS and _has_impossible_host_name(text)):
             hint = "Set login_host, login_port, login_db and login_user separately, and PGPASSWORD or login_password."
             yield Finding(path=path, message=f"must be {expected}, not a connection string", hint=hint)
+
+
+def _has_impossible_host_name(hosts: str) -> bool:
+    """Return whether a comma-separated list of hosts has a name with ``@`` or ``=``, such as ``user:password@db``.
+
+    libpq takes a host that begins with ``/`` or ``@`` for a socket, whose name can contain any character.
+    """
+    names = [host for host in hosts.split(",") if not host.lstrip().startswith(("/", "@"))]
+    return any("@" in name or "=" in name for name in names)
 
 
 def _check_value(path: str, value: Any) -> str | None:

@@ -147,6 +147,16 @@ def test_overridden_ignored_schema_is_refused_before_it_exists(db: Database, ign
     assert f'"{ignored}"' in problem["message"] and problem["hint"]
 
 
+def test_hint_for_an_ignored_schema_of_an_extension_leaves_it_unmanaged(db: Database, admin: dict[str, Any]) -> None:
+    db.sql("CREATE SCHEMA cron AUTHORIZATION owner; ALTER EXTENSION plpgsql ADD SCHEMA cron")
+    db.sql("GRANT USAGE ON SCHEMA cron, hr_pay TO bi")
+    listing = {"schemas": [{"name": "*"}]}
+    (problem,) = db.rejects({**listing, "ignore_schemas": "cron"}).problems
+    assert "extension" in problem["hint"]
+    db.converge(listing, approve=True, **admin)
+    assert (can(db, "USAGE", "schema", "cron"), can(db, "USAGE", "schema", "hr_pay")) == (True, False)
+
+
 def test_pattern_does_not_override_an_ignored_system_schema(db: Database) -> None:
     db.sql("CREATE ROLE bi; CREATE SCHEMA s; GRANT USAGE ON SCHEMA s TO bi")
     db.converge({"ignore_schemas": ["pg_*", "information_schema"], "schemas": [{"name": "*"}]}, approve=True)

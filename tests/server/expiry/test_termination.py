@@ -22,6 +22,7 @@ from tests.support.harness import Cluster, Database, Result, Runner, paste
 from tests.support.harness.cluster import start_another_server
 from tests.support.state_store import (
     EXPIRED_ONLY,
+    LATER,
     REVOKE_TEMPORARY_ACCESS,
     SOON,
     AdminLogin,
@@ -395,6 +396,77 @@ def test_warning_names_the_groups_whose_members_keep_set_role(
     has_kept = ann.execute("SELECT current_user").fetchone() == ("editors",)
     assert has_kept is (expiring == "group" or db.version < 16)
     assert [finding["roles"] for finding in findings] == ([["team"]] if has_kept else [])
+
+
+def declare_team(until: str, member: str = "ann", **more: Any) -> dict[str, Any]:
+    """Return a manifest with team, which has this member and belongs to editors. That group expires soon."""
+    manifest = declare_member("team", "group")
+    manifest["roles"].append({"name": "team", "until": until})
+    manifest["memberships"].append({"role": "team", "members": member})
+    return {**manifest, **more}
+
+
+def check_warning_is_true(db: Database, admin: dict[str, Any], result: Result, groups: list[str]) -> None:
+    """Check that the warning names these groups, and that ann's session outlasts editors only if there are any."""
+    assert [name for each in result.find_findings("sessions_outlast_expiry") for name in each["roles"]] == groups
+    ann = db.connect("ann")
+    ann.execute("SET ROLE editors")
+    pass_expiries(db, through=SOON)
+    assert db.converge({}, **EXPIRED_ONLY, **admin).changed
+    assert is_alive(ann) is bool(groups)
+
+
+@pytest.mark.each_version
+@pytest.mark.parametrize(("until", "groups"), [("2085-01-01", []), (SOON, []), (LATER, ["team"])])
+def test_nested_group_causes_a_warning_only_if_it_expires_later(
+    db: Database, admin: dict[str, Any], until: str, groups: list[str]
+) -> None:
+    check_warning_is_true(db, admin, db.converge(declare_team(until), approve=True, **admin), groups)
+
+
+@pytest.mark.each_version
+def test_expiring_group_can_join_a_permanent_one_without_a_warning(db: Database, admin: dict[str, Any]) -> None:
+    team = {"name": "team", "until": SOON}
+    ann = {"name": "ann", "login": True, "member_of": "team"}
+    db.converge({"roles": [team, ann]}, **admin)
+    result = db.converge({"roles": [{**team, "member_of": "editors"}, ann]}, **admin)
+    check_warning_is_true(db, admin, result, [])
+
+
+def test_nested_group_that_becomes_permanent_causes_a_warning(db: Database, admin: dict[str, Any]) -> None:
+    ann = {"name": "ann", "login": True, "member_of": "team"}
+    db.converge({"roles": [{"name": "team", "until": SOON}, ann]}, **admin)
+    manifest = declare_member("team", "group")
+    manifest["roles"] += [{"name": "team"}, ann]
+    check_warning_is_true(db, admin, db.converge(manifest, approve=True, **admin), ["team"])
+
+
+@pytest.mark.each_version
+def test_undeclared_member_of_an_expiring_group_causes_a_warning(db: Database, admin: dict[str, Any]) -> None:
+    db.converge(declare_team(SOON, "ben"), approve=True, **admin)
+    db.sql("GRANT team TO ann")
+    manifest = declare_team(SOON, "ben", ignore_roles="ann")
+    manifest["roles"][0]["until"] = manifest["roles"][1]["until"] = "2085-01-01"
+    check_warning_is_true(db, admin, db.converge(manifest, approve=True, **admin), ["team"])
+
+
+@pytest.mark.each_version
+def test_nested_group_causes_a_warning_if_additive_mode_skips_its_expiry(db: Database, admin: dict[str, Any]) -> None:
+    db.converge({"roles": [{"name": "team"}], "memberships": [{"role": "team", "members": "ann"}]}, **admin)
+    result = db.converge(declare_team(SOON), reconciliation_mode="additive", **admin)
+    check_warning_is_true(db, admin, result, ["team"])
+
+
+@pytest.mark.each_version
+@pytest.mark.parametrize(("expiry", "groups"), [({"until": SOON}, []), ({}, ["team"])], ids=["expiring", "permanent"])
+def test_warning_covers_every_level_of_nested_groups(
+    db: Database, admin: dict[str, Any], expiry: dict[str, str], groups: list[str]
+) -> None:
+    team = {"name": "team", "until": SOON}
+    nested = [{"name": "crew", "member_of": "team", **expiry}, {"name": "ann", "login": True, "member_of": "crew"}]
+    db.converge({"roles": [team, *nested]}, **admin)
+    result = db.converge({"roles": [{**team, "member_of": "editors"}, *nested]}, **admin)
+    check_warning_is_true(db, admin, result, groups)
 
 
 @pytest.mark.each_version

@@ -57,7 +57,7 @@ def plan_changes(db: Database, goal: Goal, inspection: Inspection, options: Opti
     fingerprints = plan_fingerprints(plan.changes, inspection.records, planning.passwords)
     decision = replace(decision, plan=replace(plan, state_changes=(*plan.state_changes, *fingerprints)))
     decision = plan_state_readers(decision, inspection.records.status, planning.policy.mode)
-    decision = check_expiry_permissions(decision)
+    decision = check_expiry_permissions(decision, inspection.records.expiries)
     for creation in options.creations:
         decision = replace(decision, problems=tuple(check_database_creation(creation, snapshot, decision.problems)))
     decision = check_store_use(

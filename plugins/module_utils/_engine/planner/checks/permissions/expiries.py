@@ -8,12 +8,14 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
+from datetime import datetime
 
 from ....common.findings import Finding, join_names
 from ....common.grouping import select
 from ....model.changes import RemoveMember, Revoke
-from ....model.records import MEMBERSHIP
+from ....model.records import MEMBERSHIP, ROLE, Expiry, Subject
 from ....model.state_changes import SetExpiry
 from ...decision import Decision
 from .authority import Authority
@@ -22,10 +24,11 @@ from .memberships import authorize_members
 from .privileges import authorize_privileges
 
 
-def check_expiry_permissions(decision: Decision) -> Decision:
+def check_expiry_permissions(decision: Decision, recorded: Sequence[Expiry]) -> Decision:
     """Return the decision with a problem for each scheduled revoke that would fail.
 
-    A warning is added if the admin login cannot terminate the sessions of a login whose access expires.
+    A warning is added if sessions could outlast an expiry that the plan records. That depends on the expiries that
+    are already ``recorded`` too.
     """
     plan = decision.plan
     if not select(plan.state_changes, SetExpiry) and not plan.scheduled_revokes:
@@ -41,23 +44,29 @@ def check_expiry_permissions(decision: Decision) -> Decision:
     problems = list(decision.problems)
     for problem in list_problems(denied_removals + denied_revokes):
         problems.append(replace(problem, message=f"the expiry could not be enforced: {problem.message}"))
-    warnings = (*plan.findings, *_warn_about_sessions(decision, authority))
+    warnings = (*plan.findings, *_warn_about_sessions(decision, authority, recorded))
     return replace(decision, plan=replace(plan, findings=warnings), problems=tuple(problems))
 
 
-def _warn_about_sessions(decision: Decision, authority: Authority) -> list[Finding]:
+def _warn_about_sessions(decision: Decision, authority: Authority, recorded: Sequence[Expiry]) -> list[Finding]:
     state = decision.after
     admin = state.ref(state.server.current_user)
     # Before PostgreSQL 16, every membership allows SET ROLE.
     settable = {
         (state.ref(row.group).name, state.ref(row.member).name) for row in state.memberships if row.set is not False
     }
-    # An admin login is often a member of the logins that it has created.
-    with_members = {group for group, member in settable if member not in decision.desired.admin_logins}
+    members: dict[str, list[str]] = {}
+    for group, member in settable:
+        # An admin login is often a member of the logins that it has created.
+        if member not in decision.desired.admin_logins:
+            members.setdefault(group, []).append(member)
+    changes = select(decision.plan.state_changes, SetExpiry)
+    expiries = _predict_expiries(recorded, changes)
+
     groups = set()
     logins = set()
     needed = {"pg_signal_backend"}
-    for change in select(decision.plan.state_changes, SetExpiry):
+    for change in changes:
         oid = state.role_oid(change.subject.role)
         if change.until is None or change.subject.is_privilege or oid is None:
             continue
@@ -66,7 +75,7 @@ def _warn_about_sessions(decision: Decision, authority: Authority) -> list[Findi
             if change.subject.kind == MEMBERSHIP:
                 needed.add("pg_read_all_stats")
         allows_set_role = change.subject.kind == MEMBERSHIP and (change.subject.name, change.subject.role) in settable
-        if allows_set_role and change.subject.role in with_members:
+        if allows_set_role and _has_lasting_members(change.subject.role, change.until, members, expiries):
             groups.add(change.subject.role)
 
     warnings = []
@@ -83,3 +92,37 @@ def _warn_about_sessions(decision: Decision, authority: Authority) -> list[Findi
         )
         warnings.append(Finding.warning("sessions_outlast_expiry", message, roles=sorted(groups), hint=hint))
     return warnings
+
+
+def _predict_expiries(recorded: Iterable[Expiry], changes: Iterable[SetExpiry]) -> dict[Subject, datetime]:
+    """Return the expiries that will be enforced after the plan. A mode can skip some that the manifest declares."""
+    expiries: dict[Subject, datetime] = {}
+    for record in recorded:
+        if not record.orphaned:
+            expiries[record.subject] = min(record.until, expiries.get(record.subject, record.until))
+    for change in changes:
+        if change.until is None:
+            expiries.pop(change.subject, None)
+        else:
+            expiries[change.subject] = change.until
+    return expiries
+
+
+def _has_lasting_members(
+    role: str, until: datetime, members: Mapping[str, Sequence[str]], expiries: Mapping[Subject, datetime]
+) -> bool:
+    """Return whether a role has a direct or nested member whose sessions can last beyond a time.
+
+    A group's own expiry terminates the sessions of the direct members for which it is recorded.
+    """
+    groups = [role]
+    seen = {role}
+    for group in groups:
+        for member in members.get(group, ()):
+            for subject in (Subject(ROLE, group), Subject(MEMBERSHIP, member, group)):
+                if subject not in expiries or expiries[subject] > until:
+                    return True
+            if member not in seen:
+                seen.add(member)
+                groups.append(member)
+    return False

@@ -42,6 +42,27 @@ def test_login_is_disabled_in_an_incident(db: Database, admin: psycopg.Connectio
         db.connect("old_dev")
 
 
+@pytest.mark.each_version
+@pytest.mark.parametrize("source", ["statement", "setting"])
+def test_removed_member_keeps_set_role_until_its_session_is_terminated(
+    db: Database, admin: psycopg.Connection[Any], source: str
+) -> None:
+    maria = {"name": "maria", "login": True, "config": {"role": "analysts"} if source == "setting" else {}}
+    db.converge({"roles": [{"name": "analysts"}, {**maria, "member_of": "analysts"}]}, **ADMIN)
+    db.sql("CREATE TABLE sales (); GRANT SELECT ON sales TO analysts")
+    session = db.connect("maria")
+    if source == "statement":
+        session.execute("SET ROLE analysts")
+    db.converge({"roles": [{"name": "analysts"}, {**maria, "config": {}}]}, approve=True, **ADMIN)
+    assert "maria" not in db.members("analysts") and session.execute("TABLE sales").fetchall() == []
+
+    (script,) = [fence.text for fence in read_fences("reference/what-changes.md") if fence.language == "sql"]
+    admin.execute(script)
+    wait_until(lambda: not is_alive(session))
+    with pytest.raises(psycopg.errors.InsufficientPrivilege):
+        db.connect("maria").execute("TABLE sales")
+
+
 def test_renamed_login_keeps_its_search_path(db: Database, admin: psycopg.Connection[Any]) -> None:
     admin.execute("CREATE ROLE dashboard LOGIN")
     db.sql("CREATE SCHEMA AUTHORIZATION dashboard CREATE TABLE charts ()")

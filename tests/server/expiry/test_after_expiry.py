@@ -1,0 +1,129 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""An expiry run leaves the implied USAGE, on which other access may depend. The next apply can revoke it."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import psycopg
+import pytest
+
+from tests.support.harness import Database
+from tests.support.state_store import (
+    EXPIRED_ONLY,
+    PAST,
+    SOON,
+    AdminLogin,
+    create_shop,
+    has,
+    pass_expiries,
+    select_entry,
+)
+
+MANAGED = {"schemas": [{"name": "s"}]}
+
+
+@pytest.fixture
+def admin(db: Database, admin_login: AdminLogin) -> dict[str, Any]:
+    options = create_shop(db, admin_login)
+    db.sql("REVOKE ALL ON SCHEMA s FROM ann, ben, editors; REVOKE ALL ON s.t FROM editors")
+    return options
+
+
+def expire(db: Database, admin: dict[str, Any]) -> None:
+    pass_expiries(db)
+    assert db.converge({}, **EXPIRED_ONLY, **admin).changed
+
+
+def on_schema(role: str, privilege: str, **more: Any) -> dict[str, Any]:
+    return {"role": role, "privileges": privilege, "object": {"type": "schema", "name": "s"}, **more}
+
+
+def has_usage(db: Database) -> bool:
+    return bool(db.value("SELECT has_schema_privilege('ann', 's', 'USAGE')"))
+
+
+def test_foreign_keys_on_the_tables_of_an_expired_login_keep_working(db: Database, admin: dict[str, Any]) -> None:
+    """PostgreSQL checks a foreign key as the owner of the referenced table, who needs USAGE on its schema."""
+    grants = [on_schema("ann", "CREATE"), select_entry("ann", "t"), select_entry("ben", "t")]
+    roles = [{"name": "ann", "login": True, "until": SOON}]
+    db.converge({**MANAGED, "roles": roles, "grants": grants}, approve=True, **admin)
+    db.connect("ann").execute(
+        "CREATE TABLE s.kinds (id int PRIMARY KEY); INSERT INTO s.kinds VALUES (1);"
+        "CREATE TABLE s.items (kind int REFERENCES s.kinds); GRANT INSERT ON s.items TO ben"
+    )
+    expire(db, admin)
+    assert not has(db, "login") and not has(db, "privilege")
+    assert db.connect("ben").execute("INSERT INTO s.items VALUES (1)").rowcount == 1
+
+
+@pytest.mark.parametrize(
+    "more",
+    [{**MANAGED, "roles": [{"name": "ann", "login": True, "privilege_reconciliation": "additive"}]}, {}],
+    ids=["legacy login", "unlisted schema"],
+)
+def test_later_undeclared_grant_in_the_schema_keeps_working(
+    db: Database, admin: dict[str, Any], more: dict[str, Any]
+) -> None:
+    manifest = {**more, "grants": [select_entry("ann", "t", SOON)]}
+    db.converge(manifest, **admin)
+    db.sql("GRANT USAGE ON SCHEMA s TO ann; GRANT SELECT ON s.u TO ann")
+    db.changes_nothing(manifest, **admin)
+    expire(db, admin)
+    assert not has(db, "privilege") and db.connect("ann").execute("TABLE s.u").fetchall() == []
+
+    # An apply leaves the USAGE too, unless an entry revokes it.
+    expired = [select_entry("ann", "t", PAST)]
+    db.changes_nothing({**more, "grants": expired}, **admin)
+    db.converge({**more, "grants": [*expired, on_schema("ann", "USAGE", state="absent")]}, **admin)
+    assert not has_usage(db)
+
+
+def test_apply_revokes_the_usage_and_default_privileges_of_an_expired_login(
+    db: Database, admin: dict[str, Any]
+) -> None:
+    def declare_login(until: str) -> dict[str, Any]:
+        roles = [{"name": "ann", "login": True, "until": until}]
+        return {**MANAGED, "roles": roles, "grants": [select_entry("ann", "*")]}
+
+    db.converge(declare_login(SOON), approve=True, **admin)
+    expire(db, admin)
+    assert not has(db, "privilege") and has_usage(db) and db.defaults()
+    db.converge(declare_login(PAST), **admin)
+    assert not has_usage(db) and not db.defaults()
+
+
+def test_declaring_the_usage_avoids_the_guard_and_restores_nothing(db: Database, admin: dict[str, Any]) -> None:
+    db.sql("SET ROLE owner; CREATE FUNCTION s.one() RETURNS int RETURN 1; RESET ROLE")
+    manifest = {**MANAGED, "roles": [{"name": "ann", "login": True}]}
+    db.converge({**manifest, "grants": [select_entry("ann", "t", SOON)]}, **admin)
+    ann = db.connect("ann")
+    expire(db, admin)
+    expired = [select_entry("ann", "t", PAST)]
+    db.fails({**manifest, "grants": expired}, "unsafe_plan", check_too=False, **admin)
+    db.changes_nothing({**manifest, "grants": [*expired, on_schema("ann", "USAGE")]}, **admin)
+    assert ann.execute("SELECT s.one()").fetchone() == (1,)
+    with pytest.raises(psycopg.errors.InsufficientPrivilege):
+        ann.execute("TABLE s.t")
+
+
+@pytest.mark.parametrize("is_recorded", [True, False])
+def test_deleting_only_the_entry_of_a_group_restores_its_access_unless_the_expiry_was_recorded(
+    db: Database, admin: dict[str, Any], is_recorded: bool
+) -> None:
+    remainder = {
+        **MANAGED,
+        "memberships": [{"role": "editors", "members": "ann"}],
+        "grants": [select_entry("editors", "t")],
+    }
+    db.converge({**remainder, "roles": [{"name": "editors", "until": SOON}]}, **admin)
+    if is_recorded:
+        expire(db, admin)
+    db.converge({**remainder, "roles": [{"name": "editors", "until": PAST}]}, approve=True, **admin)
+    db.changes_nothing(MANAGED, **admin)
+    assert not has(db, "privilege")
+    db.converge(remainder, **admin)
+    assert has(db, "privilege") is not is_recorded

@@ -167,6 +167,42 @@ def test_checks_pass_before_and_after_access_ends(db: Database, project: Project
     check_both("nils", "maria", "carol")
 
 
+@pytest.mark.parametrize("is_deleted", [False, pytest.param(True, marks=pytest.mark.slow(ci=False))])
+def test_drift_check_fails_after_a_grant_expires_until_the_next_apply(
+    db: Database, project: Project, is_deleted: bool
+) -> None:
+    project.follow_readme(3)
+    db.connect(dbname="warehouse").execute(
+        "SET ROLE warehouse_owner; CREATE TABLE imports.rates (); CREATE FUNCTION imports.one() RETURNS int RETURN 1"
+    )
+    entry = f"  - {json.dumps(grant('alice', 'SELECT', 'imports', 'rates', until='2098-12-31'))}\n"
+    project.edit("access/databases/warehouse.yml", "grants:\n", f"grants:\n{entry}")
+    assert project.run("git init -b main && git remote add origin .")
+    project.merge_and_apply()
+    alice = db.connect("alice", dbname="warehouse")
+    alice.execute("TABLE imports.rates")
+
+    project.edit("access/databases/warehouse.yml", entry, "" if is_deleted else entry.replace("2098", "2019"))
+    update = "UPDATE role_reconcile.entry_expiry SET until = '2020-01-01' WHERE until < '2099-06-01'"
+    db.connect(dbname="access_state").execute(update)
+    assert project.run_job("gitlab", "expire"), project.output
+    with pytest.raises(psycopg.errors.InsufficientPrivilege):
+        alice.execute("TABLE imports.rates")
+    assert alice.execute("SELECT imports.one()").fetchone() == (1,)
+    assert not project.run_job("gitlab", "drift") and "USAGE on schema imports" in project.output, project.output
+
+    assert project.run_job("gitlab", "plan"), project.output
+    digest = project.read_digest()
+    assert not project.run_job("gitlab", "apply", digest=digest) and "unsafe_plan" in project.output
+    reference = (CHECKOUT / "docs/reference/expiry.md").read_text(encoding="utf-8")
+    (quoted,) = re.findall(r'hint begins with "(.*?)"', " ".join(reference.split()))
+    assert (f"Hint: {quoted}" in project.output) is not is_deleted, project.output
+    assert project.run_job("gitlab", "apply", digest=digest, despite_guards="true"), project.output
+    assert project.run_job("gitlab", "drift"), project.output
+    with pytest.raises(psycopg.errors.InsufficientPrivilege):
+        alice.execute("SELECT imports.one()")
+
+
 @pytest.mark.slow(ci=False)
 @pytest.mark.versions(min=16)
 def test_month_of_everyday_jobs(db: Database, project: Project) -> None:

@@ -433,11 +433,13 @@ def test_expiring_group_can_join_a_permanent_one_without_a_warning(db: Database,
     check_warning_is_true(db, admin, result, [])
 
 
-def test_nested_group_that_becomes_permanent_causes_a_warning(db: Database, admin: dict[str, Any]) -> None:
-    ann = {"name": "ann", "login": True, "member_of": "team"}
-    db.converge({"roles": [{"name": "team", "until": SOON}, ann]}, **admin)
-    manifest = declare_member("team", "group")
-    manifest["roles"] += [{"name": "team"}, ann]
+@pytest.mark.parametrize("expiry", [{"until": LATER}, {}], ids=["later", "never"])
+def test_extending_only_the_nested_group_causes_a_warning(
+    db: Database, admin: dict[str, Any], expiry: dict[str, str]
+) -> None:
+    manifest = declare_team(SOON)
+    db.converge(manifest, approve=True, **admin)
+    manifest["roles"][1] = {"name": "team", **expiry}
     check_warning_is_true(db, admin, db.converge(manifest, approve=True, **admin), ["team"])
 
 

@@ -27,8 +27,7 @@ from .privileges import authorize_privileges
 def check_expiry_permissions(decision: Decision, recorded: Sequence[Expiry]) -> Decision:
     """Return the decision with a problem for each scheduled revoke that would fail.
 
-    A warning is added if sessions could outlast an expiry that the plan records. That depends on the expiries that
-    are already ``recorded`` too.
+    A warning is added if sessions could outlast an expiry because of the plan's changes to the ``recorded`` ones.
     """
     plan = decision.plan
     if not select(plan.state_changes, SetExpiry) and not plan.scheduled_revokes:
@@ -61,9 +60,18 @@ def _warn_about_sessions(decision: Decision, authority: Authority, recorded: Seq
         if member not in decision.desired.admin_logins:
             members.setdefault(group, []).append(member)
     changes = select(decision.plan.state_changes, SetExpiry)
+    changed = {change.subject for change in changes}
     expiries = _predict_expiries(recorded, changes)
 
     groups = set()
+    for group, member in settable:
+        membership = Subject(MEMBERSHIP, member, group)
+        # Extending only the member does not change the expiry of its membership.
+        is_affected = membership in changed or Subject(ROLE, member) in changed
+        until = expiries.get(membership)
+        if is_affected and until is not None and _has_lasting_members(member, until, members, expiries):
+            groups.add(member)
+
     logins = set()
     needed = {"pg_signal_backend"}
     for change in changes:
@@ -74,9 +82,6 @@ def _warn_about_sessions(decision: Decision, authority: Authority, recorded: Seq
             logins.add(change.subject.role)
             if change.subject.kind == MEMBERSHIP:
                 needed.add("pg_read_all_stats")
-        allows_set_role = change.subject.kind == MEMBERSHIP and (change.subject.name, change.subject.role) in settable
-        if allows_set_role and _has_lasting_members(change.subject.role, change.until, members, expiries):
-            groups.add(change.subject.role)
 
     warnings = []
     missing = needed - {state.ref(oid).name for oid in authority.find_inherited(admin.oid)}

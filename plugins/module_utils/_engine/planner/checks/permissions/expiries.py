@@ -43,13 +43,36 @@ def check_expiry_permissions(decision: Decision, recorded: Sequence[Expiry]) -> 
     problems = list(decision.problems)
     for problem in list_problems(denied_removals + denied_revokes):
         problems.append(replace(problem, message=f"the expiry could not be enforced: {problem.message}"))
-    warnings = (*plan.findings, *_warn_about_sessions(decision, authority, recorded))
+    warnings = (*plan.findings, *_warn_about_sessions(decision, authority), *_warn_about_set_role(decision, recorded))
     return replace(decision, plan=replace(plan, findings=warnings), problems=tuple(problems))
 
 
-def _warn_about_sessions(decision: Decision, authority: Authority, recorded: Sequence[Expiry]) -> list[Finding]:
+def _warn_about_sessions(decision: Decision, authority: Authority) -> list[Finding]:
+    """Warn if the admin login cannot terminate the sessions of a login whose access expires."""
     state = decision.after
     admin = state.ref(state.server.current_user)
+    logins = set()
+    needed = {"pg_signal_backend"}
+    for change in select(decision.plan.state_changes, SetExpiry):
+        oid = state.role_oid(change.subject.role)
+        if change.until is None or change.subject.is_privilege or oid is None:
+            continue
+        if state.roles[oid].login and not authority.has_privileges_of(admin.oid, oid):
+            logins.add(change.subject.role)
+            if change.subject.kind == MEMBERSHIP:
+                needed.add("pg_read_all_stats")
+
+    missing = needed - {state.ref(oid).name for oid in authority.find_inherited(admin.oid)}
+    if not logins or not missing:
+        return []
+    message = f"sessions of {join_names(sorted(logins))} cannot be terminated at their expiry"
+    remedy = suggest_predefined_roles(sorted(missing), state)
+    return [Finding.warning("cannot_terminate_sessions", message, roles=sorted(logins), hint=remedy)]
+
+
+def _warn_about_set_role(decision: Decision, recorded: Sequence[Expiry]) -> list[Finding]:
+    """Warn if a group's membership expires, but its own members can keep it in a session that has run SET ROLE."""
+    state = decision.after
     # Before PostgreSQL 16, every membership allows SET ROLE.
     settable = {
         (state.ref(row.group).name, state.ref(row.member).name) for row in state.memberships if row.set is not False
@@ -72,31 +95,14 @@ def _warn_about_sessions(decision: Decision, authority: Authority, recorded: Seq
         if is_affected and until is not None and _has_lasting_members(member, until, members, expiries):
             groups.add(member)
 
-    logins = set()
-    needed = {"pg_signal_backend"}
-    for change in changes:
-        oid = state.role_oid(change.subject.role)
-        if change.until is None or change.subject.is_privilege or oid is None:
-            continue
-        if state.roles[oid].login and not authority.has_privileges_of(admin.oid, oid):
-            logins.add(change.subject.role)
-            if change.subject.kind == MEMBERSHIP:
-                needed.add("pg_read_all_stats")
-
-    warnings = []
-    missing = needed - {state.ref(oid).name for oid in authority.find_inherited(admin.oid)}
-    if logins and missing:
-        message = f"sessions of {join_names(sorted(logins))} cannot be terminated at their expiry"
-        remedy = suggest_predefined_roles(sorted(missing), state)
-        warnings.append(Finding.warning("cannot_terminate_sessions", message, roles=sorted(logins), hint=remedy))
-    if groups:
-        message = f"members of {join_names(sorted(groups))} can keep an expired membership in a session with SET ROLE"
-        hint = (
-            "Replace the expiring membership with one for each login. "
-            "After the apply, terminate their sessions, which may already have run SET ROLE."
-        )
-        warnings.append(Finding.warning("sessions_outlast_expiry", message, roles=sorted(groups), hint=hint))
-    return warnings
+    if not groups:
+        return []
+    message = f"members of {join_names(sorted(groups))} can keep an expired membership in a session with SET ROLE"
+    hint = (
+        "Replace the expiring membership with one for each login. "
+        "After the apply, terminate their sessions, which may already have run SET ROLE."
+    )
+    return [Finding.warning("sessions_outlast_expiry", message, roles=sorted(groups), hint=hint)]
 
 
 def _predict_expiries(recorded: Iterable[Expiry], changes: Iterable[SetExpiry]) -> dict[Subject, datetime]:
@@ -120,14 +126,15 @@ def _has_lasting_members(
 
     A group's own expiry terminates the sessions of the direct members for which it is recorded.
     """
-    groups = [role]
+    pending = [role]
     seen = {role}
-    for group in groups:
+    while pending:
+        group = pending.pop()
         for member in members.get(group, ()):
             for subject in (Subject(ROLE, group), Subject(MEMBERSHIP, member, group)):
                 if subject not in expiries or expiries[subject] > until:
                     return True
             if member not in seen:
                 seen.add(member)
-                groups.append(member)
+                pending.append(member)
     return False

@@ -11,7 +11,7 @@ from typing import Any
 import psycopg
 import pytest
 
-from tests.support.harness import Database
+from tests.support.harness import Database, paste
 from tests.support.state_store import (
     EXPIRED_ONLY,
     PAST,
@@ -58,6 +58,33 @@ def test_foreign_keys_on_the_tables_of_an_expired_login_keep_working(db: Databas
     expire(db, admin)
     assert not has(db, "login") and not has(db, "privilege")
     assert db.connect("ben").execute("INSERT INTO s.items VALUES (1)").rowcount == 1
+
+
+@pytest.mark.parametrize("remedy", ["retirement", "enforce_owner"])
+def test_another_owner_repairs_the_foreign_keys_of_a_login_whose_declared_usage_expired(
+    db: Database, admin: dict[str, Any], remedy: str
+) -> None:
+    grants = [select_entry("ben", "t", privileges="INSERT")]
+    own = [on_schema("ann", "USAGE"), on_schema("ann", "CREATE")]
+    ann = {"name": "ann", "login": True, "until": SOON}
+    db.converge({**MANAGED, "roles": [ann], "grants": grants + own}, approve=True, **admin)
+    db.connect("ann").execute("CREATE TABLE s.kinds (id int PRIMARY KEY); INSERT INTO s.kinds VALUES (1), (2)")
+    db.sql("ALTER TABLE s.t ADD FOREIGN KEY (id) REFERENCES s.kinds")
+    db.connect("ben").execute("INSERT INTO s.t VALUES (1)")
+    expire(db, admin)
+    with pytest.raises(psycopg.errors.InsufficientPrivilege):
+        db.connect("ben").execute("INSERT INTO s.t VALUES (2)")
+
+    manifests: dict[str, dict[str, Any]] = {
+        "retirement": {**MANAGED, "retirements": [{"role": "ann", "reassign_owned_to": "owner"}]},
+        "enforce_owner": {"schemas": [{"name": "s", "owner": "owner", "enforce_owner": True}]},
+    }
+    manifest = {**manifests[remedy], "grants": grants}
+    planned = db.reconcile(manifest, check=True, **admin)
+    if planned.get("suggested_sql"):
+        paste(db, planned)
+    db.converge(manifest, approve=True, **admin)
+    assert db.connect("ben").execute("INSERT INTO s.t VALUES (2)").rowcount == 1
 
 
 @pytest.mark.parametrize(

@@ -138,6 +138,7 @@ def _has_impossible_host_name(hosts: str) -> bool:
 
     libpq takes a host that begins with ``/`` or ``@`` for a socket, whose name can contain any character.
     """
+    # A space after the comma makes libpq fail for that host only, so the list can still connect.
     names = [host for host in hosts.split(",") if not host.lstrip().startswith(("/", "@"))]
     return any("@" in name or "=" in name for name in names)
 

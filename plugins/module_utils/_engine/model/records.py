@@ -11,7 +11,7 @@ Roles appear under their current names.
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field
 from datetime import datetime
 from typing import NamedTuple
@@ -91,6 +91,14 @@ class Expiry:
         if self.object_oid is None or not self.subject.is_privilege:
             return None
         return ObjectId.of(self.subject.kind, self.object_oid)
+
+
+def find_earliest_expiries(records: Iterable[Expiry]) -> dict[Subject, datetime]:
+    """Return the expiry that applies to each subject, which is the earliest of its records."""
+    earliest: dict[Subject, datetime] = {}
+    for record in records:
+        earliest[record.subject] = min(record.until, earliest.get(record.subject, record.until))
+    return earliest
 
 
 @dataclass(frozen=True)

@@ -16,7 +16,7 @@ from ..common.privileges import PUBLIC
 from ..explain.model import Explanation
 from ..explain.overview import AccessOverview
 from ..model.policy import Policy
-from ..model.records import MEMBERSHIP, ROLE, Subject
+from ..model.records import MEMBERSHIP, ROLE, Subject, find_earliest_expiries
 from ..model.snapshot import PUBLIC_REF, Object
 from ..model.state_changes import SetExpiry
 from ..output.outcome import Outcome
@@ -48,11 +48,11 @@ def complete_expiries(overview: AccessOverview, outcome: Outcome, policy: Policy
 def _collect_recorded(outcome: Outcome) -> dict[Subject, datetime]:
     """Return the earliest pending expiry of each subject, except for those that the plan replaces."""
     replaced = {change.subject for change in select(outcome.plan.state_changes, SetExpiry)}
-    recorded: dict[Subject, datetime] = {}
-    for record in outcome.records.expiries:
-        if not (record.revoked or record.orphaned or record.subject in replaced):
-            recorded[record.subject] = min(record.until, recorded.get(record.subject, record.until))
-    return recorded
+    return find_earliest_expiries(
+        record
+        for record in outcome.records.expiries
+        if not (record.revoked or record.orphaned or record.subject in replaced)
+    )
 
 
 def _get_grantee(explanation: Explanation) -> str:

@@ -8,13 +8,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from datetime import datetime
 
 from ....common.findings import Finding, join_names
 from ....common.grouping import select
 from ....model.changes import RemoveMember, Revoke
+from ....model.prediction.expiries import predict_expiries
 from ....model.records import MEMBERSHIP, ROLE, Expiry, Subject
 from ....model.state_changes import SetExpiry
 from ...decision import Decision
@@ -84,7 +85,7 @@ def _warn_about_set_role(decision: Decision, recorded: Sequence[Expiry]) -> list
             members.setdefault(group, []).append(member)
     changes = select(decision.plan.state_changes, SetExpiry)
     changed = {change.subject for change in changes}
-    expiries = _predict_expiries(recorded, changes)
+    expiries = predict_expiries([record for record in recorded if not record.orphaned], changes)
 
     groups = set()
     for group, member in settable:
@@ -103,20 +104,6 @@ def _warn_about_set_role(decision: Decision, recorded: Sequence[Expiry]) -> list
         "After the apply, terminate their sessions, which may already have run SET ROLE."
     )
     return [Finding.warning("sessions_outlast_expiry", message, roles=sorted(groups), hint=hint)]
-
-
-def _predict_expiries(recorded: Iterable[Expiry], changes: Iterable[SetExpiry]) -> dict[Subject, datetime]:
-    """Return the expiries that will be enforced after the plan. A mode can skip some that the manifest declares."""
-    expiries: dict[Subject, datetime] = {}
-    for record in recorded:
-        if not record.orphaned:
-            expiries[record.subject] = min(record.until, expiries.get(record.subject, record.until))
-    for change in changes:
-        if change.until is None:
-            expiries.pop(change.subject, None)
-        else:
-            expiries[change.subject] = change.until
-    return expiries
 
 
 def _has_lasting_members(

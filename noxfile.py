@@ -95,6 +95,7 @@ DEVEL_CORE = "ansible-core @ https://github.com/ansible/ansible/archive/devel.ta
 #: The oldest supported release of psycopg, and the tests that `make test-rest` runs with it.
 OLDEST_PSYCOPG = "3.1.7"
 PSYCOPG_TESTS = (
+    "tests/server/execution/test_connection_services.py",
     "tests/server/execution/test_driver.py",
     "tests/server/manifest/test_unusual_names.py::test_odd_names_work_in_every_section",
     "tests/server/manifest/test_unusual_names.py::test_names_that_are_not_utf_8_do_not_stop_a_run",

@@ -88,8 +88,9 @@ requirements:
   - psycopg 3.1.7 or later on the host where the module runs
   - PostgreSQL 15 to 19
 notes:
-  - Omitted connection options fall back to libpq's environment variables, including E(PGSERVICE). An empty option or
-    variable is treated as omitted.
+  - As in psql, the connection options take precedence over a connection service, which takes precedence over libpq's
+    environment variables and the defaults above. Name the service with C(service) in O(connect_params), or with
+    E(PGSERVICE). An empty option or variable is treated as omitted.
   - With a local connection, the module runs in a subprocess on the controller if possible. Otherwise, it runs on the
     managed host like any other module.
   - Semantic versioning covers the options, the manifest keys, the error codes and the return values that are marked

@@ -13,6 +13,7 @@ import itertools
 import os
 import re
 import signal
+import socket
 from typing import Any, NoReturn
 from unittest import mock
 
@@ -304,6 +305,23 @@ def run_sql_between_module_calls(conninfo: str, statements: list[str]) -> None:
         return response
 
     _replace(task_program.ModuleExecutor, "execute", run_sql_and_execute)
+
+
+def run_earlier_task(module: str, arguments: dict[str, Any]) -> None:
+    """Run another task in the module's process first, as Mitogen does."""
+    result = task_program.run_task(module, arguments)
+    assert not result.get("failed"), result
+
+
+def add_address(host: str, address: str) -> None:
+    """Make Python resolve a host to a second address."""
+    resolve = socket.getaddrinfo
+
+    def resolve_with_address(name: str, *args: Any, **kwargs: Any) -> Any:
+        more = resolve(address, *args, **kwargs) if name == host else []
+        return [*resolve(name, *args, **kwargs), *more]
+
+    _replace(socket, "getaddrinfo", resolve_with_address)
 
 
 def route_store_to_another_cluster() -> None:

@@ -29,6 +29,7 @@ from ..common.suggestions import Suggester
 from ..common.text_checks import InvalidValue, check_name, check_text
 from ..common.versions import OLDEST_SERVER
 from .connection_hints import GRANT_CONNECT, find_hint, join_lines
+from .connection_service import connect_with_service, get_parameter
 
 #: psycopg's default, in seconds. Before 3.1.15, it ignores PGCONNECT_TIMEOUT, and can wait forever.
 _CONNECT_TIMEOUT = 130
@@ -201,10 +202,17 @@ def connect(
     parameters = {**build_connection_parameters(options, os.environ), **target}
     # Otherwise, the database's owner could choose an encoding in which psycopg cannot even send BEGIN.
     parameters["client_encoding"] = "UTF8"
-    parameters.setdefault("connect_timeout", os.environ.get("PGCONNECT_TIMEOUT", _CONNECT_TIMEOUT))
     try:
-        # Transactions are started explicitly, and prepared statements may not survive a pooler.
-        connection = psycopg.connect(**parameters, autocommit=True, prepare_threshold=None)
+        if _uses_service(options):
+            host = str(parameters.get("host", ""))
+            if host and not host.startswith(("/", "@")) and "PGHOSTADDR" not in os.environ:
+                # libpq would connect to the service's hostaddr, although the task and its output name another server.
+                parameters.setdefault("hostaddr", "")
+            connection = connect_with_service(parameters, _CONNECT_TIMEOUT)
+        else:
+            parameters.setdefault("connect_timeout", os.environ.get("PGCONNECT_TIMEOUT", _CONNECT_TIMEOUT))
+            # Transactions are started explicitly, and prepared statements may not survive a pooler.
+            connection = psycopg.connect(**parameters, autocommit=True, prepare_threshold=None)
     except (psycopg.Error, ValueError, OverflowError) as exc:
         # ValueError: psycopg resolves host names itself, and Python rejects some of them.
         message = mask(join_lines(mask(_get_libpq_message(exc))))
@@ -224,6 +232,11 @@ def connect(
         raise Failure("unsupported_version", f"PostgreSQL {version} is not supported", hint=hint)
     accept_any_bytes(connection)
     return connection
+
+
+def _uses_service(options: Mapping[str, Any]) -> bool:
+    extra = _remove_empty(options.get("connect_params") or {})
+    return "service" in extra or "PGSERVICE" in os.environ
 
 
 def _get_libpq_message(error: Exception) -> str:
@@ -252,8 +265,8 @@ def _get_requested_database(error: Exception, parameters: Mapping[str, Any]) -> 
 def get_server_address(connection: Connection) -> dict[str, Any]:
     """Return libpq's parameters for the connected server, even if its host name resolves to several servers."""
     info = connection.info
-    parameters = {"host": info.host, "hostaddr": info.hostaddr, "port": info.port}
-    return {name: value for name, value in parameters.items() if value}
+    # A socket's empty hostaddr counts too, because libpq would take an omitted one from the service.
+    return {"host": info.host, "hostaddr": info.hostaddr, "port": info.port}
 
 
 def accept_any_bytes(connection: Connection) -> None:
@@ -289,7 +302,12 @@ def is_private(connection: Connection) -> bool:
         return False
 
 
-def get_address(connection: Connection) -> Address:
-    """Return the database and the server that a connection has reached."""
+def get_address(connection: Connection, options: Mapping[str, Any]) -> Address:
+    """Return the database and the server that a connection with these connection options has reached."""
     info = connection.info
-    return Address(info.dbname, info.host or info.hostaddr or "local", info.port)
+    host = info.host
+    # If a service has only a hostaddr, libpq takes the host from PGHOST, which may well name another server.
+    is_from_variable = _uses_service(options) and host in os.environ.get("PGHOST", "").split(",")
+    if is_from_variable and get_parameter(connection.pgconn, "hostaddr"):
+        host = info.hostaddr or host
+    return Address(info.dbname, host or info.hostaddr or "local", info.port)

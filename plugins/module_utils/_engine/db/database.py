@@ -50,7 +50,7 @@ class Database:
             Failure: The options are invalid, the connection failed, or the server is too old.
         """
         connection = connect(login, journal.redactor.mask_secrets)
-        return cls(connection, login, settings, journal, get_address(connection), get_server_address(connection))
+        return cls(connection, login, settings, journal, get_address(connection, login), get_server_address(connection))
 
     def __enter__(self) -> Database:
         return self

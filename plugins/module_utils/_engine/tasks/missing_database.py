@@ -114,7 +114,7 @@ def _look_up(name: str, other: str, login: Mapping[str, Any], journal: Journal) 
         Failure: The other database is not available.
     """
     connection = connect(login, journal.redactor.mask_secrets, {"dbname": other})
-    address = get_address(connection).with_database(name)
+    address = get_address(connection, login).with_database(name)
     # The session role is not needed here, and may not exist yet either.
     settings = ConnectionSettings(check_mode=True)
     with Database(connection, login, settings, journal, address, get_server_address(connection)) as db, db.read_only():

@@ -16,7 +16,6 @@ from ..catalog.cluster import read_identity
 from ..catalog.databases import ListedDatabase, check_destination
 from ..common.failure import Failure
 from ..db.blockers import name_read_blockers
-from ..db.connection import get_address
 from ..db.database import Database
 from ..model.snapshot import Identity
 from ..store.store import Store
@@ -36,7 +35,7 @@ def visit_read_only(db: Database, store: Store, cluster: Identity, database: Lis
             reached = read_identity(connected)
             check_destination(reached.system_identifier, reached.database_oid, expected)
             try:
-                yield replace(connected, address=get_address(connected.connection))
+                yield replace(connected, address=db.address.with_database(database.name))
             except Failure as failure:
                 raise name_read_blockers(failure, connected) from None
     except Failure as failure:

@@ -296,15 +296,15 @@ def test_explicit_address_overrides_all_other_parameters(monkeypatch: pytest.Mon
 
     monkeypatch.setattr(psycopg, "connect", refuse)
     monkeypatch.setattr(connection, "clean_environment", lambda _environment: None)
-    options = {"login_db": "app", "login_host": "one,two", "connect_params": {"dbname": "app", "service": "s"}}
+    options = {"login_db": "app", "login_host": "one,two", "connect_params": {"dbname": "app", "sslmode": "require"}}
     with pytest.raises(Failure) as caught:
         connect(options, target={"dbname": "b", "host": "two", "port": 5433})
     assert caught.value.message == "no such database"
-    assert {name: asked[0][name] for name in ("dbname", "host", "port", "service")} == {
+    assert {name: asked[0][name] for name in ("dbname", "host", "port", "sslmode")} == {
         "dbname": "b",
         "host": "two",
         "port": 5433,
-        "service": "s",
+        "sslmode": "require",
     }
 
 
@@ -312,4 +312,4 @@ def test_address_of_a_connection() -> None:
     tcp: Any = SimpleNamespace(info=SimpleNamespace(host="db", hostaddr="10.0.0.1", port=5433))
     local: Any = SimpleNamespace(info=SimpleNamespace(host="/run", hostaddr="", port=5432))
     assert get_server_address(tcp) == {"host": "db", "hostaddr": "10.0.0.1", "port": 5433}
-    assert get_server_address(local) == {"host": "/run", "port": 5432}
+    assert get_server_address(local) == {"host": "/run", "hostaddr": "", "port": 5432}

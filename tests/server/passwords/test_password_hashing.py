@@ -12,6 +12,7 @@ import socket
 import subprocess
 from collections.abc import Iterator
 from pathlib import Path
+from typing import Any
 
 import pytest
 
@@ -244,6 +245,27 @@ def test_clear_text_is_refused_over_an_insecure_network(networked: tuple[Databas
     assert db.logs_in("r", "un-guess-able")
     db.converge(declare_password("n3w one", password_encryption="server"), allow_cleartext=True, **remote)
     assert db.logs_in("r", "n3w one")
+
+
+@pytest.mark.parametrize("source", ["option", "variable", "service"])
+def test_tcp_connection_is_not_private_because_its_host_is_a_socket(
+    networked: tuple[Database, str], tmp_path: Path, source: str
+) -> None:
+    db, address = networked
+    (tmp_path / "services").write_text(f"[remote]\nhostaddr={address}\n", encoding="utf-8")
+    sources: dict[str, dict[str, Any]] = {
+        "option": {"connect_params": {"hostaddr": address}},
+        "variable": {"environment": {"PGHOSTADDR": address}},
+        "service": {"environment": {"PGSERVICE": "remote", "PGSERVICEFILE": str(tmp_path / "services")}},
+    }
+    options = {"login_password": PASSWORD, "ssl_mode": "disable", **K, **sources[source]}
+    db.fails(
+        declare_password("un-guess-able", password_encryption="server"),
+        "manifest_invalid",
+        "allow_cleartext",
+        **options,
+    )
+    assert f" on {address}:" in db.reconcile({"roles": [{"name": "app"}]}, check=True, **options).summary[0]
 
 
 @pytest.mark.slow

@@ -293,11 +293,12 @@ def is_private(connection: Connection) -> bool:
         mode = parameters.get(b"sslmode")
         if mode in (b"verify-ca", b"verify-full"):
             return True
-    host = connection.info.host
+    # With a hostaddr, libpq uses TCP even if the host is a socket directory.
+    host = connection.info.hostaddr or connection.info.host
     if not host or host.startswith(("/", "@")):
         return True
     try:
-        return ipaddress.ip_address(connection.info.hostaddr or host).is_loopback
+        return ipaddress.ip_address(host).is_loopback
     except ValueError:
         return False
 
@@ -306,8 +307,8 @@ def get_address(connection: Connection, options: Mapping[str, Any]) -> Address:
     """Return the database and the server that a connection with these connection options has reached."""
     info = connection.info
     host = info.host
-    # If a service has only a hostaddr, libpq takes the host from PGHOST, which may well name another server.
+    # A hostaddr selects the server, whatever the host. If a service has only that, the host is the one in PGHOST.
     is_from_variable = _uses_service(options) and host in os.environ.get("PGHOST", "").split(",")
-    if is_from_variable and get_parameter(connection.pgconn, "hostaddr"):
+    if host.startswith(("/", "@")) or (is_from_variable and get_parameter(connection.pgconn, "hostaddr")):
         host = info.hostaddr or host
     return Address(info.dbname, host or info.hostaddr or "local", info.port)

@@ -15,15 +15,15 @@ import importlib
 import io
 import json
 import os
-import signal
 import subprocess
 import sys
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
 from ansible.module_utils import basic
 from ansible.module_utils.common import warnings as ansible_warnings
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.db.signals import restoring_handlers
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.tasks import protocol
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.tasks.protocol import Request, Response
 from ansible_collections.pg_access.reconcile.plugins.plugin_utils._controller.access_info import AccessInfoController
@@ -54,8 +54,6 @@ HOST = "localhost"
 
 #: The argument that selects ``LocalExecutor``. The harness sets it for ``local=True``.
 LOCAL = "_test_local"
-
-_SIGNALS = (signal.SIGTERM, signal.SIGINT, signal.SIGHUP)
 
 
 def run_task(module: str, module_arguments: Mapping[str, Any], blocked_libraries: Sequence[str] = ()) -> dict[str, Any]:
@@ -113,7 +111,7 @@ class ModuleExecutor:
         basic._ANSIBLE_PROFILE = "legacy"  # Required since ansible-core 2.19, and ignored before.
         ansible_warnings._global_warnings.clear()
         module = importlib.import_module(f"{COLLECTION}.plugins.modules.{self._module}")
-        with _restoring_signals(), contextlib.redirect_stdout(io.StringIO()) as output, contextlib.suppress(SystemExit):
+        with contextlib.redirect_stdout(io.StringIO()) as output, contextlib.suppress(SystemExit):
             module.main()
         return output.getvalue()
 
@@ -130,20 +128,9 @@ class LocalExecutor:
     def execute(self, request: Request, undo_directory: str | None = None) -> Response:
         undo_log = None if undo_directory is None else OutputDirectory(undo_directory)
         request = Request.from_module_arguments(request.to_module_arguments())
-        with _restoring_signals():
+        with restoring_handlers():
             response = self._task_class(request, undo_log).run()
         return Response.from_module_result(json.loads(json.dumps(response.to_module_result())))
-
-
-@contextlib.contextmanager
-def _restoring_signals() -> Iterator[None]:
-    """Undo a finished task's choice to ignore signals, which a later task in this process would inherit."""
-    handlers = {number: signal.getsignal(number) for number in _SIGNALS}
-    try:
-        yield
-    finally:
-        for number, handler in handlers.items():
-            signal.signal(number, handler)
 
 
 def _get_warning_text(warning: Any) -> str:

@@ -14,6 +14,7 @@ from typing import Any
 import pytest
 import yaml
 
+from tests.support import reused_interpreter
 from tests.support.harness import Database
 from tests.support.playbooks import play
 
@@ -132,3 +133,22 @@ def test_manifest_with_a_template_runs_nothing(db: Database, tmp_path: Path) -> 
     run = play(db, tmp_path, "site.yml", "--check")
     assert run.status != 0 and "Manifest files are not templated" in " ".join(run.output.split()), run.output
     assert not (tmp_path / "ran").exists()
+
+
+@pytest.mark.parametrize("kind", ["apply", "undo script", "failure"])
+def test_module_restores_the_signal_handlers_after_writing_its_result(db: Database, tmp_path: Path, kind: str) -> None:
+    """With an undo script, the module runs its task twice."""
+    python = tmp_path / "python"
+    python.write_text(f'#!/bin/sh\nexec {sys.executable} {reused_interpreter.__file__} "$@"\n', encoding="utf-8")
+    python.chmod(0o755)
+    options = {"login_db": db.name, "manifest": {"roles": [{"name": "app"}]}}
+    options |= {"apply": {}, "undo script": {"output_dir": "reports"}, "failure": {"login_port": 1}}[kind]
+    report = tmp_path / "signals.json"
+    task = {TASK: options, "environment": {"SIGNAL_REPORT": str(report), "PYTHONUNBUFFERED": ""}}
+    write_playbook(tmp_path, task, ansible_python_interpreter=str(python))
+    played = play(db, tmp_path, "site.yml")
+    if kind == "failure":
+        assert "connection_failed" in played.output, played.output
+    else:
+        assert played.status == 0 and played.changed == 1 and db.roles() == {"app"}, played.output
+    assert json.loads(report.read_text(encoding="utf-8")) == {"changed_handlers": [], "ignored_by_programs": []}

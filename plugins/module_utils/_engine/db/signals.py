@@ -45,6 +45,21 @@ def preserve_interruption() -> Iterator[None]:
         raise
 
 
+@contextmanager
+def restoring_handlers() -> Iterator[None]:
+    """Give the signals their current handlers again after the block, which can run tasks."""
+    numbers = [getattr(signal, name) for name in _NAMES if hasattr(signal, name)]
+    handlers = {number: signal.getsignal(number) for number in numbers}
+    try:
+        yield
+    finally:
+        for number, handler in handlers.items():
+            # Outside the main thread, nothing has changed, and nothing can.
+            if signal.getsignal(number) is not handler:
+                # None stands for a handler that Python has not installed, and cannot install again.
+                signal.signal(number, signal.SIG_DFL if handler is None else handler)
+
+
 class Signals:
     """Decides when a signal raises ``Interrupted``. A second signal always terminates the process immediately."""
 
@@ -113,7 +128,7 @@ class Signals:
         return self._interrupted.failure
 
     def ignore(self) -> None:
-        """Ignore signals for the rest of the process."""
+        """Ignore signals, so that the caller can write the result. ``restoring_handlers`` reverses this."""
         for number in self._numbers:
             signal.signal(number, signal.SIG_IGN)
 

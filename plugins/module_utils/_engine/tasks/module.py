@@ -17,6 +17,7 @@ from typing import Any, NoReturn
 from ansible.module_utils.basic import AnsibleModule
 
 from ..common.garbage import tune_garbage_collector
+from ..db.signals import restoring_handlers
 from ..validation.options import to_argument_spec
 from .failures import describe_failure
 from .protocol import REQUEST_ARGUMENT, Output, Request, Response
@@ -83,7 +84,13 @@ def run_module(task_class: type[Task]) -> None:
     request = Request.from_module_arguments(module.arguments)
     if module.check_mode:
         request = replace(request, check_mode=True)
-    result = _execute(task_class, request).to_module_result()
-    for warning in result.pop("warnings", ()):
-        module.warn(warning)
-    module.exit_json(**result)
+    # Mitogen runs later tasks in this process, and the programs that they start would inherit ignored signals.
+    with restoring_handlers():
+        result = _execute(task_class, request).to_module_result()
+        for warning in result.pop("warnings", ()):
+            module.warn(warning)
+        try:
+            module.exit_json(**result)
+        finally:
+            # Once the handlers are restored, a signal would discard a result that is still in the buffer.
+            sys.stdout.flush()

@@ -193,9 +193,15 @@ SECRET = "Zq7-gamma-secret"
         f"Host=db.example.test;Password={SECRET}",
         # Azure's user names have this form, in which masking does not find the password.
         f"postgresql://admin@server:{SECRET}@db.example.test/d",
+        f"postgresql+psycopg2://admin@server:{SECRET}@db.example.test/d",
+        f"jdbc:postgresql://admin@server:{SECRET}@db.example.test/d",
         "postgresql://db.example.test/d",
+        f"PGPASSWORD={SECRET} psql -h db.example.test d",
     ],
-    ids=["URI", "long URI with a driver", "keywords", "Npgsql", "URI with two at signs", "URI without a password"],
+    ids=[
+        *("URI", "long URI with a driver", "keywords", "Npgsql", "URI with two at signs"),
+        *("driver and two at signs", "JDBC", "URI without a password", "command"),
+    ],
 )
 @pytest.mark.parametrize(
     "path",
@@ -221,8 +227,9 @@ def test_connection_string_is_refused_without_being_shown(db: Database, path: st
         f"/nonexistent,postgres:{SECRET}@db.example.test",
         f"postgres:{SECRET},more@db.example.test",
         f"postgresql://postgres:{SECRET}@db.example.test/d",
+        f"/usr/bin/env PGPASSWORD={SECRET} psql -h db.example.test",
     ],
-    ids=["no scheme", "ODBC", "after a socket", "comma in the password", "URI"],
+    ids=["no scheme", "ODBC", "after a socket", "comma in the password", "URI", "command"],
 )
 @pytest.mark.parametrize("path", ["login_host", "login_unix_socket", "connect_params.host", "PGHOST"])
 def test_impossible_host_is_refused_without_being_shown(db: Database, path: str, text: str) -> None:
@@ -237,7 +244,15 @@ def test_impossible_host_is_refused_without_being_shown(db: Database, path: str,
 
 
 @UNCONNECTED
-@pytest.mark.parametrize("text", [f"postgresql://me:{SECRET}@db/d", f"dbname=d password={SECRET}"])
+@pytest.mark.parametrize(
+    "text",
+    [
+        f"postgresql://me:{SECRET}@db/d",
+        f"postgresql+psycopg2://me@server:{SECRET}@db/d",
+        f"dbname=d password={SECRET}",
+        f"PGPASSWORD={SECRET} psql d",
+    ],
+)
 @pytest.mark.parametrize("parameters", [{}, {"service": "shop"}], ids=["alone", "with a service"])
 def test_connection_string_in_pgdatabase_is_refused_without_being_shown(
     db: Database, tmp_path: Path, text: str, parameters: dict[str, str]

@@ -43,7 +43,8 @@ _KEYWORD_PASSWORD = re.compile(r"password\s*=\s*('[^']*'|[^\s&]+)")
 #: The same, or the password in ``postgresql://user:password@host``, whichever comes first.
 _CONNINFO_PASSWORD = re.compile(rf"://[^:/@]*:([^@]+)@|{_KEYWORD_PASSWORD.pattern}")
 
-_CONNECTION_STRING = re.compile(r"^\w+://|\bpassword\s*=", re.IGNORECASE)
+#: A URI, also with a scheme such as ``postgresql+psycopg2`` or ``jdbc:postgresql``, or any keyword for a password.
+_CONNECTION_STRING = re.compile(r"^\s*[\w+.:-]+://|password\s*=", re.IGNORECASE)
 
 
 class Secrets:

@@ -130,11 +130,49 @@ def test_declaring_the_usage_avoids_the_guard_and_restores_nothing(db: Database,
     ann = db.connect("ann")
     expire(db, admin)
     expired = [select_entry("ann", "t", PAST)]
-    db.fails({**manifest, "grants": expired}, "unsafe_plan", check_too=False, **admin)
+    stopped = db.fails({**manifest, "grants": expired}, "unsafe_plan", check_too=False, **admin)
+    hint = stopped.problems[0]["hint"]
+    assert "restores the expired access" in hint and "declare" in hint
     db.changes_nothing({**manifest, "grants": [*expired, on_schema("ann", "USAGE")]}, **admin)
     assert ann.execute("SELECT s.one()").fetchone() == (1,)
     with pytest.raises(psycopg.errors.InsufficientPrivilege):
         ann.execute("TABLE s.t")
+
+
+@pytest.mark.parametrize("is_declared", [True, False])
+def test_guard_advises_another_owner_instead_of_privileges_for_an_expired_role(
+    db: Database, admin: dict[str, Any], is_declared: bool
+) -> None:
+    db.sql("SET ROLE owner; CREATE FUNCTION s.one() RETURNS int RETURN 1; RESET ROLE")
+    db.sql("CREATE FUNCTION public.f() RETURNS int LANGUAGE sql SECURITY DEFINER AS 'SELECT s.one()'")
+    db.sql("ALTER FUNCTION public.f OWNER TO ann")
+    manifest = {**MANAGED, "grants": [select_entry("ann", "t")]}
+    db.converge({**manifest, "roles": [{"name": "ann", "login": True, "until": SOON}]}, approve=True, **admin)
+    expire(db, admin)
+    if is_declared:
+        manifest["roles"] = [{"name": "ann", "login": True, "until": PAST}]
+    stopped = db.fails(manifest, "unsafe_plan", "public.f", check_too=False, **admin)
+    for problem in stopped.problems:
+        assert "restores the expired access" in problem["hint"] and "another owner" in problem["hint"]
+        assert "declare" not in problem["hint"].lower()
+
+    db.sql("ALTER FUNCTION public.f OWNER TO owner")
+    db.converge(manifest, **admin)
+    assert not has_usage(db) and db.connect("ben").execute("SELECT public.f()").fetchone() == (1,)
+
+
+def test_guard_advises_another_owner_for_the_view_of_an_expired_role(db: Database, admin: dict[str, Any]) -> None:
+    db.sql("CREATE VIEW s.v AS TABLE s.t; ALTER VIEW s.v OWNER TO editors; GRANT SELECT ON s.v TO ben")
+    manifest = {**MANAGED, "grants": [select_entry("editors", "t"), select_entry("ben", "v")]}
+    db.converge({**manifest, "roles": [{"name": "editors"}]}, **admin)
+    ben = db.connect("ben")
+    manifest["roles"] = [{"name": "editors", "until": PAST}]
+    stopped = db.fails(manifest, "unsafe_plan", "s.v", check_too=False, **admin)
+    assert all("another owner" in problem["hint"] for problem in stopped.problems), stopped
+
+    db.sql("ALTER VIEW s.v OWNER TO owner")
+    db.converge(manifest, **admin)
+    assert ben.execute("TABLE s.v").fetchall() == []
 
 
 @pytest.mark.parametrize("is_recorded", [True, False])

@@ -62,6 +62,7 @@ class DesiredState(Policy):
         synchronized: The group and member of each recorded directory user that only another task lists.
         admin_logins: The roles that the run acts as, and the owners of the state store. The latter identify the usual
             admin login to a superuser or a reviewer.
+        expired_roles: The roles that have expired, whether the manifest declares or only names them.
         expired_memberships: The group and member of each declared or recorded membership that has expired.
         expired_entries: The source locations of the entries that have expired.
         upcoming_expiries: The earliest expiry of each other entry that has one, by source location.
@@ -74,6 +75,7 @@ class DesiredState(Policy):
     unrecorded_users: frozenset[str] = frozenset()
     synchronized: frozenset[tuple[str, str]] = frozenset()
     admin_logins: frozenset[str] = frozenset()
+    expired_roles: frozenset[str] = frozenset()
     expired_memberships: frozenset[tuple[str, str]] = frozenset()
     expired_entries: tuple[str, ...] = ()
     upcoming_expiries: Mapping[str, datetime] = field(default_factory=dict)

@@ -90,6 +90,7 @@ def resolve_expiries(
         grants=tuple(grants),
         default_privileges=defaults,
         assertions=assertions,
+        expired_roles=frozenset(all_expired_roles),
         expired_memberships=frozenset(expired_memberships),
         expired_entries=tuple(dict.fromkeys(expiries.passed)),
         warnings=tuple(warnings),

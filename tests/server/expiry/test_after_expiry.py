@@ -161,6 +161,23 @@ def test_guard_advises_another_owner_instead_of_privileges_for_an_expired_role(
     assert not has_usage(db) and db.connect("ben").execute("SELECT public.f()").fetchone() == (1,)
 
 
+def test_guard_for_an_expired_role_and_an_expired_grant_has_the_advice_for_both(
+    db: Database, admin: dict[str, Any]
+) -> None:
+    """Check mode prints only one hint for all roles of a guard."""
+    db.sql("CREATE FUNCTION public.f() RETURNS int SECURITY DEFINER RETURN 1; ALTER FUNCTION public.f OWNER TO ann")
+
+    def declare(until: str) -> dict[str, Any]:
+        roles = [{"name": "ann", "login": True, "until": until}, {"name": "ben", "login": True}]
+        return {**MANAGED, "roles": roles, "grants": [select_entry("ann", "t"), select_entry("ben", "u", until)]}
+
+    db.converge(declare(SOON), approve=True, **admin)
+    db.connect("ben")
+    planned = db.reconcile(declare(PAST), check=True, **admin)
+    (warning,) = [text for text in planned.warnings if "ann, ben" in text]
+    assert "another owner" in warning and "declare" in warning
+
+
 def test_guard_advises_another_owner_for_the_view_of_an_expired_role(db: Database, admin: dict[str, Any]) -> None:
     db.sql("CREATE VIEW s.v AS TABLE s.t; ALTER VIEW s.v OWNER TO editors; GRANT SELECT ON s.v TO ben")
     manifest = {**MANAGED, "grants": [select_entry("editors", "t"), select_entry("ben", "v")]}

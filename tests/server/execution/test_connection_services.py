@@ -235,7 +235,27 @@ def test_rejected_login_does_not_move_on_to_the_next_host(lab: Lab) -> None:
     lab.production.sql("CREATE ROLE reader LOGIN PASSWORD 'other'")
     lab.staging.sql(f"CREATE ROLE reader LOGIN CREATEROLE PASSWORD '{PASSWORD}'")
     lab.check(None, "host={production},{staging} user=reader", "PGHOST={staging}")
+    lab.check(None, "host={production},{staging} user=reader target_session_attrs=read-write")
+    lab.check(None, "user=reader", options="host={production},{staging}")
     lab.check(STAGING, "host={staging},{production} user=reader", "PGHOST={production}")
+
+
+@pytest.mark.parametrize("source", ["login_host", "PGHOST"])
+def test_search_for_the_primary_in_the_tasks_own_hosts_continues_after_a_rejection(lab: Lab, source: str) -> None:
+    """A standby that is listed first rejects the login for a new database, until it has replayed its creation."""
+    lab.staging.sql("CREATE DATABASE crm")
+    environment = lab.define("dbname=crm target_session_attrs=read-write", "PGSERVICE=lab")
+    options: dict[str, str] = {}
+    (options if source == "login_host" else environment)[source] = f"{PRODUCTION},{STAGING}"
+    assert f"crm on {STAGING}:" in lab.plan(environment, **options).summary[0]
+
+
+@pytest.mark.usefixtures("silent")
+def test_failure_names_each_host_once(lab: Lab) -> None:
+    environment = lab.define("connect_timeout=1 target_session_attrs=standby", "PGSERVICE=lab")
+    result = lab.plan(environment, login_host=f"{PRODUCTION},{UNUSED},{STAGING}")
+    assert result.error_code == "connection_failed"
+    assert [result.msg.count(f'"{host}"') for host in (PRODUCTION, UNUSED, STAGING)] == [1, 1, 1], result.msg
 
 
 @pytest.mark.usefixtures("silent")
@@ -245,6 +265,7 @@ def test_rejected_login_does_not_move_on_to_the_next_host(lab: Lab) -> None:
         (STAGING, "host={unused},{staging} connect_timeout=2", "PGHOST={production} PGCONNECT_TIMEOUT=600"),
         (STAGING, "host=undefined.invalid,{unused},{staging_socket}", "PGCONNECT_TIMEOUT=2"),
         (STAGING, "hostaddr={unused},{staging} port={port},{port} connect_timeout=2", ""),
+        (STAGING, "host={staging} connect_timeout=2147483647", ""),
         (None, "host={unused} connect_timeout=2", "PGHOST={production} PGCONNECT_TIMEOUT=600"),
     ],
 )

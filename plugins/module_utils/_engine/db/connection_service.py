@@ -14,10 +14,11 @@ service. Given the service's hosts as arguments, it would try the next one after
 
 from __future__ import annotations
 
+import os
 import selectors
 import socket
-from collections.abc import Mapping
-from contextlib import ExitStack, suppress
+from collections.abc import Mapping, Sequence
+from contextlib import suppress
 from types import SimpleNamespace
 from typing import Any
 
@@ -26,9 +27,15 @@ from ..common.driver import Connection, psycopg
 #: The parameters that list the servers, with one comma-separated item for each.
 _ADDRESS_PARAMETERS = ("host", "hostaddr", "port")
 
+#: In seconds. psycopg, and libpq before 17, wait at least that long, and a selector cannot wait much longer.
+_MIN_TIMEOUT, _MAX_TIMEOUT = 2, 2_000_000
+
 
 def connect_with_service(parameters: Mapping[str, Any], default_timeout: int) -> Connection:
     """Connect as ``PQconnectdb`` does: parameters come first, then the service, and then the environment.
+
+    The exception is a search for the primary among the hosts from a parameter or from PGHOST. As without a service,
+    it continues after a rejected login, because a standby may not have a new database yet.
 
     Args:
         parameters: libpq parameters. Unless they include ``service``, PGSERVICE names it.
@@ -40,20 +47,31 @@ def connect_with_service(parameters: Mapping[str, Any], default_timeout: int) ->
     Raises:
         psycopg.Error: No server accepted the connection.
     """
-    while True:
-        pgconn = psycopg.pq.PGconn.connect_start(psycopg.conninfo.make_conninfo(**parameters).encode())
-        with ExitStack() as on_failure:
-            on_failure.callback(pgconn.finish)
-            if _wait_until_connected(pgconn, _read_timeout(pgconn) or default_timeout):
-                on_failure.pop_all()
+    pgconn = _start(parameters)
+    has_own_hosts = "host" in parameters or get_parameter(pgconn, "host") == os.environ.get("PGHOST")
+    tries_all = has_own_hosts and get_parameter(pgconn, "target_session_attrs") in ("primary", "read-write")
+    messages: list[str] = []
+    try:
+        while True:
+            has_started = pgconn.status != psycopg.pq.ConnStatus.BAD
+            timed_out = has_started and not _wait_for_outcome(pgconn, _read_timeout(pgconn) or default_timeout)
+            if pgconn.status == psycopg.pq.ConnStatus.OK:
                 break
-            # libpq cannot be told to move on, so start again without the address that has timed out.
-            others = _list_other_servers(pgconn)
-        if not others:
-            raise psycopg.errors.ConnectionTimeout("connection timeout expired")
-        parameters = dict(parameters)
-        for name, values in zip(_ADDRESS_PARAMETERS, zip(*others)):
-            parameters[name] = ",".join(values)
+            others = _list_other_servers(pgconn) if timed_out or (has_started and tries_all) else []
+            if timed_out and not others and not messages:
+                raise psycopg.errors.ConnectionTimeout("connection timeout expired")
+            # While libpq waits for a server, its message ends with the address of that server.
+            messages.append(pgconn.error_message.decode("utf-8", "replace") + ("timeout expired" if timed_out else ""))
+            if not others:
+                raise _make_error(pgconn, messages)
+
+            # libpq cannot be told to move on, so start again without that server.
+            pgconn.finish()
+            addresses = {name: ",".join(values) for name, values in zip(_ADDRESS_PARAMETERS, zip(*others))}
+            pgconn = _start({**parameters, **addresses})
+    except BaseException:
+        pgconn.finish()
+        raise
 
     pgconn.nonblocking = 1
     connection = psycopg.Connection(pgconn)
@@ -68,37 +86,42 @@ def get_parameter(pgconn: Any, name: str) -> str:
     return str((values[name] or b"").decode("utf-8", "replace"))
 
 
-def _read_timeout(pgconn: Any) -> float:
-    """Return ``connect_timeout`` in seconds, or 0 if it sets no limit."""
+def _start(parameters: Mapping[str, Any]) -> Any:
+    return psycopg.pq.PGconn.connect_start(psycopg.conninfo.make_conninfo(**parameters).encode())
+
+
+def _read_timeout(pgconn: Any) -> float | None:
+    """Return ``connect_timeout`` in seconds, or None if it sets no limit."""
     text = get_parameter(pgconn, "connect_timeout")
     try:
-        return max(float(text or 0), 0)
+        seconds = float(text or 0)
     except ValueError:
         raise psycopg.ProgrammingError(f"bad value for connect_timeout: {text!r}") from None
+    return min(max(seconds, _MIN_TIMEOUT), _MAX_TIMEOUT) if seconds > 0 else None
 
 
-def _wait_until_connected(pgconn: Any, timeout: float) -> bool:
-    """Let libpq try its servers, and return False if one of them is silent for ``timeout`` seconds.
-
-    Raises:
-        psycopg.OperationalError: libpq has given up.
-    """
+def _wait_for_outcome(pgconn: Any, timeout: float) -> bool:
+    """Wait until libpq has connected or given up. Return False if a server is silent for ``timeout`` seconds."""
     polling = psycopg.pq.PollingStatus
-    status = polling.FAILED if pgconn.status == psycopg.pq.ConnStatus.BAD else polling.WRITING
-    while status in (polling.READING, polling.WRITING):
+    events = {polling.READING: selectors.EVENT_READ, polling.WRITING: selectors.EVENT_WRITE}
+    status = polling.WRITING
+    while status in events:
         # Each address has a socket of its own.
         with selectors.DefaultSelector() as selector:
-            event = selectors.EVENT_READ if status == polling.READING else selectors.EVENT_WRITE
-            selector.register(pgconn.socket, event)
+            selector.register(pgconn.socket, events[status])
             if not selector.select(timeout):
                 return False
         status = pgconn.connect_poll()
-    if status == polling.OK:
-        return True
-    # Like psycopg's own errors, this one has a copy of the attributes, because the connection will be closed.
+    return True
+
+
+def _make_error(pgconn: Any, messages: Sequence[str]) -> Exception:
+    """Return an error that, like psycopg's own, has a copy of the attributes of the failed connection."""
+    # A new start repeats the failures of earlier hosts.
+    text = "\n".join(dict.fromkeys("\n".join(messages).splitlines()))
     user, database = get_parameter(pgconn, "user"), get_parameter(pgconn, "dbname")
-    failed: Any = SimpleNamespace(error_message=pgconn.error_message, user=user.encode(), db=database.encode())
-    raise psycopg.OperationalError(pgconn.error_message.decode("utf-8", "replace"), pgconn=failed)
+    failed: Any = SimpleNamespace(error_message=text.encode(), user=user.encode(), db=database.encode())
+    return psycopg.OperationalError(text, pgconn=failed)
 
 
 def _list_other_servers(pgconn: Any) -> list[tuple[str, str, str]]:

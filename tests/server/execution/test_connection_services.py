@@ -70,15 +70,14 @@ class Lab:
         return {"PGSERVICEFILE": str(path), **login, **self.read_pairs(variables)}
 
     @contextmanager
-    def watch(self) -> Iterator[set[str]]:
-        """Yield a set that, after the block, has the address of each server that has logged a new session."""
+    def watch(self) -> Iterator[list[str]]:
+        """Yield a list that, after the block, has the server's address for each new session."""
         both = {PRODUCTION: self.production.server, STAGING: self.staging.server}
         offsets = {address: len(server.log) for address, server in both.items()}
-        reached: set[str] = set()
+        reached: list[str] = []
         yield reached
         for address, server in both.items():
-            if "connection authorized" in server.log[offsets[address] :]:
-                reached.add(address)
+            reached += [address] * server.log[offsets[address] :].count("connection authorized")
 
     def ask_libpq(self, environment: dict[str, str], parameters: dict[str, Any]) -> str | None:
         """Return the server to which PQconnectdb connects, as in psql, or None if it fails."""
@@ -102,8 +101,10 @@ class Lab:
         if result.error_code in ("connection_failed", "authentication_failed"):
             return None
         assert not result.failed and not result.warnings, result
-        (address,) = reached
-        return address
+        # This plan does not need the state store, so it would succeed without its second connection.
+        first, second = reached
+        assert first == second
+        return first
 
     def check(self, expected: str | None, service: str, variables: str = "", options: str = "") -> None:
         """Check that libpq and a task both reach the expected server."""
@@ -351,7 +352,7 @@ def test_every_connection_of_every_module_uses_the_service(lab: Lab, attribute: 
             db.run_export(databases=list(databases), **options),
         ]
     assert not [result for result in results if result.failed]
-    assert reached == {STAGING}
+    assert set(reached) == {STAGING}
     assert lab.staging.roles() == {"adm", "ann", "oncall"} and "ann" in lab.staging.members("oncall")
     assert lab.production.roles() == {"adm", "ann", "leaver"}
 
@@ -373,4 +374,4 @@ def test_bundled_playbook_uses_the_service(lab: Lab) -> None:
     with lab.watch() as reached:
         played = play(lab.production, lab.directory, *words, **environment)
     assert played.status != 0 and "tester" in played.output, played.output
-    assert reached == {STAGING}
+    assert set(reached) == {STAGING}

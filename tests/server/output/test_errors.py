@@ -285,6 +285,12 @@ def test_connection_string_in_another_parameter_is_masked(db: Database, paramete
     assert result.failed and "postgresql://me:********@db/d" in result.msg and SECRET not in str(result), result
 
 
+@pytest.mark.parametrize("separator", ["\r", "\u2028", "\n\n\n"])
+def test_password_with_line_breaks_is_masked_in_the_name_of_a_service(db: Database, separator: str) -> None:
+    result = db.reconcile(R, connect_params={"service": f"postgresql://me:{SECRET}{separator}more@db/d"})
+    assert result.failed and "postgresql://me:********@db/d" in result.msg and SECRET not in str(result), result
+
+
 def test_connect_params_reach_libpq(db: Database) -> None:
     with db.statements():
         result = db.reconcile(R, connect_params={"application_name": "ticket 42", "options": "-c statement_timeout=1h"})

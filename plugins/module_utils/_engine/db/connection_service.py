@@ -61,7 +61,8 @@ def connect_with_service(parameters: Mapping[str, Any], default_timeout: int) ->
             if timed_out and not others and not messages:
                 raise psycopg.errors.ConnectionTimeout("connection timeout expired")
             # While libpq waits for a server, its message ends with the address of that server.
-            messages.append(pgconn.error_message.decode("utf-8", "replace") + ("timeout expired" if timed_out else ""))
+            ending = "timeout expired\n" if timed_out else ""
+            messages.append(pgconn.error_message.decode("utf-8", "replace") + ending)
             if not others:
                 raise _make_error(pgconn, messages)
 
@@ -117,8 +118,11 @@ def _wait_for_outcome(pgconn: Any, timeout: float) -> bool:
 
 def _make_error(pgconn: Any, messages: Sequence[str]) -> Exception:
     """Return an error that, like psycopg's own, has a copy of the attributes of the failed connection."""
-    # A new start repeats the failures of earlier hosts.
-    text = "\n".join(dict.fromkeys("\n".join(messages).splitlines()))
+    # A new start repeats the failures of earlier hosts. The first message stays intact, so that masking finds a secret
+    # that spans lines.
+    text = ""
+    for message in messages:
+        text += "".join(line for line in message.splitlines(keepends=True) if line not in text)
     user, database = get_parameter(pgconn, "user"), get_parameter(pgconn, "dbname")
     failed: Any = SimpleNamespace(error_message=text.encode(), user=user.encode(), db=database.encode())
     return psycopg.OperationalError(text, pgconn=failed)

@@ -11,6 +11,11 @@ from __future__ import annotations
 from typing import NamedTuple
 
 
+def is_socket(host: str) -> bool:
+    """Return whether libpq takes a host for a socket directory or an abstract socket."""
+    return host.startswith(("/", "@"))
+
+
 class Address(NamedTuple):
     """A database and its server. As a string, it is ``<database>@<host>:<port>``, the prefix of warnings.
 

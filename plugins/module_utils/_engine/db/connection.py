@@ -18,7 +18,7 @@ from dataclasses import replace
 from types import MappingProxyType
 from typing import Any
 
-from ..common.address import Address
+from ..common.address import Address, is_socket
 from ..common.driver import PSYCOPG_PROBLEM, Connection, get_psycopg_version, psycopg
 from ..common.failure import Failure, as_failure
 from ..common.findings import Finding
@@ -140,7 +140,7 @@ def _has_impossible_host_name(hosts: str) -> bool:
     libpq takes a host that begins with ``/`` or ``@`` for a socket, whose name can contain any character.
     """
     # A space after the comma makes libpq fail for that host only, so the list can still connect.
-    names = [host for host in hosts.split(",") if not host.lstrip().startswith(("/", "@"))]
+    names = [host for host in hosts.split(",") if not is_socket(host.lstrip())]
     return any("@" in name or "=" in name for name in names)
 
 
@@ -205,7 +205,7 @@ def connect(
     try:
         if _uses_service(options):
             host = str(parameters.get("host", ""))
-            if host and not host.startswith(("/", "@")) and "PGHOSTADDR" not in os.environ:
+            if host and not is_socket(host) and "PGHOSTADDR" not in os.environ:
                 # libpq would connect to the service's hostaddr, although the task and its output name another server.
                 parameters.setdefault("hostaddr", "")
             connection = connect_with_service(parameters, _CONNECT_TIMEOUT)
@@ -288,14 +288,11 @@ def is_private(connection: Connection) -> bool:
 
     TLS without certificate verification does not count, because it allows a man-in-the-middle attack.
     """
-    if connection.pgconn.ssl_in_use:
-        parameters = {option.keyword: option.val for option in connection.pgconn.info}
-        mode = parameters.get(b"sslmode")
-        if mode in (b"verify-ca", b"verify-full"):
-            return True
+    if connection.pgconn.ssl_in_use and get_parameter(connection.pgconn, "sslmode") in ("verify-ca", "verify-full"):
+        return True
     # With a hostaddr, libpq uses TCP even if the host is a socket directory.
     host = connection.info.hostaddr or connection.info.host
-    if not host or host.startswith(("/", "@")):
+    if not host or is_socket(host):
         return True
     try:
         return ipaddress.ip_address(host).is_loopback
@@ -309,6 +306,6 @@ def get_address(connection: Connection, options: Mapping[str, Any]) -> Address:
     host = info.host
     # A hostaddr selects the server, whatever the host. If a service has only that, the host is the one in PGHOST.
     is_from_variable = _uses_service(options) and host in os.environ.get("PGHOST", "").split(",")
-    if host.startswith(("/", "@")) or (is_from_variable and get_parameter(connection.pgconn, "hostaddr")):
+    if is_socket(host) or (is_from_variable and get_parameter(connection.pgconn, "hostaddr")):
         host = info.hostaddr or host
     return Address(info.dbname, host or info.hostaddr or "local", info.port)

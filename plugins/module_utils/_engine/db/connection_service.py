@@ -22,6 +22,7 @@ from contextlib import suppress
 from types import SimpleNamespace
 from typing import Any
 
+from ..common.address import is_socket
 from ..common.driver import Connection, psycopg
 
 #: The parameters that list the servers, with one comma-separated item for each.
@@ -48,8 +49,8 @@ def connect_with_service(parameters: Mapping[str, Any], default_timeout: int) ->
         psycopg.Error: No server accepted the connection.
     """
     pgconn = _start(parameters)
-    has_own_hosts = "host" in parameters or get_parameter(pgconn, "host") == os.environ.get("PGHOST")
-    tries_all = has_own_hosts and get_parameter(pgconn, "target_session_attrs") in ("primary", "read-write")
+    task_lists_hosts = "host" in parameters or get_parameter(pgconn, "host") == os.environ.get("PGHOST")
+    tries_all = task_lists_hosts and get_parameter(pgconn, "target_session_attrs") in ("primary", "read-write")
     messages: list[str] = []
     try:
         while True:
@@ -138,7 +139,7 @@ def _list_other_servers(pgconn: Any) -> list[tuple[str, str, str]]:
     servers = []
     for host, hostaddr, port in zip(*columns):
         addresses = [hostaddr]
-        if host and not hostaddr and not host.startswith(("/", "@")):
+        if host and not hostaddr and not is_socket(host):
             # The other addresses of the same name may work. If it has none, libpq reports that.
             with suppress(OSError, ValueError):
                 addresses = [str(item[4][0]) for item in socket.getaddrinfo(host, None, type=socket.SOCK_STREAM)]

@@ -31,9 +31,6 @@ from dataclasses import dataclass, field
 from tests.support.module_program import COLLECTION, apply_patch
 from tests.support.task_program import run_task
 
-#: Signals that a run handles.
-SIGNALS = (signal.SIGTERM, signal.SIGINT, signal.SIGHUP)
-
 #: Libraries that a run imports lazily. ansible-core 2.19 and later include them.
 LATE = (
     "ansible.module_utils._internal._json._profiles._module_legacy_c2m",
@@ -84,7 +81,7 @@ def run_in_child(request: dict[str, object]) -> None:
 
 def run_in_this_process(request: dict[str, object]) -> dict[str, object]:
     """Run the module in this process, then restore everything that it changed."""
-    saved = dict(os.environ), os.getcwd(), {number: signal.getsignal(number) for number in SIGNALS}
+    saved = dict(os.environ), os.getcwd()
     started = time.monotonic()
     signal.signal(signal.SIGALRM, signal.SIG_DFL)
     signal.alarm(int(request["timeout"]))  # type: ignore[call-overload]
@@ -94,8 +91,6 @@ def run_in_this_process(request: dict[str, object]) -> dict[str, object]:
     os.environ.clear()
     os.environ.update(saved[0])
     os.chdir(saved[1])
-    for number, handler in saved[2].items():
-        signal.signal(number, handler)
     warnings = importlib.import_module("ansible.module_utils.common.warnings")
     warnings._global_warnings.clear()
     warnings._global_deprecations.clear()

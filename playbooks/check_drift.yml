@@ -10,21 +10,23 @@
   gather_facts: false
   vars_files: [vars/common.yml]
   vars:
-    _pg_access_inputs: "{{ _pg_access_check_inputs }}"
-    _pg_access_plan: ""
+    _pg_access_inputs: "{{ _pg_access_plan_inputs }}"
+    _pg_access_only_checks: true
+    _pg_access_own_options: {facts: false}
   tasks:
     - name: Check the variables
       ansible.builtin.import_tasks: tasks/check_variables.yml
 
     - name: Make a plan
-      ansible.builtin.import_tasks: tasks/check_manifest.yml
+      ansible.builtin.import_tasks: tasks/reconcile.yml
+      check_mode: true
 
     - name: Fail if there is drift, or no plan
       ansible.builtin.import_tasks: tasks/fail.yml
       vars:
-        _pg_access_error: "{{ _pg_access_check | pg_access.reconcile._check_problems(drift=true) }}"
-        _pg_access_sql: "{{ _pg_access_check.suggested_sql | default('') }}"
+        _pg_access_error: "{{ _pg_access_result | pg_access.reconcile._check_problems(drift=true) }}"
+        _pg_access_sql: "{{ _pg_access_result.suggested_sql | default('') }}"
 
     - name: Say what the check has covered
       ansible.builtin.debug:
-        msg: "No drift in {{ _pg_access_check.scope }}"
+        msg: "No drift in {{ _pg_access_result.scope }}"

@@ -10,12 +10,14 @@
   gather_facts: false
   vars_files: [vars/common.yml]
   vars:
-    _pg_access_inputs: "{{ _pg_access_check_inputs + ['plan'] }}"
+    _pg_access_inputs: "{{ _pg_access_plan_inputs + ['plan'] }}"
     # This is needed before the variables are checked, which fails if plan cannot be evaluated.
     _pg_access_has_plan: >-
       {{ lookup('ansible.builtin.varnames', '^plan$', wantlist=true) | length > 0
          and not lookup('pg_access.reconcile._variable_errors', 'plan', wantlist=true) }}
     _pg_access_plan: "{{ _pg_access_cwd ~ lookup('ansible.builtin.vars', 'plan') if _pg_access_has_plan | bool else '' }}"
+    _pg_access_only_checks: true
+    _pg_access_own_options: {facts: false, plan: "{{ _pg_access_plan | default(omit, true) }}"}
     _pg_access_comment_file: "{{ _pg_access_cwd }}comment.md"
   tasks:
     - name: Check the sources of the variables
@@ -48,7 +50,8 @@
       ansible.builtin.import_tasks: tasks/evaluate_variables.yml
 
     - name: Make a plan
-      ansible.builtin.import_tasks: tasks/check_manifest.yml
+      ansible.builtin.import_tasks: tasks/reconcile.yml
+      check_mode: true
       ignore_unreachable: true
 
     - name: Write the comment  # noqa: run-once[task]
@@ -65,10 +68,10 @@
       vars:
         ansible_become: false
         _pg_access_results: >-
-          {{ ansible_play_hosts_all | map('extract', hostvars) | map(attribute='_pg_access_check', default={}) | list }}
+          {{ ansible_play_hosts_all | map('extract', hostvars) | map(attribute='_pg_access_result', default={}) | list }}
 
     - name: Fail unless the plan can be applied and all assertions hold
       ansible.builtin.import_tasks: tasks/fail.yml
       vars:
-        _pg_access_error: "{{ _pg_access_check | pg_access.reconcile._check_problems }}"
-        _pg_access_sql: "{{ _pg_access_check.suggested_sql | default('') }}"
+        _pg_access_error: "{{ _pg_access_result | pg_access.reconcile._check_problems }}"
+        _pg_access_sql: "{{ _pg_access_result.suggested_sql | default('') }}"

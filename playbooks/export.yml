@@ -15,7 +15,6 @@
          + ['databases', 'dest', 'exclude_databases', 'ignore_roles', 'roles', 'schemas', 'wildcards'] }}
     # Hosts often have databases of the same name.
     _pg_access_host: "{{ '' if inventory_hostname == 'localhost' else inventory_hostname | replace('/', '%2F') ~ '-' }}"
-    # The prefix keeps the default from overwriting a handwritten manifest.
     _pg_access_dest: >-
       {{ dest | default('exported-' ~ _pg_access_host ~ ('cluster' if databases is defined else '{database}.yml')) }}
   tasks:
@@ -27,15 +26,15 @@
         group/pg_access.reconcile.all: "{{ _pg_access_connection_options }}"
       pg_access.reconcile.pg_role_export:
         databases: >-
-          {{ omit if databases is undefined
+          {{ omit if databases is undefined else databases if not databases
              else _pg_access_database_names
                   or lookup('pg_access.reconcile._database_names', _pg_access_databases, wantlist=true) }}
-        exclude_databases: "{{ _pg_access_excluded_databases | default(omit, true) }}"
+        exclude_databases: "{{ omit if _pg_access_excluded_databases == [] else _pg_access_excluded_databases }}"
         schemas: "{{ schemas | default(omit) }}"
         roles: "{{ roles | default(omit) }}"
         ignore_roles: "{{ ignore_roles | default(omit) }}"
         wildcards: "{{ wildcards | default(omit) }}"
-        dest: "{{ _pg_access_dest if _pg_access_dest is match('[/~]') else _pg_access_cwd ~ _pg_access_dest }}"
+        dest: "{{ _pg_access_dest if _pg_access_dest is match('~') else _pg_access_dest | pg_access.reconcile._from_cwd }}"
       register: _pg_access_result
       failed_when: _pg_access_result is failed and _pg_access_result.error_code is undefined
 

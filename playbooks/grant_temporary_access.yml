@@ -26,7 +26,7 @@
         manifest: "{{ _pg_access_manifests if manifest is defined else omit }}"
         manifest_format: "{{ manifest_format | default(omit) }}"
         databases: "{{ _pg_access_databases if databases is defined else omit }}"
-        exclude_databases: "{{ _pg_access_excluded_databases | default(omit, true) }}"
+        exclude_databases: "{{ omit if _pg_access_excluded_databases == [] else _pg_access_excluded_databases }}"
         group: "{{ group | mandatory('The group variable is required. Add -e group=GROUP.') }}"
         member: >-
           {{ omit if awx_job_id is defined

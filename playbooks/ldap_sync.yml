@@ -12,8 +12,7 @@
   vars:
     _pg_access_inputs: >-
       {{ _pg_access_connection_inputs + _pg_access_manifest_inputs
-         + ['adopt_schema_owners', 'expected_system_identifier', 'max_member_removals', 'max_revokes', 'output_dir',
-            'plan', 'reconciliation_mode']
+         + ['adopt_schema_owners', 'max_member_removals', 'max_revokes', 'output_dir', 'plan', 'reconciliation_mode']
          + ['ldap_base', 'ldap_bind_dn', 'ldap_groups', 'ldap_ignore', 'ldap_python', 'ldap_terminate_sessions',
             'ldap_timeout', 'ldap_uri', 'ldap_users_group'] }}
   tasks:
@@ -58,19 +57,18 @@
       module_defaults:
         group/pg_access.reconcile.all: "{{ _pg_access_connection_options }}"
       pg_access.reconcile.pg_role_reconcile:
-        expected_system_identifier: "{{ expected_system_identifier | default(omit) }}"
         reconciliation_mode: "{{ reconciliation_mode | default(omit) }}"
         adopt_schema_owners: "{{ adopt_schema_owners | default(omit) }}"
         max_revokes: "{{ max_revokes | default(omit) }}"
         max_member_removals: "{{ max_member_removals | default(omit) }}"
-        output_dir: "{{ output_dir | regex_replace('^(?!/)', _pg_access_cwd) if output_dir is defined else omit }}"
-        plan: "{{ plan | regex_replace('^(?!/)', _pg_access_cwd) if plan is defined else omit }}"
+        output_dir: "{{ output_dir | pg_access.reconcile._from_cwd if output_dir is defined else omit }}"
+        plan: "{{ _pg_access_given_plan if plan is defined else omit }}"
         manifest_format: "{{ manifest_format | default(omit) }}"
         manifest: >-
           {{ _pg_access_manifests + [_pg_access_ldap_manifest] if manifest is defined or databases is defined
              else undef(hint='The manifest variable is required. Add -e manifest=FILE.') }}
         databases: "{{ _pg_access_databases if databases is defined else omit }}"
-        exclude_databases: "{{ _pg_access_excluded_databases | default(omit, true) }}"
+        exclude_databases: "{{ omit if _pg_access_excluded_databases == [] else _pg_access_excluded_databases }}"
       vars:
         _pg_access_ldap_manifest: >-
           {{ _pg_access_search.results

@@ -10,7 +10,7 @@
   gather_facts: false
   vars_files: [vars/common.yml]
   vars:
-    _pg_access_inputs: "{{ _pg_access_connection_inputs + ['expected_system_identifier'] }}"
+    _pg_access_inputs: "{{ _pg_access_connection_inputs }}"
   tasks:
     - name: Check the variables
       ansible.builtin.import_tasks: tasks/check_variables.yml
@@ -20,8 +20,7 @@
       module_defaults:
         group/pg_access.reconcile.all: "{{ _pg_access_connection_options }}"
       pg_access.reconcile.pg_role_reconcile:
-        login_db: "{{ login_db | default(state_db) | default('postgres') }}"
-        expected_system_identifier: "{{ expected_system_identifier | default(omit) }}"
+        login_db: "{{ login_db | default(state_db, true) | default('postgres') }}"
         reconciliation_mode: expired_only
       register: _pg_access_result
       failed_when: _pg_access_result is failed and _pg_access_result.error_code is undefined

@@ -19,7 +19,7 @@
       module_defaults:
         group/pg_access.reconcile.all: "{{ _pg_access_connection_options }}"
       pg_access.reconcile.pg_temporary_access:
-        login_db: "{{ login_db | default(state_db) | default('postgres') }}"
+        login_db: "{{ login_db | default(state_db, true) | default('postgres') }}"
         group: "{{ group | mandatory('The group variable is required. Add -e group=GROUP.') }}"
         member: >-
           {{ member | default('') if awx_job_id is defined

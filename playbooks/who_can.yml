@@ -25,7 +25,7 @@
              else _pg_access_manifests }}
         manifest_format: "{{ manifest_format | default(omit) }}"
         databases: "{{ (_pg_access_database_names or _pg_access_databases) if databases is defined else omit }}"
-        exclude_databases: "{{ _pg_access_excluded_databases | default(omit, true) }}"
+        exclude_databases: "{{ omit if _pg_access_excluded_databases == [] else _pg_access_excluded_databases }}"
         roles: "{{ role | default(omit, true) }}"
         tables: "{{ table | default(omit, true) }}"
       register: _pg_access_result

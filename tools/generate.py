@@ -109,7 +109,7 @@ def document_options(options: Options) -> dict[str, Any]:
         if name in shared.CONNECTION_OPTIONS:
             continue
         entry = {"description": list(map(_link_to_site, option["description"])), "type": option["type"]}
-        for key in ("elements", "required", "choices", "default"):
+        for key in ("elements", "required", "choices", "default", "version_added"):
             if key in option:
                 entry[key] = option[key]
         documented[name] = entry

@@ -11,6 +11,7 @@ from collections.abc import Mapping
 from typing import Any
 
 from ansible.errors import AnsibleActionFail
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.validation.blanks import is_blank
 from ansible_collections.pg_access.reconcile.plugins.plugin_utils._action import (
     CollectionAction,
     find_unread_directories,
@@ -34,7 +35,8 @@ class ActionModule(CollectionAction):
     _plan_path: str | None = None
 
     def prepare_arguments(self, arguments: dict[str, Any], variables: Mapping[str, Any], host: str) -> dict[str, Any]:
-        # The reconcile role nests its options, so that omitted ones keep their values from module_defaults.
+        # The reconcile role nests its options, so that omitted ones keep their values from module_defaults. The
+        # bundled playbooks add theirs to a shared task in the same way.
         arguments.update(arguments.pop("_role_options", {}))
         if arguments.get("reconciliation_mode") != "expired_only":
             manifest = arguments.get("manifest") or []
@@ -45,7 +47,7 @@ class ActionModule(CollectionAction):
         if WORKFLOW_VARIABLE in variables:
             # The awx_job_template role sets this variable, so that no playbook can bypass the approval.
             arguments["plan"] = get_checked_job().approved_plans
-        if arguments.get("plan") is not None:
+        if not is_blank(arguments.get("plan")):
             arguments["plan"] = self._read_plans(arguments["plan"], host)
         return arguments
 
@@ -74,8 +76,6 @@ class ActionModule(CollectionAction):
             return plan
         if isinstance(plan, str) and self.is_async:
             raise AnsibleActionFail("a task with async cannot save a plan\nHint: Remove async or plan.")
-        if plan == "":
-            raise AnsibleActionFail("plan: is empty\nHint: Set it to a path, or remove the option.")
         try:
             if not isinstance(plan, str):
                 return plans.find_plan(plan, host)

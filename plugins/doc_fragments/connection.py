@@ -15,7 +15,7 @@ options:
   login_host:
     description:
       - The host name or IP address of the server. A value that begins with a slash is the directory of a
-        Unix-domain socket.
+        Unix-domain socket. With a comma-separated list, the task connects to the primary.
       - Defaults to E(PGHOST) if that is set, and otherwise to libpq's default socket directory.
     type: str
   login_port:
@@ -90,7 +90,9 @@ requirements:
 notes:
   - As in psql, the connection options take precedence over a connection service, which takes precedence over libpq's
     environment variables and the defaults above. Name the service with C(service) in O(connect_params), or with
-    E(PGSERVICE). An empty option or variable is treated as omitted.
+    E(PGSERVICE). An empty variable is treated as omitted.
+  - Null or an empty string is an error for an option that selects the server, the role or the certificate authority.
+    O(login_host) and O(login_unix_socket) may be empty unless a variable or a service would then select the server.
   - With a local connection, the module runs in a subprocess on the controller if possible. Otherwise, it runs on the
     managed host like any other module.
   - Semantic versioning covers the options, the manifest keys, the error codes and the return values that are marked

@@ -6,6 +6,7 @@
 
 from __future__ import annotations
 
+import os
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 
@@ -27,6 +28,13 @@ def check_awx_job(value: Any) -> Any:
     """Return the input, or raise AnsibleError if the current AWX job must not run."""
     check_job()
     return value
+
+
+def from_cwd(value: Any) -> Any:
+    """Return a path, or those in a list, as absolute paths. A blank value stays as it is, for the module to refuse."""
+    if isinstance(value, list):
+        return [path for item in value for path in (from_cwd(item) if isinstance(item, list) else [from_cwd(item)])]
+    return os.path.join(os.getcwd(), value) if isinstance(value, str) and value else value
 
 
 def print_sql(script: str, host: str) -> str:
@@ -68,6 +76,7 @@ class FilterModule:
             "_awx_problems": validate_variables,
             "_check_awx_job": check_awx_job,
             "_check_problems": describe_failed_check,
+            "_from_cwd": from_cwd,
             "_print_sql": print_sql,
             "_pull_request_comment": format_comment,
             "_require_hosts": require_hosts,

@@ -45,6 +45,7 @@ _raw:
   elements: str
 """
 
+import os
 from typing import Any
 
 from ansible.plugins.lookup import LookupBase
@@ -63,6 +64,9 @@ class LookupModule(LookupBase):  # type: ignore[misc]
         """Return the names of the logins with ``managed_password``."""
         self.set_options(direct=kwargs)
         search_path = variables.get("ansible_search_path", [])
+        if "_pg_access_cwd" in variables:
+            # The collection's own playbooks resolve paths against the current directory.
+            search_path = [os.getcwd()]
         manifests = [load_manifest_files(term, self._loader, search_path) for term in terms]
         # Several databases can have an entry for the same role.
         manifests += load_database_files(self.get_option("databases") or {}, self._loader, search_path).values()

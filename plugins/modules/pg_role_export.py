@@ -92,9 +92,18 @@ options:
       - C({database}) in the path is replaced with the name of the database, in which C(/) is written as C(%2F) and C(%)
         as C(%25).
       - The task fails if another host, server or database has exported to the same file in this playbook run.
+      - The task also fails if the file has been edited since it was exported, or is not an export.
       - The file is replaced atomically, and only if its content differs. It is readable only by its owner.
       - A relative path is relative to the playbook. This option cannot be combined with C(async).
     type: path
+  expected_system_identifier:
+    description:
+      - Fail without making changes unless the cluster has this system identifier, as returned in RV(server.system_identifier).
+        By default, the identifier is not checked.
+      - A physical clone, such as a staging server made from a snapshot, has the same identifier and passes for the same
+        cluster.
+    type: str
+    version_added: 2.0.0
   state_db:
     description:
       - The database that contains the state store. This is the C(role_reconcile) schema, which records expiries, temporary

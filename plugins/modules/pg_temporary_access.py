@@ -122,6 +122,14 @@ options:
       - native
       - pgroles
     default: native
+  expected_system_identifier:
+    description:
+      - Fail without making changes unless the cluster has this system identifier, as returned in RV(server.system_identifier).
+        By default, the identifier is not checked.
+      - A physical clone, such as a staging server made from a snapshot, has the same identifier and passes for the same
+        cluster.
+    type: str
+    version_added: 2.0.0
   state_db:
     description:
       - The database that contains the state store. This is the C(role_reconcile) schema, which records expiries, temporary

@@ -26,7 +26,8 @@ def observe(db: Database, manifest: str, directory: Path, **admin: Any) -> list[
         assert not result.failed, result
         texts.append(json.dumps(result, indent=1))
     text = "\n".join([*texts, output.undo.read_text(encoding="utf-8")]).replace(str(directory), "")
-    text = text.replace(f"{db.server.directory}:{db.server.port}", "SERVER")
+    text = re.sub(rf"{re.escape(str(db.server.directory))}[: ]{db.server.port}", "SERVER", text)
+    text = re.sub(r"'\d+\.\d{6}'", "STARTED", text)
     return re.sub(r"\d{4}-?\d\d-?\d\d[T ][\d:.]+", "TIME", text).replace("\\n", "\n").splitlines()
 
 

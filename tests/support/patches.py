@@ -20,6 +20,7 @@ from unittest import mock
 import psycopg
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.catalog import cluster
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.db import commit, database, sessions
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.db import connection as connecting
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.output import grant_entries, return_values
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.reconcile import (
     other_databases,
@@ -79,6 +80,10 @@ def limit_cluster_summary_length(characters: int) -> None:
 
 def limit_result_size(size: int) -> None:
     _replace(return_values, "MAX_RESULT_SIZE", size)
+
+
+def limit_connect_timeout(seconds: int) -> None:
+    _replace(connecting, "_CONNECT_TIMEOUT", seconds)
 
 
 def limit_termination_wait(seconds: int) -> None:

@@ -23,7 +23,8 @@ class Repository:
 
     def run(self, shared: dict[str, Any], own: dict[str, Any] | None = None, **options: Any) -> Result:
         scope = {"databases": {self.db.name: own or {}}, "exclude_databases": ["postgres"], "login_db": None}
-        return self.db.reconcile({"complete": True, **shared}, **{**scope, **self.admin, **options})
+        manifest = {key: value for key, value in {"complete": True, **shared}.items() if value is not None}
+        return self.db.reconcile(manifest, **{**scope, **self.admin, **options})
 
     def apply(self, *manifests: Any, **options: Any) -> Result:
         """Apply the manifests without an approval, and return their plan."""

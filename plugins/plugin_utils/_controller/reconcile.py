@@ -44,9 +44,6 @@ class ReconcileController(ControllerTask):
         if not (plan is None or isinstance(plan, Mapping) or DIGEST.fullmatch(str(plan))):
             message = f"must be a path, a complete digest or a dict, not {describe_value(plan)}"
             problems.append(Finding(path="plan", message=message))
-        for name in ("output_dir", "expected_system_identifier"):
-            if params[name] == "":
-                problems.append(Finding(path=name, message="is empty", hint="Set it, or remove the option."))
         return problems
 
     def compile_manifests(self) -> Mapping[str, Policy]:

@@ -24,11 +24,15 @@ from ...module_utils._engine.tasks.argument_secrets import find_login_secrets, f
 from ...module_utils._engine.tasks.arguments import read_params, remove_unset
 from ...module_utils._engine.tasks.failures import describe_failure, errors_as_failures
 from ...module_utils._engine.tasks.protocol import Request, Response
+from ...module_utils._engine.tasks.specs.reconcile import MANIFEST_OPTIONS
 from ...module_utils._engine.validation.options import Options
 from .plans import RunCounter
 
 #: The options that the controller consumes, and that a host never sees.
 _CONTROLLER_OPTIONS = ("manifest", "passwords", "output_dir")
+
+#: The private argument in which the bundled playbooks pass the variable ``ca_cert``.
+_CA_CERT_ARGUMENT = "_inventory_ca_cert"
 
 #: The options, libpq parameters and environment variables that select a server.
 _ADDRESS_OPTIONS = ("login_host", "login_port", "login_unix_socket")
@@ -119,7 +123,12 @@ class ControllerTask:
 
     def __init__(self, invocation: Invocation) -> None:
         self.invocation = invocation
-        self.arguments = remove_unset(invocation.arguments)
+        self.arguments = remove_unset(invocation.arguments, self.SPEC)
+        self._inventory_ca_cert: str | None = None
+        if _CA_CERT_ARGUMENT in self.arguments:
+            # It can also be a certificate's text or a dict with a key, which libpq's error would quote.
+            ca_cert = self.arguments.pop(_CA_CERT_ARGUMENT)
+            self._inventory_ca_cert = ca_cert if isinstance(ca_cert, str) and ca_cert.isprintable() else ""
         self.params: dict[str, Any] = {}
         self.secrets = Secrets()
         self.secrets.add_all(find_secrets(self.arguments, invocation.environment))
@@ -176,6 +185,8 @@ class ControllerTask:
         problems += self.check_params()
         if self.params["exclude_databases"] and "databases" not in self.arguments:
             problems.append(Finding(path="exclude_databases", message="requires the databases option"))
+        if any(problem.path in MANIFEST_OPTIONS for problem in problems):
+            raise ManifestInvalid(problems)
         try:
             policies = self.compile_manifests()
         except ManifestInvalid as invalid:
@@ -200,5 +211,6 @@ class ControllerTask:
             label=self.invocation.label,
             in_workflow=self.invocation.in_workflow,
             approved_digests=self.invocation.approved_digests,
+            inventory_ca_cert=self._inventory_ca_cert,
         )
         return self.complete_request(request)

@@ -25,6 +25,7 @@ from ...module_utils._engine.manifest.policy_checks import check_memberships, ch
 from ...module_utils._engine.model.parts import CLUSTER
 from ...module_utils._engine.model.policy import Policy
 from ...module_utils._engine.tasks.cluster_manifest import ClusterManifest
+from ...module_utils._engine.validation.blanks import is_blank
 from .parts import is_file
 from .shared_roles import merge_roles, move_roles_to_cluster
 from .sources import read_declarations
@@ -124,6 +125,9 @@ def _check_databases_option(databases: Any) -> None:
         except InvalidValue as error:
             problem = Finding(path=join_path("databases", name), message=error.message, hint=error.hint)
             raise ManifestInvalid([problem]) from None
+        if any(map(is_blank, databases[name] if isinstance(databases[name], list) else [databases[name]])):
+            hint = "Name its manifest, or write {} if the database has no entries of its own."
+            raise ManifestInvalid([Finding(path=join_path("databases", name), message="has no value", hint=hint)])
     if CLUSTER in databases:
         raise ManifestInvalid([Finding(path="databases", message=f'the name "{CLUSTER}" is reserved')])
 

@@ -70,6 +70,10 @@ argument_specs:
         type: raw
         description:
           - The C(allow_cleartext) option of the module.
+      reconcile_allow_verifier_logging:
+        type: raw
+        description:
+          - The C(allow_verifier_logging) option of the module.
       reconcile_max_revokes:
         type: raw
         description:

@@ -18,6 +18,7 @@
       update_password: "{{ reconcile_update_password | default(omit) }}"
       fingerprint_key: "{{ reconcile_fingerprint_key | default(omit) }}"
       allow_cleartext: "{{ reconcile_allow_cleartext | default(omit) }}"
+      allow_verifier_logging: "{{ reconcile_allow_verifier_logging | default(omit) }}"
       max_revokes: "{{ reconcile_max_revokes | default(omit) }}"
       max_member_removals: "{{ reconcile_max_member_removals | default(omit) }}"
       expected_system_identifier: "{{ reconcile_expected_system_identifier | default(omit) }}"

@@ -177,7 +177,10 @@ def test_every_mixture_reaches_the_same_server_as_libpq(lab: Lab, service: str) 
         environment = lab.define(service, " ".join(variables))
         parameters = lab.read_pairs(options)
         host = parameters.get("host")
-        if host and "PGHOSTADDR" not in environment:
+        if host and "PGHOSTADDR" in environment:
+            assert "PGHOSTADDR" in lab.plan({**environment, "PGSERVICE": "lab"}, login_host=host).msg
+            continue
+        if host:
             parameters["hostaddr"] = ""  # The documented difference: login_host replaces the service's hostaddr.
         expected = lab.ask_libpq(environment, {"service": "lab", **parameters})
         answers.add(expected)
@@ -213,7 +216,8 @@ def test_login_host_replaces_the_hostaddr_of_a_service(lab: Lab) -> None:
     [
         ("host={staging}", "PGHOST=production.invalid", STAGING),
         ("hostaddr={staging}", "PGHOST=production.invalid", STAGING),
-        ("host=staging.invalid hostaddr={staging}", "PGHOST=production.invalid", "staging.invalid"),
+        ("host=staging.invalid hostaddr={staging}", "PGHOST=production.invalid", STAGING),
+        ("port={port}", "PGHOST=production.invalid PGHOSTADDR={staging}", STAGING),
         ("port={port}", "PGHOST=localhost", "localhost"),
     ],
 )
@@ -237,7 +241,7 @@ def test_rejected_login_does_not_move_on_to_the_next_host(lab: Lab) -> None:
     lab.staging.sql(f"CREATE ROLE reader LOGIN CREATEROLE PASSWORD '{PASSWORD}'")
     lab.check(None, "host={production},{staging} user=reader", "PGHOST={staging}")
     lab.check(None, "host={production},{staging} user=reader target_session_attrs=read-write")
-    lab.check(None, "user=reader", options="host={production},{staging}")
+    lab.check(None, "user=reader", options="host={production},{staging} target_session_attrs=any")
     lab.check(STAGING, "host={staging},{production} user=reader", "PGHOST={production}")
 
 
@@ -279,6 +283,83 @@ def test_timeout_moves_on_to_the_next_address_of_a_host(lab: Lab) -> None:
     """No host name has two addresses on every machine, so the test imitates one."""
     environment = lab.define("host={unused} connect_timeout=2", "PGSERVICE=lab")
     assert lab.ask_task(environment, patch=partial(patches.add_address, UNUSED, STAGING)) == STAGING
+
+
+def test_timeout_moves_on_to_another_port_of_the_same_host(lab: Lab) -> None:
+    with socket.create_server((STAGING, 0)) as listener:
+        ports = f"port={listener.getsockname()[1]},{{port}}"
+        lab.check(STAGING, f"host={{staging}},{{staging}} {ports} connect_timeout=2")
+
+
+def test_timeout_on_the_default_port_moves_on(lab: Lab) -> None:
+    with socket.create_server((f"127.0.{os.getpid() % 250 + 1}.3", 5432)) as listener:
+        lab.check(STAGING, f"host={listener.getsockname()[0]},{{staging}} port=,{{port}} connect_timeout=2")
+
+
+@pytest.mark.usefixtures("silent")
+def test_service_has_a_default_timeout(lab: Lab) -> None:
+    environment = lab.define("host={unused},{staging}", "PGSERVICE=lab")
+    assert lab.ask_task(environment, patch=partial(patches.limit_connect_timeout, 2)) == STAGING
+
+
+def test_service_neither_begins_transactions_itself_nor_prepares_statements(lab: Lab) -> None:
+    """CREATE DATABASE needs autocommit, and psycopg would prepare a query on its sixth use."""
+    environment = lab.define("host={staging}", "PGSERVICE=lab")
+    lab.staging.sql("CREATE ROLE owner", "ALTER ROLE postgres SET log_statement = 'all'")
+    databases = {f"new{number}": {"database_owner": "owner"} for number in range(7)}
+    offset = len(lab.staging.server.log)
+    try:
+        result = lab.production.reconcile(TESTER, databases=databases, environment=environment, **NO_OPTIONS)
+    finally:
+        lab.staging.sql("ALTER ROLE postgres RESET log_statement")
+    assert not result.failed, result
+    log = lab.staging.server.log[offset:]
+    assert "execute <unnamed>" in log and "execute _pg3_" not in log and "already a transaction" not in log
+
+
+def test_pghostaddr_cannot_override_the_host(lab: Lab) -> None:
+    environment = lab.define("", "PGHOSTADDR={staging}")
+    refused = lab.plan(environment, login_host=PRODUCTION)
+    assert refused.error_code == "manifest_invalid" and "connect_params" in refused.msg
+    output = lab.directory / "output"
+    result = lab.plan(environment, login_host="localhost", connect_params={"hostaddr": STAGING}, output_dir=str(output))
+    assert f"shop on {STAGING}:" in result.summary[0]
+    assert f"-- server: shop@{STAGING}:" in next(output.glob("*/shop.sql")).read_text(encoding="utf-8")
+
+
+@pytest.mark.parametrize("variables", ["PGHOST={production}", "PGHOSTADDR={production}", "PGSERVICE=lab"])
+def test_empty_host_does_not_leave_the_choice_to_another_source(lab: Lab, variables: str) -> None:
+    environment = lab.define("host={production}", variables)
+    with lab.watch() as reached:
+        assert "login_host: is empty" in lab.plan(environment, login_host="").msg
+    assert reached == []
+    assert not lab.plan(
+        lab.define("", "PGHOST="), login_host="", login_unix_socket=lab.staging.server.socket_directory
+    ).failed
+
+
+@pytest.mark.parametrize("source", ["variable", "service"])
+def test_role_and_read_only_in_the_options_are_not_discarded(lab: Lab, source: str) -> None:
+    lab.production.sql("CREATE ROLE dba CREATEROLE")
+
+    def apply(setting: str, **options: Any) -> Result:
+        environment = lab.define(f"options=--{setting}", "PGHOST={production} PGSERVICE=lab")
+        if source == "variable":
+            environment = {**lab.define("", "PGHOST={production}"), "PGOPTIONS": f"-c search_path=s -c {setting}"}
+        return lab.production.reconcile(TESTER, environment=environment, **NO_OPTIONS, **options)
+
+    assert "session_role" in apply("role=dba").msg
+    assert "check mode" in apply("default_transaction_read_only=on").msg
+    assert apply("default_transaction_read_only=on", check=True).changed
+    assert lab.production.roles() == {"dba"}
+    assert apply("role=dba", session_role="dba").changed
+
+
+@pytest.mark.parametrize("name", ["empty.pem", "missing.pem"])
+def test_ca_file_without_a_certificate_fails(lab: Lab, name: str) -> None:
+    (lab.directory / "empty.pem").touch()
+    environment = lab.define("", f"PGHOST={{production}} PGSSLMODE=require PGSSLROOTCERT={lab.directory / name}")
+    assert "root certificate file" in lab.plan(environment).msg
 
 
 def test_waiting_for_a_server_can_be_interrupted(lab: Lab, silent: socket.socket) -> None:

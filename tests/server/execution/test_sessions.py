@@ -49,7 +49,7 @@ def test_settings_are_set_before_the_first_query(db: Database, check: bool) -> N
 
 @pytest.mark.smoke
 def test_settings_of_the_environment_do_not_matter(db: Database) -> None:
-    environment = {"PGOPTIONS": "-c search_path=nowhere -c default_transaction_read_only=on", "PGCLIENTENCODING": "LATIN1",
+    environment = {"PGOPTIONS": "-c search_path=nowhere", "PGCLIENTENCODING": "LATIN1",
                    "PGTZ": "Asia/Tokyo", "PGDATESTYLE": "German"}  # fmt: skip
     assert db.reconcile("roles: [{name: r, comment: \u20ac}]", environment=environment).changed
     assert db.value("SELECT shobj_description('r'::regrole, 'pg_authid')") == "\u20ac"

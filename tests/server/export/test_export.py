@@ -418,7 +418,7 @@ def test_fingerprint_table_is_omitted(db: Database, tmp_path: Path) -> None:
     key = {"fingerprint_key": "0123456789abcdef0123456789abcdef"}
     assert db.reconcile("roles: [{name: a, password: of a}]", state_db=db.name, **key).changed
     db.sql("CREATE ROLE reader; GRANT SELECT ON ALL TABLES IN SCHEMA role_reconcile TO reader")
-    result = db.export(tmp_path)
+    result = db.export(tmp_path, state_db=db.name)
     assert "role_reconcile" not in result["yaml"]
 
 

@@ -112,7 +112,7 @@ def test_guide_shows_real_output(db: Database, tmp_path: Path, guide: str) -> No
             db.sql(fence.text)
         elif fence.file and fence.file.startswith("exported-"):
             exported = (tmp_path / f"exported-{db.name}.yml").read_text(encoding="utf-8")
-            assert exported.replace(db.name, SHOP) == fence.text.partition("\n")[2]
+            assert exported.replace(db.name, SHOP).partition("\n")[2] == fence.text.partition("\n")[2]
         elif fence.file:
             (tmp_path / fence.file).parent.mkdir(exist_ok=True)
             (tmp_path / fence.file).write_text(adapt_to_database(db, fence.text), encoding="utf-8")
@@ -132,7 +132,7 @@ def test_guide_shows_real_output(db: Database, tmp_path: Path, guide: str) -> No
 def test_reference_shows_a_real_export(db: Database) -> None:
     setup, _command, exported, *_rest = read_fences("reference/export.md")
     db.sql(setup.text)
-    assert db.run_export()["yaml"] == exported.text.partition("\n")[2]
+    assert db.run_export()["yaml"].partition("\n")[2] == exported.text.partition("\n")[2]
 
 
 @pytest.mark.versions(min=18)

@@ -402,6 +402,6 @@ def test_argument_types_are_escaped_like_other_names(
 
 def test_names_in_the_comments_of_statements_are_escaped(db: Database) -> None:
     db.sql('CREATE ROLE old; CREATE TABLE "wiped\x1b[2K\n" (); ALTER TABLE "wiped\x1b[2K\n" OWNER TO old')
-    result = db.converge({"retirements": [{"role": "old", "drop_owned": True}]})
+    result = db.converge({"retirements": [{"role": "old", "drop_owned": True}]}, approve=True)
     (statement,) = result.find_statements("wiped")
     assert statement.isprintable()

@@ -225,6 +225,7 @@ def test_table_created_by_another_login_is_refused(db: Database, admin_login: Ad
         assert db.reconcile("roles: [{name: x, password: s3cret}]", login_user="evil", state_db=db.name, **K).changed
         user = options.get("login_user", "postgres")
         db.sql(
+            "ALTER ROLE evil NOCREATEROLE",
             f"GRANT ALL ON SCHEMA role_reconcile TO {user}",
             f"GRANT ALL ON ALL TABLES IN SCHEMA role_reconcile TO {user}",
         )

@@ -11,6 +11,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass, field
 from functools import partial
+from pathlib import Path
 from typing import Any
 
 import pytest
@@ -123,15 +124,16 @@ def test_check_mode_on_a_standby_predicts_the_apply_on_the_primary(db: Database,
 
 @pytest.mark.smoke
 @pytest.mark.parametrize("update", ["on_change", "on_drift"])
-def test_run_without_changes_succeeds_on_a_standby(db: Database, standby: servers.Server, update: str) -> None:
+def test_only_check_mode_succeeds_on_a_standby(db: Database, standby: servers.Server, update: str) -> None:
     options = {**KEY, "update_password": update}
     assert db.reconcile(MANIFEST, **options).changed
     wait_for_replay(db, standby)
-    for check in (True, False):
-        result = db.reconcile(MANIFEST, check=check, **options, **connect_to(standby))
-        assert not result.failed, result
-        assert (result.changed, result.sql, result.server["in_recovery"]) == (False, [], True)
-        assert not any("an apply would fail" in warning for warning in result.warnings)
+    result = db.reconcile(MANIFEST, check=True, **options, **connect_to(standby))
+    assert not result.failed, result
+    assert (result.changed, result.sql, result.server["in_recovery"]) == (False, [], True)
+    assert not any("an apply would fail" in warning for warning in result.warnings)
+    assert db.reconcile(MANIFEST, **options, **connect_to(standby)).error_code == "read_only_server"
+    assert db.reconcile({}, reconciliation_mode="expired_only", **connect_to(standby)).error_code == "read_only_server"
 
 
 def test_run_with_changes_fails_on_a_standby(db: Database, standby: servers.Server) -> None:
@@ -420,16 +422,38 @@ def test_waiting_commit_succeeds_if_the_wait_is_canceled(db: Database) -> None:
 # ---- several hosts
 
 
-def test_read_write_run_finds_the_primary_among_several_hosts(db: Database, standby: servers.Server) -> None:
+@pytest.mark.parametrize("source", ["options", "variables", "service"])
+def test_list_of_hosts_selects_the_primary(db: Database, standby: servers.Server, source: str, tmp_path: Path) -> None:
+    options = connect_to_several(standby, db.server)
+    hosts = options["connect_params"]
+    if source == "variables":
+        options.update(connect_params=None, environment={"PGHOST": hosts["host"], "PGPORT": hosts["port"]})
+    elif source == "service":
+        file = tmp_path / "services.conf"
+        file.write_text("[both]\nhost={host}\nport={port}\n".format(**hosts), encoding="utf-8")
+        options.update(connect_params={"service": "both"}, environment={"PGSERVICEFILE": str(file)})
     wait_for_replay(db, standby)
-    assert db.reconcile(MANIFEST, **KEY, **connect_to_several(standby, db.server)).error_code == "read_only_server"
-    checked = db.reconcile(MANIFEST, check=True, **KEY, **connect_to_several(standby, db.server))
-    assert checked.server["in_recovery"] is True
-    options = connect_to_several(standby, db.server, target_session_attrs="read-write")
-    for expected in (True, False):
-        result = db.reconcile(MANIFEST, **KEY, **options)
-        assert not result.failed, result
-        assert (result.server["in_recovery"], result.changed) == (False, expected)
+    for check in (True, False):
+        result = db.reconcile(MANIFEST, check=check, **KEY, **options)
+        assert (result.failed, result.server["in_recovery"], result.changed) == (False, False, True), result
+
+    # A standby rejects the login for a new database until it has replayed the creation.
+    with open_session(standby) as session:
+        session.execute("SELECT pg_wal_replay_pause()")
+        try:
+            databases = {"crm": {"database_owner": "owner", "schemas": [{"name": "leads"}]}}
+            result = db.reconcile({"roles": [{"name": "owner"}]}, databases=databases, **options)
+        finally:
+            session.execute("SELECT pg_wal_replay_resume()")
+    assert not result.failed, result
+
+
+def test_standby_in_a_list_can_be_requested(db: Database, standby: servers.Server) -> None:
+    wait_for_replay(db, standby)
+    for kind in ("any", "standby"):
+        options = connect_to_several(standby, db.server, target_session_attrs=kind)
+        assert db.reconcile(MANIFEST, check=True, **KEY, **options).server["in_recovery"] is True
+    assert db.reconcile(MANIFEST, check=True, **KEY, **connect_to_several(standby, standby)).failed
 
 
 def test_run_does_not_continue_on_another_server(db: Database, pair: Pair) -> None:
@@ -492,4 +516,4 @@ def test_export_from_a_standby_equals_that_of_the_primary(db: Database, standby:
     exported = db.run_export(**connect_to(standby))
     assert exported.server["in_recovery"] is True
     assert exported["yaml"] == db.run_export()["yaml"]
-    assert db.reconcile(exported["manifest"], **connect_to(standby)).sql == []
+    assert db.reconcile(exported["manifest"], check=True, **connect_to(standby)).sql == []

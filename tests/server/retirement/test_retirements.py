@@ -85,7 +85,7 @@ def test_retired_roles_can_have_odd_names(db: Database, name: str) -> None:
         f"ALTER TABLE public.{quoted} ENABLE ROW LEVEL SECURITY",
         f"CREATE TABLE public.t (a int); CREATE POLICY {quoted} ON public.t TO {quoted} USING (true)",
     )
-    result = db.converge({"retirements": [{"role": name, "drop_owned": True}]})
+    result = db.converge({"retirements": [{"role": name, "drop_owned": True}]}, approve=True)
     assert db.value("SELECT count(*) FROM pg_class WHERE relname = %s", name) == 0
     assert db.value("SELECT count(*) FROM pg_policy") == 0
     name = name.replace("\n", "\\n")
@@ -205,7 +205,7 @@ def test_declared_schema_is_not_destroyed(db: Database) -> None:
     failed = db.fails(want, "drop_blocked")
     assert 'would drop declared schema "s"' in failed.msg
     want["schemas"] = [{"name": "s", "owner": "new"}]
-    db.converge({**want, "roles": [{"name": "new"}]})
+    db.converge({**want, "roles": [{"name": "new"}]}, approve=True)
     assert db.value("SELECT nspowner::regrole::text FROM pg_namespace WHERE nspname = 's'") == "new"
 
 
@@ -225,7 +225,7 @@ def test_destroyed_objects_get_no_grants(db: Database) -> None:
         ],
         "retirements": [{"role": "old", "drop_owned": True}],
     }
-    result = db.converge(want)
+    result = db.converge(want, approve=True)
     assert result.find_statements("GRANT SELECT") == ['GRANT SELECT ON TABLE "s"."u" TO "r"']
     assert db.value("SELECT to_regclass('s.t')") is None
 
@@ -364,7 +364,7 @@ def test_digest_covers_every_destroyed_object(db: Database) -> None:
     assert db.reconcile(want, check=True).plan_digest == approved
     db.sql("ALTER TABLE s.t030 RENAME TO t030_other")
     db.fails(want, "not_approved", approve=approved)
-    db.converge(want)
+    db.converge(want, approve=True)
 
 
 @pytest.mark.parametrize(

@@ -282,8 +282,8 @@ def test_publication_stops_the_creation_of_the_store(db: Database, admin: dict[s
 @pytest.mark.versions(max=18)
 def test_store_in_the_application_database_warns_about_dumps(db: Database, admin: dict[str, Any]) -> None:
     db.sql("REVOKE CONNECT ON DATABASE postgres FROM PUBLIC")
-    (warning,) = db.converge({**declare("privilege", SOON), **R, **K}, state_db=db.name, **admin).warnings
-    assert "pg_dump will fail" in warning
+    result = db.converge({**declare("privilege", SOON), **R, **K}, state_db=db.name, **admin)
+    (warning,) = [text for text in result.warnings if "pg_dump will fail" in text]
     assert "CREATE TABLE s.t" in finish(start_client(db.server, "pg_dump", "-U", "owner", warning.split()[-1], db.name))
 
 

@@ -15,6 +15,7 @@ from pathlib import Path
 from typing import Any
 
 import pytest
+from psycopg.conninfo import make_conninfo
 
 from tests.support import patches, preludes, servers
 from tests.support.harness import (
@@ -219,10 +220,6 @@ def restore(old: Cluster, directory: Path) -> servers.Server:
     """Restore a dump of the cluster. Test servers share a system identifier, but the roles get each other's OIDs."""
     dump = directory / "cluster.sql"
     finish(start_client(old.server, "pg_dumpall", "-f", str(dump)))
-    # With the same identifier, the store relies on its tables getting other OIDs, which must not be left to chance.
-    roles, heading, databases = dump.read_text().partition("\n-- Databases\n")
-    assert heading
-    dump.write_text(f"{roles}\nSELECT lo_unlink(lo_create(0)) FROM generate_series(1, 1000);{heading}{databases}")
     new = servers.start(old.version)
     finish(start_client(new, "psql", "-X", "-c", "CREATE ROLE first LOGIN", "-f", str(dump)))
     return new
@@ -266,3 +263,41 @@ def test_records_follow_the_cluster(
             assert not db.reconcile(declare_password("old-password"), **admin).changed
     finally:
         new.stop()
+
+
+@pytest.mark.each_version
+@pytest.mark.parametrize("options", [(), ("--single-transaction",)], ids=["statements", "one transaction"])
+def test_restored_record_is_matched_by_name_although_its_table_has_the_same_oid(
+    db: Database, admin_login: AdminLogin, options: tuple[str, ...], tmp_path: Path
+) -> None:
+    """That happens between servers from one image. Here, the restored rows are given the table's new OID."""
+    admin = create_shop(db, admin_login)
+    assert db.reconcile(declare("login", SOON), approve=True, **admin).changed
+    dump = finish(start_client(db.server, "pg_dump", "-d", "postgres", "-n", "role_reconcile", "--inserts"))
+    [(ann, table)] = db.state.execute("SELECT role_oid, table_oid FROM role_reconcile.entry_expiry").fetchall()
+    dump = dump.replace(
+        f", {table}, 'ann', {ann},", ", 'role_reconcile.entry_expiry'::regclass, 'ann', 'ben'::regrole,"
+    )
+    assert "regrole" in dump
+    file = tmp_path / "store.sql"
+    file.write_text(dump.replace("SET transaction_timeout = 0;", "").replace(SOON[:4], "2001"), encoding="utf-8")
+    db.state.execute("DROP SCHEMA role_reconcile CASCADE")
+    finish(start_client(db.server, "psql", "-X", "-d", "postgres", "-v", "ON_ERROR_STOP=1", *options, "-f", str(file)))
+
+    assert db.reconcile({}, **EXPIRED_ONLY, **admin).changed
+    assert (db.attribute("ann", "rolcanlogin"), db.attribute("ben", "rolcanlogin")) == (False, True)
+    # Closing the record has rewritten its row, after which it must still not refer to ben.
+    session = db.connect("ben")
+    assert not db.reconcile({}, **EXPIRED_ONLY, **admin).changed
+    assert session.execute("SELECT 1").fetchone() == (1,)
+
+
+def test_failed_run_reports_only_the_records_that_it_wrote(db: Database, admin_login: AdminLogin) -> None:
+    admin = {**create_shop(db, admin_login), **BY_FINGERPRINT}
+    assert db.reconcile(declare("login", SOON), approve=True, **admin).changed
+    patch = partial(patches.lock_fingerprints_during_confirm, make_conninfo(**db.cluster.address("postgres")))
+    manifest = {**declare_password("a-new-password"), **declare("privilege", SOON)}
+    result = db.reconcile(manifest, patch=patch, lock_timeout=1, **admin)
+    assert result.error_code == "partially_applied"
+    assert [change["table"] for change in result.state_changes] == ["entry_expiry"]
+    assert "recorded the password fingerprint" not in result.text

@@ -19,7 +19,7 @@ from ..common.driver import Connection
 from ..common.failure import as_failure
 from ..common.findings import INSUFFICIENT_PRIVILEGE, Finding
 from ..common.remedies import Remedy
-from ..db.queries import fetch
+from ..db.queries import fetch, select_nested_logs
 from ..db.settings import AdminLogin
 from ..model.memberships import Memberships
 from ..model.settings import parse_self_grant
@@ -41,6 +41,20 @@ SELECT coalesce(
     (SELECT current_setting('createrole_self_grant', true)
      WHERE NOT EXISTS (SELECT FROM configured WHERE pg_get_userbyid(setrole) = session_user))
 )
+"""
+
+# The order of precedence is the same.
+_SETTING = """coalesce((
+    SELECT lower(split_part(item, '=', 2)) FROM pg_db_role_setting, unnest(setconfig) AS item
+    WHERE starts_with(lower(item), {0} || '=') AND setrole IN (0, admin.login)
+      AND setdatabase IN (0, (SELECT oid FROM pg_database WHERE datname = current_database()))
+    ORDER BY setrole = 0, setdatabase = 0 LIMIT 1
+), current_setting({0}, true))"""
+
+_LOGS = f"""
+SELECT name FROM (VALUES (%s::oid, %s::oid)) AS admin (login, role),
+                 LATERAL ({select_nested_logs("admin.role", _SETTING)}) AS logs
+WHERE NOT has_parameter_privilege(admin.role, name, 'SET')
 """
 
 # Connection limits do not apply to superusers.
@@ -88,7 +102,7 @@ def _replace_reviewer(connection: Connection, snapshot: Snapshot, admin: AdminLo
         hint = "Check plan_for and session_role."
         raise as_failure([Finding(path="session_role", message=message, hint=hint, code=INSUFFICIENT_PRIVILEGE)])
 
-    (rows,) = fetch(connection, [(_SELF_GRANT, (login,))])
+    rows, logs = fetch(connection, [(_SELF_GRANT, (login,)), (_LOGS, (login, current_user))])
     server = replace(
         snapshot.server,
         session_user=login,
@@ -96,7 +110,7 @@ def _replace_reviewer(connection: Connection, snapshot: Snapshot, admin: AdminLo
         self_grant=parse_self_grant(rows[0][0]),
         reviewer=snapshot.ref(snapshot.server.session_user).name,
     )
-    return replace(snapshot, server=server)
+    return replace(snapshot, server=server, passwords=replace(snapshot.passwords, logs=tuple(name for (name,) in logs)))
 
 
 def _find_role(snapshot: Snapshot, name: str, option: str) -> int:

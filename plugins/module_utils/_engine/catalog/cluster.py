@@ -14,15 +14,27 @@ from dataclasses import replace
 from typing import Any, NamedTuple
 
 from ..common.driver import Connection
+from ..common.failure import Failure
+from ..common.findings import Finding
 from ..common.privileges import HIDDEN_SETTINGS
 from ..common.timestamps import INFINITY, from_microseconds, parse_catalog_timestamp
 from ..db.database import Database
-from ..db.queries import EXPLODED, NESTED_LOGS, SYSTEM_IDENTIFIER, AclDecoder, Reader, fetch, fetch_optional
+from ..db.queries import (
+    EXPLODED,
+    HAS_PLPGSQL,
+    SYSTEM_IDENTIFIER,
+    AclDecoder,
+    Reader,
+    fetch,
+    fetch_optional,
+    select_nested_logs,
+)
 from ..model.dependencies import OpenSession
 from ..model.settings import fold_name, is_custom, parse_self_grant
 from ..model.snapshot import (
     DatabaseRow,
     Identity,
+    Instance,
     LockTable,
     Membership,
     PasswordFacts,
@@ -34,6 +46,7 @@ from ..model.snapshot import (
 )
 
 _CLOCK = "(extract(epoch FROM now()) * 1000000)::int8"
+_INSTANCE = "ARRAY[concat(extract(epoch FROM pg_postmaster_start_time())), concat(host(inet_server_addr()))]"
 
 # A session can outlive its role. The role of a new session can also be newer than the snapshot, but pg_get_userbyid()
 # still finds that one. The last column is the part of MaxBackends that is not for connections (InitializeMaxBackends
@@ -48,10 +61,11 @@ SELECT current_setting('server_version'),
        (SELECT oid::int8 FROM pg_roles WHERE rolname = current_user),
        pg_backend_pid(),
        {_CLOCK},
+       {_INSTANCE},
        current_setting('createrole_self_grant', true),
        current_setting('password_encryption'),
-       coalesce((SELECT has_language_privilege(oid, 'USAGE') FROM pg_language WHERE lanname = 'plpgsql'), false),
-       ARRAY(SELECT name FROM ({NESTED_LOGS}) AS logs WHERE NOT has_parameter_privilege(name, 'SET')),
+       {HAS_PLPGSQL.format(role="current_user")},
+       ARRAY(SELECT name FROM ({select_nested_logs()}) AS logs WHERE NOT has_parameter_privilege(name, 'SET')),
        has_column_privilege('pg_authid', 'rolpassword', 'SELECT'),
        has_table_privilege('pg_hba_file_rules', 'SELECT') AND has_function_privilege('pg_hba_file_rules()', 'EXECUTE'),
        ARRAY(SELECT json_build_array(pid, datname, application_name) FROM pg_stat_activity
@@ -71,7 +85,7 @@ SELECT current_setting('server_version'),
 """
 
 _IDENTITY = f"""
-SELECT datname, oid::int8, {_CLOCK} FROM pg_database WHERE datname = current_database()
+SELECT datname, oid::int8, {_CLOCK}, {_INSTANCE} FROM pg_database WHERE datname = current_database()
 """
 
 _VERIFIERS = "SELECT oid::int8, rolpassword FROM pg_authid WHERE oid = ANY(%s::oid[])"
@@ -165,6 +179,7 @@ class _ServerRow(NamedTuple):
     current_user: int
     process: int
     clock: int
+    instance: list[str]
     createrole_self_grant: str | None
     password_encryption: str
     can_use_plpgsql: bool
@@ -278,6 +293,7 @@ def _decode_server(row: _ServerRow, version: int, system_identifier: str) -> Ser
         current_user=row.current_user,
         process=row.process,
         clock=from_microseconds(row.clock),
+        instance=Instance(*row.instance),
         self_grant=parse_self_grant(row.createrole_self_grant),
         audit_role=row.audit_role or None,
         synchronous=row.synchronous,
@@ -329,8 +345,23 @@ def read_identity(db: Database) -> Identity:
     with db.transaction(read_only=True) as transaction:
         identifier = SYSTEM_IDENTIFIER if transaction.can_read_identifier else "SELECT ''"
         (row,), ((system_identifier,),) = fetch(db.connection, [(_IDENTITY, ()), (identifier, ())])
-    database, database_oid, clock = row
-    return Identity(system_identifier, database, database_oid, from_microseconds(clock))
+    database, database_oid, clock, instance = row
+    return Identity(system_identifier, database, database_oid, from_microseconds(clock), Instance(*instance))
+
+
+def check_cluster(identifier: str, expected: str | None) -> None:
+    """Raise Failure unless the cluster has the expected system identifier. ``identifier`` is empty if unreadable."""
+    if expected is None or expected == identifier:
+        return
+    if identifier:
+        message = f"the cluster has system identifier {identifier}, not {expected}"
+    else:
+        message = f"could not read the cluster's system identifier to compare it with {expected}"
+    raise Failure(
+        "wrong_cluster",
+        message,
+        problems=[Finding(path="expected_system_identifier", message=message, code="wrong_cluster")],
+    )
 
 
 def query_database_owners() -> Reader[Mapping[str, int]]:

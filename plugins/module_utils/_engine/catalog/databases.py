@@ -33,10 +33,8 @@ FROM pg_database
 
 _SUPERUSERS = f"SELECT rolname FROM pg_roles WHERE rolsuper OR oid = {BOOTSTRAP_OID} ORDER BY oid <> {BOOTSTRAP_OID}"
 
-_CONNECTABLE = f"""
-SELECT datname FROM pg_database
-WHERE datallowconn AND NOT {IS_INVALID} AND has_database_privilege(session_user, oid, 'CONNECT')
-"""
+_OPEN = f"SELECT datname FROM pg_database WHERE datallowconn AND NOT {IS_INVALID}"
+_CONNECTABLE = f"{_OPEN} AND has_database_privilege(session_user, oid, 'CONNECT')"
 
 _ACCEPTS_LOGIN = f"""
 SELECT 1 FROM pg_roles AS r, pg_database AS d
@@ -85,6 +83,15 @@ def list_connectable(connection: Connection) -> list[str]:
     rows, superusers = fetch(connection, [(_CONNECTABLE, ()), (_SUPERUSERS, ())])
     skipped = _list_reserved(superusers) - {"template1"}
     return sorted(name for (name,) in rows if name not in skipped)
+
+
+def list_searchable(connection: Connection) -> list[str]:
+    """Return the sorted names of the databases that accept any login, except template1 and those of a service.
+
+    A session in template1 would make a concurrent CREATE DATABASE wait.
+    """
+    rows, superusers = fetch(connection, [(_OPEN, ()), (_SUPERUSERS, ())])
+    return sorted({name for (name,) in rows} - _list_reserved(superusers) - {"template1"})
 
 
 def can_connect(connection: Connection, login: str, database: str) -> bool:

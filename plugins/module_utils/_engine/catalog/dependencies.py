@@ -22,17 +22,22 @@ from ..common.findings import MAX_LISTED_NAMES
 from ..common.privileges import DEFAULT_ACL_KINDS
 from ..db.queries import EXPLODED, AclDecoder, Query, fetch
 from ..model.acl import Acl
+from ..model.changes import DropOwned
 from ..model.dependencies import (
     AclGroup,
     DefaultAclKey,
     Dependency,
     DependentObject,
     OpenSession,
+    RestrictedView,
     RoleDependencies,
     ServerSubscription,
     Wrapper,
+    group_by_role,
 )
+from ..model.quoting import to_text
 from .databases import IS_INVALID
+from .rules import MENTIONS, SECURITY_INVOKER
 
 #: For each catalog that pg_shdepend refers to: the ACL column, the owner column, and the catalog that has them.
 _ACLS = {
@@ -136,6 +141,13 @@ WHERE visible AND deptype = 'r' AND classid = 'pg_policy'::regclass
 ORDER BY 1, 3
 """
 
+_DROP_CHECK = """
+SELECT 1 / (count(*) = 0)::int4 FROM pg_shdepend
+WHERE refclassid = 'pg_authid'::regclass AND refobjid = {role}::oid AND deptype IN ('o', 'r')
+  AND dbid = (SELECT oid FROM pg_database WHERE datname = current_database())
+  AND classid <> 'pg_default_acl'::regclass AND objid <> ALL('{{{known}}}'::oid[])
+"""
+
 _DESCRIPTION = "pg_describe_object(classid, objid, 0)"
 
 # A dependency on a database itself, such as CONNECT, has no dbid.
@@ -170,6 +182,35 @@ _SERVER_SUBSCRIPTIONS = _DEPENDENCIES + _select_owned(
     "pg_subscription",
     join="JOIN pg_foreign_server AS f ON f.oid = subserver",
 )
+
+# No other owner can show more of a source than one that reads all its rows. A foreign table's rows depend on the
+# owner's user mapping. REFRESH runs as the owner, and so do the views and functions that it calls.
+_RESTRICTED_VIEWS = f"""{_DEPENDENCIES}, affected AS (
+    SELECT r.oid FROM owned JOIN pg_rewrite AS r ON r.ev_class = objid WHERE classid = 'pg_class'::regclass
+    UNION
+    SELECT d.objid FROM owned JOIN pg_depend AS d ON d.refclassid = owned.classid AND d.refobjid = owned.objid
+    WHERE owned.classid = 'pg_class'::regclass AND d.classid = 'pg_rewrite'::regclass
+), views AS (
+    SELECT r.oid, c.oid AS view, c.relkind, c.relowner
+    FROM affected JOIN pg_rewrite AS r USING (oid) JOIN pg_class AS c ON c.oid = r.ev_class
+    WHERE r.ev_type = '1' AND NOT {SECURITY_INVOKER}
+)
+SELECT view::regclass::text, r.relowner::int8, s.relowner::int8
+FROM views AS r
+JOIN pg_depend AS d ON {MENTIONS} AND d.refobjid <> view
+JOIN pg_class AS s ON s.oid = d.refobjid AND s.relkind IN ('r', 'p', 'v', 'm', 'f')
+JOIN pg_roles AS o ON o.oid = r.relowner
+WHERE s.relkind = 'f' OR (s.relkind = 'v' AND r.relkind = 'm')
+   OR NOT CASE d.refobjsubid WHEN 0 THEN has_table_privilege(o.oid, s.oid, 'SELECT')
+               ELSE has_column_privilege(o.oid, s.oid, d.refobjsubid::int2, 'SELECT') END
+   OR (s.relrowsecurity AND NOT (o.rolsuper OR o.rolbypassrls)
+       AND (s.relforcerowsecurity OR NOT pg_has_role(o.oid, s.relowner, 'USAGE')))
+UNION
+SELECT view::regclass::text, relowner::int8, 0
+FROM views AS r
+JOIN pg_depend AS d ON d.classid = 'pg_rewrite'::regclass AND d.objid = r.oid AND d.refclassid = 'pg_proc'::regclass
+WHERE relkind = 'm'
+"""
 
 # Changing the owner locks a table with its indexes, its TOAST table and the TOAST index (ATExecChangeOwner in
 # tablecmds.c), and a composite type with its relation. Other objects are not locked.
@@ -306,6 +347,7 @@ def read_role_dependencies(
         superuser_objects=_group_by_role(rows["superuser_objects"]),
         wrappers=tuple(wrappers),
         server_subscriptions=tuple(subscriptions),
+        restricted_views=tuple(sorted(RestrictedView(*row) for row in rows["restricted_views"])),
         dependents=dependents,
         reassign_locks=dict(rows["reassign_locks"]),
         drop_locks=drop_locks,
@@ -323,6 +365,7 @@ def _compose_queries(roles: list[int], destroyed: list[int], version: int) -> di
         "schemas": (_compose_schema_query(), (roles,)),
         "superuser_objects": (_compose_superuser_objects_query(version), (roles,)),
         "wrappers": (_WRAPPERS, (roles,)),
+        "restricted_views": (_RESTRICTED_VIEWS, (roles,)),
         "reassign_locks": (_REASSIGN_LOCKS, (roles,)),
     }
     if version >= 19:
@@ -400,6 +443,17 @@ def _group_by_role(rows: Iterable[Sequence[Any]]) -> dict[int, tuple[Any, ...]]:
     for role, value in rows:
         groups[role].append(value)
     return {role: tuple(values) for role, values in groups.items()}
+
+
+def compose_drop_checks(drops: Iterable[DropOwned], dependencies: RoleDependencies) -> dict[str, str]:
+    """Return the ``checks`` for ``run_plan`` with which DROP OWNED drops only what is in ``dependencies``."""
+    by_role = group_by_role(dependencies.dependencies)
+    checks = {}
+    for drop in drops:
+        known = ",".join(str(oid) for dependency in by_role[drop.role.oid] for oid, _column in dependency.objects)
+        for statement in drop.to_sql():
+            checks[to_text(statement)] = _DROP_CHECK.format(role=drop.role.oid, known=known)
+    return checks
 
 
 def read_databases_using(connection: Connection, roles: Collection[int]) -> list[str]:

@@ -79,7 +79,7 @@ ERROR_CODES: Mapping[str, tuple[str, str]] = {
         "Follow the hint.",
     ),
     "wrong_cluster": ("The server does not match `expected_system_identifier`.", "Check `login_host`."),
-    "read_only_server": ("The plan has changes, but the server is a standby.", "Connect to the primary."),
+    "read_only_server": ("The task would make changes, but the server is a standby.", "Connect to the primary."),
     "lock_timeout": (
         "Another run or session held a lock for too long. Nothing was applied.",
         "Run the task again once the session named in `msg` has finished.",

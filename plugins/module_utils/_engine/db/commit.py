@@ -119,7 +119,7 @@ def _recover_status(db: Database, transaction: TransactionIdentity) -> str | Non
     deadline = time.monotonic() + _RECOVERY_SECONDS
     while True:
         try:
-            with db.reconnect() as other, other.read_only():
+            with db.follow_failover() as other, other.read_only():
                 server = read_transaction(other.connection).server
                 if server not in (None, transaction.server):
                     return None

@@ -30,6 +30,18 @@ from ..common.text_checks import InvalidValue, check_name, check_text
 from ..common.versions import OLDEST_SERVER
 from .connection_hints import GRANT_CONNECT, find_hint, join_lines
 from .connection_service import connect_with_service, get_parameter
+from .connection_sources import (
+    CA_CERT_HINT,
+    accepts_any_server,
+    check_sources,
+    check_writable,
+    choose_defaults,
+    read_sources,
+    seek_primary,
+)
+
+#: The key of the connection options that has ``Request.inventory_ca_cert``.
+INVENTORY_CA_CERT = "inventory_ca_cert"
 
 #: psycopg's default, in seconds. Before 3.1.15, it ignores PGCONNECT_TIMEOUT, and can wait forever.
 _CONNECT_TIMEOUT = 130
@@ -69,7 +81,7 @@ def build_connection_parameters(options: Mapping[str, Any], environment: Mapping
         Failure: An option is invalid, PGHOST or PGDATABASE has a connection string and no option overrides it, or
             neither the options nor the environment name a database.
     """
-    given = _remove_empty(options)
+    given = _remove_empty({**options, INVENTORY_CA_CERT: None})
     extra = _remove_empty(given.pop("connect_params", {}))
     problems = list(_find_problems(given, extra))
     if given.get("login_unix_socket") and given.get("login_host", "localhost") == "localhost":
@@ -95,6 +107,11 @@ def build_connection_parameters(options: Mapping[str, Any], environment: Mapping
     # libpq would use the name of the operating system user, unlike community.postgresql.
     if not ("service" in parameters or environment.get("PGSERVICE") or environment.get("PGUSER")):
         parameters.setdefault("user", "postgres")
+    host = str(parameters.get("host", ""))
+    has_service = "service" in parameters or environment.get("PGSERVICE")
+    if has_service and host and not is_socket(host) and not environment.get("PGHOSTADDR"):
+        # libpq would connect to the service's hostaddr, although the task names another server.
+        parameters.setdefault("hostaddr", "")
     return {"fallback_application_name": "pg_access.reconcile", **parameters}
 
 
@@ -168,29 +185,29 @@ def _list_libpq_parameters() -> frozenset[str]:
 
 
 def clean_environment(environment: MutableMapping[str, str]) -> None:
-    """Remove empty PG* variables, and PGSSLROOTCERT if it names an empty file.
-
-    AWX sets a variable for every field of a credential, including empty ones.
-    """
+    """Remove empty PG* variables. AWX sets a variable for every field of a credential, including empty ones."""
     for name, value in list(environment.items()):
         if name.startswith("PG") and value == "":
             del environment[name]
-    certificate = environment.get("PGSSLROOTCERT", "")
-    with suppress(OSError):
-        if certificate != "system" and os.path.getsize(certificate) == 0:
-            del environment["PGSSLROOTCERT"]
 
 
 def connect(
-    options: Mapping[str, Any], mask: Callable[[str], str] = str, target: Mapping[str, Any] = MappingProxyType({})
+    options: Mapping[str, Any],
+    mask: Callable[[str], str] = str,
+    *,
+    server: Mapping[str, Any] = MappingProxyType({}),
+    database: str | None = None,
+    writes: bool = False,
 ) -> Connection:
     """Open a connection in autocommit mode, without prepared statements.
 
     Args:
         options: The task's connection options.
         mask: Removes secrets from libpq's messages.
-        target: libpq parameters that override all other sources. If there are any, a failure has libpq's bare message,
-            for the caller to put in context.
+        server: The result of ``get_server_address`` for an earlier connection, whose server this one must reach.
+        database: Replaces the database of the options. A failure then has libpq's bare message, for the caller to put
+            in context.
+        writes: Whether the task is going to begin transactions that can write.
 
     Raises:
         Failure: With ``connection_failed``, ``authentication_failed`` or ``unsupported_version``, or because the
@@ -199,27 +216,29 @@ def connect(
     clean_environment(os.environ)
     # If a pipeline ends early, psycopg logs to standard error what it also raises.
     logging.getLogger("psycopg").setLevel(logging.CRITICAL)
-    parameters = {**build_connection_parameters(options, os.environ), **target}
-    # Otherwise, the database's owner could choose an encoding in which psycopg cannot even send BEGIN.
-    parameters["client_encoding"] = "UTF8"
+    parameters = build_connection_parameters(options, os.environ)
+    sources = read_sources(parameters)
+    check_sources(options, parameters, sources)
+    if writes:
+        check_writable(sources)
+    defaults = choose_defaults(parameters, sources, options.get(INVENTORY_CA_CERT))
+    parameters.update(defaults, **server)
+    if database is not None:
+        parameters["dbname"] = database
+
     try:
-        if _uses_service(options):
-            host = str(parameters.get("host", ""))
-            if host and not is_socket(host) and "PGHOSTADDR" not in os.environ:
-                # libpq would connect to the service's hostaddr, although the task and its output name another server.
-                parameters.setdefault("hostaddr", "")
-            connection = connect_with_service(parameters, _CONNECT_TIMEOUT)
-        else:
-            parameters.setdefault("connect_timeout", os.environ.get("PGCONNECT_TIMEOUT", _CONNECT_TIMEOUT))
-            # Transactions are started explicitly, and prepared statements may not survive a pooler.
-            connection = psycopg.connect(**parameters, autocommit=True, prepare_threshold=None)
+        connection = _open(options, parameters)
+        if not server and accepts_any_server(parameters, sources):
+            connection = _prefer_primary(connection, options, parameters)
     except (psycopg.Error, ValueError, OverflowError) as exc:
         # ValueError: psycopg resolves host names itself, and Python rejects some of them.
         message = mask(join_lines(mask(_get_libpq_message(exc))))
         code, hint = find_hint(message, _get_resolved(exc, "user"))
-        if target:
+        if database is not None:
             # The other hints are about the server's address, which has just worked.
             raise Failure(code, message.rstrip("."), hint=hint if code == "authentication_failed" else None) from None
+        if "sslrootcert" in defaults and re.search("SSL|certificate", message):
+            hint = CA_CERT_HINT
         message = f"could not connect: {message}"
         problem = Finding(object=_get_requested_database(exc, parameters), message=message, hint=hint, code=code)
         if hint.startswith(GRANT_CONNECT) and problem.object and (login := _get_resolved(exc, "user")):
@@ -232,6 +251,29 @@ def connect(
         raise Failure("unsupported_version", f"PostgreSQL {version} is not supported", hint=hint)
     accept_any_bytes(connection)
     return connection
+
+
+def _open(options: Mapping[str, Any], parameters: Mapping[str, Any]) -> Connection:
+    # Otherwise, the database's owner could choose an encoding in which psycopg cannot even send BEGIN.
+    parameters = {**parameters, "client_encoding": "UTF8"}
+    if _uses_service(options):
+        return connect_with_service(parameters, _CONNECT_TIMEOUT)
+    parameters.setdefault("connect_timeout", os.environ.get("PGCONNECT_TIMEOUT", _CONNECT_TIMEOUT))
+    # Transactions are started explicitly, and prepared statements may not survive a pooler.
+    return psycopg.connect(**parameters, autocommit=True, prepare_threshold=None)
+
+
+def _prefer_primary(connection: Connection, options: Mapping[str, Any], parameters: Mapping[str, Any]) -> Connection:
+    """Replace a connection to a standby if another address of the same host name leads to a primary."""
+    info = connection.info
+    if info.parameter_status("in_hot_standby") != "on" or is_socket(info.host) or info.host == info.hostaddr:
+        return connection
+    try:
+        primary = _open(options, {**parameters, **seek_primary()})
+    except psycopg.Error:
+        return connection
+    connection.close()
+    return primary
 
 
 def _uses_service(options: Mapping[str, Any]) -> bool:
@@ -304,8 +346,7 @@ def get_address(connection: Connection, options: Mapping[str, Any]) -> Address:
     """Return the database and the server that a connection with these connection options has reached."""
     info = connection.info
     host = info.host
-    # A hostaddr selects the server, whatever the host. If a service has only that, the host is the one in PGHOST.
-    is_from_variable = _uses_service(options) and host in os.environ.get("PGHOST", "").split(",")
-    if is_socket(host) or (is_from_variable and get_parameter(connection.pgconn, "hostaddr")):
+    # A hostaddr selects the server, whatever the host. That of the connection may only have been looked up.
+    if read_sources(build_connection_parameters(options, os.environ))["hostaddr"]:
         host = info.hostaddr or host
-    return Address(info.dbname, host or info.hostaddr or "local", info.port)
+    return Address(info.dbname, host or "local", info.port)

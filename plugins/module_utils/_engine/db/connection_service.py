@@ -28,6 +28,9 @@ from ..common.driver import Connection, psycopg
 #: The parameters that list the servers, with one comma-separated item for each.
 _ADDRESS_PARAMETERS = ("host", "hostaddr", "port")
 
+#: What an empty item in ``port`` stands for, whatever PGPORT says.
+_DEFAULT_PORT = "5432"
+
 #: In seconds. psycopg, and libpq before 17, wait at least that long, and a selector cannot wait much longer.
 _MIN_TIMEOUT, _MAX_TIMEOUT = 2, 2_000_000
 
@@ -36,7 +39,7 @@ def connect_with_service(parameters: Mapping[str, Any], default_timeout: int) ->
     """Connect as ``PQconnectdb`` does: parameters come first, then the service, and then the environment.
 
     The exception is a search for the primary among the hosts from a parameter or from PGHOST. As without a service,
-    it continues after a rejected login, because a standby may not have a new database yet.
+    it continues after a rejected login, because a standby may not have a new database or password yet.
 
     Args:
         parameters: libpq parameters. Unless they include ``service``, PGSERVICE names it.
@@ -48,7 +51,7 @@ def connect_with_service(parameters: Mapping[str, Any], default_timeout: int) ->
     Raises:
         psycopg.Error: No server accepted the connection.
     """
-    pgconn = _start(parameters)
+    pgconn = start_connecting(parameters)
     task_lists_hosts = "host" in parameters or get_parameter(pgconn, "host") == os.environ.get("PGHOST")
     tries_all = task_lists_hosts and get_parameter(pgconn, "target_session_attrs") in ("primary", "read-write")
     messages: list[str] = []
@@ -70,7 +73,7 @@ def connect_with_service(parameters: Mapping[str, Any], default_timeout: int) ->
             # libpq cannot be told to move on, so start again without that server.
             pgconn.finish()
             addresses = {name: ",".join(values) for name, values in zip(_ADDRESS_PARAMETERS, zip(*others))}
-            pgconn = _start({**parameters, **addresses})
+            pgconn = start_connecting({**parameters, **addresses})
     except BaseException:
         pgconn.finish()
         raise
@@ -84,11 +87,16 @@ def connect_with_service(parameters: Mapping[str, Any], default_timeout: int) ->
 
 def get_parameter(pgconn: Any, name: str) -> str:
     """Return the value that libpq has taken from any source for a parameter, or an empty string."""
-    values = {option.keyword.decode(): option.val for option in pgconn.info}
-    return str((values[name] or b"").decode("utf-8", "replace"))
+    return read_parameters(pgconn)[name]
 
 
-def _start(parameters: Mapping[str, Any]) -> Any:
+def read_parameters(pgconn: Any) -> dict[str, str]:
+    """Return the result of ``get_parameter`` for every parameter."""
+    return {option.keyword.decode(): (option.val or b"").decode("utf-8", "replace") for option in pgconn.info}
+
+
+def start_connecting(parameters: Mapping[str, Any]) -> Any:
+    """Return the result of ``PQconnectStart``, which the caller must finish."""
     return psycopg.pq.PGconn.connect_start(psycopg.conninfo.make_conninfo(**parameters).encode())
 
 
@@ -143,8 +151,8 @@ def _list_other_servers(pgconn: Any) -> list[tuple[str, str, str]]:
             # The other addresses of the same name may work. If it has none, libpq reports that.
             with suppress(OSError, ValueError):
                 addresses = [str(item[4][0]) for item in socket.getaddrinfo(host, None, type=socket.SOCK_STREAM)]
-        servers += [(host, address, port) for address in addresses]
+        servers += [(host, address, port or _DEFAULT_PORT) for address in addresses]
 
-    current = ((pgconn.hostaddr or pgconn.host).decode(), pgconn.port.decode())
+    current = ((pgconn.hostaddr or pgconn.host).decode(), pgconn.port.decode() or _DEFAULT_PORT)
     others = [(host, address, port) for host, address, port in servers if (address or host, port) != current]
     return others if len(others) < len(servers) else []

@@ -43,14 +43,22 @@ class Database:
     _server_address: Mapping[str, Any]
 
     @classmethod
-    def open(cls, login: Mapping[str, Any], settings: ConnectionSettings, journal: Journal) -> Database:
-        """Connect to the database that the task's connection options name.
+    def open(
+        cls, login: Mapping[str, Any], settings: ConnectionSettings, journal: Journal, *, writes: bool = False
+    ) -> Database:
+        """Connect to the database that the task's connection options name. See ``connect`` for ``writes``.
 
         Raises:
             Failure: The options are invalid, the connection failed, or the server is too old.
         """
-        connection = connect(login, journal.redactor.mask_secrets)
+        connection = connect(login, journal.redactor.mask_secrets, writes=writes)
         return cls(connection, login, settings, journal, get_address(connection, login), get_server_address(connection))
+
+    def open_beside(self, login: Mapping[str, Any], journal: Journal) -> Database:
+        """Like ``open``, but on the same server, whichever one the options would select now."""
+        connection = connect(login, journal.redactor.mask_secrets, server=self._server_address)
+        address = self.address.with_database(connection.info.dbname)
+        return replace(self, connection=connection, login=login, journal=journal, address=address)
 
     def __enter__(self) -> Database:
         return self
@@ -64,19 +72,26 @@ class Database:
         Raises:
             Failure: The connection failed.
         """
-        return self._connect({**self._server_address, "dbname": name})
+        return self._connect(server=self._server_address, database=name)
 
     def reconnect(self) -> Database:
-        """Connect again with the task's options. After a failover, this can reach a different server.
+        """Connect again to the same server, and to the database that the task's options name.
 
         Raises:
             Failure: The connection failed.
         """
-        return self._connect({})
+        return self._connect(server=self._server_address)
 
-    def _connect(self, overrides: Mapping[str, Any]) -> Database:
-        connection = connect(self.login, self.journal.redactor.mask_secrets, overrides)
-        return replace(self, connection=connection)
+    def follow_failover(self) -> Database:
+        """Connect to whichever server the task's options select now. The connection must not be used to make changes.
+
+        Raises:
+            Failure: The connection failed.
+        """
+        return self._connect()
+
+    def _connect(self, **target: Any) -> Database:
+        return replace(self, connection=connect(self.login, self.journal.redactor.mask_secrets, **target))
 
     def with_settings(self, **changes: Any) -> Database:
         """Return a view of the same connection with some fields of ``ConnectionSettings`` replaced."""

@@ -19,7 +19,7 @@ from __future__ import annotations
 import hashlib
 
 from ..common.driver import Connection
-from .queries import NESTED_LOGS, fetch
+from .queries import fetch, select_nested_logs
 
 #: The setting that holds the key until the transaction ends.
 KEY_SETTING = "role_reconcile.key"
@@ -28,7 +28,7 @@ KEY_SETTING = "role_reconcile.key"
 #: the role has the SET privilege. In PostgreSQL 18 and later, the warning about MD5 verifiers would quote them too.
 PRELUDE = f"""
 WITH quiet AS (
-    SELECT name, value FROM ({NESTED_LOGS}) AS logs WHERE has_parameter_privilege(name, 'SET')
+    SELECT name, value FROM ({select_nested_logs()}) AS logs WHERE has_parameter_privilege(name, 'SET')
     UNION ALL
     SELECT 'md5_password_warnings', 'off' WHERE current_setting('md5_password_warnings', true) = 'on'
 )

@@ -9,6 +9,7 @@
 from __future__ import annotations
 
 import re
+from collections import deque
 from collections.abc import Callable, Generator, Mapping, Sequence
 from typing import Any, NamedTuple
 
@@ -41,6 +42,8 @@ _CODES = {
 #: privilege_not_revoked and privilege_not_granted. They are only warnings (restrict_and_check_grant in aclchk.c).
 _NO_EFFECT = {"01006", "01007"}
 
+_DIVISION_BY_ZERO = "22012"
+
 _REVOKES_MEMBERSHIP = re.compile(r'REVOKE (?:(?:ADMIN|INHERIT|SET) OPTION FOR )?"')
 
 #: The hint for a login that cannot even read the catalogs.
@@ -50,6 +53,11 @@ _RETRY_HINT = "Run the task again."
 
 #: The maximum length of a statement in a message. The ``statement`` return value has the full text.
 MAX_STATEMENT_LENGTH = 200
+
+
+class _Query(NamedTuple):
+    text: bytes
+    is_check: bool
 
 
 class _Warning(NamedTuple):
@@ -92,9 +100,13 @@ def as_server_error(failure: Failure) -> Failure:
 
 
 def run_plan(
-    connection: Connection, sql: Sequence[str], replaced: Mapping[str, str], on_done: Callable[[], None] | None = None
+    connection: Connection,
+    sql: Sequence[str],
+    replaced: Mapping[str, str],
+    on_done: Callable[[], None] | None = None,
+    checks: Mapping[str, str] | None = None,
 ) -> None:
-    """Run a plan's statements in one round trip. See ``send`` for ``replaced`` and ``on_done``.
+    """Run a plan's statements in one round trip. See ``send`` for ``replaced``, ``on_done`` and ``checks``.
 
     Raises:
         Failure: The server rejected a statement, or answered one with an unexpected warning.
@@ -113,7 +125,12 @@ def run_plan(
             )
             warnings.append(warning)
 
-    send(connection, sql, plan=True, replaced=replaced, on_notice=record_warning, on_done=on_done)
+    try:
+        send(connection, sql, plan=True, replaced=replaced, checks=checks, on_notice=record_warning, on_done=on_done)
+    except Failure as failure:
+        if failure.sqlstate == _DIVISION_BY_ZERO and failure.statement in (checks or {}):
+            raise concurrent_update(f"this statement would do more than was planned: {failure.statement}") from None
+        raise
     if warnings:
         raise _failure_from_warnings(warnings, sql)
 
@@ -154,6 +171,7 @@ def send(
     *,
     plan: bool = False,
     replaced: Mapping[str, str] | None = None,
+    checks: Mapping[str, str] | None = None,
     on_notice: Callable[[str, Any], None] = lambda _statement, _diagnostic: None,
     on_done: Callable[[], None] | None = None,
 ) -> Any:
@@ -164,6 +182,8 @@ def send(
         sql: The statements, as they may be shown.
         plan: Whether they are a validated plan, for which more errors indicate a conflict with another session.
         replaced: The text to send instead of each statement whose secret is masked.
+        checks: The query to send right before each of some statements. It divides by zero if another session has
+            changed what the statement would do.
         on_notice: Called with the statement and the diagnostic for each notice or warning from the server.
         on_done: Called as soon as each statement has succeeded.
 
@@ -173,6 +193,8 @@ def send(
     completed = 0
     last = None
     first_error: psycopg.Error | None = None
+    queue = _encode(sql, replaced or {}, checks or {})
+    texts = [query.text for query in queue]
 
     def forward_notice(diagnostic: Any) -> None:
         if completed < len(sql):
@@ -181,12 +203,11 @@ def send(
     def record_result(error: psycopg.Error | None) -> None:
         nonlocal completed, first_error
         first_error = first_error or error
-        if first_error is None:
+        if first_error is None and not queue.popleft().is_check:
             completed += 1
             if on_done is not None:
                 on_done()
 
-    texts = _encode(sql, replaced or {})
     connection.add_notice_handler(forward_notice)
     try:
         if psycopg.Pipeline.is_supported():
@@ -208,12 +229,14 @@ def send(
     return last
 
 
-def _encode(sql: Sequence[str], replaced: Mapping[str, str]) -> list[bytes]:
-    texts = []
+def _encode(sql: Sequence[str], replaced: Mapping[str, str], checks: Mapping[str, str]) -> deque[_Query]:
+    queries: deque[_Query] = deque()
     for statement in sql:
+        if statement in checks:
+            queries.append(_Query(checks[statement].encode(), is_check=True))
         text = replaced.get(statement, statement)
-        texts.append(text.encode("utf-8", "surrogateescape"))
-    return texts
+        queries.append(_Query(text.encode("utf-8", "surrogateescape"), is_check=False))
+    return queries
 
 
 def _run_pipeline(

@@ -109,8 +109,9 @@ def read_passwords(report: Report, raw: Any) -> dict[str, Password]:
             continue
         try:
             check_key(role)
-            if value is not None:
-                passwords[role] = Password(check_string(value, secret=True), path)
+            if value is None:
+                raise InvalidValue("has no value", "Add the password to your secret store, or omit the role.")
+            passwords[role] = Password(check_string(value, secret=True), path)
         except InvalidValue as error:
             report.add(path, error.message, error.hint, role=role)
     return passwords

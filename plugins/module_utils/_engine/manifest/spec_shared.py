@@ -39,6 +39,7 @@ EXPIRY_OPTIONS: Options = {
         ],
     },
     "reason": {
+        "may_be_blank": True,
         "type": "str",
         "check": "comment",
         "in_effect": "none",

@@ -193,6 +193,20 @@ class DependentObject(NamedTuple):
     partition_owner: str | None
 
 
+class RestrictedView(NamedTuple):
+    """A view or materialized view that may show more rows if it, or a relation that it reads, gets another owner.
+
+    Attributes:
+        name: Its qualified name.
+        owner: The OID of its owner.
+        source_owner: The OID of the owner of that relation, or 0 if a function reads it.
+    """
+
+    name: str
+    owner: int
+    source_owner: int
+
+
 @dataclass(frozen=True)
 class RoleDependencies:
     """Everything that affects dropping a set of roles. Mappings are keyed by role OID unless stated otherwise.
@@ -210,6 +224,7 @@ class RoleDependencies:
         superuser_objects: The publications and subscriptions that only a superuser can reassign.
         wrappers: The foreign-data wrappers of the roles' servers.
         server_subscriptions: The roles' subscriptions that connect through a foreign server.
+        restricted_views: Those among the roles' views, and among the views on their relations.
         dependents: The number of objects that would block DROP OWNED or be dropped although another role owns them,
             and the first few of them.
         reassign_locks: The number of relations that REASSIGN OWNED locks.
@@ -228,6 +243,7 @@ class RoleDependencies:
     superuser_objects: Mapping[int, tuple[str, ...]] = field(default_factory=dict)
     wrappers: tuple[Wrapper, ...] = ()
     server_subscriptions: tuple[ServerSubscription, ...] = ()
+    restricted_views: tuple[RestrictedView, ...] = ()
     dependents: Mapping[int, tuple[int, tuple[DependentObject, ...]]] = field(default_factory=dict)
     reassign_locks: Mapping[int, int] = field(default_factory=dict)
     drop_locks: Mapping[int, int] = field(default_factory=dict)

@@ -8,7 +8,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from enum import Enum
 from typing import Any
@@ -68,11 +68,13 @@ class PasswordOptions:
         update: The value of ``update_password``.
         key: The key for password fingerprints, or None if the task has none.
         cleartext: Whether a password that the server hashes may be sent over this connection.
+        logging: Whether a verifier may be sent although the server would record it.
     """
 
     update: str = "on_change"
     key: bytes | None = field(default=None, repr=False)
     cleartext: bool = True
+    logging: bool = False
 
     @property
     def keyed(self) -> bool:
@@ -156,6 +158,7 @@ class PartOptions:
         creation: The creation of the part's database, which precedes its transaction. While the part is previewed, the
             template stands in for that database.
         new_owners: For the cluster part, the roles that will own a new database, each with one such database.
+        databases: For the cluster part, the task's databases.
         shown_digest: The digest of the preview, which names the scripts. The transaction's own digest lacks the effect
             of the cluster part.
         cluster_removals: For a database, the memberships and attributes that the cluster part leaves to the suggested
@@ -169,6 +172,7 @@ class PartOptions:
     digest: str | None = None
     creation: CreateDatabase | None = None
     new_owners: Mapping[str, str] = field(default_factory=dict)
+    databases: Sequence[str] = ()
     shown_digest: str | None = None
     cluster_removals: tuple[Change, ...] = ()
 

@@ -18,7 +18,7 @@ from dataclasses import replace
 
 from ..catalog.admin_login import assume_admin_login
 from ..catalog.cluster import read_cluster
-from ..catalog.dependencies import read_role_dependencies
+from ..catalog.dependencies import compose_drop_checks, read_role_dependencies
 from ..catalog.event_triggers import naming_event_triggers
 from ..catalog.owners import read_shared_objects, read_subscribed_tables
 from ..common.failure import Failure, as_failure
@@ -104,13 +104,14 @@ def _run_and_verify(
     current = _read_dependencies(other, database, roles, policy)
     planned = [change for change in changes if isinstance(change, (ReassignOwned, DropOwned))]
     same_statements = plan_database_cleanup(database, current, all_changes) == planned
-    same_privileges = current.role_dependencies.acls == inspected.other_databases[database].role_dependencies.acls
-    if not (same_statements and same_privileges):
+    now, then = current.role_dependencies, inspected.other_databases[database].role_dependencies
+    if not (same_statements and (now.acls, now.restricted_views) == (then.acls, then.restricted_views)):
         raise concurrent_update("the dependencies of a retired role have changed")
 
     count = other.journal.activity.count_statement
+    checks = compose_drop_checks(select(changes, DropOwned), now)
     with verifying_shared_transfers(other, proposal, database), naming_event_triggers(other):
-        run_watched(other, current, all_changes, database, lambda: run_plan(other.connection, sql, {}, count))
+        run_watched(other, current, all_changes, database, lambda: run_plan(other.connection, sql, {}, count, checks))
     after = _read_dependencies(other, database, roles, policy)
     _check_nothing_remains(after, proposal.plan)
     # A service may ignore the REVOKE, and the retired role's groups could change how the admin login authenticates.

@@ -54,7 +54,7 @@ def reconcile(db: Database, store: Store, goal: Goal, options: Options, progress
     with db.transaction(read_only=not options.mode.writes) as transaction:
         assumed = _establish_starting_point(db, goal, options, progress, writable=transaction.writable)
         inspection = inspect_database(db, store, goal, assumed, options, progress)
-        proposal = plan_changes(db, goal, inspection, options, progress)
+        proposal = plan_changes(db, store, goal, inspection, options, progress)
         assessment = assess_plan(db, goal, inspection, proposal.decision, options, progress)
         assessment.warnings += goal.list_warnings(db, proposal, assessment.access, options)
 

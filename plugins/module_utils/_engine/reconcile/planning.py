@@ -14,12 +14,16 @@ from ..analysis.warnings.collect import add_warnings
 from ..analysis.warnings.superuser_code import find_superuser_code, select_gaining_users, warn_about_superuser_code
 from ..catalog.built_in import read_initial_privileges
 from ..catalog.superuser_code import read_owner_code
+from ..common.failure import as_failure
 from ..common.findings import Finding, join_names
+from ..common.grouping import select
 from ..common.versions import SUPPORTED_SERVERS
 from ..db.database import Database
 from ..model.options import Options
 from ..model.snapshot import Snapshot
+from ..model.state_changes import CreateStore
 from ..output.outcome import Outcome
+from ..planner.checks.passwords import check_verifier_logging
 from ..planner.checks.permissions.databases import check_database_creation
 from ..planner.checks.permissions.expiries import check_expiry_permissions
 from ..planner.checks.store import check_store_use
@@ -32,6 +36,7 @@ from ..planner.plan import make_plan
 from ..planner.sql.digest import compute_digest
 from ..planner.sql.locks import note_slow_form
 from ..planner.sql.object_naming import ComposedPlan, compose_plan
+from ..store.store import Store
 from .cron_jobs import warn_about_cron_jobs
 from .goals import Goal
 from .initial_privileges import warn_about_initial_privileges
@@ -41,7 +46,9 @@ from .proposal import Proposal
 from .validate.assessment import Assessment
 
 
-def plan_changes(db: Database, goal: Goal, inspection: Inspection, options: Options, progress: Progress) -> Proposal:
+def plan_changes(
+    db: Database, store: Store, goal: Goal, inspection: Inspection, options: Options, progress: Progress
+) -> Proposal:
     """Plan the changes to the database and to the state store."""
     progress.start("plan")
     snapshot = inspection.snapshot
@@ -69,8 +76,14 @@ def plan_changes(db: Database, goal: Goal, inspection: Inspection, options: Opti
         fails_on_problems=not options.mode.is_check_mode,
         assumed=planning.assumed.state_changes,
     )
+    decision = check_verifier_logging(decision, planning.passwords)
 
     warnings = _warn_about_superuser_code(db, inspection, decision)
+    if select(decision.plan.state_changes, CreateStore):
+        others = store.find_elsewhere(inspection.records.status)
+        if problems := others.list_problems():
+            raise as_failure(problems)
+        warnings += others.list_warnings()
     warnings += _warn_about_server(snapshot)
     warnings += warn_about_cron_jobs(db, snapshot.server.database, plan.changes)
     warnings += warn_about_initial_privileges(db, snapshot, decision.desired, plan.changes)

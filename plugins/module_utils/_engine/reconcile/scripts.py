@@ -13,12 +13,13 @@ from contextlib import contextmanager
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from ..common.findings import Finding, join_names
+from ..common.findings import INSUFFICIENT_PRIVILEGE, Finding, join_names
 from ..db.database import Database
 from ..model.options import Mode, Options
 from ..model.scripts import APPLIED, UNCONFIRMED, Script
 from ..output.outcome import Outcome
 from ..output.state_changes import describe_state_changes
+from ..planner.checks.permissions.authority import Authority
 from .progress import Progress
 from .proposal import Proposal
 
@@ -37,7 +38,7 @@ def record_scripts(db: Database, proposal: Proposal, outcome: Outcome, options: 
 
     progress.start("scripts")
     verdict = outcome.verdict
-    context = _make_context(db, outcome, options)
+    context = _make_context(db, proposal, outcome, options)
     rejections = verdict.errors or verdict.stops
     script = make_plan_script(
         context,
@@ -107,18 +108,24 @@ def _compose_undo_script(db: Database, proposal: Proposal, outcome: Outcome, opt
     for description in describe_state_changes(outcome.plan.state_changes):
         limitations.append(f"state change not reverted: {description}")
     undo = replace(undo, limitations=tuple(limitations))
-    return make_undo_script(_make_context(db, outcome, options), undo, db.journal.redactor.leaks)
+    return make_undo_script(_make_context(db, proposal, outcome, options), undo, db.journal.redactor.leaks)
 
 
-def _make_context(db: Database, outcome: Outcome, options: Options) -> ScriptContext:
+def _make_context(db: Database, proposal: Proposal, outcome: Outcome, options: Options) -> ScriptContext:
+    from ..output.script_checks import Runner
     from ..output.scripts import ScriptContext
 
+    runner = None
+    authority = proposal.decision.authority or Authority(outcome.snapshot)
+    if not any(problem.code == INSUFFICIENT_PRIVILEGE for problem in outcome.verdict.problems):
+        runner = Runner(outcome.snapshot.ref(outcome.server.current_user), authority)
     return ScriptContext(
         snapshot=outcome.snapshot,
         digest=(options.part and options.part.shown_digest) or outcome.digest,
         planning=options.planning,
         settings=db.settings,
-        address=str(db.address),
+        address=db.address,
+        runner=runner,
         name=outcome.name,
         sql_ascii=db.connection.info.parameter_status("server_encoding") == "SQL_ASCII",
     )

@@ -36,6 +36,7 @@ from ..model.records import (
     TemporaryAccess,
 )
 from ..model.snapshot import Identity, RoleRef
+from .schema import IS_ORIGINAL_ROW
 
 _Rows = Sequence[Sequence[Any]]
 
@@ -52,7 +53,7 @@ def _table(name: str) -> str:
     """
     # The identifier is empty if the login may not call pg_control_system().
     return f"""(
-        SELECT t.*, t.xmin AS written_by, c.same_cluster, c.same_cluster AND t.table_oid = t.tableoid AS local
+        SELECT t.*, t.xmin AS written_by, c.same_cluster, c.same_cluster AND {IS_ORIGINAL_ROW} AS local
         FROM {STORE_SCHEMA}.{name} AS t,
              LATERAL (SELECT nullif(t.system_identifier, '') = nullif(%s, '') AS same_cluster) AS c
     ) AS r"""

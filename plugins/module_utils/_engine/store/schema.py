@@ -54,7 +54,6 @@ class Table(NamedTuple):
         return ", ".join(elements)
 
 
-# A restore changes the table's OID, even in a cluster with the same system identifier.
 _ROLE = {"system_identifier": "text", "table_oid": "oid", "role": "text", "role_oid": "oid"}
 _MEMBER = {"member": "text", "member_oid": "oid"}
 
@@ -107,6 +106,23 @@ PASSWORD_RECORD_COLUMNS = tuple(TABLES[FINGERPRINT_TABLE].required)
 
 #: The tables that a reviewer can read completely.
 REVIEWABLE_TABLES = [name for name in TABLES if name != FINGERPRINT_TABLE]
+
+# A restore creates all tables before the first trigger, whereas compose_tables() alternates between them. It loads the
+# rows just before it creates the triggers or, if it restores only data, around the time of the version's row.
+_RESTORING_TRANSACTIONS = f"""ARRAY(
+    SELECT unnest(ARRAY[d.xmin::text::int8, v.xmin::text::int8])
+    FROM {STORE_SCHEMA}.{VERSION_TABLE} AS v, pg_trigger AS first, pg_trigger AS other
+    JOIN pg_depend AS d ON d.classid = 'pg_trigger'::regclass AND d.objid = other.oid
+    WHERE first.tgrelid = v.tableoid AND first.oid > '{STORE_SCHEMA}.entry_expiry'::regclass
+      AND other.tgfoid = first.tgfoid
+)"""
+
+#: Whether the row ``t`` was written to this very table, and not restored from a dump. A restore usually changes the
+#: table's OID, but not between servers that start from the same image. Transaction IDs wrap around, so only the last
+#: 2^28 before the end of a restore count as part of it.
+IS_ORIGINAL_ROW = f"""(t.table_oid = t.tableoid AND NOT EXISTS (
+    SELECT FROM unnest({_RESTORING_TRANSACTIONS}) AS xid WHERE (xid - t.xmin::text::int8) & 4294967295 < 268435456
+))"""
 
 TRIGGER_FUNCTION = f"{STORE_SCHEMA}.require_grant()"
 

@@ -10,12 +10,11 @@ from __future__ import annotations
 
 import threading
 from collections.abc import Iterator
-from contextlib import contextmanager, suppress
+from contextlib import contextmanager
 from copy import copy
 from dataclasses import replace
 from typing import Any
 
-from ..catalog.databases import list_connectable
 from ..catalog.event_triggers import naming_event_triggers
 from ..common.driver import Connection
 from ..common.failure import Failure, as_failure
@@ -33,6 +32,7 @@ from ..model.records import Records, StoreStatus
 from ..model.snapshot import Identity, RoleRef, Snapshot
 from ..model.state_changes import CreateStore
 from . import reads, schema, writes
+from .search import OtherStores
 from .trust import UNUSABLE, check_store
 from .writes import PendingWrite
 
@@ -44,11 +44,6 @@ _NEW_OWNER = f"""
 SELECT (SELECT o.rolname FROM pg_roles AS o, pg_roles AS u
         WHERE o.rolname = coalesce(pg_get_userbyid(n.nspowner), %s) AND u.rolname = current_user AND u.rolsuper)
 FROM (SELECT) AS one LEFT JOIN pg_namespace AS n ON n.nspname = '{STORE_SCHEMA}'
-"""
-
-_VERSION_TABLE = f"""
-SELECT 1 FROM pg_class AS c JOIN pg_namespace AS n ON n.oid = relnamespace
-WHERE nspname = '{STORE_SCHEMA}' AND relname = '{schema.VERSION_TABLE}'
 """
 
 _DEFAULT_GRANTEES = """
@@ -67,6 +62,7 @@ class _Session:
         connection: None until it is needed.
         unavailable: Remembered so that a run waits only once for a store that is unreachable or locked.
         last_status: The status that the latest transaction found.
+        others: The result of ``find_elsewhere``.
     """
 
     def __init__(self) -> None:
@@ -74,6 +70,7 @@ class _Session:
         self.connection: Connection | None = None
         self.unavailable: StoreStatus | None = None
         self.last_status: StoreStatus | None = None
+        self.others: OtherStores | None = None
 
 
 class Store:
@@ -152,18 +149,12 @@ class Store:
         """Return the status that the latest transaction found, reading the store only if there has been none."""
         return self._session.last_status or self.read().status
 
-    def find_elsewhere(self) -> list[str]:
-        """Return the other databases that accept the login and appear to have a store. Only their catalogs are read."""
-        with self._managed.read_only():
-            names = list_connectable(self._managed.connection)
-        found = []
-        # A session in template1 would make a concurrent CREATE DATABASE wait.
-        for name in sorted(set(names) - {self._database, "template1"}):
-            with suppress(Failure), self._managed.connect_to(name) as db, db.read_only():
-                if fetch(db.connection, [(_VERSION_TABLE, ())])[0]:
-                    found.append(name)
-            self._managed.journal.signals.resume()  # Raises if a failure came from a signal.
-        return found
+    def find_elsewhere(self, status: StoreStatus) -> OtherStores:
+        """Search the other databases, once per task. The managed one must have an open transaction."""
+        with self._session.lock:
+            if self._session.others is None:
+                self._session.others = OtherStores(self._managed, status)
+            return self._session.others
 
     def read_history(self) -> list[tuple[Any, ...]]:
         """Return the latest 10,000 temporary memberships, newest first.

@@ -33,6 +33,7 @@ from ..model.state_changes import (
     AdoptPassword,
     CloseExpiry,
     CloseTemporaryAccess,
+    CreateStore,
     DeleteFingerprint,
     OpenTemporaryAccess,
     ReleasePassword,
@@ -44,13 +45,9 @@ from ..model.state_changes import (
     ShortenTemporaryAccess,
     StateChange,
 )
-from .schema import compose_reader_privileges
+from .schema import IS_ORIGINAL_ROW, compose_reader_privileges
 
 _FINGERPRINTS = f"{STORE_SCHEMA}.password_fingerprint"
-
-_CLOSE_MEMBERSHIPS = (
-    f"UPDATE {STORE_SCHEMA}.entry_expiry SET revoked_at = now(), allowed_set_role = {{}} WHERE id = ANY({{}}::uuid[])"
-)
 
 
 @dataclass(frozen=True)
@@ -86,9 +83,22 @@ def compose_prepare(write: PendingWrite, identity: Identity) -> list[str]:
     released = [record_id for change in select(write.changes, ReleasePassword) for record_id in change.ids]
     statements += _delete("managed_password", released)
     for shortened in select(write.changes, ShortenTemporaryAccess):
-        update = f"UPDATE {STORE_SCHEMA}.temporary_access SET until = least(until, {{}}) WHERE id = {{}}"
+        update = _update("temporary_access", "until = least(until, {}) WHERE id = {}")
         statements.append(_with_values(update, format_timestamp(shortened.until), shortened.record.id))
     return statements
+
+
+def is_effective_unconfirmed(change: StateChange) -> bool:
+    """Return whether ``compose_prepare`` alone puts a change into effect."""
+    if isinstance(change, SetExpiry):
+        return change.shortens
+    if isinstance(change, OpenTemporaryAccess):
+        return not change.renews
+    if isinstance(change, SetTemporaryAccessPolicy):
+        return change.policy is None
+    return isinstance(
+        change, (CreateStore, AddDirectoryUser, ShortenTemporaryAccess, ReleasePassword, DeleteFingerprint)
+    )
 
 
 def compose_confirm(write: PendingWrite, identity: Identity) -> list[str]:
@@ -226,8 +236,8 @@ def _replace_policies(write: PendingWrite, identity: Identity, *, committed: boo
 
     # The rows are matched to their groups as in reads.py.
     delete = (
-        f"DELETE FROM {STORE_SCHEMA}.temporary_access_policy"
-        " WHERE CASE WHEN nullif(system_identifier, '') = {} AND table_oid = tableoid"
+        f"DELETE FROM {STORE_SCHEMA}.temporary_access_policy AS t"
+        f" WHERE CASE WHEN nullif(system_identifier, '') = {{}} AND {IS_ORIGINAL_ROW}"
         " THEN role_oid = ANY({}::oid[]) ELSE role = ANY({}::text[]) END"
     )
     groups = [change.group for change in changes]
@@ -294,7 +304,8 @@ def _confirm_expiries(changes: Sequence[StateChange]) -> list[str]:
             deleted.append(change.record.id)
     statements = _delete("entry_expiry", deleted) + _close("entry_expiry", closed)
     for allowed_set_role, ids in memberships.items():
-        statements.append(_with_values(_CLOSE_MEMBERSHIPS, allowed_set_role, ids))
+        update = _update("entry_expiry", "revoked_at = now(), allowed_set_role = {} WHERE id = ANY({}::uuid[])")
+        statements.append(_with_values(update, allowed_set_role, ids))
     return statements
 
 
@@ -336,8 +347,13 @@ def _delete(table: str, ids: list[str]) -> list[str]:
 def _close(table: str, ids: list[str]) -> list[str]:
     if not ids:
         return []
-    update = f"UPDATE {STORE_SCHEMA}.{table} SET revoked_at = now() WHERE id = ANY({{}}::uuid[]) AND revoked_at IS NULL"
-    return [_with_values(update, ids)]
+    return [_with_values(_update(table, "revoked_at = now() WHERE id = ANY({}::uuid[]) AND revoked_at IS NULL"), ids)]
+
+
+def _update(table: str, rest: str) -> str:
+    """Return an UPDATE after which a restored row is still recognized as one, although it has a new xmin."""
+    table_oid = f"CASE WHEN {IS_ORIGINAL_ROW} THEN table_oid ELSE 0 END"
+    return f"UPDATE {STORE_SCHEMA}.{table} AS t SET table_oid = {table_oid}, {rest}"
 
 
 def _with_values(statement: str, *values: Any) -> str:

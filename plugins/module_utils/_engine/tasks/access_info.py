@@ -14,7 +14,6 @@ from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import replace
 from typing import Any
 
-from ..catalog.cluster import read_identity
 from ..catalog.databases import list_databases, list_undeclared, select_databases
 from ..common.escaping import escape_invisible
 from ..common.failure import MAX_RESULT_SIZE, Failure, as_failure
@@ -61,7 +60,7 @@ class AccessInfoTask(Task):
         with self.connect(self.get_maintenance_database() if CLUSTER in policies else "") as connected:
             # In check mode, the store neither writes nor terminates a session that blocks it.
             db = connected.with_settings(check_mode=True)
-            identity = read_identity(db)
+            identity = self.identify(db)
             with self.open_store(db, identity) as store:
                 if CLUSTER in policies:
                     self._report_cluster(db, store, identity)

@@ -13,13 +13,15 @@ from collections.abc import Mapping
 from typing import Any
 
 from ..common.findings import Finding
+from ..common.formatting import join_path
 from ..common.secrets import KEY_VARIABLE
+from ..validation.blanks import describe_blank, is_blank
 from ..validation.options import Options
 from ..validation.report import Report
 from ..validation.unknown_options import report_unknown_options
 from ..validation.validator import Validator
 from .specs.reconcile import MANIFEST_OPTIONS
-from .specs.shared import CONNECTION_NAMES
+from .specs.shared import BLANK_PARAMETERS, HOST_OPTIONS
 
 #: The minimum length of a fingerprint key, in bytes. A shorter one could be guessed.
 MIN_KEY_LENGTH = 16
@@ -31,12 +33,13 @@ _VALIDATED_SEPARATELY = frozenset({*MANIFEST_OPTIONS, "passwords", "plan"})
 _BOOLEANS = {"true": True, "yes": True, "on": True, "1": True, "false": False, "no": False, "off": False, "0": False}
 
 
-def remove_unset(arguments: Mapping[str, Any]) -> dict[str, Any]:
-    """Return the arguments without null values and empty connection options, which AWX passes for unused fields."""
+def remove_unset(arguments: Mapping[str, Any], spec: Options) -> dict[str, Any]:
+    """Return the arguments without the blank ones that count as omitted. ``read_params`` reports the others."""
     remaining = {}
     for name, value in arguments.items():
-        is_unset = value is None or (value == "" and name in CONNECTION_NAMES)
-        if not is_unset:
+        if name in HOST_OPTIONS and value is None:
+            remaining[name] = ""
+        elif name in HOST_OPTIONS or not (is_blank(value) and spec.get(name, {}).get("may_be_blank")):
             remaining[name] = value
     return remaining
 
@@ -53,9 +56,11 @@ def read_params(arguments: Mapping[str, Any], spec: Options) -> tuple[dict[str, 
         known_names += option.get("aliases", ())
     report_unknown_options(report, arguments, known_names)
 
-    free_form = {name for name in _VALIDATED_SEPARATELY if spec.get(name, {}).get("type") != "list"}
+    free_form = {name for name in _VALIDATED_SEPARATELY if name in spec and spec[name]["type"] != "list"}
     given = {}
     for name, value in arguments.items():
+        if name in free_form and is_blank(value):
+            report.add(name, *describe_blank(value, spec[name]))
         if name not in known_names or name in free_form:
             continue
         if name in spec and spec[name]["type"] == "bool":
@@ -68,11 +73,18 @@ def read_params(arguments: Mapping[str, Any], spec: Options) -> tuple[dict[str, 
     for name, option in spec.items():
         value = None
         if name in free_form:
-            value = arguments.get(name)
+            value = None if is_blank(arguments.get(name)) else arguments[name]
         elif fields is not None:
             value = fields[name]
         params[name] = _convert(value, option)
+    _report_blank_parameters(report, params["connect_params"] or {})
     return params, report.problems
+
+
+def _report_blank_parameters(report: Report, parameters: Mapping[str, Any]) -> None:
+    for name, value in parameters.items():
+        if is_blank(value) and name not in BLANK_PARAMETERS:
+            report.add(join_path("connect_params", name), *describe_blank(value, {"type": "str"}))
 
 
 def _convert(value: Any, option: Mapping[str, Any]) -> Any:

@@ -13,11 +13,10 @@ from collections.abc import Collection, Mapping, Sequence
 from dataclasses import replace
 from typing import Any
 
-from ..catalog.cluster import read_identity
 from ..catalog.databases import check_names, list_databases, list_undeclared, select_databases
 from ..catalog.dependencies import read_databases_using
 from ..common.escaping import escape_invisible
-from ..common.failure import MAX_RESULT_SIZE, as_failure
+from ..common.failure import MAX_RESULT_SIZE, Failure, as_failure
 from ..common.findings import Finding, join_names
 from ..common.formatting import show_value
 from ..common.patterns import matches
@@ -27,12 +26,14 @@ from ..db.database import Database
 from ..expiry.renames import follow_renames
 from ..export.build import build_manifest
 from ..export.catalog import accounts_for_everything, compare_expiries, read_catalog, verify_export
+from ..export.checksum import add_checksum
 from ..export.cluster import add_scope, select_cluster_part, select_database_part
 from ..export.model import ExportedManifest, ExportPatterns
 from ..export.omissions import list_warnings, summarize_omissions
+from ..model.options import DEFAULT_STATE_DB
+from ..model.records import StoreStatus
 from ..model.snapshot import Identity, Snapshot
 from ..output.server import describe_server, list_names
-from ..planner.checks.store import warn_about_unreadable_store
 from ..store.store import Store
 from .read_only_visit import visit_read_only
 from .specs.export import EXPORT_OPTIONS
@@ -54,8 +55,9 @@ class ExportTask(Task):
         with self.connect(self.get_maintenance_database() if params["databases"] else "") as connected:
             # An export changes nothing, so it must not terminate a session that blocks the state store either.
             db = connected.with_settings(check_mode=True)
-            identity = read_identity(db)
+            identity = self.identify(db)
             with self.open_store(db, identity) as store:
+                _check_store(db, store)
                 if params["databases"]:
                     snapshot, exports = self._export_cluster(db, store, identity, selection)
                 else:
@@ -145,6 +147,7 @@ class ExportTask(Task):
         with db.read_only():
             snapshot, extras = read_catalog(db.connection)
             records = follow_renames(db.connection, store.read(snapshot))
+            _check_readable(records.status)
             snapshot = snapshot.with_password_records(records.fingerprints, records.adopted_passwords)
             redactor.allow(lambda: list_names(snapshot))
             self.journal.activity.phase = "export"
@@ -160,8 +163,36 @@ class ExportTask(Task):
                 exported = build_manifest(snapshot, extras, selection, redactor.leaks, records)
                 db.report(*compare_expiries(db, exported.manifest, records))
 
-        db.report(*list_warnings(exported), *warn_about_unreadable_store(records.status, needed=False))
+        db.report(*list_warnings(exported))
         return snapshot, exported, covered
+
+
+def _check_store(db: Database, store: Store) -> None:
+    """Raise Failure if the cluster has a store elsewhere, or may have one in a ``state_db`` that refuses the login."""
+    status = store.probe()
+    _check_readable(status)
+    if status.exists:
+        return
+    with db.read_only():
+        others = store.find_elsewhere(status)
+    if problems := others.list_problems():
+        raise as_failure(problems)
+    # Some services do not let anyone use their "postgres" database.
+    if status.read_problem and status.database in others.skipped and status.database != DEFAULT_STATE_DB:
+        raise _refuse_without_expiries(status.read_problem)
+    db.report(*others.list_warnings())
+
+
+def _check_readable(status: StoreStatus) -> None:
+    """Raise Failure if ``state_db`` may have records that the login cannot read. A schema without tables has none."""
+    is_empty_schema = status.owners and not status.exists
+    if status.read_problem and status.reachable and not is_empty_schema:
+        raise _refuse_without_expiries(status.read_problem)
+
+
+def _refuse_without_expiries(problem: Finding) -> Failure:
+    message = f"an export would declare expiring access as permanent: {problem.message}"
+    return as_failure([replace(problem, message=message)])
 
 
 def _list_schemas(snapshot: Snapshot) -> list[str]:
@@ -202,7 +233,7 @@ def _describe_export(snapshot: Snapshot, exports: Mapping[str, ExportedManifest]
     for name, exported in exports.items():
         described[name] = {
             "manifest": exported.manifest,
-            "yaml": to_yaml(exported.manifest),
+            "yaml": add_checksum(to_yaml(exported.manifest)),
             "not_exported": [_escape_strings(omission._asdict()) for omission in exported.omissions],
         }
     result = {"changed": False, **described.pop(""), "summary": [], "server": describe_server(snapshot)}

@@ -113,7 +113,7 @@ def _look_up(name: str, other: str, login: Mapping[str, Any], journal: Journal) 
     Raises:
         Failure: The other database is not available.
     """
-    connection = connect(login, journal.redactor.mask_secrets, {"dbname": other})
+    connection = connect(login, journal.redactor.mask_secrets, database=other)
     address = get_address(connection, login).with_database(name)
     # The session role is not needed here, and may not exist yet either.
     settings = ConnectionSettings(check_mode=True)

@@ -29,7 +29,12 @@ def make_options(request: Request, params: Mapping[str, Any]) -> Options:
         raise ManifestInvalid(problems)
     planning = Planning(
         policy=PolicyOptions(params["reconciliation_mode"], params["adopt_schema_owners"]),
-        passwords=PasswordOptions(params["update_password"], key, cleartext=params["allow_cleartext"]),
+        passwords=PasswordOptions(
+            params["update_password"],
+            key,
+            cleartext=params["allow_cleartext"],
+            logging=params["allow_verifier_logging"],
+        ),
     )
 
     identifier = params["expected_system_identifier"]

@@ -45,6 +45,7 @@ class Request:
         label: The inventory host as a prefix for warnings, such as ``[db1] ``. Empty for localhost.
         in_workflow: Whether plans are made and approved in an AWX workflow.
         approved_digests: The digests in ``pg_access_approve``, whose plans may run despite their guards.
+        inventory_ca_cert: The variable ``ca_cert``, if a bundled playbook has seen one.
     """
 
     arguments: Mapping[str, Any] = field(repr=False)
@@ -61,6 +62,7 @@ class Request:
     label: str = ""
     in_workflow: bool = False
     approved_digests: tuple[str, ...] = ()
+    inventory_ca_cert: str | None = None
 
     def to_module_arguments(self) -> dict[str, str]:
         """Return the arguments for the module.
@@ -84,6 +86,7 @@ class Request:
             "label": self.label,
             "in_workflow": self.in_workflow,
             "approved_digests": self.approved_digests,
+            "inventory_ca_cert": self.inventory_ca_cert,
         }
         # The arguments include login_password and fingerprint_key.
         secrets = {"arguments": self.arguments, "passwords": passwords, "secrets": self.secrets}
@@ -112,6 +115,7 @@ class Request:
             label=request["label"],
             in_workflow=request["in_workflow"],
             approved_digests=tuple(request["approved_digests"]),
+            inventory_ca_cert=request["inventory_ca_cert"],
         )
 
 

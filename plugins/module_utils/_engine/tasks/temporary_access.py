@@ -39,6 +39,7 @@ from ..reconcile.temporary_access import (
     warn_about_closed_databases,
     warn_about_unseen_databases,
 )
+from ..reconcile.validate.verdict import check_primary
 from ..store.store import Store
 from ..store.trust import report_missing_store
 from .cluster_manifest import ClusterManifest
@@ -158,6 +159,9 @@ class TemporaryAccessTask(WritingTask):
         if records.status.read_problem is not None:
             raise as_failure([records.status.read_problem])
 
+        outcome = Outcome(snapshot, Plan(), records=records)
+        if problems := check_primary(outcome, run.options):
+            raise as_failure(problems)
         if not records.status.exists:
             raise as_failure([report_missing_store(records.status.database)])
         active = find_active_records(records, self.params["group"], self.params["member"])
@@ -172,7 +176,6 @@ class TemporaryAccessTask(WritingTask):
             run.problems += self._check_untracked(remaining, records.status.database)
         run.announce_problems(db)
 
-        outcome = Outcome(snapshot, Plan(), records=records)
         if any(revocation.sql for revocation in run.preliminary):
             return outcome
         return replace(outcome, temporary_access=self._find_membership(records))

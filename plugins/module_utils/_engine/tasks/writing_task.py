@@ -32,6 +32,10 @@ class WritingTask(Task):
     _finished = False
 
     @property
+    def writes(self) -> bool:
+        return not self.request.check_mode or bool(self.params.get("trial_apply"))
+
+    @property
     def runs(self) -> Sequence[DatabaseRun]:
         """The runs of the task's databases so far. ``make_changes`` must add each one before it connects."""
         raise NotImplementedError

@@ -41,7 +41,7 @@ def add_pgroles_manifest(declared: EntryCollector, secrets: Secrets, document: D
     for path in document.merge_key_paths:
         report.add(path, "has a merge key (<<), which pgroles ignores", "Write out the merged keys.")
     secrets.add_all(_find_secrets(document.content))
-    validator = ManifestValidator(report, native=True)
+    validator = ManifestValidator(report, native=True, foreign=True)
     fields = validator.read_fields(document.content, {"options": MANIFEST, "refused": _BUNDLE_KEYS}, document.path)
     if fields is None:
         return

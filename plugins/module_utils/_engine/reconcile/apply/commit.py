@@ -31,7 +31,7 @@ from ...model.terminations import plan_terminations
 from ...output.outcome import Outcome
 from ...planner.diff.roles.passwords import compute_fingerprint, get_declared_passwords
 from ...store.store import Store
-from ...store.writes import PendingWrite
+from ...store.writes import PendingWrite, is_effective_unconfirmed
 from ..goals import Goal
 from ..progress import Progress
 from ..proposal import Proposal
@@ -74,6 +74,8 @@ def commit_plan(
             store.confirm(write)
         except Failure as failure:
             problems += failure.as_problems()
+            recorded = tuple(filter(is_effective_unconfirmed, plan.state_changes))
+            outcome = replace(outcome, plan=replace(outcome.plan, state_changes=recorded))
     # This follows the records, so that they do not cover the new session of a client that reconnects at once.
     for session in terminate_after_commit(db, terminations, signaled, committed):
         problems.append(report_survivor(session, outcome.snapshot))

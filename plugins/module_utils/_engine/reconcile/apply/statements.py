@@ -12,12 +12,13 @@ from collections.abc import Sequence
 from contextlib import ExitStack
 from dataclasses import replace
 
+from ...catalog.dependencies import compose_drop_checks
 from ...catalog.event_triggers import naming_event_triggers
 from ...catalog.owners import read_owned_objects
 from ...common.grouping import select
 from ...db.database import Database
 from ...db.send import concurrent_update, run_plan, send
-from ...model.changes import Change, ReassignOwned
+from ...model.changes import Change, DropOwned, ReassignOwned
 from ...model.dependencies import OWNER
 from ...model.object_id import ObjectId
 from ...model.snapshot import Snapshot
@@ -74,12 +75,14 @@ def apply_plan(db: Database, proposal: Proposal, outcome: Outcome, progress: Pro
         stack.enter_context(explain_lock_exhaustion(outcome.locks, None, lock_table))
         stack.enter_context(explain_acl_overflow(changes, snapshot))
         count = progress.activity.count_statement
+        local_drops = [drop for drop in select(changes, DropOwned) if drop.database is None]
+        checks = compose_drop_checks(local_drops, snapshot.role_dependencies)
         run_watched(
             db,
             snapshot,
             changes,
             None,
-            lambda: run_plan(db.connection, sql_by_database[None], password_statements, count),
+            lambda: run_plan(db.connection, sql_by_database[None], password_statements, count, checks),
         )
     _check_nothing_was_reassigned(db, changes, snapshot)
     return replace(outcome, findings=tuple(warnings))

@@ -12,7 +12,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
 
 from ...catalog.built_in import add_initial_state
-from ...catalog.cluster import query_settings, read_cluster
+from ...catalog.cluster import check_cluster, query_settings, read_cluster
 from ...catalog.dependencies import read_role_dependencies
 from ...catalog.extensions import add_extension_schemas
 from ...catalog.inheritance import query_inheritance
@@ -26,8 +26,6 @@ from ...catalog.objects import (
 )
 from ...catalog.owners import ExpectedOwner, query_stray_objects, read_subscribed_tables
 from ...common.driver import Connection
-from ...common.failure import Failure
-from ...common.findings import Finding
 from ...common.privileges import NAMED_KINDS, SHARED_KINDS
 from ...db.queries import read_together
 from ...model.acl_lookup import merge_schemaless
@@ -87,21 +85,6 @@ def read_roles(connection: Connection, policy: Policy, options: Options) -> Snap
     elif has_schema_patterns(policy) or policy.assertions:
         snapshot = add_extension_schemas(connection, snapshot)
     return snapshot
-
-
-def check_cluster(identifier: str, expected: str | None) -> None:
-    """Raise Failure unless the cluster has the expected system identifier. ``identifier`` is empty if unreadable."""
-    if expected is None or expected == identifier:
-        return
-    if identifier:
-        message = f"the cluster has system identifier {identifier}, not {expected}"
-    else:
-        message = f"could not read the cluster's system identifier to compare it with {expected}"
-    raise Failure(
-        "wrong_cluster",
-        message,
-        problems=[Finding(path="expected_system_identifier", message=message, code="wrong_cluster")],
-    )
 
 
 def inspect_objects(connection: Connection, desired: DesiredState, snapshot: Snapshot, options: Options) -> Inspection:

@@ -14,7 +14,9 @@ from ...analysis.guards.limits import (
     find_unlisted_members,
 )
 from ...analysis.guards.omitted_login import find_omitted_logins
+from ...analysis.guards.retirements import find_dropped_objects, find_opened_views
 from ...common.findings import Finding
+from ...model.options import Options
 from ...output.outcome import Outcome
 from ...planner.checks.access_requests import find_lasting_access_guards
 from ...planner.checks.new_owners import find_transfer_guards
@@ -22,15 +24,18 @@ from ...planner.checks.permissions.authority import Authority
 from ...planner.checks.store import find_publication_guards
 
 
-def find_plan_guards(outcome: Outcome, authority: Authority | None, max_removals: int | None) -> list[Finding]:
+def find_plan_guards(outcome: Outcome, authority: Authority | None, options: Options) -> list[Finding]:
     """Return the guards that follow from the changes themselves, such as an omitted LOGIN or an unsafe transfer."""
     plan, snapshot, desired = outcome.plan, outcome.snapshot, outcome.desired
     guards = find_omitted_logins(plan)
-    guards += check_member_removals(plan, snapshot, desired, max_removals)
+    guards += check_member_removals(plan, snapshot, desired, options.guards.max_member_removals)
     guards += find_unlisted_members(plan, desired)
     guards += find_adopted_roles(plan, snapshot, desired)
     guards += find_publication_guards(plan)
     guards += find_lasting_access_guards(plan.changes, snapshot, outcome.temporary_access)
+    guards += find_dropped_objects(plan.changes, snapshot)
     if authority is not None:
+        managed = (snapshot.server.database,) if options.part is None else options.part.databases
+        guards += find_opened_views(plan.changes, snapshot, authority, managed)
         guards += find_transfer_guards(plan.changes, snapshot, authority)
     return guards

@@ -9,10 +9,18 @@
 from __future__ import annotations
 
 from ...validation.options import Options
-from .shared import CONNECTION_OPTIONS, EXCLUDE_DATABASES, MANIFEST_FORMAT, MANIFEST_SOURCES, STORE_OPTIONS
+from .shared import (
+    CONNECTION_OPTIONS,
+    EXCLUDE_DATABASES,
+    EXPECTED_CLUSTER_2_0,
+    MANIFEST_FORMAT,
+    MANIFEST_SOURCES,
+    STORE_OPTIONS,
+)
 
 ACCESS_INFO_OPTIONS: Options = {
     "roles": {
+        "may_be_blank": True,
         "type": "list",
         "elements": "str",
         "or_one": True,
@@ -27,6 +35,7 @@ ACCESS_INFO_OPTIONS: Options = {
         ],
     },
     "tables": {
+        "may_be_blank": True,
         "type": "list",
         "elements": "str",
         "or_one": True,
@@ -63,6 +72,7 @@ ACCESS_INFO_OPTIONS: Options = {
     },
     **EXCLUDE_DATABASES,
     **MANIFEST_FORMAT,
+    **EXPECTED_CLUSTER_2_0,
     **STORE_OPTIONS,
     **CONNECTION_OPTIONS,
 }

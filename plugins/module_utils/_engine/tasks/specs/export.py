@@ -9,7 +9,7 @@
 from __future__ import annotations
 
 from ...validation.options import Options
-from .shared import CONNECTION_OPTIONS, EXCLUDE_DATABASES, STORE_OPTIONS
+from .shared import CONNECTION_OPTIONS, EXCLUDE_DATABASES, EXPECTED_CLUSTER_2_0, STORE_OPTIONS
 
 EXPORT_OPTIONS: Options = {
     "databases": {
@@ -60,6 +60,7 @@ EXPORT_OPTIONS: Options = {
         ],
     },
     "wildcards": {
+        "may_be_blank": True,
         "type": "bool",
         "default": False,
         "description": [
@@ -79,10 +80,12 @@ EXPORT_OPTIONS: Options = {
             "C({database}) in the path is replaced with the name of the database, in which C(/) is written as C(%2F)"
             " and C(%) as C(%25).",
             "The task fails if another host, server or database has exported to the same file in this playbook run.",
+            "The task also fails if the file has been edited since it was exported, or is not an export.",
             "The file is replaced atomically, and only if its content differs. It is readable only by its owner.",
             "A relative path is relative to the playbook. This option cannot be combined with C(async).",
         ],
     },
+    **EXPECTED_CLUSTER_2_0,
     **STORE_OPTIONS,
     **CONNECTION_OPTIONS,
 }

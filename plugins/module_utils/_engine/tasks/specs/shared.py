@@ -45,6 +45,24 @@ EXCLUDE_DATABASES: Options = {
     },
 }
 
+EXPECTED_CLUSTER: Options = {
+    "expected_system_identifier": {
+        "type": "str",
+        "or_number": True,
+        "description": [
+            "Fail without making changes unless the cluster has this system identifier, as returned in"
+            " RV(server.system_identifier). By default, the identifier is not checked.",
+            "A physical clone, such as a staging server made from a snapshot, has the same identifier and passes for"
+            " the same cluster.",
+        ],
+    },
+}
+
+#: The same option for the modules that have had it since 2.0.0.
+EXPECTED_CLUSTER_2_0: Options = {
+    name: {**option, "version_added": "2.0.0"} for name, option in EXPECTED_CLUSTER.items()
+}
+
 #: The options of every module that uses the state store.
 STORE_OPTIONS: Options = {
     "state_db": {
@@ -74,6 +92,7 @@ STORE_OPTIONS: Options = {
 #: The options of every module that writes.
 TIMEOUT_OPTIONS: Options = {
     "lock_timeout": {
+        "may_be_blank": True,
         "type": "int",
         "minimum": 1,
         "maximum": MAX_TIMEOUT,
@@ -94,18 +113,28 @@ TIMEOUT_OPTIONS: Options = {
 
 #: The connection options, named as in community.postgresql.
 CONNECTION_OPTIONS: Options = {
-    "login_host": {"type": "str"},
+    "login_host": {"type": "str", "may_be_blank": True},
     "login_port": {"type": "int"},
     "login_user": {"type": "str"},
-    "login_password": {"type": "str", "no_log": True},
+    "login_password": {"type": "str", "no_log": True, "may_be_blank": True},
     "login_db": {"type": "str"},
-    "login_unix_socket": {"type": "str"},
+    "login_unix_socket": {"type": "str", "may_be_blank": True},
     "ssl_mode": {"type": "str", "choices": ["allow", "disable", "prefer", "require", "verify-ca", "verify-full"]},
     "ca_cert": {"type": "path", "aliases": ["ssl_rootcert"]},
-    "ssl_cert": {"type": "path"},
-    "ssl_key": {"type": "path", "no_log": False},
+    "ssl_cert": {"type": "path", "may_be_blank": True},
+    "ssl_key": {"type": "path", "no_log": False, "may_be_blank": True},
     "connect_params": {"type": "dict"},
     "session_role": {"type": "str"},
 }
+
+#: The options that name a host. The module decides whether a blank one is harmless, because only it sees libpq's other
+#: sources.
+HOST_OPTIONS = ("login_host", "login_unix_socket")
+
+#: The parameters in ``connect_params`` that qualify for ``may_be_blank``. ``host`` is like the options above.
+BLANK_PARAMETERS = frozenset(
+    {"application_name", "fallback_application_name", "host", "options", "sslcert", "sslkey", "connect_timeout"}
+    | {"keepalives", "keepalives_count", "keepalives_idle", "keepalives_interval", "tcp_user_timeout"}
+)
 
 CONNECTION_NAMES: frozenset[str] = frozenset({*CONNECTION_OPTIONS, "ssl_rootcert"})

@@ -12,6 +12,7 @@ from ...validation.options import Options
 from .shared import (
     CONNECTION_OPTIONS,
     EXCLUDE_DATABASES,
+    EXPECTED_CLUSTER_2_0,
     MANIFEST_FORMAT,
     MANIFEST_SOURCES,
     STORE_OPTIONS,
@@ -50,6 +51,7 @@ TEMPORARY_ACCESS_OPTIONS: Options = {
         ],
     },
     "duration": {
+        "may_be_blank": True,
         "type": "str",
         "or_number": True,
         "description": [
@@ -61,6 +63,7 @@ TEMPORARY_ACCESS_OPTIONS: Options = {
         ],
     },
     "renew": {
+        "may_be_blank": True,
         "type": "bool",
         "default": False,
         "description": [
@@ -69,6 +72,7 @@ TEMPORARY_ACCESS_OPTIONS: Options = {
         ],
     },
     "reason": {
+        "may_be_blank": True,
         "type": "str",
         "check": "comment",
         # AWX converts a survey answer such as 4711 to an integer.
@@ -79,6 +83,7 @@ TEMPORARY_ACCESS_OPTIONS: Options = {
         ],
     },
     "requested_by": {
+        "may_be_blank": True,
         "type": "str",
         "check": "comment",
         "description": [
@@ -87,6 +92,7 @@ TEMPORARY_ACCESS_OPTIONS: Options = {
         ],
     },
     "approved_by": {
+        "may_be_blank": True,
         "type": "str",
         "check": "comment",
         "description": [
@@ -119,6 +125,7 @@ TEMPORARY_ACCESS_OPTIONS: Options = {
     },
     **EXCLUDE_DATABASES,
     **MANIFEST_FORMAT,
+    **EXPECTED_CLUSTER_2_0,
     **STORE_OPTIONS,
     **TIMEOUT_OPTIONS,
     **CONNECTION_OPTIONS,

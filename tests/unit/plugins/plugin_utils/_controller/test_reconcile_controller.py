@@ -63,9 +63,9 @@ def list_paths(result: dict[str, Any]) -> list[str | None]:
         ({"max_revokes": "1e99"}, "must be a decimal integer"),
         ({"max_revokes": float("inf")}, "must be a decimal integer"),
         ({"trial_apply": "maybe"}, "must be true or false"),
-        ({"reconciliation_mode": ""}, "must be one of authoritative"),
-        ({"output_dir": ""}, "is empty"),
-        ({"expected_system_identifier": ""}, "is empty"),
+        ({"reconciliation_mode": "all"}, "must be one of authoritative"),
+        ({"output_dir": ""}, "must not be empty"),
+        ({"expected_system_identifier": ""}, "must not be empty"),
         ({"plan": 5}, "must be a path, a complete digest or a dict"),
         ({"plan": "sha256:20e63e4a"}, "must be a path, a complete digest or a dict"),
         # YAML parses 0123 as 83, which would name a different database or login.

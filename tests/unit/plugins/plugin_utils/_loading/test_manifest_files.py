@@ -374,7 +374,7 @@ def test_an_unreadable_file_does_not_make_its_roles_unknown(tmp_path: Path) -> N
     ("value", "message"),
     [
         ("!!bool x", 'must be true or false, not the string "x"'),
-        ("!!bool ''", 'must be true or false, not the string ""'),
+        ("!!bool ''", "must not be empty"),
     ],
 )
 def test_explicit_tag_is_rejected(tmp_path: Path, value: str, message: str) -> None:
@@ -383,7 +383,7 @@ def test_explicit_tag_is_rejected(tmp_path: Path, value: str, message: str) -> N
     assert [message in problem.message for problem in file_problems(path)] == [True]
 
 
-@pytest.mark.parametrize("value", ["!!timestamp x", "!!timestamp ''", "!!timestamp 2027-01-31T25:00:00Z"])
+@pytest.mark.parametrize("value", ["!!timestamp x", "!!timestamp 2027-01-31T25:00:00Z"])
 def test_invalid_timestamp(tmp_path: Path, value: str) -> None:
     path = tmp_path / "access.yml"
     path.write_text(f"roles: [{{name: app, password_valid_until: {value}}}]\n", encoding="utf-8")

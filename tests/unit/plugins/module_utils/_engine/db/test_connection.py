@@ -7,7 +7,6 @@
 from __future__ import annotations
 
 import json
-from pathlib import Path
 from types import SimpleNamespace
 from typing import Any
 
@@ -125,16 +124,6 @@ def test_empty_libpq_variables_are_ignored() -> None:
     environment = {"PGHOST": "", "PGUSER": "u", "OTHER": ""}
     clean_environment(environment)
     assert environment == {"PGUSER": "u", "OTHER": ""}
-
-
-def test_empty_root_certificate_file_is_ignored(tmp_path: Path) -> None:
-    empty, full = tmp_path / "empty", tmp_path / "full"
-    empty.write_text("")
-    full.write_text("x")
-    for value, stays in ((str(empty), False), (str(full), True), ("system", True), (str(tmp_path / "none"), True)):
-        environment = {"PGSSLROOTCERT": value}
-        clean_environment(environment)
-        assert ("PGSSLROOTCERT" in environment) is stays
 
 
 # Failures

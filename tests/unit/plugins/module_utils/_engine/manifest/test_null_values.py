@@ -2,11 +2,12 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""Delete the last item of each list and dictionary in the specification, after which YAML reads the key as null."""
+"""Leave each key and option blank, as an unset variable does, or the deletion of a list's last item."""
 
 from __future__ import annotations
 
 from collections.abc import Iterator
+from copy import deepcopy
 from pathlib import Path
 from typing import Any
 
@@ -21,34 +22,35 @@ from ansible_collections.pg_access.reconcile.tests.support.unit.arguments import
 #: A valid manifest with an entry for each key to go into. Wherever the user chooses a dictionary's keys, it has "x".
 MANIFEST = """
 schemas: [{name: s}]
-roles: [{name: app, temporary_access: {eligible: ann, max_duration: 1h}}]
-memberships: [{role: staff, manage_logins: true}]
+roles: [{name: app, member_of: [{name: team}], temporary_access: {eligible: ann, max_duration: 1h}}]
+memberships: [{role: staff, manage_logins: true, members: [{name: ann}]}]
 grants: [{role: app, privileges: SELECT, object: {type: table, schema: s, name: "t*", except: t1}}]
 default_privileges: [{owner: app, grant: [{role: ann, privileges: SELECT, on_type: table}]}]
 profiles: {x: {grants: [{privileges: SELECT, object: {type: table, name: "t*", except: t1}}]}}
-retirements: [{role: old, reassign_owned_to: app}]
+retirements: [{role: old, reassign_owned_to: app, databases: {x: {reassign_owned_to: ann}}}]
 assertions: [{role: app, may_not: read, object: {schema: s}, allow: [{schema: s}]}]
 """
 
-#: The keys for which omission means no items, although their documented default is not the word "none".
-EMPTY_BY_DEFAULT = {
-    "assertions[0].allow[0].except",
-    "assertions[0].object",  # Like {}, it has no condition.
-    "assertions[0].object.except",
-    "assertions[0].only",
-    "retirements[0].databases",
-    "roles[0].security_labels",  # Like {}, it names no provider, and so changes no label.
-    "roles[0].temporary_access",
-    "schemas[0].keep_owner",
+#: The assertions that replace the one above for the keys that it cannot have.
+ASSERTIONS = {
+    "may": {"only": ["app"], "may": "read"},
+    "is": {"only": ["app"], "is": "superuser"},
+    "only[0]": {"only": [{"name": "app", "until": "2090-01-01"}], "may": "read"},
+    "tables_have": {"tables_have": "row_security"},
 }
+
+#: The last parts of the paths of the keys whose omission neither grants more, destroys more nor checks less.
+HARMLESS = (
+    *(".comment", ".reason", ".if_exists", "retirements[0].terminate_sessions"),
+    *("assertions[0].allow", "assertions[0].object", "assertions[0].object.except", "assertions[0].only"),
+)
 
 
 def walk(options: Options, prefix: str = "") -> Iterator[tuple[str, Option]]:
-    """Yield each list and dictionary in a specification, with its path as messages show it."""
+    """Yield each key of a specification, with its path as messages show it."""
     for name, option in options.items():
         path = prefix + name
-        if option["type"] in ("list", "dict"):
-            yield path, option
+        yield path, option
         if option["type"] == "list":
             path += "[0]"
         yield from walk(option.get("options") or option.get("of_dict", {}), f"{path}.")
@@ -56,7 +58,7 @@ def walk(options: Options, prefix: str = "") -> Iterator[tuple[str, Option]]:
 
 
 KEYS = dict(walk(SECTIONS))
-ACCEPTED = [path for path, option in KEYS.items() if option.get("in_effect") == "none" or path in EMPTY_BY_DEFAULT]
+ACCEPTED = [path for path in KEYS if path.endswith(HARMLESS) or path in ("profiles", "retirements")]
 REFUSED = [path for path in KEYS if path not in ACCEPTED]
 
 OMITTED = object()
@@ -65,6 +67,9 @@ OMITTED = object()
 def set_value(path: str, value: Any) -> Any:
     """Return the manifest with a value at this path or, for ``OMITTED``, without the key."""
     manifest = holder = yaml.safe_load(MANIFEST)
+    for part, assertion in ASSERTIONS.items():
+        if f"{path}.".startswith(f"assertions[0].{part}."):
+            manifest["assertions"] = [deepcopy(assertion)]
     *parents, key = path.replace("[0]", ".0").split(".")
     for parent in parents:
         holder = holder[0 if parent == "0" else parent]
@@ -75,8 +80,7 @@ def set_value(path: str, value: Any) -> Any:
 
 
 @pytest.mark.parametrize("path", REFUSED)
-def test_null_is_refused_unless_omission_means_none(path: str, tmp_path: Path) -> None:
-    """A new key that fails here needs ``not_null``, unless it is empty by default."""
+def test_null_is_refused(path: str, tmp_path: Path) -> None:
     manifest = set_value(path, None)
     with pytest.raises(ManifestInvalid) as caught:
         read_policy(manifest)
@@ -91,8 +95,15 @@ def test_null_is_refused_unless_omission_means_none(path: str, tmp_path: Path) -
     assert (problem.path, problem.file, problem.line) == (f"access.yml: {path}", str(file), len(before.splitlines()))
 
 
+@pytest.mark.parametrize("path", REFUSED)
+def test_empty_string_is_refused(path: str) -> None:
+    with pytest.raises(ManifestInvalid) as caught:
+        read_policy(set_value(path, ""))
+    assert [problem.path for problem in caught.value.problems] == [path]
+
+
 @pytest.mark.parametrize("path", ACCEPTED)
-def test_null_that_means_none_counts_as_omitted(path: str) -> None:
+def test_harmless_null_counts_as_omitted(path: str) -> None:
     assert read_policy(set_value(path, None)) == read_policy(set_value(path, OMITTED))
 
 

@@ -57,7 +57,7 @@ def test_password_is_assigned_to_a_login_role() -> None:
     ("entry", "passwords", "path"),
     [
         ({"name": "app", "login": True}, {}, "roles[0]"),
-        ({"name": "app", "login": True}, {"app": None}, "roles[0]"),
+        ({"name": "app", "login": True}, {"app": None}, "passwords.app"),
         ({"name": "app", "login": True}, {"app": ""}, "passwords.app"),
         ({"name": "app"}, None, "roles[0].managed_password"),
         ({"name": "../admin", "login": True}, None, "roles[0].managed_password"),
@@ -73,7 +73,7 @@ def test_managed_password_is_optional_for_a_reviewer_and_a_disabled_login() -> N
     assert one({"login": False, "managed_password": True}, passwords={}) == (None, False)
 
 
-@pytest.mark.parametrize("given", [None, {}, {"app": None}])
+@pytest.mark.parametrize("given", [None, {}])
 def test_omitted_password_leaves_the_role_unchanged(given: Any) -> None:
     assert one({"login": True}, passwords=given) == (None, True)
 
@@ -189,7 +189,7 @@ def option(raw: Any) -> tuple[dict[str, Password], list[str]]:
 
 
 def test_option_can_be_a_json_string() -> None:
-    assert option('{"app": "hush-hush", "b": null}') == ({"app": Password(HUSH, "passwords.app")}, [])
+    assert option('{"app": "hush-hush"}') == ({"app": Password(HUSH, "passwords.app")}, [])
 
 
 @pytest.mark.parametrize("raw", [HUSH, f"app={HUSH}", f'["{HUSH}"]', [HUSH], 5, True, f'{{"app": "{HUSH}"'])

@@ -127,9 +127,9 @@ def test_direct_grants_precede_profile_grants_in_order() -> None:
 )
 def test_role_pattern_of_a_schema_takes_precedence(whole: Any, own: Any, name: str) -> None:
     raw = {
-        "role_pattern": whole,
+        **({"role_pattern": whole} if whole else {}),
         "profiles": {"editor": {}},
-        "schemas": [{"name": "inv", "profiles": ["editor"], "role_pattern": own}],
+        "schemas": [{"name": "inv", "profiles": ["editor"], **({"role_pattern": own} if own else {})}],
     }
     assert set(read_policy(raw).roles) == {name}
 
@@ -271,8 +271,8 @@ def test_declared_role_collides_with_a_generated_role() -> None:
 @pytest.mark.parametrize(
     "schema, profile, pattern, message",
     [
-        ("s" * 40, "p" * 30, None, "is 71 bytes long"),
-        ("é" * 31, "p", None, "is 64 bytes long"),
+        ("s" * 40, "p" * 30, "{schema}_{profile}", "is 71 bytes long"),
+        ("é" * 31, "p", "{schema}_{profile}", "is 64 bytes long"),
         ("s", "public", "{profile}", "is reserved"),
         ("s", "x", "pg_{profile}", 'starts with "pg_"'),
     ],

@@ -12,6 +12,7 @@ from typing import Any
 
 import pytest
 import yaml
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.address import Address
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.escaping import escape_invisible
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.findings import Finding
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.model.changes import (
@@ -37,9 +38,11 @@ from ansible_collections.pg_access.reconcile.tests.support.unit.world import Wor
 
 sql = pytest.importorskip("psycopg").sql
 
+ADDRESS = Address("app", "db.example.com", 5432)
+
 
 def make_context(world: World, **changed: Any) -> ScriptContext:
-    return ScriptContext(world.state, "sha256:0", **changed)
+    return ScriptContext(world.state, "sha256:0", ADDRESS, **changed)
 
 
 def of_plan(world: World, manifest: dict[str, Any], refused: Sequence[Finding] = (), **changed: Any) -> str:
@@ -82,7 +85,7 @@ def test_statement_is_preceded_once_by_its_entries() -> None:
         "roles": declared("a", "b"),
         "grants": [rule("b", "SELECT", "table", "s", "t"), rule("a", "SELECT", "table", "s", "t")],
     }
-    assert body(of_plan(world, manifest)) == [
+    assert [line for line in body(of_plan(world, manifest)) if "pg_has_role" not in line] == [
         "",
         "-- roles[0]",
         'CREATE ROLE "a";',
@@ -210,7 +213,7 @@ def test_system_identifier_is_not_checked_if_unreadable() -> None:
     world = World()
     state = replace(world.state, server=replace(world.state.server, system_identifier=""))
     composed = compose_statements(world.plan({"roles": declared("a")}).changes, {}, 17)
-    text = make_plan_script(ScriptContext(state, "sha256:0"), composed).text
+    text = make_plan_script(ScriptContext(state, "sha256:0", ADDRESS), composed).text
     assert "pg_control_system" not in text
     assert "-- cluster: unknown" in text
 

@@ -298,7 +298,7 @@ def test_explicit_address_overrides_all_other_parameters(monkeypatch: pytest.Mon
     monkeypatch.setattr(connection, "clean_environment", lambda _environment: None)
     options = {"login_db": "app", "login_host": "one,two", "connect_params": {"dbname": "app", "sslmode": "require"}}
     with pytest.raises(Failure) as caught:
-        connect(options, target={"dbname": "b", "host": "two", "port": 5433})
+        connect(options, database="b", server={"host": "two", "port": 5433})
     assert caught.value.message == "no such database"
     assert {name: asked[0][name] for name in ("dbname", "host", "port", "sslmode")} == {
         "dbname": "b",

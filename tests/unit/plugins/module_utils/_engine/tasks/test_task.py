@@ -49,7 +49,7 @@ def _clean_environment(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 def get_params(arguments: dict[str, Any]) -> dict[str, Any]:
-    params, problems = read_params(remove_unset(arguments), ReconcileTask.SPEC)
+    params, problems = read_params(remove_unset(arguments, ReconcileTask.SPEC), ReconcileTask.SPEC)
     assert problems == []
     return params
 
@@ -100,7 +100,7 @@ def test_defaults() -> None:
         ("lock_timeout", "5", 5),
         ("trial_apply", "yes", True),
         ("trial_apply", "False", False),
-        ("session_role", "", None),
+        ("ssl_cert", "", None),
     ],
 )
 def test_strings_from_surveys_are_converted(name: str, given: str, value: Any) -> None:

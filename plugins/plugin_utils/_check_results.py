@@ -12,6 +12,7 @@ from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import Any
 
 from ..module_utils._engine.common.escaping import escape_invisible
+from ..module_utils._engine.common.finding_codes import CODES
 from ..module_utils._engine.common.findings import Finding
 from ..module_utils._engine.output.rows import shorten
 from ._controller.plans import DIGEST
@@ -21,39 +22,8 @@ _COMMENT_SIZE = 64_000
 _SECTION_SIZE = 10_000
 _LONGEST_LINE = 1_000
 
-#: The codes of the findings that fail both checks, each with its reason.
-_FAILING_CODES = {
-    "apply_would_fail": "an apply would fail",
-    "database_unplanned": "a database is left out",
-    "database_missing": "a database does not exist",
-    "assertion_failed": "an assertion does not hold",
-}
-
+_FAILING_CODES = [code for code, consequence in CODES.items() if consequence.fails_pull_request]
 _GUARD_CODE = "apply_would_stop"
-
-#: The codes of the findings that fail only the drift check.
-_DRIFT_CODES = {
-    "roles_undeclared": "the cluster has undeclared roles",
-    "access_undeclared": "roles have undeclared access",
-    "databases_undeclared": "the cluster has undeclared databases",
-    "database_owner_differs": "a database has another owner",
-    "leftover": "leftovers remain",
-    "schema_reserved": "a schema has the name of the state store",
-}
-
-#: The ways to resolve the findings that fail a check.
-_RESOLUTIONS = {
-    "apply_would_fail": 'Follow the hint after "an apply would fail here".',
-    "database_unplanned": "Resolve the errors at the top of the plan, as their hints say.",
-    "database_missing": "Create the database, declare its database_owner, or delete its manifest.",
-    "assertion_failed": "Remove the access that violates the assertion, or exempt it with allow or object.except.",
-    "roles_undeclared": "Copy each undeclared role's entries from an export, retire it, or add it to ignore_roles.",
-    "access_undeclared": "Declare the undeclared access, or remove it as its hint says.",
-    "databases_undeclared": "Give each undeclared database a manifest, or add it to exclude_databases.",
-    "database_owner_differs": "Correct database_owner, or change the owner of the database.",
-    "leftover": "Declare the leftovers, or remove them as their hints say.",
-    "schema_reserved": "Correct state_db and state_owner or, if no apply uses that schema as its store, rename it.",
-}
 
 
 def describe_failed_check(result: Mapping[str, Any], drift: bool = False) -> str:
@@ -67,13 +37,15 @@ def describe_failed_check(result: Mapping[str, Any], drift: bool = False) -> str
     """
     if _has_failed(result):
         return "\n".join(_list_problems(result))
-    codes = {item["code"] for item in result["findings"]}
-    failing = {**_FAILING_CODES, **_DRIFT_CODES} if drift else _FAILING_CODES
-    reasons = [reason for code, reason in failing.items() if code in codes]
+    found = {CODES[item["code"]] for item in result["findings"]}
+    failing = [each for each in CODES.values() if each in found and each.fails_drift]
+    if not drift:
+        failing = [each for each in failing if each.fails_pull_request]
+    reasons = [each.reason for each in failing]
     if drift and result["changed"]:
         reasons.append("drift found")
     lines = [f"{'; '.join(reasons)} (see the output above)"] if reasons else []
-    lines += [f"Hint: {_RESOLUTIONS[code]}" for code in failing if code in codes]
+    lines += [f"Hint: {each.resolution}" for each in failing]
     if drift and result["changed"]:
         lines.append("Hint: To keep a difference, declare it in the manifest. To reverse it, plan and apply.")
     # Otherwise, deleting the key would narrow the check unnoticed.

@@ -1,0 +1,31 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Check that every code of a finding declares its consequence for the checks."""
+
+from __future__ import annotations
+
+import re
+
+import pytest
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.error_codes import ERROR_CODES
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.finding_codes import CODES
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.findings import Finding
+from ansible_collections.pg_access.reconcile.plugins.plugin_utils._check_results import describe_failed_check
+
+from tests.support.paths import CHECKOUT
+
+
+def test_declared_codes_are_those_in_the_source_and_the_reference() -> None:
+    sources = "".join(path.read_text(encoding="utf-8") for path in (CHECKOUT / "plugins").rglob("*.py"))
+    used = set(re.findall(r'Finding\.(?:warning|info)\(\s*"(\w+)"', sources))
+    page = (CHECKOUT / "docs/reference/messages.md").read_text(encoding="utf-8").partition("\n## Return values")[0]
+    listed = set(re.findall(r"^\| `(\w+)` \|", page, re.M)) - {"error_code"}
+    assert set(CODES) == listed == used | set(ERROR_CODES)
+
+
+def test_undeclared_code_does_not_pass() -> None:
+    result = {"summary": [], "changed": False, "findings": [Finding.warning("brand_new", "text").as_dict()]}
+    with pytest.raises(KeyError, match="brand_new"):
+        describe_failed_check(result)

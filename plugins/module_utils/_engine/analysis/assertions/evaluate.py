@@ -20,9 +20,9 @@ from ...access.role_sets import EVERY_ROLE, PUBLIC_BIT, RoleSet, split_roles
 from ...common.findings import add_line_numbers
 from ...common.patterns import matches, matches_any
 from ...common.privileges import ALL, PUBLIC
-from ...model.memberships import MembershipChain, Memberships
 from ...model.object_links import ObjectLinks
 from ...model.policy import Assertion, GrantEntry, Policy
+from ..chains import ChainDescriptions
 from .baseline import Baseline
 from .paths import PrivilegePath
 from .search import PathFinder
@@ -122,8 +122,7 @@ class _Evaluator:
         self._finder = PathFinder(access, links)
         self._plan_is_empty = before is access
         self._baseline = None if before is None else Baseline(before, links)
-        self._memberships = Memberships(access.state)
-        self._chains: dict[str, dict[int, MembershipChain]] = {}
+        self._chains = ChainDescriptions(access)
         self._entries: dict[tuple[str, str | None], list[GrantEntry]] = defaultdict(list)
         for entry in policy.grants:
             if entry.present:
@@ -166,7 +165,7 @@ class _Evaluator:
             if context.entry:
                 detail += f", see {add_line_numbers(context.entry, self._policy.line_numbers)}"
             objects = tuple(sorted(labels))
-            for chain, names in self._group_by_chain(context.roles, context.holder).items():
+            for chain, names in self._chains.group(context.roles, context.holder).items():
                 yield Violation(assertion, tuple(names), predicate, objects, chain + detail, context.new)
 
     def _find_unsecured_tables(self, assertion: Assertion) -> Iterator[Violation]:
@@ -198,32 +197,6 @@ class _Evaluator:
                 if holders & ~irrelevant:
                     return True
         return False
-
-    def _group_by_chain(self, roles: RoleSet, holder: RoleSet) -> dict[str, list[str]]:
-        """Return the names of roles, keyed by the description of their membership chain to ``holder``."""
-        by_chain: dict[str, list[str]] = defaultdict(list)
-        for role in split_roles(roles):
-            name = self._access.roles.get_name(role)
-            chain = ""
-            if holder and holder != role:
-                chain = self._describe_chain(name, holder)
-            by_chain[chain].append(name)
-        return by_chain
-
-    def _describe_chain(self, member: str, holder: RoleSet) -> str:
-        if holder == PUBLIC_BIT:
-            return " through PUBLIC"
-        state = self._access.state
-        if member not in self._chains:
-            self._chains[member] = self._memberships.find_chains(state.role_oid(member) or 0)
-        holder_name = self._access.roles.get_name(holder)
-        chain = self._chains[member].get(state.role_oid(holder_name) or 0)
-        if chain is None:
-            return f' through "{holder_name}" (reachable with ADMIN OPTION)'
-        groups = " > ".join(f'"{state.ref(group).name}"' for group in chain.path)
-        if chain.set_role is None:
-            return f" through {groups}"
-        return f" through {groups} after SET ROLE"
 
     def _find_entry(self, path: PrivilegePath) -> str | None:
         """Return the location of the manifest entry that grants a path's privilege, if there is one."""

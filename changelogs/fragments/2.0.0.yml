@@ -21,7 +21,8 @@ breaking_changes:
     A ``role`` in ``PGOPTIONS`` or in libpq's ``options`` is refused. Use ``session_role``. So is
     ``default_transaction_read_only`` in a task that can write. Remove it, or run in check mode.
   - >-
-    An empty or missing CA file fails the connection with ``ssl_mode: require``. Restore the file, or do not name one.
+    An empty CA file fails the connection, and so does a missing one with ``ssl_mode: require``. Restore the file, or do
+    not name one.
   - >-
     A list of hosts selects the primary. To plan on a standby, name only that server, or set ``target_session_attrs``
     in ``connect_params``.
@@ -37,12 +38,14 @@ breaking_changes:
     ``allow_verifier_logging``. Rename any such variable that is meant for another role.
   - >-
     A plan that would create a second state store fails, and so does an export that finds the store elsewhere or cannot
-    read it. Set the same ``state_db`` in every task, and export as the admin login or as a role with ``state_reader``.
+    read it. Set the same ``state_db`` in every task, and export as the admin login or as a role with ``state_reader``
+    and the same ``state_owner``.
     If a cluster already has two stores, apply every manifest with one ``state_db``, run ``revoke_expired`` for the
     other until its temporary memberships have ended, and then drop its schema ``role_reconcile``.
   - >-
     A plan fails if ``pg_stat_statements`` or the server log would record a password verifier. Run the suggested
-    ``GRANT SET ON PARAMETER``, or set ``allow_verifier_logging`` if nobody can.
+    ``GRANT SET ON PARAMETER``, or set ``allow_verifier_logging`` if nobody can. A copy of ``site.yml`` from 1.0.0 does
+    not pass that variable on.
   - >-
     An export fails instead of replacing a file that has been edited or is not an export. Choose another ``dest``, or
     delete the file first.
@@ -52,7 +55,9 @@ breaking_changes:
 security_fixes:
   - >-
     The ``site.yml`` of the starter project and of the AWX guide ignored settings in the inventory, such as
-    ``expected_system_identifier``. Replace your copy with the new one, which imports the ``apply`` playbook.
+    ``expected_system_identifier``. Replace your copy with the new one, which imports the ``apply`` playbook. Like
+    the checks, it resolves paths against the current directory, and reads only the ``group_vars`` and ``host_vars``
+    next to the inventory, so move any that are next to ``site.yml`` first.
 minor_changes:
   - The ``apply`` playbook applies manifests with the variables that the checks read.
   - pg_access_info, pg_role_export and pg_temporary_access accept ``expected_system_identifier``.

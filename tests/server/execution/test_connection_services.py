@@ -355,10 +355,12 @@ def test_role_and_read_only_in_the_options_are_not_discarded(lab: Lab, source: s
     assert apply("role=dba", session_role="dba").changed
 
 
-@pytest.mark.parametrize("name", ["empty.pem", "missing.pem"])
-def test_ca_file_without_a_certificate_fails(lab: Lab, name: str) -> None:
+@pytest.mark.parametrize(
+    ("name", "mode"), [("empty.pem", "prefer"), ("empty.pem", "require"), ("missing.pem", "require")]
+)
+def test_ca_file_without_a_certificate_fails(lab: Lab, name: str, mode: str) -> None:
     (lab.directory / "empty.pem").touch()
-    environment = lab.define("", f"PGHOST={{production}} PGSSLMODE=require PGSSLROOTCERT={lab.directory / name}")
+    environment = lab.define("", f"PGHOST={{production}} PGSSLMODE={mode} PGSSLROOTCERT={lab.directory / name}")
     assert "root certificate file" in lab.plan(environment).msg
 
 

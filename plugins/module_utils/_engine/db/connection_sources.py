@@ -49,7 +49,7 @@ def read_sources(parameters: Mapping[str, Any]) -> dict[str, str]:
 
 
 def check_sources(options: Mapping[str, Any], parameters: Mapping[str, Any], sources: Mapping[str, str]) -> None:
-    """Raise Failure if another source would choose the server or the role against the task's options.
+    """Raise Failure if another source would choose the server or the role against the task's options, or lose TLS.
 
     Args:
         options: The task's connection options, including empty ones.
@@ -57,12 +57,22 @@ def check_sources(options: Mapping[str, Any], parameters: Mapping[str, Any], sou
         sources: The result of ``read_sources`` for those.
     """
     problems = [*_find_server_problems(options, parameters, sources)]
+    authority = sources["sslrootcert"]
+    if _may_use_tls(sources) and os.path.isfile(authority) and not os.path.getsize(authority):
+        # With "prefer", libpq would connect without TLS instead.
+        message = f'root certificate file "{authority}" is empty'
+        problems.append(Finding(message=message, hint="Restore the file, or do not name one."))
     role = _read_settings(sources).get("role", "none")
     if role not in ("none", options.get("session_role")):
         message = f"a task cannot use the role that is set {_IN_OPTIONS}"
         problems.append(Finding(message=message, hint="Set session_role to that role, or remove the setting."))
     if problems:
         raise as_failure(problems)
+
+
+def _may_use_tls(sources: Mapping[str, str]) -> bool:
+    uses_tcp = sources["hostaddr"] or any(host and not is_socket(host) for host in sources["host"].split(","))
+    return bool(uses_tcp) and sources["sslmode"] != "disable"
 
 
 def _find_server_problems(
@@ -128,9 +138,8 @@ def choose_defaults(parameters: Mapping[str, Any], sources: Mapping[str, str], c
     if "," in sources["host"] + sources["hostaddr"] and accepts_any_server(parameters, sources):
         defaults.update(seek_primary())
 
-    uses_tcp = sources["hostaddr"] or any(host and not is_socket(host) for host in sources["host"].split(","))
     has_authority = sources["sslrootcert"] or os.path.exists(os.path.expanduser("~/.postgresql/root.crt"))
-    if ca_cert is not None and uses_tcp and not has_authority and sources["sslmode"] != "disable":
+    if ca_cert is not None and _may_use_tls(sources) and not has_authority:
         if not ca_cert:
             raise as_failure([Finding(path="ca_cert", message="is not the path of a file", hint=CA_CERT_HINT)])
         # After a failed verification, "prefer" would connect without TLS.

@@ -468,7 +468,7 @@ def test_connection_options_reach_the_module(db: Database, tmp_path: Path, playb
     db.converge(manifest)
     (tmp_path / "access.yml").write_text(manifest, encoding="utf-8")
     hosts: dict[str, Any] = {
-        "plain": {"ca_cert": "web/ca.pem", "ssl_cert": "web/cert.pem", "ssl_key": "{{ vault_web_key }}"},
+        "plain": {"ssl_cert": "web/cert.pem", "ssl_key": "{{ vault_web_key }}"},
         "tls": {"ssl_mode": "verify-full"},
         "params": {"connect_params": {"target_session_attrs": "standby"}},
         "socket": {"login_host": "localhost", "login_unix_socket": "/nonexistent"},

@@ -274,7 +274,11 @@ def test_missing_access_to_password_records_is_reported(db: Database) -> None:
     db.converge(manifest, fingerprint_key="k" * 20)
     db.sql("ALTER ROLE npw NOLOGIN")
     assert {"name": "npw", "external": True} in db.run_export()["manifest"]["roles"]
-    (entry,) = [other for other in db.run_export(login_user="reader")["not_exported"] if other["role"] is None]
+    db.state.execute("GRANT USAGE ON SCHEMA role_reconcile TO reader")
+    db.state.execute("GRANT SELECT ON ALL TABLES IN SCHEMA role_reconcile TO reader")
+    db.state.execute("REVOKE SELECT ON role_reconcile.password_fingerprint FROM reader")
+    exported = db.run_export(login_user="reader", state_owner="postgres")
+    (entry,) = [other for other in exported["not_exported"] if other["role"] is None]
     assert entry["reason"] == "password_records"
 
 

@@ -168,9 +168,11 @@ def test_libpq_environment_is_used(db: Database) -> None:
     assert result.server["database"] == db.name
 
 
-def test_empty_connection_options_are_ignored(db: Database) -> None:
-    result = db.reconcile(R, login_host="", login_password="", ssl_cert="", ssl_mode="", session_role="", ca_cert="")
+def test_only_harmless_connection_options_may_be_empty(db: Database) -> None:
+    result = db.reconcile(R, login_host="", login_password="", ssl_cert="")
     assert not result.failed, result
+    for name in ("ssl_mode", "session_role", "ca_cert"):
+        db.fails(R, "manifest_invalid", f"{name}: must not be empty", **{name: ""})
 
 
 @pytest.mark.parametrize("name", ["password", "passfile", "sslpassword"])

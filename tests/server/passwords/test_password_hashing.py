@@ -255,7 +255,10 @@ def test_tcp_connection_is_not_private_because_its_host_is_a_socket(
     (tmp_path / "services").write_text(f"[remote]\nhostaddr={address}\n", encoding="utf-8")
     sources: dict[str, dict[str, Any]] = {
         "option": {"connect_params": {"hostaddr": address}},
-        "variable": {"environment": {"PGHOSTADDR": address}},
+        "variable": {
+            "environment": {"PGHOSTADDR": address, "PGHOST": str(db.server.directory)},
+            "login_unix_socket": None,
+        },
         "service": {"environment": {"PGSERVICE": "remote", "PGSERVICEFILE": str(tmp_path / "services")}},
     }
     options = {"login_password": PASSWORD, "ssl_mode": "disable", **K, **sources[source]}

@@ -34,7 +34,9 @@ USAGE = "  - {role: PUBLIC, privileges: USAGE, object: {type: schema, name: s}}\
 
 def format_manifest(*entries: str, declared: str = "o d e f r x", usage: bool = True) -> str:
     roles = ", ".join(f"{{name: {role}}}" for role in declared.split())
-    return f"roles: [{roles}]\nschemas: [{{name: s}}]\ngrants:\n" + (USAGE if usage else "") + "".join(entries)
+    return f"roles: [{roles}]\nschemas: [{{name: s}}]\ngrants:\n" + (
+        (USAGE if usage else "") + "".join(entries) or "  []"
+    )
 
 
 def format_entry(

@@ -43,6 +43,7 @@ def test_traps_work(db: Database) -> None:
 def test_plan_and_apply_avoid_the_traps(hostile: Database, tmp_path: Path) -> None:
     plan = FaultPlan(hostile)
     plan.reset()
+    hostile.state.execute("DROP SCHEMA role_reconcile CASCADE")  # The run creates one among the traps.
     options = {"output_dir": str(tmp_path), "state_db": hostile.name}
     planned = hostile.reconcile(plan.options, check=True, **options)
     assert planned.changed, planned

@@ -214,7 +214,7 @@ def format_iso_timestamp(timestamp: Timestamp) -> str | None:
 
 def report_unreadable_fingerprints(records: Records) -> list[Omission]:
     """Return an omission if the state store exists but does not reveal which roles have a managed password."""
-    problem = records.status.read_problem or records.status.password_record_problem
+    problem = records.status.password_record_problem
     if problem is None or not records.status.exists:
         return []
     description = f"whether roles without LOGIN have a managed password, which an apply would remove: {problem.message}"

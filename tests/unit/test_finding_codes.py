@@ -9,7 +9,6 @@ from __future__ import annotations
 import re
 
 import pytest
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.error_codes import ERROR_CODES
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.finding_codes import CODES
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.findings import Finding
 from ansible_collections.pg_access.reconcile.plugins.plugin_utils._check_results import describe_failed_check
@@ -17,12 +16,11 @@ from ansible_collections.pg_access.reconcile.plugins.plugin_utils._check_results
 from tests.support.paths import CHECKOUT
 
 
-def test_declared_codes_are_those_in_the_source_and_the_reference() -> None:
-    sources = "".join(path.read_text(encoding="utf-8") for path in (CHECKOUT / "plugins").rglob("*.py"))
-    used = set(re.findall(r'Finding\.(?:warning|info)\(\s*"(\w+)"', sources))
+def test_declared_codes_are_those_in_the_reference() -> None:
+    """test_documentation.py compares the reference with the source."""
     page = (CHECKOUT / "docs/reference/messages.md").read_text(encoding="utf-8").partition("\n## Return values")[0]
     listed = set(re.findall(r"^\| `(\w+)` \|", page, re.M)) - {"error_code"}
-    assert set(CODES) == listed == used | set(ERROR_CODES)
+    assert set(CODES) == listed
 
 
 def test_undeclared_code_does_not_pass() -> None:

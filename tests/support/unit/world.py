@@ -172,15 +172,13 @@ class World:
         """Create a table."""
         return self.objects("table", schema, [name], owner, *held)[0]
 
-    def children(
-        self, parent: str, schema: str, names: Sequence[str], *held: Held, row_security: bool = False
-    ) -> tuple[Object, ...]:
+    def children(self, parent: str, schema: str, names: Sequence[str], *held: Held) -> tuple[Object, ...]:
         """Create partitions of the table ``schema.name``, with its owner. Tables that exist only gain a parent."""
         table = TableName(*parent.split("."))
         group, item = self._list_tables(table.schema)[table.name]
         existing = self._list_tables(schema) if schema in self._schemas else {}
-        above = Parent(item.oid, table, group.owner, group.extension, row_security)
-        self._families.append(Family(above, schema, False, json.dumps(list(names))))
+        above = Parent(item.oid, table, group.owner, group.extension)
+        self._families.append(Family(above, schema, json.dumps(list(names))))
         created = [name for name in names if name not in existing]
         return self.objects("table", schema, created, self.state.ref(group.owner).name, *held) if created else ()
 
@@ -264,7 +262,7 @@ class World:
         # Naming a role in a manifest does not create it.
         scope = self.scope(policy)
         planning = PolicyOptions(**options)
-        return add_warnings(make_plan(policy, self.state, scope, lookups or Lookups(), planning), scope, planning.mode)
+        return add_warnings(make_plan(policy, self.state, scope, lookups or Lookups(), planning), scope)
 
     def plan(self, raw: dict[str, Any], lookups: Lookups | None = None, **options: Any) -> Plan:
         """Return the plan for a manifest that must have no problems."""

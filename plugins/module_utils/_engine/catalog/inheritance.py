@@ -14,14 +14,13 @@ from ..model.inheritance import Family, Inheritance, Parent, TableName
 # pg_inherits also lists partitioned indexes. A temporary table can inherit from a permanent one, but is never managed.
 _FAMILIES = """
 WITH families AS (
-    SELECT i.inhparent, c.relnamespace, c.relrowsecurity, json_agg(c.relname)::text AS names
+    SELECT i.inhparent, c.relnamespace, json_agg(c.relname)::text AS names
     FROM pg_inherits AS i
     JOIN pg_class AS c ON c.oid = i.inhrelid
     WHERE c.relkind IN ('r', 'p', 'f') AND c.relpersistence <> 't'
-    GROUP BY i.inhparent, c.relnamespace, c.relrowsecurity
+    GROUP BY i.inhparent, c.relnamespace
 )
-SELECT p.oid::int8, pn.nspname, p.relname, p.relowner::int8, x.objid IS NOT NULL, p.relrowsecurity,
-       cn.nspname, f.relrowsecurity, f.names
+SELECT p.oid::int8, pn.nspname, p.relname, p.relowner::int8, x.objid IS NOT NULL, cn.nspname, f.names
 FROM families AS f
 JOIN pg_class AS p ON p.oid = f.inhparent
 JOIN pg_namespace AS pn ON pn.oid = p.relnamespace
@@ -36,7 +35,7 @@ def query_inheritance(*, needed: bool = True) -> Reader[Inheritance]:
         return Inheritance()
     (rows,) = yield [(_FAMILIES, ())]
     families = []
-    for oid, schema, name, owner, extension, row_security, child_schema, child_row_security, names in rows:
-        parent = Parent(oid, TableName(schema, name), owner, extension, row_security)
-        families.append(Family(parent, child_schema, child_row_security, names))
+    for oid, schema, name, owner, extension, child_schema, names in rows:
+        parent = Parent(oid, TableName(schema, name), owner, extension)
+        families.append(Family(parent, child_schema, names))
     return Inheritance(families)

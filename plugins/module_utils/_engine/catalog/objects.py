@@ -198,6 +198,13 @@ WHERE c.relnamespace = ANY(%s::oid[]) AND c.relkind IN ('r', 'p', 'f', 'v', 'm')
 GROUP BY a.attname
 """
 
+_ALL_COLUMNS = """
+SELECT c.oid::int8, json_agg(a.attname ORDER BY a.attnum)::text
+FROM pg_class AS c JOIN pg_attribute AS a ON a.attrelid = c.oid AND a.attnum > 0 AND NOT a.attisdropped
+WHERE c.relkind IN ('r', 'p', 'f', 'v', 'm') AND c.oid IN (SELECT attrelid FROM pg_attribute WHERE attname = ANY(%s))
+GROUP BY c.oid
+"""
+
 # The sequences behind serial columns. An INSERT that omits such a column needs USAGE on its sequence. This takes 20 ms
 # for 10,000 tables.
 _SERIALS = """
@@ -456,6 +463,14 @@ def query_relations_by_column(schemas: Sequence[int], names: Sequence[str]) -> R
         return {}
     (rows,) = yield [(_ATTRIBUTES, (list(schemas), list(names)))]
     return {name: frozenset(json.loads(oids)) for name, oids in rows}
+
+
+def query_all_columns(names: Sequence[str]) -> Reader[Mapping[int, Sequence[str]]]:
+    """Return the names of all columns of the relations, in any schema, that have one of these, by their OIDs."""
+    if not names:
+        return {}
+    (rows,) = yield [(_ALL_COLUMNS, (list(names),))]
+    return {oid: json.loads(columns) for oid, columns in rows}
 
 
 def read_routine_types(

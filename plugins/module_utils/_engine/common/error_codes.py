@@ -36,6 +36,11 @@ ERROR_CODES: Mapping[str, tuple[str, str]] = {
         "The plan would make an assertion fail. `findings` lists the violations.",
         "Correct the manifest or the assertion.",
     ),
+    "access_open": (
+        "The plan would open access that an entry [closes](closed-access.md). Or the access is open already, which"
+        " fails an apply after it has committed the rest.",
+        "Make one of the edits in the hint, which close the access or accept it.",
+    ),
     "self_protection": (
         "The plan would lock out the admin login or the last superuser, or make the state store untrusted.",
         "Keep that role's access in the manifest, or connect as another role.",

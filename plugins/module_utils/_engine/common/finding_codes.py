@@ -51,6 +51,13 @@ CODES: Mapping[str, Consequence] = {
         "an assertion does not hold",
         "Remove the access that violates the assertion, or exempt it with allow or object.except.",
     ),
+    "access_open": _fails_both(
+        "access is open although an entry closes it", "Close the access or accept it, as each warning's hint says."
+    ),
+    "restriction_bypassed": _fails_drift(
+        "roles can bypass row security or a hidden column",
+        "Revoke the objects in the warnings, or name them in grants.",
+    ),
     "roles_undeclared": _fails_drift(
         "the cluster has undeclared roles",
         "Copy each undeclared role's entries from an export, retire it, or add it to ignore_roles.",
@@ -71,6 +78,7 @@ CODES: Mapping[str, Consequence] = {
         "Correct state_db and state_owner or, if no apply uses that schema as its store, rename it.",
     ),
     # Other warnings and notes.
+    "access_accepted": PASSES,
     "access_remains": PASSES,
     "admin_login_stays": PASSES,
     "admin_password_changed": PASSES,
@@ -113,7 +121,6 @@ CODES: Mapping[str, Consequence] = {
     "many_grantees": PASSES,
     "many_locks": PASSES,
     "member_cannot_connect": PASSES,
-    "membership_inherits": PASSES,
     "membership_not_inherited": PASSES,
     "membership_remains": PASSES,
     "no_match": PASSES,
@@ -121,13 +128,13 @@ CODES: Mapping[str, Consequence] = {
     "objects_retained": PASSES,
     "other_databases": PASSES,
     "override_unneeded": PASSES,
-    "owner_keeps_privileges": PASSES,
     "password_expiry": PASSES,
     "password_ignored": PASSES,
     "password_missing": PASSES,
     "password_records_unreadable": PASSES,
     "permitted_by_default": PASSES,
     "policies_dropped": PASSES,
+    "privilege_unusable": PASSES,
     "privileges_in_other_databases": PASSES,
     "privileges_unchecked": PASSES,
     "provider_privileges": PASSES,
@@ -140,7 +147,6 @@ CODES: Mapping[str, Consequence] = {
     "roles_shared": PASSES,
     "roles_unmanageable": PASSES,
     "routine_ambiguous": PASSES,
-    "row_security_bypassed": PASSES,
     "schema_not_exported": PASSES,
     "schemas_of_other_owner": PASSES,
     "session_age_unknown": PASSES,

@@ -8,15 +8,20 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Mapping, Set
 from dataclasses import replace
 from typing import Any
 
+from ..access.exposure import ROW_PRIVILEGES, Exposures
+from ..access.grants import TABLE_KINDS, Grants
+from ..access.role_sets import IMMEDIATE, PUBLIC_BIT
 from ..analysis.warnings.superuser_code import find_superuser_code, select_gaining_users
 from ..catalog.cluster import query_settings, read_cluster
 from ..catalog.extensions import add_extension_schemas
 from ..catalog.inheritance import query_inheritance
 from ..catalog.objects import query_default_acls, query_objects, query_schemaless_objects_with_acl
+from ..catalog.row_sources import query_row_sources
 from ..catalog.superuser_code import read_owner_code
 from ..common.driver import Connection
 from ..common.failure import Failure
@@ -32,6 +37,7 @@ from ..model.object_id import ObjectId
 from ..model.options import Options, PolicyOptions
 from ..model.policy import Policy
 from ..model.records import Records
+from ..model.row_sources import RowSources
 from ..model.settings import fold_name
 from ..model.snapshot import Snapshot
 from ..model.state_changes import SetExpiry
@@ -51,18 +57,21 @@ def read_catalog(connection: Connection) -> tuple[Snapshot, ExportCatalog]:
     state = add_extension_schemas(connection, read_cluster(connection, []))
     state = replace(state, inheritance=read(connection, query_inheritance()))
     extras = read_extras(connection, list(state.schemas))
-    groups, default_acls, named = read_together(
+    groups, default_acls, named, links = read_together(
         connection,
         query_objects(state.schemas),
         query_default_acls(),
         query_schemaless_objects_with_acl(),
+        query_row_sources(),
     )
     parameters: set[str] = set()
     for role in state.roles.values():
         parameters.update(map(fold_name, (*role.config, *role.database_config)))
     settings = read(connection, query_settings(parameters, state.server))
     state = replace(state, groups=groups, named=named, default_acls=default_acls, settings=settings)
-    return state, replace(extras, superuser_code=_read_superuser_code(connection, state))
+    return state, replace(
+        extras, superuser_code=_read_superuser_code(connection, state), bypasses=_find_bypasses(state, links)
+    )
 
 
 def _read_superuser_code(connection: Connection, state: Snapshot) -> dict[ObjectId, Set[int]]:
@@ -72,6 +81,24 @@ def _read_superuser_code(connection: Connection, state: Snapshot) -> dict[Object
         return {}
     code = read_owner_code(connection, [each.object_id for each in candidates])
     return {each.object_id: users for each, users in select_gaining_users(candidates, code, state).items()}
+
+
+def _find_bypasses(state: Snapshot, links: RowSources) -> dict[int, set[int]]:
+    """Return, by relation, the grantees for which a run would report a way around row security unless it is named."""
+    relations = links.find_between(links.row_security, [*links.sources, *links.parents, *links.children])
+    if not relations:
+        return {}
+    grants = Grants(state)
+    exposures = Exposures(grants, links, relations)
+    exposed = {privilege: exposures.find_around_row_security(privilege) for privilege in ROW_PRIVILEGES}
+    bypasses = defaultdict(set)
+    for group in [each for each in state.groups if each.kind in TABLE_KINDS]:
+        for item in [each for each in group.members.objects() if each.oid in relations]:
+            for grantee, privilege, _grantor in group.acl.entries:
+                members = grants.roles.find_reaching(IMMEDIATE, grants.roles.collect([grantee]) or PUBLIC_BIT)
+                if grantee != group.owner and members & sum(exposed.get(privilege, {}).get(item.oid, {}).values()):
+                    bypasses[item.oid].add(grantee)
+    return bypasses
 
 
 def accounts_for_everything(db: Database, manifest: Mapping[str, Any], records: Records) -> bool:

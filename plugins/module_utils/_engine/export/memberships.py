@@ -17,7 +17,7 @@ from ..common.grouping import group_by
 from ..common.names import describe_object
 from ..common.privileges import is_built_in_membership, is_predefined
 from ..common.services import CUSTOMER_GROUPS
-from ..model.memberships import is_creator_row, may_have_created
+from ..model.memberships import Memberships, is_creator_row, may_have_created
 from ..model.records import MEMBERSHIP, Subject, TemporaryAccess
 from ..model.snapshot import Membership, Role, Snapshot
 from .expiries import RecordedExpiries
@@ -51,6 +51,15 @@ def export_memberships(
     }
     lasting = [row for row in state.memberships if (row.group, row.member, row.grantor) not in temporary_rows]
     rows_by_pair = group_by(lasting, lambda row: (row.group, row.member))
+    memberships = Memberships(state)
+    # A run fails if a role inherits a group despite inherit: false, unless its other memberships say that they inherit.
+    mixed = {
+        member
+        for (group, member), rows in rows_by_pair.items()
+        if not any(row.inherit for row in rows)
+        and state.server.version >= 16
+        and group in memberships.find_inherited(member)
+    }
     for pair, rows in sorted(rows_by_pair.items()):
         if not all(map(roles.can_name, pair)) or not any(map(roles.is_selected, pair)):
             continue
@@ -68,7 +77,7 @@ def export_memberships(
             explicit = [row for row in rows if not is_creator_row(row, rows)]
         if explicit:
             until = expiries.get(Subject(MEMBERSHIP, member.name, group.name))
-            members[group.name].append(_build_member(member, explicit, until))
+            members[group.name].append(_build_member(member, explicit, until, states_inherit=member.oid in mixed))
         if len(explicit) < len(rows):
             automatic_groups[member.name].append(group.name)
 
@@ -77,7 +86,7 @@ def export_memberships(
     return _merge_groups(members), omissions
 
 
-def _build_member(member: Role, rows: Sequence[Membership], until: str) -> _Entry:
+def _build_member(member: Role, rows: Sequence[Membership], until: str, *, states_inherit: bool) -> _Entry:
     """Return an item of ``members``, with the options that any of the membership's rows grants."""
     entry: _Entry = {"name": member.name}
     if any(row.admin for row in rows):
@@ -86,7 +95,7 @@ def _build_member(member: Role, rows: Sequence[Membership], until: str) -> _Entr
     inherits = member.inherit if rows[0].inherit is None else any(row.inherit for row in rows)
     # ``inherit`` can be omitted only if all server versions would then make the member inherit.
     # It cannot be false with ``until``.
-    if not (inherits and member.inherit) and (inherits or not until):
+    if (states_inherit or not (inherits and member.inherit)) and (inherits or not until):
         entry["inherit"] = inherits
     if until:
         entry["until"] = until  # This implies set: false.

@@ -134,6 +134,7 @@ class ExportCatalog:
         supertypes: The OIDs of the tables whose inheritance children are tables in their own right, not partitions.
         serials: The sequences of serial columns, by table OID.
         superuser_code: The roles that gain a superuser's privileges through each view or function.
+        bypasses: The grantees whose members get around row security through each relation, by its OID.
     """
 
     initial_acls: Mapping[InitialKey, Acl] = field(default_factory=dict)
@@ -146,6 +147,7 @@ class ExportCatalog:
     supertypes: frozenset[int] = frozenset()
     serials: Mapping[int, tuple[int, ...]] = field(default_factory=dict)
     superuser_code: Mapping[ObjectId, Set[int]] = field(default_factory=dict)
+    bypasses: Mapping[int, Set[int]] = field(default_factory=dict)
 
 
 def read_extras(connection: Connection, schemas: Sequence[int]) -> ExportCatalog:

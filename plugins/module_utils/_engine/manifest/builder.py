@@ -419,6 +419,7 @@ class Builder:
             objects=_read_selectors(fields.elements("object")) or (ObjectSelector(),),
             allow=_read_selectors(fields.elements("allow")),
             expiries=tuple(expiries),
+            if_exists=bool(fields["if_exists"]),
         )
         self._declared.assertions.append(assertion)
 

@@ -38,14 +38,12 @@ class Parent(NamedTuple):
         table: Its schema and name.
         owner: The OID of its owner.
         extension: Whether it belongs to an extension.
-        row_security: Whether it has row security enabled.
     """
 
     oid: int
     table: TableName
     owner: int
     extension: bool = False
-    row_security: bool = False
 
 
 @dataclass(frozen=True)
@@ -55,13 +53,11 @@ class Family:
     Attributes:
         parent: The table.
         schema: The name of the children's schema.
-        row_security: Whether the children have row security enabled.
         text: Their names as a JSON array, which is decoded on first use.
     """
 
     parent: Parent
     schema: str
-    row_security: bool
     text: str
 
     @cached_property
@@ -78,7 +74,7 @@ class Inheritance:
     """
 
     def __init__(self, families: Iterable[Family] = ()) -> None:
-        self.families = sorted(families, key=lambda family: (family.parent.table, family.schema, family.row_security))
+        self.families = sorted(families, key=lambda family: (family.parent.table, family.schema))
         self._by_schema: dict[str, list[Family]] = defaultdict(list)
         self._by_parent: dict[TableName, list[Family]] = defaultdict(list)
         for family in self.families:

@@ -4,7 +4,7 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Report the undeclared access that a plan leaves in place, because the admin login cannot remove it."""
+"""Report the access that a plan leaves in place against the manifest, which fails an apply after its commit."""
 
 from __future__ import annotations
 
@@ -83,6 +83,18 @@ def list_leftover_lines(plan: Plan, snapshot: Snapshot) -> list[EventLine]:
 
     admin = quote_role(snapshot.ref(snapshot.server.current_user).name)
     return [*lines, _make_line(admin, Tenses(FAILS_AFTER_COMMIT, "could not remove leftovers, so the task fails"), ())]
+
+
+def list_open_access_lines(open_access: Sequence[Finding]) -> list[EventLine]:
+    """Return the line that says that access contradicts the manifest's closing entries, if any does."""
+    if not open_access:
+        return []
+    entries = join_names(sorted({str(each.path) for each in open_access}), most=_MAX_IN_ERROR)
+    text = Tenses(
+        f"{entries}, so an apply commits the rest and then fails. See the warnings", f"{entries}, so the task fails"
+    )
+    roles = tuple(sorted({role for each in open_access for role in each.roles}))
+    return [_make_line("access is open despite", text, roles)]
 
 
 def _list_unlisted_schemas(plan: Plan) -> list[str]:

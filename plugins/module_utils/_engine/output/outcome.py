@@ -72,6 +72,7 @@ class Outcome:
         prepared: The snapshot with the plan's roles and schemas.
         records: The state store's records before the plan.
         temporary_access: The temporary memberships that remain after the plan.
+        open_access: The access that contradicts a closing entry both before and after the plan.
         unrevoked: Why some access may remain although the plan is committed. This fails the task afterward.
         outstanding: What suggested removals wait for, such as access that the plan gives and the SQL does not.
         unterminated_roles: After the commit, the roles with a planned termination that affected no session.
@@ -90,6 +91,7 @@ class Outcome:
     prepared: Snapshot | None = None
     records: Records = field(default_factory=Records)
     temporary_access: tuple[TemporaryMembership, ...] = ()
+    open_access: tuple[Finding, ...] = ()
     unrevoked: tuple[Finding, ...] = ()
     outstanding: Outstanding = field(default=Outstanding())
     unterminated_roles: frozenset[str] = frozenset()

@@ -14,7 +14,7 @@ from ..analysis.impact.events import WOULD_FAIL, list_findings, list_remaining_s
 from ..analysis.impact.impact import list_plan_lines, sort_lines
 from ..analysis.impact.lines import Action, EventLine, PlanLine, Tenses
 from ..common.findings import Finding
-from .leftovers import list_leftover_lines
+from .leftovers import list_leftover_lines, list_open_access_lines
 from .outcome import Outcome
 from .state_changes import list_state_lines
 
@@ -34,6 +34,7 @@ def collect_lines(outcomes: Sequence[Outcome], failures: Iterable[Finding] = ())
         lines += outcome.verdict.lines
     # The main plan can find the same leftovers as the revocation of expired access.
     lines += dict.fromkeys(line for each in outcomes for line in list_leftover_lines(each.plan, each.snapshot))
+    lines += list_open_access_lines(outcomes[-1].open_access)
     for note in outcomes[-1].plan.findings:
         if note.code == "database_owner_differs":
             text = Tenses(note.message, note.message)

@@ -9,6 +9,7 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Sequence
+from dataclasses import replace
 
 from ..access.planned import PlannedAccess
 from ..analysis.assertions.findings import check_assertions
@@ -16,6 +17,7 @@ from ..analysis.impact.impact import RoleMarks, assess_impact
 from ..catalog.dependencies import read_databases_using
 from ..catalog.object_links import read_object_links
 from ..common.failure import as_failure
+from ..common.findings import WARNING
 from ..common.privileges import is_predefined
 from ..db.database import Database
 from ..model.changes import Change, Plan
@@ -68,7 +70,7 @@ def assess_gained_access(db: Database, manifest: Policy, changes: Sequence[Chang
             findings = check_assertions(desired, access, read_object_links(connection))
             if findings.problems:
                 raise as_failure(findings.problems)
-            db.report(*findings.warnings)
+            db.report(*(replace(each, severity=WARNING) for each in findings.missing), *findings.warnings)
 
     local = select_for_part(access.changes, part)
     impact = assess_impact((), (access.before, access.after), local, RoleMarks(), {}, {}, changes)

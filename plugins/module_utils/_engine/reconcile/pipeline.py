@@ -25,6 +25,7 @@ from .planning import compose_outcome, plan_changes
 from .progress import Progress
 from .scripts import record_scripts, saving_undo_script
 from .validate.assessment import assess_plan
+from .validate.closed_access import assess_closed_access
 from .validate.verdict import validate_plan
 
 
@@ -56,6 +57,8 @@ def reconcile(db: Database, store: Store, goal: Goal, options: Options, progress
         inspection = inspect_database(db, store, goal, assumed, options, progress)
         proposal = plan_changes(db, store, goal, inspection, options, progress)
         assessment = assess_plan(db, goal, inspection, proposal.decision, options, progress)
+        if goal.checks_closed_access:
+            assess_closed_access(db.connection, proposal, assessment, options)
         assessment.warnings += goal.list_warnings(db, proposal, assessment.access, options)
 
         goal.observe(db, proposal, assessment.access, progress)

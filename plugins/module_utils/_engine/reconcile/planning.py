@@ -15,7 +15,7 @@ from ..analysis.warnings.superuser_code import find_superuser_code, select_gaini
 from ..catalog.built_in import read_initial_privileges
 from ..catalog.superuser_code import read_owner_code
 from ..common.failure import as_failure
-from ..common.findings import Finding, join_names
+from ..common.findings import WARNING, Finding, join_names
 from ..common.grouping import select
 from ..common.versions import SUPPORTED_SERVERS
 from ..db.database import Database
@@ -59,7 +59,7 @@ def plan_changes(
     if skips_extension_revokes(decision.plan):
         initial = read_initial_privileges(db.connection, snapshot)
         decision = replace(decision, plan=omit_initial_privileges(decision.plan, initial))
-    decision = add_warnings(decision, inspection.scope, planning.policy.mode)
+    decision = add_warnings(decision, inspection.scope)
     plan = goal.plan_state(decision, inspection, planning)
     fingerprints = plan_fingerprints(plan.changes, inspection.records, planning.passwords)
     decision = replace(decision, plan=replace(plan, state_changes=(*plan.state_changes, *fingerprints)))
@@ -145,6 +145,15 @@ def compose_outcome(
         snapshot.server, options.planning.policy, sql, statements, impact.digest, plan.state_changes, plan.changes
     )
 
+    # Check mode only announces open access, because the plan is still to be approved and applied.
+    warnings = [*proposal.warnings, *assessment.warnings]
+    unrevoked = []
+    if options.mode.is_check_mode:
+        warnings += [replace(each, severity=WARNING) for each in assessment.open_access]
+    elif options.part is not None and inspection.desired.part.has_local_objects:
+        unrevoked = [each.in_database(snapshot.server.database) for each in assessment.open_access]
+    else:
+        unrevoked = assessment.open_access
     return Outcome(
         snapshot=snapshot,
         plan=plan,
@@ -157,7 +166,9 @@ def compose_outcome(
         prepared=proposal.decision.prepared,
         records=inspection.records,
         temporary_access=list_active_memberships(inspection.desired, proposal.decision.plan),
-        findings=(*progress.warnings, *plan.findings, *proposal.warnings, *assessment.warnings),
+        open_access=tuple(assessment.open_access),
+        unrevoked=tuple(unrevoked),
+        findings=(*progress.warnings, *plan.findings, *warnings),
     )
 
 

@@ -43,6 +43,8 @@ class ObservedManifest(ApplyManifest):
         overview: The access of all roles, if there is a report.
     """
 
+    checks_closed_access = True
+
     def __init__(self, policy: Policy, cutoff: datetime, databases: Collection[str], *, report: bool) -> None:
         super().__init__(policy, cutoff)
         self._databases = databases

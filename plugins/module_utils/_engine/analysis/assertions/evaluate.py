@@ -55,6 +55,11 @@ class Violation:
     @property
     def message(self) -> str:
         """The complete message, with every role and object."""
+        return f"assertion failed: {self.fact}; expected: {self.assertion}"
+
+    @property
+    def fact(self) -> str:
+        """The violation as a sentence."""
         fact = self.predicate
         names = ", ".join(f'"{name}"' for name in self.roles)
         if len(self.roles) > 1:
@@ -63,7 +68,7 @@ class Violation:
             fact = f"role {names} {fact}"
         if self.objects:
             fact = f"{fact} {', '.join(self.objects)}"
-        return f"assertion failed: {fact}{self.detail}; expected: {self.assertion}"
+        return fact + self.detail
 
     def split(self, size: int) -> Iterator[Violation]:
         """Yield the same facts in parts with at most ``size`` roles and ``size`` objects."""

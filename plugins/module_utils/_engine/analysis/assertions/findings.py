@@ -9,20 +9,26 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
+from dataclasses import replace
 from typing import NamedTuple
 
 from ...access.planned import PlannedAccess
 from ...common.findings import Finding
 from ...model.object_links import ObjectLinks
 from ...model.policy import Policy
+from ..closing.openings import ACCESS_OPEN
 from .evaluate import NAMES_PER_MESSAGE, Violation, find_violations
-from .selection import list_missing_object_warnings
+from .selection import list_missing_objects, widen
 
 #: The maximum number of role and object pairs that get a problem each. More would not fit into a result.
 _MAX_SEPARATE_PROBLEMS = 250
 
 
 _NEW_HINT = "The plan introduces this access. Correct the manifest or the assertion."
+_MISSING_HINT = (
+    "Correct the name, or delete it if the object was dropped. If it is yet to be created, or exists only in other "
+    "databases, set if_exists: true on the assertion."
+)
 _EXISTING_HINT = "This is already the case, and does not block the plan."
 
 
@@ -30,11 +36,13 @@ class AssertionFindings(NamedTuple):
     """The outcome of evaluating a manifest's assertions.
 
     Attributes:
-        problems: All violations, if the plan introduces any. Otherwise empty.
-        warnings: Missing objects, and the existing violations if there are no problems.
+        problems: All violations if the plan introduces any, and the missing objects that it may open under a new name.
+        missing: The other missing objects, which fail an apply after its commit.
+        warnings: The existing violations, unless the plan introduces any.
     """
 
     problems: tuple[Finding, ...]
+    missing: tuple[Finding, ...]
     warnings: tuple[Finding, ...]
 
 
@@ -46,12 +54,22 @@ def check_assertions(policy: Policy, access: PlannedAccess, links: ObjectLinks) 
         access: The access before and after the plan, including the objects of all schemas.
         links: The links between these objects.
     """
+    problems, missing = [], []
+    for assertion in policy.assertions:
+        for selector, message in list_missing_objects(assertion, access.after):
+            message = f"{message}, so the assertion protects nothing"
+            finding = Finding(assertion.source, message=message, hint=_MISSING_HINT, code=ACCESS_OPEN)
+            candidates = replace(policy, assertions=(replace(assertion, objects=widen(selector, access.after)),))
+            found = find_violations(candidates, access.after, links, access.before) if access.changes else []
+            if new := [each for each in found if each.new and each.roles]:
+                problems.append(replace(finding, message=f"{message}, and after the plan {new[0].fact}"))
+            else:
+                missing.append(finding)
+
     violations = find_violations(policy, access.after, links, access.before)
-    warnings = list(list_missing_object_warnings(policy, access.after))
     if any(violation.new for violation in violations):
-        return AssertionFindings(_list_problems(violations), tuple(warnings))
-    warnings.extend(_list_warnings(violations))
-    return AssertionFindings((), tuple(warnings))
+        return AssertionFindings((*_list_problems(violations), *problems), tuple(missing), ())
+    return AssertionFindings(tuple(problems), tuple(missing), tuple(_list_warnings(violations)))
 
 
 def _list_problems(violations: Sequence[Violation]) -> tuple[Finding, ...]:

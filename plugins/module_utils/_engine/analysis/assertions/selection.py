@@ -9,13 +9,13 @@
 from __future__ import annotations
 
 from collections.abc import Container, Iterable, Iterator
+from dataclasses import replace
 
 from ...access.effective import EffectiveAccess
 from ...access.object_lookup import LocatedObject
-from ...common.findings import Finding
 from ...common.patterns import is_pattern, matches, matches_any
 from ...common.privileges import ASSERTED_PRIVILEGES, COVERS, KINDS, is_system_schema
-from ...model.policy import ObjectSelector, Policy
+from ...model.policy import Assertion, ObjectSelector
 from ...model.snapshot import Object
 
 
@@ -61,12 +61,21 @@ def _covers_name(selector: ObjectSelector, kind: str, item: Object) -> bool:
     return selector.name is None or matches(item.name, selector.name) or item.label == selector.name
 
 
-def list_missing_object_warnings(policy: Policy, access: EffectiveAccess) -> Iterator[Finding]:
-    """Yield a warning for each name in an assertion that matches nothing, or nothing that its verb applies to."""
-    for assertion in policy.assertions:
-        for selector in assertion.objects:
-            if message := _describe_mismatch(assertion.verb, selector, access):
-                yield Finding.warning("no_match", message, path=assertion.source)
+def list_missing_objects(assertion: Assertion, access: EffectiveAccess) -> Iterator[tuple[ObjectSelector, str]]:
+    """Yield each selector whose name matches nothing, or nothing that the verb applies to, with a message."""
+    for selector in () if assertion.if_exists else assertion.objects:
+        if message := _describe_mismatch(assertion.verb, selector, access):
+            yield selector, message
+
+
+def widen(selector: ObjectSelector, access: EffectiveAccess) -> tuple[ObjectSelector, ...]:
+    """Return selectors for all that a missing object could have become, if it or its schema was renamed or moved."""
+    in_any_schema = replace(selector, schema=None)
+    if selector.schema is None:
+        return (replace(selector, name=None),)
+    if any(matches(name, selector.schema) for name in access.schemas):
+        return replace(selector, name=None), in_any_schema
+    return (in_any_schema,)
 
 
 def _describe_mismatch(verb: str, selector: ObjectSelector, access: EffectiveAccess) -> str | None:

@@ -247,6 +247,7 @@ class RevokeDefault(_DefaultPrivilegeChange):
     Attributes:
         option_only: Whether only the grant option is revoked.
         explicit: As in ``Revoke``.
+        exclusive: As in ``Revoke``.
         claimed: Whether the manifest manages this owner's default privileges in this schema. If not, they are only
             reported.
         optional: As in ``GrantDefault``.
@@ -255,6 +256,7 @@ class RevokeDefault(_DefaultPrivilegeChange):
 
     option_only: bool = False
     explicit: bool = False
+    exclusive: bool = False
     claimed: bool = True
     entry_expired: bool = False
     optional: bool = False

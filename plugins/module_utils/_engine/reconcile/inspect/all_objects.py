@@ -41,10 +41,7 @@ def add_unmanaged_objects(
         changes: The plan's changes.
         views_optional: Whether to omit the dependencies of views if a view is locked, instead of failing.
     """
-    other_schemas = []
-    for schema in snapshot.schemas.values():
-        if schema.name not in scope.inspected and not is_system_schema(schema.name):
-            other_schemas.append(schema.oid)
+    other_schemas = list_uninspected_schemas(snapshot, scope)
     readers: list[Reader[Any]] = [query_objects(other_schemas), query_all_schemaless_objects()]
     readers += [query_database_owners(), query_restricted_grantees()]
     if views_optional:
@@ -68,6 +65,12 @@ def add_unmanaged_objects(
     if tables:
         column_counts = count_columns(connection, tables)
     return replace(snapshot, code_use=code_use, column_counts=column_counts)
+
+
+def list_uninspected_schemas(snapshot: Snapshot, scope: Scope) -> list[int]:
+    """Return the OIDs of the existing schemas, other than system schemas, whose objects a run has not read."""
+    others = [schema for schema in snapshot.schemas.values() if schema.name not in scope.inspected]
+    return [schema.oid for schema in others if schema.oid > 0 and not is_system_schema(schema.name)]
 
 
 def _find_tables_with_column_privileges(groups: Iterable[ObjectGroup], changes: Sequence[Change]) -> set[int]:

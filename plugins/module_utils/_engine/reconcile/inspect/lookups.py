@@ -8,7 +8,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Set
+from collections import defaultdict
+from collections.abc import Mapping, Sequence, Set
 
 from ...catalog.objects import query_relations_by_column, query_serial_sequences, read_routine_types
 from ...common.driver import Connection, psycopg
@@ -32,6 +33,17 @@ def query_columns(policy: Policy, snapshot: Snapshot) -> Reader[Mapping[str, fro
             columns.update(entry.columns)
             schemas.add(entry.schema)
     return query_relations_by_column(find_schema_oids(snapshot, schemas), sorted(columns))
+
+
+def add_columns(
+    columns: Mapping[str, frozenset[int]], all_columns: Mapping[int, Sequence[str]]
+) -> Mapping[str, frozenset[int]]:
+    """Return the result of ``query_columns``, with all columns of further relations."""
+    relations = defaultdict(set, {name: set(oids) for name, oids in columns.items()})
+    for oid, names in all_columns.items():
+        for name in names:
+            relations[name].add(oid)
+    return {name: frozenset(oids) for name, oids in relations.items()}
 
 
 def query_serials(policy: Policy, snapshot: Snapshot) -> Reader[Mapping[int, tuple[int, ...]]]:

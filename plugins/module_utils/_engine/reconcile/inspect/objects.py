@@ -17,6 +17,7 @@ from ...catalog.dependencies import read_role_dependencies
 from ...catalog.extensions import add_extension_schemas
 from ...catalog.inheritance import query_inheritance
 from ...catalog.objects import (
+    query_all_columns,
     query_default_acls,
     query_has_user_objects,
     query_objects,
@@ -25,23 +26,26 @@ from ...catalog.objects import (
     query_triggers,
 )
 from ...catalog.owners import ExpectedOwner, query_stray_objects, read_subscribed_tables
+from ...catalog.row_sources import query_row_sources
 from ...common.driver import Connection
-from ...common.privileges import NAMED_KINDS, SHARED_KINDS
+from ...common.privileges import COVERS, NAMED_KINDS, SHARED_KINDS
 from ...db.queries import read_together
 from ...model.acl_lookup import merge_schemaless
 from ...model.changes import Change, Plan
 from ...model.desired_state import DesiredState
 from ...model.memberships import DATABASE_OWNER
 from ...model.options import Options
-from ...model.policy import Policy
+from ...model.policy import DefaultPrivilegeEntry, GrantEntry, Policy
 from ...model.records import Records
+from ...model.row_sources import RowSources
 from ...model.snapshot import Snapshot
 from ...planner.diff.privileges.bound_entries import Lookups
+from ...planner.diff.privileges.hidden_columns import list_closed_columns
 from ...planner.diff.roles.retirements import find_retired_roles
 from ...planner.diff.roles.settings import list_needed_settings
 from ...planner.diff.schema_patterns import has_schema_patterns
 from ...planner.diff.scope import Scope, compute_scope, extend_to_cluster
-from .lookups import find_schema_oids, look_up_routines, query_columns, query_serials
+from .lookups import add_columns, find_schema_oids, look_up_routines, query_columns, query_serials
 
 
 @dataclass(frozen=True)
@@ -53,6 +57,7 @@ class Inspection:
         desired: The policy, resolved for this database.
         scope: The schemas and objects that the desired state manages.
         lookups: How the server resolves the routines, columns and sequences in the grant entries.
+        row_sources: The ways to the rows of tables, if the manifest could grant one around a restriction.
         records: The state store's records.
         assumed: The uncommitted grants and revokes that ``snapshot`` simulates.
         preceding: The cluster part of the task's plan, if ``snapshot`` is a prediction of the state after it.
@@ -63,6 +68,7 @@ class Inspection:
     desired: DesiredState
     scope: Scope
     lookups: Lookups
+    row_sources: RowSources = field(default_factory=RowSources)
     records: Records = field(default_factory=Records)
     assumed: Sequence[Change] = ()
     preceding: Plan = field(default_factory=Plan)
@@ -106,10 +112,12 @@ def inspect_objects(connection: Connection, desired: DesiredState, snapshot: Sna
         desired, scope = extend_to_cluster(desired, scope, snapshot)
     schemas = find_schema_oids(snapshot, scope.inspected)
     expected_owners = _list_expected_owners(desired, snapshot)
-    has_objects, with_acl, *results = read_together(
+    has_objects, with_acl, all_columns, row_sources, *results = read_together(
         connection,
         query_has_user_objects(needed=desired.database_owner is not None),
         query_schemaless_objects_with_acl(needed=scope.complete),
+        query_all_columns(list_closed_columns(desired)),
+        query_row_sources(needed=_grants_tables(desired), hides_columns=bool(desired.hiding_sources)),
         query_inheritance(needed=bool(scope.inspected or desired.assertions)),
         query_objects(schemas),
         query_default_acls(),
@@ -146,15 +154,25 @@ def inspect_objects(connection: Connection, desired: DesiredState, snapshot: Sna
         snapshot = _add_role_dependencies(connection, desired, snapshot)
 
     lookups = replace(
-        look_up_routines(connection, desired, snapshot), columns=columns, serials=serials, untrusted=untrusted
+        look_up_routines(connection, desired, snapshot),
+        columns=add_columns(columns, all_columns),
+        all_columns=all_columns,
+        serials=serials,
+        untrusted=untrusted,
     )
-    return Inspection(snapshot, desired, replace(scope, inspected=inspected), lookups)
+    return Inspection(snapshot, desired, replace(scope, inspected=inspected), lookups, row_sources)
+
+
+def _grants_tables(policy: Policy) -> bool:
+    entries: list[GrantEntry | DefaultPrivilegeEntry] = [*policy.grants, *policy.default_privileges]
+    return any(entry.present and entry.kind in COVERS["table"] for entry in entries)
 
 
 def _await_first_migration(desired: DesiredState) -> DesiredState:
     """Skip the missing objects of a new or empty database. Nothing can create them before the database exists."""
     grants = [entry if entry.kind in SHARED_KINDS else replace(entry, if_exists=True) for entry in desired.grants]
-    return replace(desired, grants=tuple(grants))
+    assertions = [replace(assertion, if_exists=True) for assertion in desired.assertions]
+    return replace(desired, grants=tuple(grants), assertions=tuple(assertions))
 
 
 def _list_databases(policy: Policy) -> set[str]:

@@ -35,6 +35,7 @@ class Lookups:
         types: The OID of each type name, or None if the type does not exist.
         columns: The OIDs of the relations that have a column, by its name.
         untrusted: The untrusted languages, on which no privileges can be granted.
+        all_columns: The names of all columns, by the OID of each relation with one that an entry hides or reserves.
         serials: The OIDs of the sequences behind a table's serial columns, by the table's OID.
     """
 
@@ -42,6 +43,7 @@ class Lookups:
     types: Mapping[str, int | None] = field(default_factory=dict)
     columns: Mapping[str, frozenset[int]] = field(default_factory=dict)
     untrusted: Set[str] = frozenset()
+    all_columns: Mapping[int, Sequence[str]] = field(default_factory=dict)
     serials: Mapping[int, tuple[int, ...]] = field(default_factory=dict)
 
 
@@ -57,6 +59,7 @@ class DesiredPrivileges:
         expired: The ``absent`` privileges that are absent only because their entries have expired.
         without_option: The privileges whose grant option is revoked even if the object is not managed.
         canceled: The ``absent`` privileges that another entry would imply.
+        withheld: The ``absent`` privileges that another entry would grant.
         tolerated: The privileges that it may keep but does not receive, because an entry grants them on a parent table.
         tolerated_option: The ``tolerated`` privileges whose grant option it may keep too.
         excepted: The privileges that ``except`` withholds on this table or on a parent, and that no entry grants.
@@ -71,6 +74,7 @@ class DesiredPrivileges:
     expired: set[str] = field(default_factory=set)
     without_option: set[str] = field(default_factory=set)
     canceled: set[str] = field(default_factory=set, compare=False)
+    withheld: set[str] = field(default_factory=set, compare=False)
     tolerated: set[str] = field(default_factory=set)
     tolerated_option: set[str] = field(default_factory=set)
     excepted: set[str] = field(default_factory=set)
@@ -104,8 +108,9 @@ class BoundEntry(NamedTuple):
         implied: Whether the privileges are only prerequisites of another entry.
         exclusive: Whether the privileges are revoked from all other roles.
         expired: Whether the entry revokes the privileges because they have expired.
-        recorded: Whether the entry enforces an expiry from the state store, where columns have their own records.
-        tolerated: Whether the entry only exempts a child table from the recorded expiry of its parent.
+        spares_columns: Whether it revokes the privileges only on a table as a whole. That is so for an expiry from the
+            state store, where columns have their own records, and for a table with a hidden column.
+        tolerated: Whether the entry only lets a child table keep the privileges, as during its parent's expiry.
         ruled_out: Whether the entry only keeps default privileges from permitting the privileges.
     """
 
@@ -117,7 +122,7 @@ class BoundEntry(NamedTuple):
     implied: bool = False
     exclusive: bool = False
     expired: bool = False
-    recorded: bool = False
+    spares_columns: bool = False
     tolerated: bool = False
     ruled_out: bool = False
 
@@ -144,7 +149,7 @@ def _affects_columns(entry: BoundEntry) -> bool:
     """Return whether an entry for a table revokes privileges or grant options on its columns too."""
     if entry.present:
         return entry.option is False
-    return not entry.recorded
+    return not entry.spares_columns
 
 
 def _index_by_grantee(entries: Iterable[BoundEntry]) -> dict[int, list[BoundEntry]]:
@@ -171,6 +176,7 @@ def _combine_for_grantee(entries: tuple[BoundEntry, ...], table_entries: tuple[B
     wanted.expired -= wanted.granted | wanted.implied | wanted.absent
     wanted.absent |= wanted.expired
     wanted.canceled = wanted.implied & wanted.absent
+    wanted.withheld = wanted.granted & wanted.absent
     wanted.granted -= wanted.absent
     wanted.option -= wanted.absent
     wanted.implied -= wanted.absent

@@ -70,6 +70,7 @@ def _combine(own: DesiredPrivileges, parents: Sequence[DesiredPrivileges], ruled
         option=own.option - ruled_out,
         expired=set(own.expired),
         without_option=set(own.without_option),
+        withheld=own.withheld | (own.granted & ruled_out),
         tolerated=set(own.tolerated),
         excepted=set(own.excepted),
         ruled_out=own.ruled_out | ruled_out,

@@ -25,14 +25,14 @@ MANAGED = [{"name": "app"}]
 ALL_LEVELS = {"cards", "y1", "m1", "m2"}
 
 
-def build_tree(*held: Held, row_security: bool = False) -> World:
+def build_tree(*held: Held) -> World:
     """Return app.cards, its partition app.y1, and that table's partitions parts.m1 and parts.m2, with one ACL."""
     world = World()
     world.oid("bi")
     world.oid("hr")
     world.table("app", "cards", "o", *held)
     world.table("app", "news", "o")
-    world.children("app.cards", "app", ["y1"], *held, row_security=row_security)
+    world.children("app.cards", "app", ["y1"], *held)
     world.children("app.y1", "parts", ["m1", "m2"], *held)
     return world
 
@@ -173,19 +173,6 @@ def test_other_tables_in_the_schema_of_the_children_stay_unmanaged() -> None:
     assert world.sql({"schemas": MANAGED}) == [
         'REVOKE SELECT ON TABLE "app"."cards", "app"."y1", "parts"."m1", "parts"."m2" FROM "bi"'
     ]
-
-
-def test_bypass_of_row_security_is_reported_only_if_it_is_usable() -> None:
-    world = build_tree(READS, row_security=True)
-
-    def list_warned_schemas(*grants: Any) -> list[str]:
-        warnings = list_texts(world.plan({"schemas": MANAGED, "grants": list(grants)}).findings)
-        return [text.split('"')[1] for text in warnings if text.startswith("row security on app.cards ")]
-
-    assert list_warned_schemas(select("app", "cards")) == ["app"]
-    assert list_warned_schemas(select("app", "cards"), rule("bi", "USAGE", "schema", name="parts")) == ["app", "parts"]
-    assert list_warned_schemas(select("app", "cards"), select("app", "y1")) == []
-    assert list_warned_schemas() == []
 
 
 @pytest.mark.parametrize("future", [True, False])

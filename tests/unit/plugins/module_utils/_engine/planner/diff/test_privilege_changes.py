@@ -25,7 +25,6 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.planne
     qualify_type,
 )
 from ansible_collections.pg_access.reconcile.tests.support.unit.arguments import read_policy
-from ansible_collections.pg_access.reconcile.tests.support.unit.findings import list_texts
 from ansible_collections.pg_access.reconcile.tests.support.unit.world import (
     World,
     declared,
@@ -93,9 +92,6 @@ def test_an_owners_own_privileges_are_granted_but_never_revoked() -> None:
     assert world.sql(manifest(rule("o", "SELECT", "table", "public", "t", with_grant_option=True))) == []
     plan = world.plan(manifest(rule("o", "SELECT", "table", "public", "t", state="absent")))
     assert plan.changes == ()
-    assert list_texts(plan.findings) == (
-        'state: absent has no effect on role "o", which owns public.t: an owner\'s privileges are never revoked',
-    )
 
 
 def test_undeclared_grant_option_is_revoked_separately() -> None:

@@ -12,21 +12,23 @@ from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence, Set
 
 from ..common.privileges import PUBLIC_OID
-from .acl import Acl
-from .memberships import Memberships
-from .snapshot import Object, ObjectGroup, Snapshot
+from ..model.acl import Acl
+from ..model.memberships import Memberships
+from ..model.snapshot import Object, ObjectGroup, Snapshot
+from .grants import list_predefined_privileges
 
 
 class ClosedObjects:
-    """Finds the objects for which ``state: absent`` would neither revoke anything nor cause a warning.
+    """Finds the objects for which ``state: absent`` would neither revoke anything nor fail a run.
 
-    Such an entry covers a table's columns and children too, and causes a warning if the role has the privilege from
+    Such an entry covers a table's columns and children too, and fails if the role has the privilege from
     another source. A table therefore counts only if the role can use no part of it, and it has no parent or child.
     """
 
     def __init__(self, state: Snapshot) -> None:
         self._state = state
         self._memberships = Memberships(state)
+        self._predefined = set(list_predefined_privileges(state))
         self._parents = {family.parent.oid for family in state.inheritance.families}
         self._column_acls: dict[int, list[Acl]] = defaultdict(list)
         for group in state.groups:
@@ -50,10 +52,16 @@ class ClosedObjects:
             expected: The privileges to look for, by grantee.
             objects: The objects to consider, by default the whole group.
         """
+        roles = self._state.roles
         lacking = {}
         for grantee, privileges in expected.items():
-            remaining = self._subtract_held(privileges, grantee, [group.acl])
-            if remaining and group.owner not in self._memberships.find_inherited(grantee):
+            _inherited, reached = self._memberships.find_reached(grantee)
+            if group.owner in reached or any(oid in roles and roles[oid].superuser for oid in reached):
+                continue
+            unheld = {
+                name for name in privileges if all((oid, group.kind, name) not in self._predefined for oid in reached)
+            }
+            if remaining := self._subtract_held(unheld, grantee, [group.acl]):
                 lacking[grantee] = remaining
         if not lacking or group.schema is None:
             return
@@ -74,5 +82,5 @@ class ClosedObjects:
 
     def _subtract_held(self, privileges: Set[str], grantee: int, acls: Sequence[Acl]) -> frozenset[str]:
         """Return the privileges that these ACLs grant neither to a role, nor to its groups or PUBLIC."""
-        sources = (PUBLIC_OID, *self._memberships.find_inherited(grantee))
+        sources = (PUBLIC_OID, *self._memberships.find_reached(grantee)[1])
         return frozenset(privileges).difference(*(acl.of(source) for acl in acls for source in sources))

@@ -1,0 +1,190 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+# These utilities are private to the collection: their names and signatures may change in any release.
+
+"""Find the roles that can use a privilege on an existing object despite ``state: absent`` or ``exclusive: true``."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
+from typing import NamedTuple
+
+from ...access.grants import GroupKey
+from ...access.role_sets import AFTER_SET_ROLE, IMMEDIATE, PUBLIC_BIT, RoleSet, split_roles
+from ...model.snapshot import Object, ObjectList
+from ...planner.decision import Decision
+from ...planner.diff.privileges.bound_entries import NO_PRIVILEGES, DesiredPrivileges
+from ...planner.diff.privileges.declarations import ComparedSubset, Declaration
+from ...planner.diff.privileges.defaults import bind_defaults, find_allowed
+from ...planner.diff.privileges.objects import find_claims
+from ...planner.diff.scope import Scope
+from ..warnings.entries import name_object
+from .openings import Acls, Opening, Openings, Sides, Status
+from .rules import ABSENT, EXCLUSIVE, ClosingRules
+
+_WHOLE_TABLE = ", as part of the whole table"
+
+
+class _Objects(NamedTuple):
+    """Objects to which the same entries apply, and that have equal ACLs on each side of the plan."""
+
+    compared: ComparedSubset
+    items: Sequence[Object]
+    before: Acls
+    after: Acls
+
+
+class ObjectOpenings:
+    """Adds the openings on the objects of a plan's part to ``openings``."""
+
+    def __init__(self, decision: Decision, scope: Scope, sides: Sides, rules: ClosingRules, openings: Openings) -> None:
+        self._desired = decision.desired
+        self._comparison = decision.differences.comparison
+        self._scope = scope
+        self._sides = sides
+        self._roles = sides.after.roles
+        self._rules = rules
+        self._openings = openings
+        self._defaults = bind_defaults(decision.desired, decision.prepared)[0]
+        self._closing = {entry.source: entry for entry in decision.desired.grants if entry.closes}
+
+    def search(self) -> None:
+        """Check every object that a closing entry applies to."""
+        for compared in self._comparison.compared:
+            declared = compared.subset.declared
+            # Wildcards do not match extension members.
+            grantees = declared.named if compared.group.extension else declared.grantees
+            absent = [(oid, wanted) for oid, wanted in grantees.items() if wanted.absent - wanted.expired]
+            exclusive = declared.named_exclusive if compared.group.extension else declared.exclusive
+            for objects in self._split(compared) if absent or exclusive else ():
+                for oid, wanted in absent:
+                    for privilege in sorted(wanted.absent - wanted.expired):
+                        self._check_absent(objects, oid, wanted, privilege)
+                for privilege in sorted(exclusive):
+                    self._check_exclusive(objects, privilege)
+
+    def _split(self, compared: ComparedSubset) -> Iterator[_Objects]:
+        group, schema, subset = compared
+        key = GroupKey(group.kind, schema, group.column)
+        alike: dict[tuple[int, ...], list[Object]] = defaultdict(list)
+        for item in subset.objects or group.members.objects():
+            if self._desired.part.has_object(group.kind, item.name):
+                old, new = (Acls.look_up(side, key, item.oid) for side in (self._sides.before, self._sides.after))
+                alike[id(old.own), id(old.table), id(new.own), id(new.table)].append(item)
+        for items in alike.values():
+            old, new = (Acls.look_up(side, key, items[0].oid) for side in (self._sides.before, self._sides.after))
+            yield _Objects(compared, items, old, new)
+
+    def _add(self, objects: _Objects, privilege: str, opening: Opening) -> None:
+        if not opening.roles:
+            return
+        if self._closing[opening.source].without_implied:
+            opening = opening._replace(status=Status.ACCEPTED)  # In other tools' formats, it concerns only the ACL.
+        kind, schema, column = objects.after.key
+        labels = (name_object(kind, schema, item, column) for item in objects.items)
+        self._openings.add(opening, objects.before.find_users(privilege), privilege, labels)
+
+    # ---- state: absent
+
+    def _check_absent(self, objects: _Objects, grantee: int, wanted: DesiredPrivileges, privilege: str) -> None:
+        after = objects.after
+        role = self._roles.bits.get(grantee, 0)
+        if not role & after.find_users(privilege):
+            return
+        entries = [self._closing[each] for each in wanted.sources.get(privilege, ()) if each in self._closing]
+        # A hidden column is reported as that column, and an absent table as that table.
+        on_column = [entry.source for entry in entries if entry.is_absent and entry.columns and after.key.column]
+        on_object = [entry.source for entry in entries if entry.is_absent and not entry.columns]
+        if not (on_column or on_object):
+            return
+        source = (on_object or on_column)[0]
+
+        on_table = 0 if on_object else after.find_table_holders(privilege)
+        for holder in split_roles(after.find_holders(privilege) | on_table):
+            if not role & after.find_members(holder, privilege):
+                continue
+            reason = ", as the owner" if holder == after.owner else _WHOLE_TABLE if holder & on_table else ""
+            hint = self._rules.advise_on_absent(role, holder, after.owner)
+            status = Status.EXISTING
+            if self._has_other_purpose(objects, grantee, wanted, privilege, holder):
+                status = Status.ACCEPTED
+            self._add(objects, privilege, Opening(source, ABSENT, status, role, holder, reason, hint))
+
+        if role & self._roles.superusers[AFTER_SET_ROLE] and privilege not in wanted.canceled:
+            for superuser in split_roles(self._roles.superusers[IMMEDIATE]):
+                if role & self._roles.find_setting(AFTER_SET_ROLE, superuser):
+                    hint = self._rules.advise_on_superuser(role, superuser)
+                    opening = Opening(source, ABSENT, Status.EXISTING, role, superuser, ", as a superuser", hint)
+                    self._add(objects, privilege, opening)
+
+    def _has_other_purpose(
+        self, objects: _Objects, grantee: int, wanted: DesiredPrivileges, privilege: str, holder: RoleSet
+    ) -> bool:
+        """Return whether an entry only keeps a direct grant away, and so may leave the access through ``holder``."""
+        group, schema, subset = objects.compared
+        role = self._roles.bits[grantee]
+        allowed = []
+        if group.column is None:
+            allowed = find_allowed(self._defaults, group.owner, schema, group.kind, subset.declared.ancestry)
+        is_permitted = any(privilege in layer.get(grantee, NO_PRIVILEGES).granted for layer in allowed)
+
+        # An export has no other way to say that a role lacks an implied or an initial privilege.
+        if privilege in wanted.canceled or (is_permitted and group.kind == "sequence" and self._cancels(wanted)):
+            return holder != PUBLIC_BIT or group.kind != "schema"  # USAGE is not implied while PUBLIC has it.
+        if role & self._rules.predefined:
+            return True
+        if holder == role or not holder & self._rules.declared or privilege in wanted.withheld:
+            return False
+        is_unmanaged = group.extension or find_claims(group, schema, subset, self._scope) is None
+        return is_permitted or is_unmanaged or self._rules.keeps_undeclared(role)
+
+    def _cancels(self, wanted: DesiredPrivileges) -> bool:
+        """Return whether the entry for a sequence also covers the future ones, on which INSERT implies USAGE."""
+        return any(
+            self._closing[each].covers_future for each in wanted.list_sources(["USAGE"]) if each in self._closing
+        )
+
+    # ---- exclusive: true
+
+    def _check_exclusive(self, objects: _Objects, privilege: str) -> None:
+        after = objects.after
+        declared = objects.compared.subset.declared
+        source = declared.exclusive[privilege]
+        # The plan revokes the privilege from all other holders, or reports why it does not.
+        holders = after.find_holders(privilege) & self._rules.reserved
+        on_table = after.find_table_holders(privilege) if self._closing[source].columns else 0
+        for part, on_its_table in self._split_by_table(objects) if holders | on_table else ():
+            entitled = after.owner | self._find_entitled([declared, on_its_table], privilege)
+            permitted = self._rules.find_permitted(entitled)
+            for holder in split_roles((holders | on_table) & ~entitled):
+                users = after.find_members(holder, privilege) & ~permitted & ~self._find_hiding(declared, privilege)
+                if holder == PUBLIC_BIT:
+                    users &= PUBLIC_BIT | self._roles.logins
+                is_grant_on_table = bool(holder & on_table & ~self._rules.predefined)
+                hint = self._rules.advise_on_exclusive(holder, on_table=is_grant_on_table)
+                reason = _WHOLE_TABLE if is_grant_on_table else ""
+                self._add(part, privilege, Opening(source, EXCLUSIVE, Status.EXISTING, users, holder, reason, hint))
+
+    def _split_by_table(self, objects: _Objects) -> Iterator[tuple[_Objects, Declaration]]:
+        """Yield the objects with their own declaration or, for columns, with that of their tables."""
+        group, schema, _subset = objects.compared
+        tables = replace(group, column=None, members=ObjectList.of(objects.items))
+        for items, declared in self._comparison.declarations.split(tables, schema):
+            yield objects._replace(items=items or objects.items), declared
+
+    def _find_entitled(self, declarations: Sequence[Declaration], privilege: str) -> RoleSet:
+        return self._roles.collect(
+            oid
+            for declared in declarations
+            for oid, wanted in declared.grantees.items()
+            if privilege in wanted.granted | wanted.tolerated | wanted.implied
+        )
+
+    def _find_hiding(self, declared: Declaration, privilege: str) -> RoleSet:
+        """Return the roles for which an entry with ``state: absent`` decides the same privilege."""
+        hiding = (oid for oid, wanted in declared.grantees.items() if privilege in wanted.absent - wanted.expired)
+        return self._roles.collect(hiding)

@@ -1,0 +1,49 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+"""Helpers for tests of closed access, which try the access with real logins."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import psycopg
+from ansible_collections.pg_access.reconcile.plugins.plugin_utils._check_results import describe_failed_check
+
+from tests.support.harness import Database, Result
+
+
+def can(db: Database, login: str, *statements: str) -> bool:
+    """Return whether a login may run the statements, which are rolled back."""
+    with db.connect(login) as session, session.transaction(force_rollback=True):
+        try:
+            for statement in statements:
+                session.execute(statement)
+        except psycopg.errors.InsufficientPrivilege:
+            return False
+    return True
+
+
+def as_owner(db: Database, *statements: str) -> None:
+    """Run statements as the owner of the shop."""
+    db.sql("SET ROLE owner", *statements, "RESET ROLE")
+
+
+def is_green(db: Database, manifest: dict[str, Any], admin: dict[str, Any], *, drift: bool = True) -> bool:
+    """Return whether the drift check passes or, without ``drift``, the pull request check."""
+    return not describe_failed_check(db.reconcile(manifest, check=True, **admin), drift=drift)
+
+
+def find_open(db: Database, manifest: dict[str, Any], admin: dict[str, Any]) -> list[dict[str, Any]]:
+    """Check that an apply fails after its commit, as do both checks, and return what they report as open."""
+    plan = db.reconcile(manifest, check=True, **admin)
+    assert not plan.failed, plan
+    assert any("an apply commits the rest and then fails" in line for line in plan.needs_attention), plan.summary
+    applied = db.reconcile(manifest, approve=plan.plan_digest, **admin)
+    assert applied.error_code == ("partially_applied" if plan.changed else "access_open"), applied
+    again: Result = db.reconcile(manifest, check=True, **admin)
+    assert not again.changed
+    assert "access is open" in describe_failed_check(again)
+    assert "access is open" in describe_failed_check(again, drift=True)
+    return again.find_findings("access_open")

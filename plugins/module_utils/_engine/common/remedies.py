@@ -97,6 +97,8 @@ class Step(NamedTuple):
         database: The database in which to run them, or None if any will do.
         prerequisite: What to grant instead of ``sql``. The options of the same membership are combined.
         creates: The role that they create. Of several steps that do, only the first is printed.
+        self_grant: The options in the admin login's ``createrole_self_grant``, if they create a role as that login on
+            PostgreSQL 16 or later.
         notes: Sentences that whoever runs them should read first.
         in_transaction: Whether they may share a transaction with the preceding steps.
         retires: Whether they drop a role.
@@ -111,6 +113,7 @@ class Step(NamedTuple):
     notes: tuple[str, ...] = ()
     in_transaction: bool = True
     retires: bool = False
+    self_grant: frozenset[str] | None = None
 
 
 class Outstanding(NamedTuple):

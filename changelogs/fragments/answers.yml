@@ -4,3 +4,4 @@ security_fixes:
     On PostgreSQL 16 and later, suggested SQL that created a role let the admin login inherit its privileges, whatever
     that login's ``createrole_self_grant``. If you have run such a script, check ``who_can -e role=ADMIN``, and have the
     admin login run ``REVOKE name FROM CURRENT_USER`` for each role that it does not need. It keeps ADMIN OPTION.
+  - Suggested SQL that adds ADMIN OPTION to a membership from another grantor no longer adds INHERIT and SET too.

@@ -84,11 +84,11 @@ def suggest_admin_option(admin: RoleRef, group: RoleRef, version: int, authority
     """
     if admin.oid in authority.find_groups(group.oid):
         return NO_PREREQUISITE  # The grant would create a membership cycle.
-    options: tuple[tuple[str, str], ...] = ADMIN_ONLY
     if version < 16:
-        options = (("ADMIN", "OPTION"),)
-    elif group.oid in authority.find_direct_groups(admin.oid, "member"):
-        options = _ADMIN
+        return Remedy.of(MissingMembership(group.name, admin.name, (("ADMIN", "OPTION"),)))
+    # If the membership has another grantor, GRANT adds a row, in which an omitted option is on by default.
+    lacking = [name for name in ("inherit", "set") if group.oid not in authority.find_direct_groups(admin.oid, name)]
+    options = (*_ADMIN, *((name.upper(), "FALSE") for name in lacking))
     return Remedy.of(MissingMembership(group.name, admin.name, options))
 
 

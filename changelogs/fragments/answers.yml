@@ -5,3 +5,7 @@ security_fixes:
     that login's ``createrole_self_grant``. If you have run such a script, check ``who_can -e role=ADMIN``, and have the
     admin login run ``REVOKE name FROM CURRENT_USER`` for each role that it does not need. It keeps ADMIN OPTION.
   - Suggested SQL that adds ADMIN OPTION to a membership from another grantor no longer adds INHERIT and SET too.
+bugfixes:
+  - >-
+    ``who_can`` and pg_access_info list the memberships that a role's creator has in it, and the privileges from them.
+    They omitted the admin login and its members, even if these could use the object.

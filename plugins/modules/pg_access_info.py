@@ -42,8 +42,6 @@ options:
       - Report only the access of these roles. Use V(PUBLIC) for the privileges that all roles have.
       - The task fails if one of the roles does not exist.
       - By default, the module reports C(PUBLIC) and all roles except the predefined C(pg_*) roles.
-      - The memberships that PostgreSQL gives to the creator of a role are omitted. The privileges that they provide are
-        reported only for the roles that this option names.
     type: list
     elements: str
   tables:

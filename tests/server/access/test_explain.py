@@ -18,6 +18,7 @@ from tests.support.harness import UNCONNECTED, Database, Result
 from tests.support.inventory_manifest import MANIFEST, WITH_LEGACY
 from tests.support.report_data import explain_plan
 from tests.support.return_values import check_result
+from tests.support.state_store import AdminLogin
 
 
 def find_entries(result: Result, role: str, kind: str, name: str | None = None, **values: Any) -> list[dict[str, Any]]:
@@ -421,3 +422,29 @@ def test_summary_names_each_source_once(inventory: Database) -> None:
     assert list_roles("granted to PUBLIC") == ["PUBLIC", "backup", "owner"]
     inventory.sql("GRANT USAGE ON SCHEMA inventory TO PUBLIC")
     assert list_roles("granted to PUBLIC") == ["PUBLIC"]
+
+
+@pytest.mark.versions(min=16)
+@pytest.mark.parametrize("self_grant", ["set", "inherit", "set, inherit"])
+@pytest.mark.parametrize("declared", [False, True])
+def test_answer_lists_the_creator_of_a_role_and_its_members(
+    db: Database, admin_login: AdminLogin, self_grant: str, declared: bool
+) -> None:
+    db.sql(
+        f"CREATE ROLE keeper LOGIN CREATEROLE; ALTER ROLE keeper SET createrole_self_grant = '{self_grant}'",
+        "CREATE ROLE deputy LOGIN IN ROLE keeper; CREATE ROLE idle LOGIN CREATEROLE",
+    )
+    db.connect("keeper").execute("CREATE ROLE stats_owner")
+    db.sql(
+        "CREATE TABLE salaries (); ALTER TABLE salaries OWNER TO stats_owner",
+        "GRANT stats_owner TO idle WITH ADMIN TRUE, INHERIT FALSE, SET FALSE",
+    )
+    manifest = "memberships: [{role: stats_owner, members: [{name: keeper, admin: true}]}]" if declared else {}
+    for login in (admin_login(), {"login_user": "keeper"}):
+        for selection in ({"tables": "public.salaries"}, {}):
+            result = db.access_info(manifest, **selection, **login)
+            users = {item["role"] for item in result.privileges if item["object"]["name"] == "salaries"}
+            assert users == {"stats_owner", "keeper", "deputy"}
+            assert any(line.split()[0] == "keeper" for line in result.summary)
+    options = {item["privilege"] for item in find_entries(result, "keeper", "role", "stats_owner")}
+    assert options == {"ADMIN", *self_grant.upper().split(", ")}

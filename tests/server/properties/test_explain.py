@@ -94,15 +94,14 @@ UNION ALL
 SELECT 'large_object', NULL, m.oid::text, NULL, p, 'has_largeobject_privilege(%s, ' || m.oid || '::oid, %s)'
 FROM pg_largeobject_metadata m CROSS JOIN unnest('{{SELECT,UPDATE}}'::text[]) p
 """
-#: All direct and indirect memberships, except those that look like the one that a role's creator receives.
-WITHOUT_CREATORS = """
+#: All direct and indirect memberships.
+MEMBERSHIPS = """
 WITH RECURSIVE direct(member, roleid) AS (
-    SELECT member, roleid FROM pg_auth_members m JOIN pg_roles r ON r.oid = m.member WHERE NOT ({automatic})
+    SELECT member, roleid FROM pg_auth_members
     UNION SELECT datdba, 'pg_database_owner'::regrole FROM pg_database WHERE datname = current_database()
 ), reached AS (TABLE direct UNION SELECT r.member, d.roleid FROM reached r JOIN direct d ON d.member = r.roleid)
 SELECT pg_get_userbyid(member), pg_get_userbyid(roleid) FROM reached
 """
-AUTOMATIC = "rolcreaterole AND grantor = 10 AND admin_option AND NOT inherit_option AND NOT set_option"
 OURS = r"n.nspname !~ '^pg_' AND n.nspname NOT IN ('information_schema', 'role_reconcile')"
 
 
@@ -147,7 +146,7 @@ class ServerPrivileges:
                     if granted:
                         by_role[member].add(group)
             self.listed: dict[str, set[str]] = defaultdict(set)
-            cursor.execute(WITHOUT_CREATORS.format(automatic=AUTOMATIC if version >= 16 else "false"))
+            cursor.execute(MEMBERSHIPS)
             for member, group in cursor.fetchall():
                 self.listed[member].add(group)
             cursor.execute("SELECT rolname FROM pg_roles WHERE rolsuper")

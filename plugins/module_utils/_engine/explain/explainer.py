@@ -21,7 +21,7 @@ from ..common.grouping import group_by
 from ..common.privileges import ALL, PUBLIC, PUBLIC_OID
 from ..model.acl import Entry
 from ..model.desired_state import DesiredState
-from ..model.memberships import MembershipChain, omit_creator_rows
+from ..model.memberships import MembershipChain
 from ..model.snapshot import PUBLIC_REF, Object, Snapshot
 from ..planner.decision import Decision
 from ..planner.diff.privileges.bound_entries import Lookups
@@ -110,18 +110,13 @@ class Explainer:
         before: The snapshot before the plan, including the objects of all schemas.
         decision: The plan.
         lookups: The resolved names of the manifest's objects.
-        creators: Whether to list the privileges from the memberships that PostgreSQL gives to the creator of a role.
     """
 
-    def __init__(
-        self, policy: DesiredState, before: Snapshot, decision: Decision, lookups: Lookups, *, creators: bool = True
-    ) -> None:
+    def __init__(self, policy: DesiredState, before: Snapshot, decision: Decision, lookups: Lookups) -> None:
         self._predefined = group_by(list_predefined_privileges(before), lambda item: item[0])
         self._reasons = ReasonFinder(policy, decision.prepared, decision.plan, lookups)
-        self._old_groups = ChainFinder(omit_creator_rows(before))
-        self._new_groups = ChainFinder(omit_creator_rows(decision.after))
-        self._old_chains = ChainFinder(before) if creators else self._old_groups
-        self._new_chains = ChainFinder(decision.after) if creators else self._new_groups
+        self._old_chains = ChainFinder(before)
+        self._new_chains = ChainFinder(decision.after)
         self._names = {PUBLIC_OID: PUBLIC_REF.name}
         for role in (*decision.after.roles.values(), *before.roles.values()):
             self._names[role.oid] = role.name
@@ -189,8 +184,8 @@ class Explainer:
             collector.add_global(self._describe(path, GroupKey(EVERYTHING), ALL, SUPERUSER, reason))
 
     def _add_memberships(self, collector: ExplanationCollector, role: ComparedRole) -> None:
-        before = self._old_groups.find_groups(role.before)
-        after = self._new_groups.find_groups(role.after)
+        before = self._old_chains.find_groups(role.before)
+        after = self._new_chains.find_groups(role.after)
         for group, option in sorted(before.keys() | after.keys()):
             for path in _compare_paths(role, before.get((group, option)), after.get((group, option))):
                 source = GROUP if len(path.chain.path) > 1 else DIRECT

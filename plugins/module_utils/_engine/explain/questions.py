@@ -40,8 +40,6 @@ def explain_access(
 ) -> list[Explanation]:
     """Return the privileges of roles, with their sources and their statuses.
 
-    The memberships of a role's creator are omitted, and so are the privileges from them unless roles are selected.
-
     Args:
         role_names: The roles. None selects PUBLIC and all roles other than the predefined ones.
         table_names: The tables and views, as ``schema.table``. None selects all objects and the memberships.
@@ -62,12 +60,10 @@ def explain_access(
     if problems:
         raise as_failure(problems)
 
-    # A creator has nearly every privilege, which is worth listing only if the question is about that role.
-    creators = role_names is not None
     if role_names is None:
         role_names = _list_all_roles(decision.prepared)
     roles = compare_roles(role_names, before, decision)
-    explainer = Explainer(decision.desired, before, decision, lookups, creators=creators)
+    explainer = Explainer(decision.desired, before, decision, lookups)
     access = PlannedAccess(before, decision.plan.changes)
     if table_names is None:
         return mark_unusable(explainer.explain(roles, objects), access)

@@ -43,7 +43,7 @@ EXPIRY_OPTIONS: Options = {
         "type": "str",
         "check": "comment",
         "in_effect": "none",
-        "description": ["The justification for the entry, for readers of the manifest and of the HTML report."],
+        "description": ["The justification for the entry, for readers of the manifest and of the access review."],
     },
 }
 

@@ -1,6 +1,6 @@
 ---
 # Fail if a database differs from its manifest, an assertion fails, or a complete manifest leaves any access undeclared.
-# This playbook changes nothing.
+# This playbook changes nothing in the databases. With output_dir, it writes the files for an access review.
 #
 #   ansible-playbook pg_access.reconcile.check_drift -e login_db=shop -e manifest=access/shop.yml
 #
@@ -10,9 +10,13 @@
   gather_facts: false
   vars_files: [vars/common.yml]
   vars:
-    _pg_access_inputs: "{{ _pg_access_plan_inputs }}"
+    _pg_access_inputs: "{{ _pg_access_plan_inputs + ['output_dir'] }}"
     _pg_access_only_checks: true
-    _pg_access_own_options: {facts: false}
+    _pg_access_own_options:
+      facts: false
+      output_dir: "{{ output_dir | pg_access.reconcile._from_cwd if output_dir is defined else omit }}"
+      # An inventory gives the apply the same directory, whose scripts may be attached to a change ticket.
+      _reports_only: true
   tasks:
     - name: Check the variables
       ansible.builtin.import_tasks: tasks/check_variables.yml

@@ -9,3 +9,14 @@ bugfixes:
   - >-
     ``who_can`` and pg_access_info list the memberships that a role's creator has in it, and the privileges from them.
     They omitted the admin login and its members, even if these could use the object.
+minor_changes:
+  - >-
+    The access review has two more columns at the end, ``reason`` and ``role reason``, and its JSON file has them too.
+    The other columns and the row IDs are unchanged.
+  - >-
+    A run renames a CSV file in ``output_dir`` that has been edited, with a warning, instead of replacing it. It does so
+    once for each review from 1.0.0, whose edits it cannot detect.
+breaking_changes:
+  - >-
+    ``check_drift`` reads ``output_dir``, and writes the access review and the reports there, but no scripts. If your
+    inventory sets a directory that the drift job cannot create, give that job another one.

@@ -25,8 +25,11 @@ from .._loading.compile import compile_policies
 from .._rendering.output_directory import OutputDirectory
 from .._rendering.reports import write_reports
 from .plans import DIGEST, number_name
-from .task import ControllerTask, Executor
+from .task import ControllerTask, Executor, Invocation
 from .undo_handshake import apply_with_undo_scripts
+
+#: The private argument with which the drift check leaves the scripts in ``output_dir`` alone. Only check mode obeys it.
+_REPORTS_ONLY_ARGUMENT = "_reports_only"
 
 
 class ReconcileController(ControllerTask):
@@ -36,6 +39,10 @@ class ReconcileController(ControllerTask):
     TASK = "reconcile.ReconcileTask"
 
     _directory: OutputDirectory | None = None
+
+    def __init__(self, invocation: Invocation) -> None:
+        super().__init__(invocation)
+        self._reports_only = bool(self.arguments.pop(_REPORTS_ONLY_ARGUMENT, False)) and invocation.check_mode
 
     def check_params(self) -> list[Finding]:
         params = self.params
@@ -87,7 +94,7 @@ class ReconcileController(ControllerTask):
         return result
 
     def _write_output(self, result: dict[str, Any], output: Output, directory: OutputDirectory) -> None:
-        for script in output.scripts:
+        for script in () if self._reports_only else output.scripts:
             # The name of an undo script is unique already, because it includes the plan digest.
             if script.undo_checksum is None:
                 directory.write_script(replace(script, database=self._name_files(script.database, directory)))

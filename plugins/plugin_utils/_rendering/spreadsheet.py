@@ -22,6 +22,7 @@ from ...module_utils._engine.report.review_terms import CLUSTER, FUTURE_PREFIX, 
 from .html.wording import StatusWording
 from .templating import format_time
 
+#: A new column goes at the end, because spreadsheets and programs refer to the others by position.
 COLUMNS = (
     "number",
     "role",
@@ -32,6 +33,8 @@ COLUMNS = (
     "entry",
     "until",
     "id",
+    "reason",
+    "role reason",
 )
 
 
@@ -59,7 +62,15 @@ _BYTE_ORDER_MARK = "\ufeff"
 _DIGITS_TO_LETTERS = str.maketrans("0123456789", "ghijklmnop")
 
 #: The start of a formula. Depending on its locale, a spreadsheet may also split cells at any of these delimiters.
-_FORMULA = re.compile(r"(^|[;,\t])([=+\-@\t\r])")
+_FORMULA = re.compile(r"""(^\s*|[;,\t]"*)([=+\-@\t\r\uff1d\uff0b\uff0d\uff20])""")
+
+_MONTH = (
+    "jan(?:uary)?|feb(?:ruary)?|mar(?:ch)?|apr(?:il)?|may|june?|july?|aug(?:ust)?"
+    "|sep(?:t|tember)?|oct(?:ober)?|nov(?:ember)?|dec(?:ember)?"
+)
+
+#: The text that a spreadsheet could convert to a number, a date or a boolean, such as the tickets 0042 and DEC-12.
+_VALUE = re.compile(rf"true|false|(?=.*\d)(?:[\W\d]|(?<=\d)[et]|[ap]m|{_MONTH})+", re.IGNORECASE)
 
 _WORDING = StatusWording(reasons={})
 
@@ -77,7 +88,9 @@ def format_history(memberships: Iterable[Sequence[str | None]]) -> str:
     """Return the content of the CSV file that lists temporary memberships, given the rows of ``Store.read_history``."""
     records = []
     for membership in memberships:
-        records.append([_escape_cell(value or "") for value in membership])
+        cells = {column: value or "" for column, value in zip(_HISTORY_COLUMNS, membership)}
+        cells["reason"] = _format_reason(cells["reason"])
+        records.append(list(map(_escape_cell, cells.values())))
     return _format_csv(_HISTORY_COLUMNS, records)
 
 
@@ -124,12 +137,20 @@ def _make_cells(row: ReviewRow) -> dict[str, str]:
         "entry": _WORDING.describe(row["status"], row["entry"]),
         "until": _describe_expiry(row),
         "id": _compute_id(row),
+        "reason": _format_reason(row["reason"]),
+        "role reason": _format_reason(row["role_reason"]),
     }
     if row.get("with_grant_option"):
         cells["privileges"] += " WITH GRANT OPTION"
     if not row["effective"]:
         cells["privileges"] += " (no effect without USAGE on the schema)"
     return cells
+
+
+def _format_reason(reason: str | None) -> str:
+    """Return a reason on one line, with an apostrophe in front if a spreadsheet could take it for a value."""
+    text = " ".join((reason or "").split())
+    return f"'{text}" if _VALUE.fullmatch(text) else text
 
 
 def _describe_logins(row: ReviewRow) -> str:

@@ -496,7 +496,8 @@ def test_access_info_and_review_show_temporary_access(shop: Database, tmp_path: 
         if item["object"]["type"] == "role" and item["object"]["name"] == "shop_editor"
     }
     assert line[0] == "temporary"
-    assert "temporary until " in OutputFiles(tmp_path, shop.name).get("-review.csv").read_text(encoding="utf-8")
+    review = OutputFiles(tmp_path, shop.name).get("-review.csv").read_text(encoding="utf-8")
+    assert "temporary until " in review and ",'=INC-4711," in review
     revoke(shop)
     reconcile(shop, output_dir=str(tmp_path))
     history = OutputFiles(tmp_path, shop.name).get("-temporary-access.csv").read_text(encoding="utf-8-sig").splitlines()

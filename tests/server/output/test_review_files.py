@@ -18,7 +18,9 @@ import pytest
 from tests.support.harness import Database
 from tests.support.output_files import OutputFiles
 from tests.support.paths import CHECKOUT
+from tests.support.playbooks import Played, play
 from tests.support.report_data import break_report_of
+from tests.support.state_store import AdminLogin
 
 TABLES = [f"t{number:02}" for number in range(14)]
 MEMBERS = [f"u{number:02}" for number in range(14)]
@@ -173,3 +175,109 @@ def test_bug_in_one_report_fails_the_task_only_after_all_databases(db: Database,
     result = db.reconcile(databases=databases, **options)
     assert result.failed and result.changed and "KeyError" in result.msg, result
     assert "app,,CREATE,schema public" in OutputFiles(tmp_path, other).get("-review.csv").read_text(encoding="utf-8")
+
+
+JUSTIFIED = """
+profiles:
+  reader: {grants: [{privileges: SELECT, object: {type: table, name: t}, reason: by profile}]}
+schemas: [{name: s, profiles: reader}, {name: empty}]
+roles:
+  - {name: visitor, login: true, until: "2095-01-31", reason: SOW-4711}
+  - {name: team, reason: "a group,\\n  on two lines\\n"}
+  - {name: maker, createrole: true, reason: makes roles}
+memberships: [{role: team, members: [{name: visitor, reason: on loan}]}]
+grants:
+  - {role: team, privileges: INSERT, object: {type: table, schema: s, name: t}, reason: first}
+  - {role: team, privileges: INSERT, object: {type: table, schema: s, name: [t]}, reason: second}
+  - {role: team, privileges: SELECT, object: {type: table, schema: empty, name: "*"}, reason: later tables}
+  - {role: visitor, privileges: UPDATE, object: {type: table, schema: s, name: parts}, reason: with partitions}
+"""
+
+
+@pytest.mark.smoke
+@pytest.mark.each_version
+def test_review_has_the_reason_of_each_entry(db: Database, tmp_path: Path, admin_login: AdminLogin) -> None:
+    admin = admin_login()
+    owner = admin.get("login_user", "postgres")
+    db.connect(owner).execute(
+        "CREATE SCHEMA s; CREATE SCHEMA empty; CREATE TABLE s.t (); CREATE TABLE s.parts (n int) PARTITION BY LIST (n);"
+        "CREATE TABLE s.part PARTITION OF s.parts DEFAULT"
+    )
+    assert not db.reconcile(JUSTIFIED, output_dir=str(tmp_path), **admin).failed
+    assert "SOW-4711" in {row["reason"] for row in read_json(db, tmp_path)}
+    db.sql("GRANT DELETE ON s.t TO team; GRANT UPDATE ON s.part TO visitor")
+    assert db.reconcile(JUSTIFIED, check=True, output_dir=str(tmp_path), **admin).changed
+    rows = {(row["role"], row["privileges"], row["object"]): row for row in read_csv(db, tmp_path)}
+    expected = {
+        ("visitor", "LOGIN", f"database {db.name}"): "SOW-4711",
+        ("visitor", "INHERIT, SET", "role team"): "on loan",
+        ("visitor", "UPDATE", "table s.parts"): "with partitions",
+        ("visitor", "UPDATE", "table s.part"): "with partitions",
+        ("maker", "CREATEROLE", "all databases"): "makes roles",
+        ("s_reader", "SELECT", "table s.t"): "by profile",
+        ("team", "INSERT", "table s.t"): "first; second",
+        ("team", "SELECT", f"future tables in schema empty (created by {owner})"): "later tables",
+        ("team", "DELETE", "table s.t"): "",
+    }
+    assert {key: rows[key]["reason"] for key in expected} == expected
+    assert {row["role reason"] for key, row in rows.items() if key[0] == "team"} == {"a group, on two lines"}
+
+
+def test_review_of_a_cluster_has_the_reasons_of_all_manifests(db: Database, tmp_path: Path) -> None:
+    grant = {"role": "app", "privileges": "CREATE", "object": {"type": "database"}, "reason": "migrations"}
+    manifest = "roles: [{name: app, login: true, reason: the shop}]"
+    result = db.reconcile(manifest, databases={db.name: {"grants": [grant]}}, login_db=None, output_dir=str(tmp_path))
+    assert not result.failed, result
+    assert {row["reason"] for row in read_csv(db, tmp_path) if row["role"] == "app"} == {"the shop", "migrations"}
+
+
+@pytest.mark.each_version
+def test_drift_job_writes_the_review_and_no_scripts(db: Database, tmp_path: Path, admin_login: AdminLogin) -> None:
+    def run(playbook: str, *words: str, **variables: Any) -> Played:
+        variables.update(login_db=db.name, manifest="a, b.yml", output_dir="out")
+        return play(db, tmp_path, f"pg_access.reconcile.{playbook}", "-e", json.dumps(variables), *words)
+
+    def read_files(pattern: str) -> dict[str, str]:
+        return {path.name: path.read_text(encoding="utf-8") for path in tmp_path.glob(f"out/localhost/{pattern}")}
+
+    admin = admin_login()
+    db.sql("CREATE ROLE auditor LOGIN")
+    reviewer = {"login_user": "auditor", "plan_for": admin.get("login_user", "postgres")}
+    (tmp_path / "a, b.yml").write_text("roles: [{name: app, login: true, reason: SOW-4711}]", encoding="utf-8")
+    assert run("apply", **admin).status == 0
+    played = run("check_drift", **reviewer)
+    assert played.status == 0 and "WARNING" not in played.output, played.output
+
+    db.sql("ALTER ROLE app CONNECTION LIMIT 5; ALTER ROLE app NOLOGIN; CREATE ROLE intruder LOGIN")
+    assert run("apply", "--check", **admin).status == 0
+    scripts = read_files("*.sql")
+    assert len(scripts) == 3
+    for path in tmp_path.glob("out/localhost/*-review.csv"):
+        path.unlink()
+    played = run("check_drift", **reviewer)
+    assert played.status != 0 and "drift found" in played.output, played.output
+    assert read_files("*.sql") == scripts
+    (review,) = read_files("*.csv").values()
+    assert "intruder" in review
+
+    (tmp_path / "a, b.yml").write_text(
+        "roles: [{name: intruder, login: true, reason: INC-1}]\nassertions: [{only: [], may: connect}]",
+        encoding="utf-8",
+    )
+    assert run("check_drift", **reviewer).status != 0
+    assert "INC-1" in "".join(read_files("*.csv").values()) and read_files("*.sql") == scripts
+
+
+def test_drift_job_needs_no_secrets_for_the_review(db: Database, tmp_path: Path, admin_login: AdminLogin) -> None:
+    admin = admin_login()
+    app = {"name": "app", "login": True, "managed_password": True, "until": "2095-01-31", "reason": "SOW-4711"}
+    manifest = {"roles": [app, {"name": "auditor", "login": True, "state_reader": True}]}
+    secrets = {"passwords": {"app": "a long password"}, "fingerprint_key": "k" * 32}
+    assert not db.reconcile(manifest, **secrets, **admin).failed
+    (tmp_path / "access.yml").write_text(json.dumps(manifest), encoding="utf-8")
+    variables = {"login_db": db.name, "manifest": "access.yml", "output_dir": "out"}
+    variables.update(login_user="auditor", plan_for=admin.get("login_user", "postgres"))
+    played = play(db, tmp_path, "pg_access.reconcile.check_drift", "-e", json.dumps(variables))
+    assert played.status == 0, played.output
+    (review,) = tmp_path.glob("out/localhost/*-review.csv")
+    assert "SOW-4711" in review.read_text(encoding="utf-8")

@@ -110,11 +110,14 @@ class Explainer:
         before: The snapshot before the plan, including the objects of all schemas.
         decision: The plan.
         lookups: The resolved names of the manifest's objects.
+
+    Attributes:
+        reasons: Finds the manifest entries behind privileges and memberships.
     """
 
     def __init__(self, policy: DesiredState, before: Snapshot, decision: Decision, lookups: Lookups) -> None:
         self._predefined = group_by(list_predefined_privileges(before), lambda item: item[0])
-        self._reasons = ReasonFinder(policy, decision.prepared, decision.plan, lookups)
+        self.reasons = ReasonFinder(policy, decision.prepared, decision.plan, lookups)
         self._old_chains = ChainFinder(before)
         self._new_chains = ChainFinder(decision.after)
         self._names = {PUBLIC_OID: PUBLIC_REF.name}
@@ -148,10 +151,10 @@ class Explainer:
                 existed = option in before.get(group, ())
                 if option in after.get(group, ()):
                     plan = UNCHANGED if existed else GAINED
-                    reason = self._reasons.explain_membership((group, role.after or PUBLIC_OID))
+                    reason = self.reasons.explain_membership((group, role.after or PUBLIC_OID))
                 elif existed:
                     plan = LOST
-                    reason = self._reasons.explain_lost_membership([(group, role.before or PUBLIC_OID)])
+                    reason = self.reasons.explain_lost_membership([(group, role.before or PUBLIC_OID)])
                 else:
                     continue
                 name = self._get_name(group)
@@ -180,7 +183,7 @@ class Explainer:
         after = self._new_chains.find_superuser_chain(role.after)
         for path in _compare_paths(role, before, after):
             superuser = self._get_name(path.chain.path[-1]) if path.chain.path else role.name
-            reason = self._reasons.explain_superuser(superuser)
+            reason = self.reasons.explain_superuser(superuser)
             collector.add_global(self._describe(path, GroupKey(EVERYTHING), ALL, SUPERUSER, reason))
 
     def _add_memberships(self, collector: ExplanationCollector, role: ComparedRole) -> None:
@@ -202,14 +205,14 @@ class Explainer:
 
     def _explain_chain(self, path: _Path) -> Reason:
         if path.plan == LOST:
-            return self._reasons.explain_lost_membership(path.old_edges)
+            return self.reasons.explain_lost_membership(path.old_edges)
         if not path.chain.path:
             # The role is the predefined role itself.
             return Reason(PREDEFINED)
-        reason = self._reasons.explain_membership(get_last_edge(path.role.after, path.chain))
+        reason = self.reasons.explain_membership(get_last_edge(path.role.after, path.chain))
         if reason.status == UNDECLARED:
             return reason
-        return self._reasons.explain_pending_loss(path.old_edges) or reason
+        return self.reasons.explain_pending_loss(path.old_edges) or reason
 
     def _add_ownership(self, collector: ExplanationCollector, compared: ComparedObjects, subject: _Subject) -> None:
         before = None if compared.old_owner is None else subject.before.get(compared.old_owner)
@@ -223,9 +226,9 @@ class Explainer:
         key = GroupKey(compared.kind, compared.schema)
         for path in paths:
             if path.plan == LOST:
-                reason = self._reasons.explain_lost_ownership(compared, path.old_edges)
+                reason = self.reasons.explain_lost_ownership(compared, path.old_edges)
             else:
-                reason = self._reasons.explain_ownership(compared)
+                reason = self.reasons.explain_ownership(compared)
             collector.add(self._describe(path, key, OWNS, OWNER, reason), compared.objects)
 
     # ---- ACL entries
@@ -242,7 +245,7 @@ class Explainer:
         if not subjects:
             return
 
-        for objects, declared in self._reasons.split_by_entries(compared, column):
+        for objects, declared in self.reasons.split_by_entries(compared, column):
             for subject in subjects:
                 for entry in _list_reachable_entries(subject, by_grantee):
                     before = subject.before.get(entry.grantee) if entry in old_entries else None
@@ -256,12 +259,12 @@ class Explainer:
         if path.plan == LOST:
             owner = compared.old_owner
             grant_option = compared.before[column][entry]
-            reason = self._reasons.explain_lost_privilege(entry, compared, column, path.old_edges)
+            reason = self.reasons.explain_lost_privilege(entry, compared, column, path.old_edges)
         else:
             owner = compared.new_owner
             grant_option = compared.after[column][entry]
-            pending_loss = self._reasons.explain_pending_loss(path.old_edges)
-            reason = pending_loss or self._reasons.explain_privilege(entry, compared, column, declared)
+            pending_loss = self.reasons.explain_pending_loss(path.old_edges)
+            reason = pending_loss or self.reasons.explain_privilege(entry, compared, column, declared)
 
         if entry.grantee == owner:
             source = OWNER

@@ -26,6 +26,7 @@ from .explainer import Explainer, compare_roles
 from .initial_privileges import InitialPrivilegeFilter
 from .matrix import Matrix, build_matrix
 from .model import PREDEFINED, ComparedRole, Explanation, MembershipOption
+from .reasons import ReasonFinder
 
 
 class AccessOverview(NamedTuple):
@@ -42,6 +43,7 @@ class AccessOverview(NamedTuple):
         privileges: Each role's own privileges. Those of PUBLIC are listed once.
         memberships: The options of all direct memberships.
         matrix: The levels of access by schema.
+        reasons: Finds the manifest entries behind the access that is not listed here, such as default privileges.
         role_expiries: When roles expire, by name. This is filled in with the reports.
     """
 
@@ -52,6 +54,7 @@ class AccessOverview(NamedTuple):
     privileges: tuple[Explanation, ...]
     memberships: tuple[MembershipOption, ...]
     matrix: Matrix
+    reasons: ReasonFinder
     role_expiries: Mapping[str, datetime] = {}
 
 
@@ -90,6 +93,7 @@ def build_overview(
         privileges=tuple(privileges),
         memberships=tuple(option for option in memberships if option.member in shown),
         matrix=build_matrix(access, privileges, shown),
+        reasons=explainer.reasons,
     )
 
 

@@ -17,6 +17,7 @@ from ..model.acl import Acl, Entry
 from ..model.changes import AlterOwner, AlterSchemaOwner, Change, DropRole, Plan, RemoveMember, Revoke, SkippedEntry
 from ..model.desired_state import DesiredState
 from ..model.memberships import DATABASE_OWNER
+from ..model.prediction.defaults import Layer
 from ..model.snapshot import Object, ObjectGroup, ObjectList, Snapshot
 from ..planner.diff.privileges.binding import bind_entries
 from ..planner.diff.privileges.bound_entries import DesiredPrivileges, Lookups
@@ -129,7 +130,7 @@ class ReasonFinder:
         if entry.privilege in wanted.tolerated:
             return Reason(PERMITTED, _join_locations(wanted.list_sources((entry.privilege,))))
         if column is None:
-            locations = self._find_default_entries(entry, compared, declared)
+            locations = self._find_permitting_entries(entry, compared, declared)
             if locations:
                 return Reason(PERMITTED, _join_locations(locations))
         if entry.grantee == compared.new_owner:
@@ -154,6 +155,11 @@ class ReasonFinder:
         if retirements:
             return Reason(RETIRED, _join_locations(retirements))
         return self.explain_ownership(compared)
+
+    def find_default_entries(self, layer: Layer, grantee: int, privileges: Iterable[str]) -> str | None:
+        """Return the locations of the entries that declare any of a grantee's default privileges, or None."""
+        wanted = self._defaults.wanted.get(layer, {}).get(grantee, _NOTHING_WANTED)
+        return _join_locations(wanted.list_sources(privileges))
 
     def explain_ownership(self, compared: ComparedObjects) -> Reason:
         """Return why objects have their owner after the plan."""
@@ -198,7 +204,7 @@ class ReasonFinder:
             return Reason(SUPPRESSED, override)
         return Reason(SUPPRESSED, f"{role.source}.{override}")
 
-    def _find_default_entries(self, entry: Entry, compared: ComparedObjects, declared: Declaration) -> list[str]:
+    def _find_permitting_entries(self, entry: Entry, compared: ComparedObjects, declared: Declaration) -> list[str]:
         """Return the locations of the declared default privileges that permit an ACL entry on existing objects."""
         if compared.new_owner is None:
             return []

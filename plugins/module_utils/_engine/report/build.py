@@ -100,6 +100,7 @@ def build_report(
 
 def _collect_review(outcome: Outcome, overview: AccessOverview, policy: Policy, *, applied: bool) -> dict[str, Any]:
     server = outcome.snapshot.server
+    temporary = outcome.desired.temporary_memberships.values()
     last_days = {}
     for entry, expiry in outcome.desired.upcoming_expiries.items():
         # An entry that expires at midnight was last valid on the day before.
@@ -108,7 +109,7 @@ def _collect_review(outcome: Outcome, overview: AccessOverview, policy: Policy, 
         "database": server.database,
         "system_identifier": server.system_identifier,
         "time": format_timestamp(server.clock),
-        "rows": list_review_rows(overview, policy, outcome.plan.changes, applied=applied),
+        "rows": list_review_rows(overview, policy, outcome.plan.changes, temporary, applied=applied),
         "last_days": last_days,
         "line_numbers": policy.line_numbers,
     }

@@ -8,6 +8,7 @@
 
 from __future__ import annotations
 
+import re
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from datetime import datetime
@@ -18,6 +19,7 @@ from ..access.role_sets import IMMEDIATE, RoleSet, list_bits
 from ..common.grouping import group_by, select
 from ..common.privileges import KINDS, PUBLIC_OID, is_predefined
 from ..explain.model import (
+    ABSENT,
     BY_PUBLIC,
     DECLARED,
     DIRECT,
@@ -25,6 +27,7 @@ from ..explain.model import (
     LOST,
     OWNER,
     OWNS,
+    PERMITTED,
     PREDEFINED,
     RETIRED,
     ROLE,
@@ -37,8 +40,10 @@ from ..explain.model import (
     MembershipOption,
 )
 from ..explain.overview import AccessOverview
+from ..explain.reasons import ReasonFinder
 from ..model.acl import Acl
 from ..model.changes import Change, RevokeDefault
+from ..model.desired_state import TemporaryMembership
 from ..model.policy import Policy
 from ..model.snapshot import Snapshot
 from ..output.grant_entries import MANIFEST_TYPES, order_privileges
@@ -63,6 +68,12 @@ _SOURCES = {
 MAX_REPEATED_LOGINS = 500
 
 _REVIEWED_ATTRIBUTES = ("createrole", "createdb", "replication", "bypassrls")
+
+#: The statuses whose entry is about the privilege itself. That of an undeclared one only makes the object managed.
+_JUSTIFIED = (DECLARED, PERMITTED, ABSENT)
+
+#: One of the locations in a row's ``entry``. That of a profile's grant ends in " for" and the generated role.
+_LOCATION = re.compile(r"(?:^|, )(.*?\])(?: for .*?)?(?=, |$)")
 
 
 class _RowKey(NamedTuple):
@@ -105,7 +116,12 @@ class _LoginLists:
 
 
 def list_review_rows(
-    overview: AccessOverview, policy: Policy, changes: Sequence[Change], *, applied: bool
+    overview: AccessOverview,
+    policy: Policy,
+    changes: Sequence[Change],
+    temporary: Iterable[TemporaryMembership],
+    *,
+    applied: bool,
 ) -> list[ReviewRow]:
     """Return the numbered rows of a review. A privilege that members inherit is listed once, for the group.
 
@@ -113,6 +129,7 @@ def list_review_rows(
         overview: The access of all roles before and after the plan.
         policy: The compiled manifest.
         changes: The plan's changes.
+        temporary: The temporary memberships.
         applied: Whether these changes have been made.
     """
     if applied:
@@ -131,14 +148,15 @@ def list_review_rows(
     memberships = [option for option in overview.memberships if option.plan != not_current]
 
     rows = list(_list_login_rows(access, policy, overview))
-    rows += _list_privilege_rows(privileges, access.state)
-    rows += _list_attribute_rows(access.state, overview.after.state)
-    rows += _list_default_privilege_rows(access.state, pending)
-    rows += _list_membership_rows(memberships)
+    rows += _list_privilege_rows(privileges, access.state, policy)
+    rows += _list_attribute_rows(access.state, overview.after.state, policy)
+    rows += _list_default_privilege_rows(access.state, pending, policy, overview.reasons)
+    rows += _list_membership_rows(memberships, policy, temporary)
     rows.sort(key=_rank_row)
 
     numbered = []
     for number, row in enumerate(rows, 1):
+        row["role_reason"] = _find_role_reason(row["role"], policy)
         numbered.append({"number": number, **row, **logins.describe(row["role"], number)})
     return numbered
 
@@ -169,7 +187,20 @@ def _make_row(role: str, privileges: Iterable[str], target: dict[str, Any], sour
         "entry": None,
         "until": None,
         "effective": True,
+        "reason": None,
     }
+
+
+def _find_reason(entry: str | None, policy: Policy) -> str | None:
+    """Return the distinct ``reason`` values of the entries at one or more locations, or None if they have none."""
+    if not entry:
+        return None
+    reasons = filter(None, map(policy.reasons.get, (entry, *_LOCATION.findall(entry))))
+    return "; ".join(dict.fromkeys(reasons)) or None
+
+
+def _find_role_reason(name: str, policy: Policy) -> str | None:
+    return policy.reasons.get(policy.roles[name].source) if name in policy.roles else None
 
 
 def _make_target(type_: str, schema: str | None, names: list[str]) -> dict[str, Any]:
@@ -178,7 +209,7 @@ def _make_target(type_: str, schema: str | None, names: list[str]) -> dict[str, 
     return {"type": type_, "schema": schema, "name": names}
 
 
-def _list_privilege_rows(explanations: Iterable[Explanation], state: Snapshot) -> list[ReviewRow]:
+def _list_privilege_rows(explanations: Iterable[Explanation], state: Snapshot, policy: Policy) -> list[ReviewRow]:
     privileges_by_key: dict[_RowKey, dict[str, set[str]]] = defaultdict(lambda: defaultdict(set))
     schema_totals: dict[tuple[str, str | None], int] = {}
     for explanation in explanations:
@@ -198,6 +229,8 @@ def _list_privilege_rows(explanations: Iterable[Explanation], state: Snapshot) -
             row["all"] = len(names) == schema_totals.get((key.kind, key.schema))
             if key.source in (DIRECT, BY_PUBLIC):
                 row["effective"] = can_use_schema(key.role, key.schema)
+            if key.status in _JUSTIFIED:
+                row["reason"] = _find_reason(key.entry, policy)
             rows.append(row)
     return rows
 
@@ -259,7 +292,9 @@ def _list_login_rows(access: EffectiveAccess, policy: Policy, overview: AccessOv
             continue
         row = _make_row(role.name, ["LOGIN"], target, terms.SOURCE_LOGIN, UNMANAGED)
         if role.name in policy.roles:
-            row.update(status=DECLARED, entry=policy.roles[role.name].source)
+            row.update(
+                status=DECLARED, entry=policy.roles[role.name].source, reason=_find_role_reason(role.name, policy)
+            )
         if role.oid not in after.roles:
             row["status"] = RETIRED
         elif not after.roles[role.oid].login:
@@ -269,7 +304,7 @@ def _list_login_rows(access: EffectiveAccess, policy: Policy, overview: AccessOv
         yield row
 
 
-def _list_attribute_rows(state: Snapshot, after: Snapshot) -> Iterator[ReviewRow]:
+def _list_attribute_rows(state: Snapshot, after: Snapshot, policy: Policy) -> Iterator[ReviewRow]:
     """Yield a row for each role with administrative attributes. Superusers already have a privilege row."""
     for role in state.roles.values():
         if role.superuser or is_predefined(role.name):
@@ -278,14 +313,16 @@ def _list_attribute_rows(state: Snapshot, after: Snapshot) -> Iterator[ReviewRow
         if not attributes:
             continue
         planned = after.roles.get(role.oid)
-        status = UNDECLARED
-        if planned is not None and all(getattr(planned, name) for name in attributes):
-            status = "attribute"
         target = _make_target(terms.CLUSTER, None, ["*"])
-        yield _make_row(role.name, map(str.upper, attributes), target, terms.SOURCE_ATTRIBUTE, status)
+        row = _make_row(role.name, map(str.upper, attributes), target, terms.SOURCE_ATTRIBUTE, UNDECLARED)
+        if planned is not None and all(getattr(planned, name) for name in attributes):
+            row.update(status="attribute", reason=_find_role_reason(role.name, policy))
+        yield row
 
 
-def _list_default_privilege_rows(state: Snapshot, pending: Iterable[Change]) -> Iterator[ReviewRow]:
+def _list_default_privilege_rows(
+    state: Snapshot, pending: Iterable[Change], policy: Policy, reasons: ReasonFinder
+) -> Iterator[ReviewRow]:
     """Yield a row for each grantee of default privileges, other than the creating role itself."""
     revoked = set()
     for change in select(pending, RevokeDefault):
@@ -306,6 +343,8 @@ def _list_default_privilege_rows(state: Snapshot, pending: Iterable[Change]) -> 
             row = _make_row(state.ref(grantee).name, ordered, target, terms.SOURCE_DEFAULT_PRIVILEGE, status)
             if grant_option:
                 row["with_grant_option"] = True
+            entries = reasons.find_default_entries((default.owner, schema, default.kind), grantee, privileges)
+            row["reason"] = _find_reason(entries, policy)
             yield row
 
 
@@ -317,7 +356,10 @@ def _group_by_grantee(acl: Acl) -> dict[tuple[int, bool], set[str]]:
     return privileges
 
 
-def _list_membership_rows(options: Iterable[MembershipOption]) -> Iterator[ReviewRow]:
+def _list_membership_rows(
+    options: Iterable[MembershipOption], policy: Policy, temporary: Iterable[TemporaryMembership]
+) -> Iterator[ReviewRow]:
+    requests = {(each.member, each.group): each.reason for each in temporary}
     memberships = group_by(options, lambda option: (option.member, option.group))
     for (member, group), held in memberships.items():
         if is_predefined(member) and is_predefined(group):
@@ -327,5 +369,7 @@ def _list_membership_rows(options: Iterable[MembershipOption]) -> Iterator[Revie
         row = _make_row(member, names, _make_target(ROLE, None, [group]), terms.SOURCE_MEMBER, first.status)
         row.update(entry=first.entry, until=format_expiry(first.until))
         if first.status == TEMPORARY:
-            row["entry"] = f"temporary {first.entry}"
+            row.update(entry=f"temporary {first.entry}", reason=requests.get((member, group)))
+        elif first.status == DECLARED:
+            row["reason"] = _find_reason(first.entry, policy)
         yield row

@@ -127,3 +127,46 @@ def test_entry_for_a_missing_object_is_listed_with_its_change(state: str, change
     entry = {"role": "o", "privileges": "SELECT", "object": target, "state": state, "if_exists": True}
     (item,) = report_of(world, {"grants": [entry]})["access"]["skipped_changes"]
     assert (item["change"], item["reason"], item["sql"]) == (change, "object_missing", "")
+
+
+@pytest.mark.parametrize(
+    ("reason", "cell"),
+    [
+        ("SOW-4711", "SOW-4711"),
+        ("Decision 12", "Decision 12"),
+        ("two\nlines\n", "two lines"),
+        ("=1+1", "'=1+1"),
+        (" @SUM(A1)", "'@SUM(A1)"),
+        ('a;"=1+1', "a;\"'=1+1"),
+        *((text, f"'{text}") for text in ("0042", "1e5", "DEC-12", "2027-01-05", "3/4", "TRUE", "-5", "10%")),
+    ],
+)
+def test_reason_stays_text_in_a_spreadsheet(world: World, tmp_path: Path, reason: str, cell: str) -> None:
+    report = report_of(world, {"roles": [{"name": "app", "reason": reason}]})
+    write_reports(str(tmp_path), "db", report, "db1")
+    rows = csv.DictReader(io.StringIO((tmp_path / "db-review.csv").read_text(encoding="utf-8-sig")))
+    assert {row["role reason"] for row in rows if row["role"] == "app"} == {cell}
+
+
+@pytest.mark.parametrize("data", [None, '{"format": 1, "rows": []}', "[]", "{"])
+@pytest.mark.parametrize("name", ["review", "temporary-access"])
+def test_annotated_spreadsheet_is_kept(report: dict[str, Any], tmp_path: Path, name: str, data: str | None) -> None:
+    report["temporary_access"] = [["team", "ann", "", "", None, "INC-1", None, None]]
+    write_reports(str(tmp_path), "db", report, "db1")
+    path = tmp_path / f"db-{name}.csv"
+    generated = path.read_bytes()
+    annotated = generated + b"gepr\xfcft"
+    path.write_bytes(annotated)
+    if data is not None:
+        (tmp_path / "db-review.json").write_text(data, encoding="utf-8")
+    (warning,) = write_reports(str(tmp_path), "db", report, "db1").warnings
+    (kept,) = tmp_path.glob(f"db-{name}-*.csv")
+    assert (kept.read_bytes(), path.read_bytes()) == (annotated, generated) and kept.name in warning
+
+
+def test_unedited_spreadsheet_is_replaced(world: World, report: dict[str, Any], tmp_path: Path) -> None:
+    write_reports(str(tmp_path), "db", report, "db1")
+    names = set(os.listdir(tmp_path))
+    world.table("s", "t6", "postgres", ("app", "SELECT", "postgres"))
+    assert write_reports(str(tmp_path), "db", report_of(world, MANIFEST), "db1") == WrittenReports()
+    assert set(os.listdir(tmp_path)) == names and "t6" in (tmp_path / "db-review.csv").read_text(encoding="utf-8")

@@ -161,6 +161,9 @@ def _list_reported(item: Mapping[str, Any]) -> Iterator[Atom]:
             targets[keyword] += [name[:start] for start in starts]
     privileges = [""] if item["type"] == "role" else item["privileges"]
     qualifiers = item["future_objects_of"] or item["columns"] or [""]
+    if item["only_columns"]:
+        # The statement revokes the privilege on the table, and the item names the columns that this takes away.
+        qualifiers = [*qualifiers, ""]
     for form, names in targets.items():
         for verb, role, privilege, name, qualifier in product(
             _VERBS[item["action"]], item["roles"], privileges, names, qualifiers

@@ -19,6 +19,16 @@ def grant_store_access(db: Database, **options: Any) -> None:
     assert not result.failed, result
 
 
+def plan_with_reviewer(db: Database, manifest: Any, admin: dict[str, Any], **options: Any) -> Result:
+    """Return the admin login's plan, after comparing it with that of a new reviewer."""
+    db.sql(f"DROP ROLE IF EXISTS {REVIEWER}; CREATE ROLE {REVIEWER} LOGIN")
+    own = db.reconcile(manifest, check=True, **admin, **options)
+    assert not own.failed, own
+    name = admin.get("login_user", "postgres")
+    assert_same_plan(db.reconcile(manifest, check=True, login_user=REVIEWER, plan_for=name, **options), own)
+    return own
+
+
 def assert_same_plan(reviewed: Result, own: Result) -> None:
     """Assert that two results of check mode have the same plan and findings, or fail for the same reasons."""
     for key in ("error_code", "sql", "planned_sql", "state_changes", "plan_digest", "suppressed_revokes"):

@@ -26,7 +26,7 @@ from .compare_roles import compare_roles
 from .effective import NO_EFFECT, EffectiveAccess
 from .grants import OWNS, AccessGroup, GroupKey
 from .pairs import GroupPair, Side, pair_groups
-from .role_sets import AFTER_SET_ROLE, EVERY_ROLE, IMMEDIATE, NO_USERS, PUBLIC_BIT, RoleSet, Users
+from .role_sets import AFTER_SET_ROLE, EVERY_ROLE, IMMEDIATE, NO_USERS, PUBLIC_BIT, RoleSet, Users, partition_roles
 
 
 class _Usability(NamedTuple):
@@ -311,7 +311,7 @@ def _split_by_policy(after: EffectiveAccess, change: AccessChange, side: Side) -
         return
 
     without_rows = _find_roles_without_rows(after, change, side, dict(group.conditions.no_policy))
-    for roles in _partition_roles(change.roles, without_rows.values()):
+    for roles in partition_roles(change.roles, without_rows.values()):
         by_flag: dict[bool, list[str]] = {False: [], True: []}
         for privilege, affected in without_rows.items():
             by_flag[bool(roles & affected)].append(privilege)
@@ -342,16 +342,3 @@ def _find_roles_without_rows(
             roles &= ~PUBLIC_BIT
         without_rows[privilege] = roles
     return without_rows
-
-
-def _partition_roles(roles: RoleSet, subsets: Iterable[RoleSet]) -> list[RoleSet]:
-    """Split roles into parts that each lie entirely inside or outside every subset."""
-    parts = [roles]
-    for subset in subsets:
-        refined = []
-        for part in parts:
-            for piece in (part & subset, part & ~subset):
-                if piece:
-                    refined.append(piece)
-        parts = refined
-    return parts

@@ -83,6 +83,19 @@ def split_roles(roles: RoleSet) -> Iterator[RoleSet]:
         yield 1 << position
 
 
+def partition_roles(roles: RoleSet, subsets: Iterable[RoleSet]) -> list[RoleSet]:
+    """Split roles into parts that each lie entirely inside or outside every subset."""
+    parts = [roles]
+    for subset in subsets:
+        refined = []
+        for part in parts:
+            for piece in (part & subset, part & ~subset):
+                if piece:
+                    refined.append(piece)
+        parts = refined
+    return parts
+
+
 def to_key(roles: RoleSet) -> bytes:
     """Return a dictionary key for a set of roles, whose hash depends on every bit position."""
     return roles.to_bytes(roles.bit_length() // 8 + 1, "little")

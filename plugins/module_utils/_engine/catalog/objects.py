@@ -235,8 +235,8 @@ LEFT JOIN pg_namespace AS h ON cardinality(p.parts) = 2 AND h.nspname = p.parts[
      AND NOT has_schema_privilege(h.oid, 'USAGE')
 """
 
-_COLUMN_COUNTS = """
-SELECT attrelid::int8, count(*) FROM pg_attribute
+_COLUMN_NAMES = """
+SELECT attrelid::int8, json_agg(attname)::text FROM pg_attribute
 WHERE attrelid = ANY(%s::oid[]) AND attnum > 0 AND NOT attisdropped
 GROUP BY attrelid
 """
@@ -451,10 +451,10 @@ def _decode_schemaless(results: Iterable[Sequence[tuple[Any, ...]]]) -> tuple[Ob
     return tuple(groups)
 
 
-def count_columns(connection: Connection, tables: Iterable[int]) -> Mapping[int, int]:
-    """Return the number of columns of each table, by OID."""
-    (rows,) = fetch(connection, [(_COLUMN_COUNTS, (sorted(tables),))])
-    return dict(rows)
+def read_column_names(connection: Connection, tables: Iterable[int]) -> Mapping[int, tuple[str, ...]]:
+    """Return the sorted names of the user columns of each table, by OID."""
+    (rows,) = fetch(connection, [(_COLUMN_NAMES, (sorted(tables),))])
+    return {table: tuple(sorted(json.loads(names))) for table, names in rows}
 
 
 def query_relations_by_column(schemas: Sequence[int], names: Sequence[str]) -> Reader[Mapping[str, frozenset[int]]]:

@@ -27,7 +27,7 @@ from ..analysis.impact.lines import (
     PrivilegeLine,
     SchemaObjects,
 )
-from ..analysis.impact.wording import join_schemas, list_remarks, name_objects, name_privileges
+from ..analysis.impact.wording import join_schemas, list_remarks, name_existing_objects, name_objects, name_privileges
 from ..common.display_names import format_count, quote_name
 from ..common.grouping import group_by, select
 from ..common.privileges import KINDS, sort_privileges
@@ -77,7 +77,8 @@ def _list_rows(lines: Sequence[PlanLine], inventory: Inventory | None, *, comple
     rows += _word_lines([line for line in merged if line.form.kind != MEMBERSHIP], counted=counted)
     rows += _count_functions([line for line in harmless if line.form.ordinary])
     rows += _word_lines([line for line in memberships if not line.lost], counted=counted)
-    rows += _count_revokes([line for line in harmless if not line.form.ordinary])
+    rows += _count_columns(_merge_lines([line for line in harmless if line.form.remainder], inventory), counted=counted)
+    rows += _count_revokes([line for line in harmless if line.action is Action.REVOKE])
     # Memberships are the last gains, so the access that comes with them follows directly.
     return sorted(rows, key=lambda row: (_SIGNS.index(row.sign), row.depth))
 
@@ -185,6 +186,13 @@ def _count_functions(lines: Sequence[PrivilegeLine]) -> Iterator[Row]:
         schemas = join_schemas(sorted({item.schema for item in objects}))
         remark = " (through SET ROLE)" if set_role else ""
         yield Row("+", f"EXECUTE on {functions} in {schemas} that PUBLIC may execute{remark}", _get_depth(cause))
+
+
+def _count_columns(lines: Sequence[PrivilegeLine], *, counted: bool) -> Iterator[Row]:
+    for line in lines:
+        columns = format_count(len(line.columns), "other column")
+        tables = name_existing_objects(line.form.kind, line.objects, counted=counted)
+        yield Row("~", f"grant of {name_privileges(line)} {columns} of {tables} (already held)", 1)
 
 
 def _count_revokes(lines: Sequence[PrivilegeLine]) -> Iterator[Row]:

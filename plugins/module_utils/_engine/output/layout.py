@@ -80,7 +80,7 @@ def make_item(line: PlanLine, *, applied: bool) -> dict[str, Any]:
         "objects": objects,
         "object_count": len(objects),
         "columns": list(privileges.columns),
-        "only_columns": form.how == ONLY_COLUMNS,
+        "only_columns": form.narrowed or form.how == ONLY_COLUMNS,
         "no_policy": form.no_policy,
         "future_objects_of": list(privileges.creators),
         "database": form.database or None,

@@ -25,6 +25,7 @@ from ...model.changes import Change, describe_changes
 from ...model.records import Subject
 from ...model.snapshot import Snapshot
 from .causes import CauseFinder
+from .columns import name_lost_columns
 from .creators import omit_creators
 from .effective import list_effective_facts, list_role_names, omit_implied_by_public
 from .events import list_authentication_changes, list_events
@@ -122,7 +123,7 @@ def assess_impact(
 
     inventory = Inventory(before.state)
     facts = [*effective, *unreported]
-    merged = merge_facts(facts, inventory)
+    merged = merge_facts(name_lost_columns(facts, old, new), inventory)
     lines: tuple[PlanLine, ...] = (*mark_connected(merged, after, marks), *list_authentication_changes(authentication))
     named: set[str] = set()
     for fact in statements:

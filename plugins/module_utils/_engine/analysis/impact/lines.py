@@ -83,6 +83,8 @@ class Form(NamedTuple):
         obstacle: Why the server refuses ordinary statements despite the gain.
         danger: For a dangerous gain, what the roles can then do, such as "bypass row security".
         offset: In a block, whether an opposite change of the same privilege outweighs this one.
+        narrowed: Whether the roles lose a privilege on whole tables, and keep it on all but the line's columns.
+        remainder: Whether a grant is on the many columns that such a loss leaves.
     """
 
     action: Action
@@ -101,6 +103,8 @@ class Form(NamedTuple):
     obstacle: str = ""
     danger: str = ""
     offset: bool = False
+    narrowed: bool = False
+    remainder: bool = False
 
     @property
     def adds(self) -> bool:
@@ -111,7 +115,8 @@ class Form(NamedTuple):
     @property
     def harmless(self) -> bool:
         """Whether the summary may count the privileges instead of naming them."""
-        return self.ordinary or (self.action is Action.REVOKE and bool(self.source) and not self.until)
+        is_still_held = self.action is Action.REVOKE and bool(self.source) and not self.until
+        return self.ordinary or self.remainder or is_still_held
 
 
 class SchemaObjects(NamedTuple):

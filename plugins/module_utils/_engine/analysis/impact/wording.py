@@ -248,6 +248,8 @@ def list_remarks(line: PrivilegeLine) -> list[str]:
         remarks.append("during the transaction only")
     if line.privileges == (CONNECTION_LIMIT,):
         remarks.append("(CONNECTION LIMIT 0)" if line.lost else "(CONNECTION LIMIT was 0)")
+    if form.narrowed:
+        remarks.append("(but not on the other columns)")
     remarks += _describe_access_path(line)
     if form.no_policy:
         remarks.append("(no rows: row security is enabled and no policy applies)")

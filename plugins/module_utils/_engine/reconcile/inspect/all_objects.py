@@ -15,7 +15,7 @@ from typing import Any
 
 from ...catalog.cluster import query_database_owners, query_restricted_grantees
 from ...catalog.code_use import query_code_use
-from ...catalog.objects import count_columns, query_all_schemaless_objects, query_objects
+from ...catalog.objects import query_all_schemaless_objects, query_objects, read_column_names
 from ...catalog.uninspected import read_uninspected
 from ...common.driver import Connection, psycopg
 from ...common.grouping import select
@@ -60,11 +60,11 @@ def add_unmanaged_objects(
     )
     snapshot = _add_objects_of_changed_groups(connection, snapshot, scope, changes)
 
-    column_counts: Mapping[int, int] = {}
+    column_names: Mapping[int, tuple[str, ...]] = {}
     tables = _find_tables_with_column_privileges(groups, changes)
     if tables:
-        column_counts = count_columns(connection, tables)
-    return replace(snapshot, code_use=code_use, column_counts=column_counts)
+        column_names = read_column_names(connection, tables)
+    return replace(snapshot, code_use=code_use, column_names=column_names)
 
 
 def list_uninspected_schemas(snapshot: Snapshot, scope: Scope) -> list[int]:

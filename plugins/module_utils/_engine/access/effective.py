@@ -33,11 +33,16 @@ _WITH_PREREQUISITES = {
 
 
 class EffectiveAccess(Grants):
-    """The privileges that roles hold, and the conditions under which they can use them."""
+    """The privileges that roles hold, and the conditions under which they can use them.
+
+    Attributes:
+        lookup: The relations and functions by OID.
+    """
 
     def __init__(self, state: Snapshot, names: list[str] | None = None) -> None:
         super().__init__(state, names)
         self._prerequisites = Prerequisites(self)
+        self.lookup = self._prerequisites.lookup
         if any(state.code_use):
             self._split_by_conditions()
 
@@ -65,7 +70,7 @@ class EffectiveAccess(Grants):
             return ()
         if kind == "function":
             return self._list_function_obstacles(oid)
-        relation = self._prerequisites.lookup.find_relation(oid)
+        relation = self.lookup.find_relation(oid)
         if relation is None:
             return ()
         return self._prerequisites.check_relation(relation, privilege, level)
@@ -82,7 +87,7 @@ class EffectiveAccess(Grants):
     def _list_function_obstacles(self, oid: int) -> Sequence[Obstacle]:
         if oid in self.state.code_use.trigger_functions:
             return (Obstacle("no_effect", "only a trigger can call it", self.roles.all, absolute=True),)
-        function = self._prerequisites.lookup.find_function(oid)
+        function = self.lookup.find_function(oid)
         if function is None:
             return ()
         return self._prerequisites.check_function(function)

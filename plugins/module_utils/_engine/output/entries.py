@@ -91,7 +91,7 @@ def get_sign(line: PlanLine) -> str:
         return "+"
     if line.lost or (isinstance(line, PrivilegeLine) and line.form.until):
         return "-"
-    return "+" if line.action is Action.CREATE else "~"
+    return "+" if line.action in (Action.CREATE, Action.GAIN) else "~"
 
 
 def _merge_lines(lines: Iterable[PrivilegeLine], inventory: Inventory | None) -> list[PrivilegeLine]:

@@ -41,8 +41,8 @@ def list_names(snapshot: Snapshot) -> list[str]:
     for group in (*snapshot.groups, *snapshot.named):
         names.append(group.column or "")
         names.extend(item.label for item in group.members.objects())
-    for columns in snapshot.column_names.values():
-        names.extend(columns)
+    names.extend(column for columns in snapshot.column_names.values() for column in columns)
+    names.extend(policy.name for security in snapshot.code_use.row_security.values() for policy in security.policies)
     for stray in snapshot.stray_objects:
         for objects in stray.objects.values():
             names.extend(item.label for item in objects)

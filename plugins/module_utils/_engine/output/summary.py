@@ -40,7 +40,7 @@ def write_header(
     server = result["server"]
     location = escape_invisible(f"{subject or server['database']} on {host} as {server['executor']}")
     if not result["changed"]:
-        if any(item["privileges"] for item in result.get("access_changes", ())):
+        if any(item["privileges"] or item["action"] in ("gain", "lose") for item in result.get("access_changes", ())):
             return f"{location}: no statements, but changes to shared roles affect this database"
         return f"{location}: no changes"
 

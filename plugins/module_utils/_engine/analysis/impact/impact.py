@@ -17,22 +17,25 @@ from datetime import datetime
 
 from ...access.authentication import AuthenticationChange
 from ...access.changes import AccessChange
+from ...access.compare_access import compare_access
 from ...access.effective import EffectiveAccess
 from ...access.role_sets import IMMEDIATE, RoleSet
 from ...common.grouping import select
 from ...common.privileges import KINDS, PUBLIC
 from ...model.changes import Change, describe_changes
+from ...model.options import PartOptions
 from ...model.records import Subject
 from ...model.snapshot import Snapshot
 from .causes import CauseFinder
 from .columns import name_lost_columns
-from .creators import omit_creators
+from .creators import CreatorFilter
 from .effective import list_effective_facts, list_role_names, omit_implied_by_public
 from .events import list_authentication_changes, list_events
 from .gains import classify_gains
 from .grouping import Fact, Inventory, merge_facts
 from .holdings import Holdings
 from .lines import MEMBERSHIP, Action, Cause, Form, PlanLine, PrivilegeLine
+from .policies import list_policy_lines
 from .routine_objects import omit_routine_objects
 from .settings import SettingFacts
 from .statements import find_unreported, list_statement_facts
@@ -95,6 +98,7 @@ def assess_impact(
     authentication: Mapping[str, AuthenticationChange],
     expiries: Mapping[Subject, datetime],
     preceding: Sequence[Change] = (),
+    part: PartOptions | None = None,
 ) -> Impact:
     """Return the privilege lines of a plan, and their digest.
 
@@ -106,6 +110,7 @@ def assess_impact(
         authentication: The logins that ``pg_hba.conf`` will treat differently.
         expiries: When roles, memberships and privileges expire.
         preceding: For a database's part, the changes of the cluster part.
+        part: The transaction's place in a plan for several databases.
     """
     before, after = sides
     effects = describe_changes(change for change in changes if change.database is None)
@@ -113,11 +118,12 @@ def assess_impact(
     grantees = _find_grantees(statements, sides)
     logins = before.roles.logins | after.roles.logins
     access_changes = omit_implied_by_public(_omit_new_logins(access_changes, sides), logins, grantees)
-    shown, without_creators = omit_creators(access_changes, sides, (*preceding, *changes))
+    creators = CreatorFilter(sides, (*preceding, *changes))
+    shown = creators.filter(access_changes, compare_access)
     effective = list_effective_facts(_omit_superusers(shown, after), after.roles, marks.undeclared)
     old = Holdings(before, expiries)
     new = Holdings(after, expiries)
-    causes = CauseFinder(effects, new, without_creators)
+    causes = CauseFinder(effects, new, creators.after)
     effective = causes.attribute(classify_gains(effective, old, new))
     unreported = classify_gains(find_unreported(statements, effective, old, new), old, new)
 
@@ -125,6 +131,8 @@ def assess_impact(
     facts = [*effective, *unreported]
     merged = merge_facts(name_lost_columns(facts, old, new), inventory)
     lines: tuple[PlanLine, ...] = (*mark_connected(merged, after, marks), *list_authentication_changes(authentication))
+    if part is None or part.scope.has_local_objects:
+        lines += tuple(list_policy_lines(creators, inventory))
     named: set[str] = set()
     for fact in statements:
         named.update(fact.roles)

@@ -20,6 +20,7 @@ from ..catalog.admin_login import assume_admin_login
 from ..catalog.cluster import read_cluster
 from ..catalog.dependencies import compose_drop_checks, read_role_dependencies
 from ..catalog.event_triggers import naming_event_triggers
+from ..catalog.objects import query_default_acls
 from ..catalog.owners import read_shared_objects, read_subscribed_tables
 from ..common.failure import Failure, as_failure
 from ..common.findings import Finding
@@ -27,7 +28,7 @@ from ..common.grouping import select
 from ..db.advisory_lock import acquire_advisory_lock
 from ..db.commit import commit
 from ..db.database import Database
-from ..db.queries import fetch
+from ..db.queries import fetch, read
 from ..db.send import concurrent_update, run_plan
 from ..model.changes import Change, DropOwned, DropRole, Plan, ReassignOwned, TransientMembership
 from ..model.dependencies import group_by_role
@@ -53,7 +54,8 @@ def read_other_databases(db: Database, policy: Policy, snapshot: Snapshot) -> Sn
     for database, roles in find_databases_to_clean(policy, snapshot, find_retired_roles(policy, snapshot)).items():
         try:
             with open_transaction_in(db, database, read_only=True) as other:
-                readable[database] = _read_dependencies(other, database, roles, policy)
+                state = _read_dependencies(other, database, roles, policy)
+                readable[database] = replace(state, default_acls=read(other.connection, query_default_acls()))
         except Failure as failure:
             unreadable[database] = failure.message
     return replace(snapshot, other_databases=readable, unreadable_databases=unreadable)

@@ -6,3 +6,6 @@ minor_changes:
   - >-
     A plan, and a request for temporary access, names the row security policies that start or stop applying to a role
     through its memberships, including the restrictive policies that it escapes.
+  - >-
+    The plan for a retirement names the roles that lose the retired role's default privileges, unless those of the new
+    owner give them the same.

@@ -35,6 +35,8 @@ def compare_defaults(
 ) -> Iterator[AccessChange]:
     """Yield the gains and losses on future objects, except for objects that a dropped role would have created.
 
+    Those trip no guard, so ``RetiredDefaults`` compares them separately.
+
     Args:
         before: The access before the plan.
         after: The access after the plan.

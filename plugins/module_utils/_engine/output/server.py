@@ -48,6 +48,7 @@ def list_names(snapshot: Snapshot) -> list[str]:
             names.extend(item.label for item in objects)
     for database, other in snapshot.other_databases.items():
         names.append(database)
+        names.extend(schema.name for schema in other.schemas.values())
         for dependency in other.role_dependencies.dependencies:
             names.extend(dependency.labels)
         for policy_names in other.role_dependencies.policies.values():

@@ -36,6 +36,7 @@ from .grouping import Fact, Inventory, merge_facts
 from .holdings import Holdings
 from .lines import MEMBERSHIP, Action, Cause, Form, PlanLine, PrivilegeLine
 from .policies import list_policy_lines
+from .retirements import list_lost_defaults
 from .routine_objects import omit_routine_objects
 from .settings import SettingFacts
 from .statements import find_unreported, list_statement_facts
@@ -118,9 +119,11 @@ def assess_impact(
     grantees = _find_grantees(statements, sides)
     logins = before.roles.logins | after.roles.logins
     access_changes = omit_implied_by_public(_omit_new_logins(access_changes, sides), logins, grantees)
-    creators = CreatorFilter(sides, (*preceding, *changes))
+    all_changes = (*preceding, *changes)
+    creators = CreatorFilter(sides, all_changes)
     shown = creators.filter(access_changes, compare_access)
     effective = list_effective_facts(_omit_superusers(shown, after), after.roles, marks.undeclared)
+    effective += list_lost_defaults(all_changes, sides, creators, marks.undeclared, part)
     old = Holdings(before, expiries)
     new = Holdings(after, expiries)
     causes = CauseFinder(effects, new, creators.after)
@@ -200,7 +203,7 @@ def mark_connected(lines: Iterable[PrivilegeLine], access: EffectiveAccess, mark
     marked = []
     for line in lines:
         sessions = here if line.form.kind in KINDS else anywhere
-        if line.lost and not sessions.isdisjoint(line.roles):
+        if line.lost and not line.form.database and not sessions.isdisjoint(line.roles):
             marked.append(replace(line, connected=sessions.intersection(line.roles)))
         else:
             marked.append(line)

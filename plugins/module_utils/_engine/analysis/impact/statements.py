@@ -113,7 +113,7 @@ def _index_by_target(effective: Iterable[Fact]) -> dict[object, list[Fact]]:
 
 def _get_target(fact: Fact, name: str) -> object:
     form = fact.form
-    return form.action, form.kind, form.future, form.grant_option, fact.schema, name, fact.qualifier
+    return form.action, form.kind, form.future, form.grant_option, form.database, fact.schema, name, fact.qualifier
 
 
 def _get_covered(fact: Fact) -> frozenset[str]:

@@ -153,6 +153,21 @@ def build_tables(size: int) -> Shape:
     return _build_base(10, size)
 
 
+def build_views(size: int) -> Shape:
+    """Return a shape with views that obey the policies of their tables, ten for each table."""
+    shape = _build_base(10, max(size // 10, 1))
+    tables = [f"{schema}.{name}" for schema, names in shape.tables.items() for name in names]
+    shape.setup.append("SET ROLE migrator")
+    for table in tables:
+        shape.setup.append(f"ALTER TABLE {table} ENABLE ROW LEVEL SECURITY")
+        shape.setup.append(f"CREATE POLICY tenant ON {table} USING (a = current_setting('app.tenant')::int)")
+    for number in range(size):
+        table = tables[number % len(tables)]
+        shape.setup.append(f"CREATE VIEW {table}_{number} WITH (security_invoker) AS TABLE {table}")
+    shape.setup.append("RESET ROLE")
+    return shape
+
+
 def build_databases(size: int) -> Shape:
     """Return a shape in which one task manages databases with 20 tables each."""
     shape = _build_base(2, 20)
@@ -209,6 +224,7 @@ SHAPES: dict[str, Callable[[int], Shape]] = {
     "revokes": build_revokes,
     "acls": build_acls,
     "tables": build_tables,
+    "views": build_views,
     "databases": build_databases,
     "services": build_services,
     "hosts": build_hosts,

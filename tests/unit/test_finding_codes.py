@@ -7,18 +7,19 @@
 from __future__ import annotations
 
 import re
+from pathlib import Path
 
 import pytest
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.finding_codes import CODES
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.findings import Finding
 from ansible_collections.pg_access.reconcile.plugins.plugin_utils._check_results import describe_failed_check
 
-from tests.support.paths import CHECKOUT
+ROOT = Path(__file__).resolve().parents[2]
 
 
 def test_declared_codes_are_those_in_the_reference() -> None:
     """test_documentation.py compares the reference with the source."""
-    page = (CHECKOUT / "docs/reference/messages.md").read_text(encoding="utf-8").partition("\n## Return values")[0]
+    page = (ROOT / "docs/reference/messages.md").read_text(encoding="utf-8").partition("\n## Return values")[0]
     listed = set(re.findall(r"^\| `(\w+)` \|", page, re.M)) - {"error_code"}
     assert set(CODES) == listed
 

@@ -24,7 +24,7 @@ from tests.support.state_store import (
 
 ABSENT = select_entry("ann", "t", state="absent")
 MANAGED: dict[str, Any] = {"schemas": [{"name": "s"}], "ignore_roles": ["ann", "ben", "editors"]}
-TEAM = [{"name": "editors"}, {"name": "ann", "login": True, "member_of": "editors"}]
+TEAM: list[dict[str, Any]] = [{"name": "editors"}, {"name": "ann", "login": True, "member_of": "editors"}]
 READ = "SELECT id FROM s.t"
 
 

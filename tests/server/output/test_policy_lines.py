@@ -133,7 +133,7 @@ def test_temporary_access_names_the_policy(db: Database, admin: dict[str, Any], 
     db.converge(manifest, **admin)
     if admin:
         db.sql("GRANT pg_signal_backend, pg_read_all_stats TO adm")
-    options = {"databases": {db.name: {}, "postgres": {}}, "login_db": None} if on_cluster else {}
+    options: dict[str, Any] = {"databases": {db.name: {}, "postgres": {}}, "login_db": None} if on_cluster else {}
     result = db.temporary_access(
         manifest, group="team_blue", member="ines", duration="1h", reason="INC-1", **admin, **options
     )

@@ -50,6 +50,7 @@ class Memberships:
         self._rows: dict[int, list[Membership]] = defaultdict(list)
         self._admin_rows: dict[tuple[int, int], list[Membership]] = defaultdict(list)
         self._reached: dict[tuple[int, str], dict[int, int]] = {}
+        self._direct_groups: dict[tuple[int, str], list[int]] = {}
         self._grantor_candidates: dict[int, list[int]] = {}
         for row in snapshot.memberships:
             self._rows[row.member].append(row)
@@ -174,9 +175,11 @@ class Memberships:
                 paths[group] = (*paths[member], group)
         return paths
 
-    def find_direct_groups(self, role: int, by: str) -> list[int]:
+    def find_direct_groups(self, role: int, by: str) -> Sequence[int]:
         """Return the groups that a role is a direct member of. A group appears once per grantor."""
-        groups: list[int] = []
+        if (role, by) in self._direct_groups:
+            return self._direct_groups[role, by]
+        groups = self._direct_groups[role, by] = []
         for row in self._rows[role]:
             follows = by == "member" or getattr(row, by)
             if follows is None:

@@ -27,6 +27,9 @@ breaking_changes:
     ``state: absent`` with ``columns`` replaces the role's declared privilege on the whole table with one on every other
     column, after which ``SELECT *`` fails. To keep the whole table, delete that entry.
   - >-
+    A missing name with ``state: absent`` is an error despite ``if_exists``, if a pattern would give the role that
+    privilege on a further object in the schema, which may be the renamed one. Correct the name, or delete it.
+  - >-
     A plan stops at a guard if a pattern would give a role a view, a materialized view or a partition that gets around
     its row security or a hidden column. The drift check fails if the role has one already, also with an export from
     1.0.0. Name the object in an entry for that role, or close it with ``except`` or ``state: absent``.

@@ -203,5 +203,28 @@ def test_export_names_the_ways_around(db: Database, wildcards: bool, tmp_path: P
         "CREATE TABLE p.t_2020 () INHERITS (s.t); CREATE TABLE p.t_2021 () INHERITS (s.t)",
     )
     for schemas in (None, ["s"]):
-        manifest = db.export(tmp_path, wildcards=wildcards, **({"schemas": schemas} if schemas else {}))["manifest"]
+        export = db.export(tmp_path, wildcards=wildcards, **({"schemas": schemas} if schemas else {}))
+        assert is_green(db, export["manifest"], {})
+        assert "s.v" in export.find_findings("restriction_bypassed")[0]["objects"]
+
+
+def test_column_that_is_hidden_from_a_group_is_hidden_from_its_members(db: Database, admin: dict[str, Any]) -> None:
+    as_owner(db, "CREATE VIEW s.v AS TABLE s.t")
+    grants = [select_entry("editors", "t"), select_entry("editors", "t", columns="note", state="absent")]
+    grants.append({"role": "ann", "privileges": "SELECT", "object": {"type": "view", "schema": "s", "name": "*"}})
+    assert list_guarded(db, {"memberships": [{"role": "editors", "members": "ann"}], "grants": grants}, admin) == [
+        "s.v"
+    ]
+
+
+def test_run_without_changes_does_not_wait_for_an_unrelated_view(db: Database) -> None:
+    db.sql(
+        "CREATE ROLE bi LOGIN; CREATE SCHEMA s; CREATE TABLE s.t (tenant text); ALTER TABLE s.t ENABLE ROW LEVEL SECURITY",
+        "CREATE POLICY r ON s.t FOR SELECT USING (true); CREATE POLICY w ON s.t USING (tenant = current_user)",
+        "CREATE VIEW s.total AS SELECT count(*) FROM s.t; CREATE TABLE s.log (id int); CREATE VIEW s.other AS TABLE s.log",
+    )
+    manifest = {"grants": [select_entry("bi", "*", privileges=["SELECT", "UPDATE"])]}
+    db.converge(manifest)
+    with db.connect("postgres", autocommit=False) as migration:
+        migration.execute("CREATE OR REPLACE VIEW s.other AS TABLE s.log")
         assert is_green(db, manifest, {})

@@ -252,3 +252,42 @@ def test_override_is_not_called_unneeded_while_a_database_is_left_out(db: Databa
     databases = {"postgres": {"grants": []}, db.name: {"grants": [select_entry("ben", "renamed")]}}
     result = db.reconcile(shared, databases=databases, login_db=None, check=True)
     assert (len(result.find_findings("database_unplanned")), result.find_findings("override_unneeded")) == (1, [])
+
+
+def test_declared_predefined_role_may_replace_a_direct_grant(db: Database) -> None:
+    db.sql(
+        "CREATE ROLE ann LOGIN IN ROLE pg_read_all_data; CREATE SCHEMA s; CREATE TABLE s.t (); GRANT SELECT ON s.t TO ann"
+    )
+    manifest = {"roles": [{"name": "pg_read_all_data", "external": True}], "grants": [ABSENT]}
+    db.converge(manifest)
+    assert is_green(db, manifest, {})
+
+
+def test_export_stays_green_without_the_table_that_implied_a_usage(db: Database) -> None:
+    db.sql("CREATE ROLE grp; CREATE ROLE bi LOGIN IN ROLE grp; CREATE SCHEMA s; CREATE TABLE s.t (id serial)")
+    db.sql("GRANT USAGE ON SCHEMA s TO grp; GRANT USAGE ON s.t_id_seq TO grp; GRANT INSERT ON s.t TO bi")
+    manifest = db.run_export()["manifest"]
+    for migration in ("ALTER TABLE s.t ALTER id DROP DEFAULT", "DROP TABLE s.t"):
+        db.sql(migration)
+        assert is_green(db, manifest, {})
+
+
+@pytest.mark.parametrize("role", ["bi LOGIN IN ROLE grp", "bi SUPERUSER"])
+def test_export_with_wildcards_closes_no_unrelated_sequence(db: Database, role: str) -> None:
+    db.sql(f"CREATE ROLE grp; CREATE ROLE {role}; CREATE SCHEMA s; GRANT USAGE ON SCHEMA s TO bi, grp")
+    db.sql("ALTER DEFAULT PRIVILEGES IN SCHEMA s GRANT SELECT, INSERT ON TABLES TO bi")
+    db.sql("CREATE TABLE s.t (id serial); CREATE SEQUENCE s.q; GRANT ALL ON s.q TO grp")
+    assert is_green(db, db.run_export(wildcards=True)["manifest"], {})
+
+
+def test_export_of_one_group_is_green_if_its_member_inherits_through_another(db: Database) -> None:
+    db.sql("CREATE ROLE grp; CREATE ROLE team IN ROLE grp; CREATE ROLE bi LOGIN IN ROLE team")
+    db.sql("GRANT grp TO bi" + (" WITH INHERIT FALSE" if db.version >= 16 else ""))
+    assert is_green(db, db.run_export(roles=["grp"])["manifest"], {})
+
+
+def test_exclusive_names_the_roles_that_a_pattern_exempts(db: Database, admin: dict[str, Any]) -> None:
+    manifest = {"grants": [select_entry("ann", "*"), select_entry("ben", "t", exclusive=True)]}
+    (note,) = db.converge(manifest, **admin).find_findings("access_accepted")
+    assert (note["roles"], note["objects"]) == (["ann"], ["table s.t"])
+    assert "from the pattern in grants[0]" in note["message"]

@@ -120,3 +120,23 @@ def test_list_of_the_other_columns_still_works(db: Database, admin: dict[str, An
     as_owner(db, "ALTER TABLE s.t ADD city text")
     assert is_green(db, manifest, admin)
     assert list_readable(db) == ["id"]
+
+
+@pytest.mark.parametrize(
+    ("columns", "rename", "edit"),
+    [
+        ({"columns": "note"}, "note TO remark", select_entry("ann", "t", columns="remark", state="absent")),
+        ({"columns": "note"}, "TO renamed", select_entry("ann", "renamed", columns="note", state="absent")),
+        ({}, "TO renamed", select_entry("ann", "renamed", state="absent")),
+    ],
+    ids=["column", "its table", "table"],
+)
+def test_if_exists_does_not_let_a_rename_open_the_access(
+    db: Database, admin: dict[str, Any], columns: dict[str, str], rename: str, edit: dict[str, Any]
+) -> None:
+    everything = select_entry("ann", "*", future=False)
+    manifest = {"grants": [everything, select_entry("ann", "t", state="absent", if_exists=True, **columns)]}
+    db.converge(manifest, **admin)
+    as_owner(db, f"ALTER TABLE s.t RENAME {rename}")
+    db.fails(manifest, "object_missing", "would gain the absent privilege", approve=True, **admin)
+    db.changes_nothing({"grants": [everything, edit]}, **admin)

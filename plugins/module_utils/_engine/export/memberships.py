@@ -77,7 +77,10 @@ def export_memberships(
             explicit = [row for row in rows if not is_creator_row(row, rows)]
         if explicit:
             until = expiries.get(Subject(MEMBERSHIP, member.name, group.name))
-            members[group.name].append(_build_member(member, explicit, until, states_inherit=member.oid in mixed))
+            entry = _build_member(member, explicit, until, states_inherit=member.oid in mixed)
+            if member.oid in mixed and not roles.is_selected(member.oid) and entry.get("inherit") is False:
+                del entry["inherit"]  # The export omits the memberships that would have to say so.
+            members[group.name].append(entry)
         if len(explicit) < len(rows):
             automatic_groups[member.name].append(group.name)
 

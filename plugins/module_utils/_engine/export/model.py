@@ -58,7 +58,8 @@ class Omission(NamedTuple):
 
 
 class ExportedManifest(NamedTuple):
-    """A manifest, and everything that it omits."""
+    """A manifest, everything that it omits, and the relations that it accepts as ways around row security."""
 
     manifest: dict[str, Any]
     omissions: tuple[Omission, ...]
+    bypasses: tuple[str, ...] = ()

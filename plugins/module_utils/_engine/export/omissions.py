@@ -45,8 +45,12 @@ OMISSION_LABELS = {
 
 
 def list_warnings(exported: ExportedManifest) -> list[Finding]:
-    """Return warnings about the schemas that were omitted entirely."""
+    """Return warnings about the schemas that were omitted entirely, and about the ways around row security."""
     warnings = []
+    if exported.bypasses:
+        message = f"the export accepts that roles can bypass row security through {join_names(exported.bypasses)}"
+        hint = "To close such an object, take it out of the entries that name it, and follow the next plan's hint."
+        warnings.append(Finding.warning("restriction_bypassed", message, objects=exported.bypasses, hint=hint))
     for omission in exported.omissions:
         if omission.kind == "schema" and omission.object is not None:
             warnings.append(

@@ -118,7 +118,8 @@ class PrivilegeReader:
             hint = "Remove it, and new objects will get the privileges in the next run."
             self.report.add(fields.path_of("future"), message, hint)
         elif grant.excepted and grant.future is None and grant.name == "*" and grant.present:
-            self.report.add(fields.path_of("future"), "is required with except", suggest_future(grant.kind))
+            hint = suggest_future(grant.kind) if grant.can_cover_future else "Set it to false."
+            self.report.add(fields.path_of("future"), "is required with except", hint)
 
     def read_default_privileges(
         self, fields: Fields, roles: Sequence[str], parent: Fields | None

@@ -15,12 +15,11 @@ from typing import NamedTuple
 
 from ...access.exposure import ROW_PRIVILEGES, Exposure, Exposures
 from ...access.grants import TABLE_KINDS, GroupKey
-from ...access.role_sets import IMMEDIATE, PUBLIC_BIT, RoleSet, list_bits
+from ...access.role_sets import IMMEDIATE, PUBLIC_BIT, RoleSet, list_bits, split_roles
 from ...access.view_access import UPDATABLE_BITS
 from ...common.findings import Finding, join_names, sort_findings
 from ...common.grouping import group_by
 from ...common.patterns import is_pattern
-from ...model.code_use import ViewUse
 from ...model.row_sources import RowSources, ViewColumns
 from ...model.snapshot import Object, ObjectGroup, ObjectList
 from ...planner.decision import Decision
@@ -33,8 +32,8 @@ from .openings import Acls, Sides, name_roles
 #: By the name of a column and a privilege, the OIDs of the roles from which it is hidden on each relation.
 HiddenColumns = Mapping[tuple[str, str], Mapping[int, Collection[int]]]
 
-_GUARD_ADVICE = "To keep them closed, list them under except in the entry with the pattern"
-_DRIFT_ADVICE = "Revoke the privilege with state: absent or, in a managed schema, list them under except"
+_GUARD_ADVICE = "To keep them closed, list their unqualified names under except in the entry with the pattern"
+_DRIFT_ADVICE = "Revoke {} with state: absent or, for a role without an override in a managed schema, with except"
 
 
 class Bypass(NamedTuple):
@@ -110,12 +109,15 @@ class BypassFinder:
             yield from self._find_users(privilege, exposed, column, showing)
 
     def _select_excluded(self, oid: int, column: str, privilege: str, roles: Collection[int]) -> RoleSet:
-        """Return those of the roles that cannot use a column on its own table."""
+        """Return those of the roles and of their members that cannot use a column on its own table."""
         table = self._exposures.lookup.find_relation(oid)
         if table is None:
             return 0
         acls = Acls.look_up(self._sides.after, table.key._replace(column=column), oid)
-        return self._roles.collect(roles) & ~acls.find_users(privilege)
+        excluded = self._roles.collect(roles)
+        for role in split_roles(excluded & ~PUBLIC_BIT):
+            excluded |= self._roles.find_reaching(IMMEDIATE, role)
+        return excluded & ~acls.find_users(privilege)
 
     @staticmethod
     def _list_grantees(group: ObjectGroup, privilege: str) -> set[int]:
@@ -199,9 +201,8 @@ def list_unverified_writes(bypasses: Sequence[Bypass]) -> list[Bypass]:
     return [each for each in bypasses if each.is_view and each._replace(privilege="") not in reading]
 
 
-def omit_impossible_writes(bypasses: Sequence[Bypass], views: Sequence[ViewUse]) -> list[Bypass]:
-    """Return the bypasses without the writes that their views reject."""
-    updatable = {each.view: each.updatable[1] for each in views}
+def omit_impossible_writes(bypasses: Sequence[Bypass], updatable: Mapping[int, int]) -> list[Bypass]:
+    """Return the bypasses without the writes that their views reject, given the ``UPDATABLE_BITS`` of each view."""
     unverified = set(list_unverified_writes(bypasses))
     return [
         each
@@ -223,7 +224,9 @@ def report_bypasses(bypasses: Sequence[Bypass]) -> tuple[list[Finding], list[Fin
             f"{name_roles(roles)} {'would be able to' if is_new else 'can'} bypass {restriction} "
             f"{join_names(sorted({each.table for each in same}))} through {join_names(objects)}"
         )
-        hint = f'{_GUARD_ADVICE if is_new else _DRIFT_ADVICE}. To accept them, name them in an entry for "{holder}".'
+        privileges = ", ".join(name for name in ROW_PRIVILEGES if any(each.privilege == name for each in same))
+        advice = _GUARD_ADVICE if is_new else _DRIFT_ADVICE.format(privileges)
+        hint = f'{advice}. To accept them, name them in an entry for "{holder}".'
         if is_new:
             guards.append(
                 Finding(message=message, hint=hint, code="unsafe_plan", roles=tuple(roles), objects=tuple(objects))

@@ -15,6 +15,7 @@ from typing import NamedTuple
 
 from ...access.grants import GroupKey
 from ...access.role_sets import AFTER_SET_ROLE, IMMEDIATE, PUBLIC_BIT, RoleSet, split_roles
+from ...common.privileges import ALL
 from ...model.snapshot import Object, ObjectList
 from ...planner.decision import Decision
 from ...planner.diff.privileges.bound_entries import NO_PRIVILEGES, DesiredPrivileges
@@ -51,6 +52,12 @@ class ObjectOpenings:
         self._openings = openings
         self._defaults = bind_defaults(decision.desired, decision.prepared)[0]
         self._closing = {entry.source: entry for entry in decision.desired.grants if entry.closes}
+        self._inserting = {
+            (entry.schema, role)
+            for entry in decision.desired.grants
+            if entry.present and entry.kind == "table" and entry.privileges & {"INSERT", ALL}
+            for role in entry.roles
+        }
 
     def search(self) -> None:
         """Check every object that a closing entry applies to."""
@@ -114,7 +121,7 @@ class ObjectOpenings:
                 status = Status.ACCEPTED
             self._add(objects, privilege, Opening(source, ABSENT, status, role, holder, reason, hint))
 
-        if role & self._roles.superusers[AFTER_SET_ROLE] and privilege not in wanted.canceled:
+        if role & self._roles.superusers[AFTER_SET_ROLE] and not self._cancels(objects, grantee, wanted, privilege):
             for superuser in split_roles(self._roles.superusers[IMMEDIATE]):
                 if role & self._roles.find_setting(AFTER_SET_ROLE, superuser):
                     hint = self._rules.advise_on_superuser(role, superuser)
@@ -133,7 +140,7 @@ class ObjectOpenings:
         is_permitted = any(privilege in layer.get(grantee, NO_PRIVILEGES).granted for layer in allowed)
 
         # An export has no other way to say that a role lacks an implied or an initial privilege.
-        if privilege in wanted.canceled or (is_permitted and group.kind == "sequence" and self._cancels(wanted)):
+        if self._cancels(objects, grantee, wanted, privilege):
             return holder != PUBLIC_BIT or group.kind != "schema"  # USAGE is not implied while PUBLIC has it.
         if role & self._rules.predefined:
             return True
@@ -142,11 +149,17 @@ class ObjectOpenings:
         is_unmanaged = group.extension or find_claims(group, schema, subset, self._scope) is None
         return is_permitted or is_unmanaged or self._rules.keeps_undeclared(role)
 
-    def _cancels(self, wanted: DesiredPrivileges) -> bool:
-        """Return whether the entry for a sequence also covers the future ones, on which INSERT implies USAGE."""
-        return any(
-            self._closing[each].covers_future for each in wanted.list_sources(["USAGE"]) if each in self._closing
-        )
+    def _cancels(self, objects: _Objects, grantee: int, wanted: DesiredPrivileges, privilege: str) -> bool:
+        """Return whether an entry cancels a USAGE that another one implies, or would imply if its objects existed."""
+        if privilege != "USAGE" or privilege in wanted.canceled:
+            return privilege in wanted.canceled
+        group, schema, _subset = objects.compared
+        role = self._sides.after.state.ref(grantee).name
+        if group.kind == "schema":
+            return (objects.items[0].name, role) in self._desired.schema_grantees
+        entries = [self._closing[each] for each in wanted.list_sources([privilege]) if each in self._closing]
+        is_open_ended = all(entry.if_exists or entry.covers_future for entry in entries)
+        return group.kind == "sequence" and is_open_ended and (schema, role) in self._inserting
 
     # ---- exclusive: true
 
@@ -154,6 +167,12 @@ class ObjectOpenings:
         after = objects.after
         declared = objects.compared.subset.declared
         source = declared.exclusive[privilege]
+        if privilege in declared.named_exclusive:
+            for oid, wanted in declared.grantees.items():
+                if privilege in wanted.granted - declared.named.get(oid, NO_PRIVILEGES).granted:
+                    role = self._roles.collect([oid]) & ~after.owner
+                    reason = f" from the pattern in {wanted.sources[privilege][0]}"
+                    self._add(objects, privilege, Opening(source, EXCLUSIVE, Status.ACCEPTED, role, role, reason, ""))
         # The plan revokes the privilege from all other holders, or reports why it does not.
         holders = after.find_holders(privilege) & self._rules.reserved
         on_table = after.find_table_holders(privilege) if self._closing[source].columns else 0

@@ -30,7 +30,7 @@ class ClosingRules(NamedTuple):
     Attributes:
         after: The privileges after the plan.
         desired: The resolved manifest.
-        declared: The declared roles, other than predefined ones.
+        declared: The declared roles.
         overridden: The roles with ``privilege_reconciliation: additive``.
         predefined: PostgreSQL's own roles.
         reserved: Those and the undeclared roles of a cloud service, from which ``exclusive`` revokes nothing.
@@ -55,6 +55,7 @@ class ClosingRules(NamedTuple):
             bit = after.roles.bits[role.oid]
             if is_predefined(role.name):
                 predefined |= bit
+                declared |= bit if desired.declares(role.name) else 0
             elif desired.declares(role.name):
                 declared |= bit
             elif state.is_provider(role.name):

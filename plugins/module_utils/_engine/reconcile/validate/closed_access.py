@@ -22,7 +22,7 @@ from ...analysis.closing.bypasses import (
 from ...analysis.closing.findings import find_open_access, has_closing_entries
 from ...analysis.closing.openings import Sides, Status
 from ...analysis.closing.usage import report_unusable_privileges
-from ...catalog.code_use import query_code_use
+from ...catalog.code_use import query_updatable
 from ...catalog.objects import query_objects
 from ...catalog.row_sources import query_view_columns
 from ...common.driver import Connection
@@ -88,6 +88,5 @@ def _find_bypasses(connection: Connection, proposal: Proposal, before: Snapshot)
     bypasses = list(
         BypassFinder(decision, Sides(before, after, decision.desired), links, relations).find(hidden, views)
     )
-    if list_unverified_writes(bypasses):
-        return omit_impossible_writes(bypasses, read(connection, query_code_use()).views)
-    return bypasses
+    written = {each.relation for each in list_unverified_writes(bypasses)}
+    return omit_impossible_writes(bypasses, read(connection, query_updatable(written)))

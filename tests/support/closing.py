@@ -35,7 +35,7 @@ def is_green(db: Database, manifest: dict[str, Any], admin: dict[str, Any], *, d
     return not describe_failed_check(db.reconcile(manifest, check=True, **admin), drift=drift)
 
 
-def find_open(db: Database, manifest: dict[str, Any], admin: dict[str, Any]) -> list[dict[str, Any]]:
+def find_open(db: Database, manifest: Any, admin: dict[str, Any]) -> list[dict[str, Any]]:
     """Check that an apply fails after its commit, as do both checks, and return what they report as open."""
     plan = db.reconcile(manifest, check=True, **admin)
     assert not plan.failed, plan

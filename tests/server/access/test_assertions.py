@@ -16,6 +16,7 @@ import psycopg
 import pytest
 from ansible_collections.pg_access.reconcile.plugins.plugin_utils._loading.file_reader import read_manifest_files
 
+from tests.support.closing import find_open
 from tests.support.harness import Database
 
 BILLING = """
@@ -317,8 +318,8 @@ def test_misspelled_name_does_not_pass_an_assertion(db: Database) -> None:
         ('type: table, schema: "bill*", name: invoice', 'table "bill*.invoice" does not exist'),
     ):
         want = f"assertions: [{{only: writer, may: write, object: {{{place}}}}}]"
-        (warning,) = db.changes_nothing(want).warnings
-        assert f"assertions[0]: {words}" in warning
+        (finding,) = find_open(db, want, {})
+        assert (finding["path"], words in finding["message"]) == ("assertions[0]", True), finding
 
 
 #: Grants to the login etl that resemble a privilege path but provide no access.

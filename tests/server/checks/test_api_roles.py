@@ -123,13 +123,13 @@ def test_export_of_a_new_project_changes_nothing(project: Database, tmp_path: Pa
 
 
 def list_open(result: Result) -> list[tuple[str, ...]]:
-    """Return the role and the objects of each warning about remaining access."""
-    return [(*warning["roles"], *warning["objects"]) for warning in result.find_findings("access_remains")]
+    """Return the role and the objects of each finding about open access."""
+    return [(*finding["roles"], *finding["objects"]) for finding in result.find_findings("access_open")]
 
 
 @pytest.mark.parametrize("login", ["dba", "postgres"])
 @pytest.mark.parametrize(("scope", "name"), [({}, "checkout"), (PUBLIC_SCHEMA, "*")], ids=["name", "wildcard"])
-def test_exclusive_warns_until_the_clients_lose_the_privilege(
+def test_exclusive_fails_until_the_clients_lose_the_privilege(
     project: Database, login: str, scope: dict[str, Any], name: str
 ) -> None:
     execute = {"privileges": "EXECUTE", "object": {"type": "function", "schema": "public", "name": name}}
@@ -138,8 +138,10 @@ def test_exclusive_warns_until_the_clients_lose_the_privilege(
     can_execute = "SELECT has_function_privilege(%s, 'checkout()', 'EXECUTE')"
     for check in (True, False, False):
         result = project.reconcile(manifest, check=check, approve=True, login_user=login)
-        assert list_open(result) == [(role, "function public.checkout()") for role in clients]
-    assert "grants[0]" in result.find_findings("access_remains")[0]["message"]
+        assert [each for each in list_open(result) if "future" not in each[1]] == [
+            (role, "function public.checkout()") for role in clients
+        ]
+    assert (result.error_code, result.problems[0]["path"]) == ("access_open", "grants[0]")
     assert project.value(can_execute, "anon")
 
     manifest["grants"].append({"role": clients, **execute, "state": "absent"})
@@ -149,16 +151,16 @@ def test_exclusive_warns_until_the_clients_lose_the_privilege(
 
 
 @pytest.mark.parametrize("login", ["dba", "postgres"])
-def test_exclusive_column_warns_about_clients_and_declared_provider_roles(project: Database, login: str) -> None:
+def test_exclusive_column_fails_for_clients_and_declared_provider_roles(project: Database, login: str) -> None:
     manifest: dict[str, Any] = {
         "grants": [{"role": "authenticated", **READ_PRODUCTS, "columns": "id", "exclusive": True}]
     }
     column = "table public.products (id)"
-    assert list_open(project.converge(manifest, login_user=login)) == [("anon", column)]
+    assert list_open(project.reconcile(manifest, login_user=login)) == [("anon", column)]
 
     manifest["roles"] = [{"name": "service_role", "external": True}]
     manifest["grants"].append({"role": "anon", **READ_PRODUCTS, "state": "absent"})
-    assert list_open(project.converge(manifest, login_user=login)) == [("service_role", column)]
+    assert list_open(project.reconcile(manifest, login_user=login)) == [("service_role", column)]
     assert (can(project, "anon", "SELECT", "products"), can(project, "anon", "SELECT", "orders")) == (False, True)
 
 
@@ -167,7 +169,7 @@ def test_advice_for_a_clients_column_privilege_keeps_its_other_columns(project: 
     project.sql("GRANT SELECT (id, cost) ON products TO anon")
     cost = {**READ_PRODUCTS, "columns": "cost"}
     grants = [{"role": "authenticated", **cost, "exclusive": True}]
-    assert list_open(project.converge({"grants": grants}, **AS_DBA)) == [("anon", "table public.products (cost)")]
+    assert list_open(project.reconcile({"grants": grants}, **AS_DBA)) == [("anon", "table public.products (cost)")]
 
     grants.append({"role": "anon", **cost, "state": "absent"})
     assert project.converge({"grants": grants}, **AS_DBA).warnings == []

@@ -40,10 +40,6 @@ TRIGGER = (
     "CREATE FUNCTION public.f() RETURNS trigger LANGUAGE plpgsql AS 'BEGIN RETURN NEW; END'; "
     "ALTER FUNCTION public.f() OWNER TO ann; CREATE TRIGGER f BEFORE INSERT ON s.t EXECUTE FUNCTION public.f(); "
 )
-CHILD = (
-    "ALTER TABLE s.t ENABLE ROW LEVEL SECURITY; CREATE TABLE s.child () INHERITS (s.t); "
-    "ALTER TABLE s.child OWNER TO owner; GRANT SELECT ON s.child TO ann; "
-)
 
 CASES = {
     "view outlasts a privilege": Case(
@@ -61,33 +57,14 @@ CASES = {
     "new member can read an unmanaged table": Case(
         "superuser_code_exposed", OUTSIDE + "GRANT SELECT ON public.o TO editors", {**MANAGED, **JOIN}, []
     ),
-    "new membership defeats a revoke": Case(
-        "access_remains", "GRANT SELECT ON s.t TO ann, editors", {**REVOKE, **JOIN}, ["ann"]
-    ),
     "membership ends with the revoke": Case(
-        "access_remains", "GRANT SELECT ON s.t TO ann, editors; GRANT editors TO ann", {**REVOKE, **ROLES}, []
-    ),
-    "additive group defeats a revoke": Case(
-        "access_remains", "GRANT SELECT ON s.t TO ann, editors", {**MANAGED, **REVOKE, **JOIN}, ["ann"]
-    ),
-    "table outlasts an exclusive column": Case(
-        "access_remains",
-        "GRANT SELECT, SELECT (note) ON s.t TO ann",
-        {"grants": [select_entry("editors", "t", columns="note", exclusive=True)]},
-        ["ann"],
+        "access_open", "GRANT SELECT ON s.t TO ann, editors; GRANT editors TO ann", {**REVOKE, **ROLES}, []
     ),
     "trigger outlasts a membership": Case(
         "trigger_remains", TRIGGER + "GRANT TRIGGER ON s.t TO editors; GRANT editors TO ann", MANAGED, ["ann"]
     ),
     "owner of a trigger gets a member": Case(
         "trigger_remains", TRIGGER + "ALTER FUNCTION public.f() OWNER TO editors", {**MANAGED, **JOIN}, ["editors"]
-    ),
-    "new member reaches a child": Case(
-        "row_security_bypassed",
-        CHILD
-        + "CREATE SCHEMA parts AUTHORIZATION owner; ALTER TABLE s.child SET SCHEMA parts; GRANT USAGE ON SCHEMA parts TO editors",
-        {"grants": [select_entry("ann", "t")], **JOIN},
-        ["ann"],
     ),
 }
 

@@ -357,7 +357,10 @@ def test_new_membership_follows_the_members_inherit_attribute(db: Database, tmp_
         # The operator declares memberships on both sides, often in separate files.
         flags = {"inherit": False, "inRole": ["g"]}
         files.append(write_file(tmp_path, format_resource("Role", name, name=name, flags=flags), f"{name}.yml"))
-    db.converge(files)
+    still_inherits = declared and db.version >= 16
+    assert [sorted(each["roles"]) for each in db.reconcile(files).problems] == (
+        [["g", "old"]] if still_inherits else []
+    )
     assert db.members("g") == {"plain", "old"}
     assert not db.value("SELECT pg_has_role('plain', 'g', 'USAGE')")
     # Existing memberships keep their option.

@@ -409,7 +409,7 @@ def test_entries_without_effect_are_counted(db: Database) -> None:
     table = "{type: table, schema: public, name: t}"
     lines = [f"{{role: r{number}, privileges: SELECT, object: {table}, state: absent}}" for number in range(25)]
     result = db.reconcile(f"grants: [{', '.join(lines)}]", check=True)
-    assert len(result.find_findings("access_remains")) == 25
+    assert len(result.find_findings("access_open")) == 25
     assert len(result.warnings) == 21 and "5 more" in result.warnings[-1]
 
 

@@ -301,8 +301,8 @@ def test_every_error_code_before_connecting_has_a_complete_result(
 
 
 def test_every_error_code_is_tested() -> None:
-    # Tested with the retirements, the assertions and the owners of objects.
-    elsewhere = {"drop_blocked", "partially_applied", "assertion_failed"}
+    # Tested with the retirements, the assertions, the closing entries and the owners of objects.
+    elsewhere = {"drop_blocked", "partially_applied", "assertion_failed", "access_open"}
     assert {function.__name__ for function in [*PROVOKED, *ANYWHERE]} | elsewhere == ERROR_CODES.keys()
     assert PASSWORD != SECRET
 

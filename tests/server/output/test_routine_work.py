@@ -148,9 +148,10 @@ def test_backlog_line_leads_to_the_privileges(db: Database, tmp_path: Path) -> N
 
 def test_remaining_access_names_its_objects(db: Database) -> None:
     db.sql("CREATE ROLE bi; CREATE SCHEMA s; CREATE TABLE s.a (); CREATE TABLE s.b (); GRANT SELECT ON s.a TO PUBLIC")
+    db.sql("GRANT USAGE ON SCHEMA s TO bi")
     connect = {"role": "bi", "privileges": "CONNECT", "object": ON_DATABASE, "state": "absent"}
     result = db.reconcile({"grants": [connect, grant("bi", "SELECT", "s", ["a", "b"], state="absent")]}, check=True)
-    warnings = result.find_findings("access_remains")
+    warnings = result.find_findings("access_open")
     assert [each["objects"] for each in warnings] == [[f"database {db.name}"], ["table s.a"]]
     assert all(each["objects"][0] in each["message"] for each in warnings)
 

@@ -10,6 +10,7 @@ import re
 
 import pytest
 
+from tests.support.closing import find_open
 from tests.support.grant_entries import format_entry, format_grants
 from tests.support.harness import Database
 
@@ -179,14 +180,14 @@ def test_new_schema_and_its_grants_need_one_run(db: Database) -> None:
     assert db.acl("n", "schema") == {"z=UC/z", "r=U*C*/z", "=U/z"}
 
 
-def test_revoking_from_an_owner_warns_only_if_an_entry_names_the_object(db: Database) -> None:
+def test_revoking_from_an_owner_fails(db: Database) -> None:
     db.sql(
         "CREATE ROLE o; CREATE SCHEMA s AUTHORIZATION o; SET ROLE o; CREATE TABLE s.t1(a int); CREATE TABLE s.t2(); RESET ROLE"
     )
     absent = "{role: o, privileges: [SELECT], object: {type: table, schema: s, name: %s}, state: absent}"
     present = "{role: r, privileges: [SELECT], object: {type: table, schema: s, name: t1}}"
     roles = "roles: [{name: o}, {name: r}]\ngrants: "
-    every = absent % "'*'"
-    assert not db.converge(f"{roles}[{every}, {present}]").warnings
-    warnings = db.converge(f"{roles}[{absent % 't2'}]", ignore_roles="*").warnings
-    assert [warning for warning in warnings if 'role "o", which owns s.t2' in warning]
+    for name, objects in (("'*'", ["table s.t1", "table s.t2"]), ("t2", ["table s.t2"])):
+        findings = find_open(db, f"{roles}[{absent % name}, {present}]", {})
+        assert sorted(label for each in findings for label in each["objects"]) == objects
+        assert all("as the owner" in each["message"] for each in findings)

@@ -65,12 +65,12 @@ def declare(role_inherits: bool = False, **options: Any) -> dict[str, Any]:
 
 
 def find_hint(result: Result) -> str | None:
-    """Return the hint of the warning about ``web``, or None if the run has no such warning."""
-    findings = result.find_findings("membership_inherits")
+    """Return the hint of the finding that ``web`` inherits, or None if the run has no such finding."""
+    findings = result.find_findings("access_open")
     if not findings:
         return None
     (finding,) = findings
-    assert (finding["severity"], sorted(finding["roles"])) == ("warning", ["office", "web"])
+    assert sorted(finding["roles"]) == ["office", "web"]
     return str(finding["hint"])
 
 
@@ -112,13 +112,14 @@ def test_new_membership_of_an_existing_role_follows_the_attribute(
     ],
     ids=["inherit", "set", "until"],
 )
-def test_new_membership_inherits_if_it_says_so_or_lacks_set(
+def test_new_membership_inherits_only_if_it_says_so(
     db: Database, admin: dict[str, Any], options: dict[str, Any], clause: str, expected: tuple[int, int | None]
 ) -> None:
     run_sql(db, admin, f"CREATE ROLE control LOGIN NOINHERIT; GRANT office TO control WITH {clause}")
-    result = db.converge(declare(**options), **admin)
+    if "inherit" not in options:
+        db.fails(declare(**options), "access_open", "would inherit", **admin)
+    db.converge(declare(**{**options, "inherit": True}), **admin)
     assert count_tenants(db) == count_tenants(db, "control") == expected
-    assert (find_hint(result) is None) == ("inherit" in options)
 
 
 @new
@@ -148,8 +149,9 @@ def test_attribute_changes_an_existing_membership_only_as_in_sql(db: Database, a
     run_sql(db, admin, "CREATE ROLE control LOGIN; GRANT office TO control; ALTER ROLE control NOINHERIT")
     db.converge(declare(role_inherits=True), **admin)
     plan = db.reconcile(declare(), check=True, **admin)
-    applied = db.converge(declare(), **admin)
-    next_run = db.changes_nothing(declare(), **admin)
+    applied = db.reconcile(declare(), **admin)
+    next_run = db.reconcile(declare(), **admin)
+    assert (applied.changed, next_run.changed) == (True, False)
     assert count_tenants(db) == count_tenants(db, "control") == (INHERITS if db.version >= 16 else NEEDS_SET_ROLE)
     for result in (plan, applied, next_run):
         assert (find_hint(result) is not None) == (db.version >= 16)
@@ -157,11 +159,11 @@ def test_attribute_changes_an_existing_membership_only_as_in_sql(db: Database, a
 
 @new
 @pytest.mark.parametrize(("inherit", "expected"), [(False, NEEDS_SET_ROLE), (True, INHERITS)])
-def test_stating_the_option_ends_the_warning(
+def test_stating_the_option_ends_the_failure(
     db: Database, admin: dict[str, Any], inherit: bool, expected: tuple[int, int]
 ) -> None:
     db.converge(declare(role_inherits=True), **admin)
-    hint = find_hint(db.converge(declare(), **admin)) or ""
+    hint = find_hint(db.reconcile(declare(), **admin)) or ""
     assert f"inherit: {str(inherit).lower()}." in hint
     assert db.converge(declare(inherit=inherit), **admin).warnings == []
     assert count_tenants(db) == expected
@@ -174,7 +176,8 @@ def test_adding_until_makes_a_membership_inherit(
 ) -> None:
     db.converge(declare(), **admin)
     output = OutputFiles(tmp_path, db.name)
-    result = db.reconcile(declare(until=UNTIL), reconciliation_mode=mode, output_dir=output.output_dir, **admin)
+    manifest = declare(until=UNTIL, inherit=True)
+    result = db.reconcile(manifest, reconciliation_mode=mode, output_dir=output.output_dir, **admin)
     assert result.find_statements("^GRANT .* INHERIT TRUE")
     assert count_tenants(db) == ONLY_INHERITS
 
@@ -203,11 +206,11 @@ def test_new_membership_follows_a_stated_attribute_that_additive_mode_skips(
 
 @new
 def test_advice_keeps_access_with_until_and_after_its_removal(db: Database, admin: dict[str, Any]) -> None:
-    hint = find_hint(db.converge(declare(until=UNTIL), **admin)) or ""
+    hint = find_hint(db.reconcile(declare(until=UNTIL), **admin)) or ""
     assert "inherit: true" in hint and "inherit: false" not in hint
-    assert db.changes_nothing(declare(until=UNTIL, inherit=True), **admin).warnings == []
+    assert find_hint(db.converge(declare(until=UNTIL, inherit=True), **admin)) is None
 
-    hint = find_hint(db.converge(declare(), **admin)) or ""
+    hint = find_hint(db.reconcile(declare(), **admin)) or ""
     assert count_tenants(db) == ONLY_INHERITS
     assert "inherit: false and set: true" in hint
     assert db.converge(declare(inherit=False, set=True), **admin).warnings == []
@@ -215,11 +218,11 @@ def test_advice_keeps_access_with_until_and_after_its_removal(db: Database, admi
 
 
 @new
-def test_one_inheriting_grant_among_several_warns(db: Database, admin: dict[str, Any]) -> None:
+def test_one_inheriting_grant_among_several_fails(db: Database, admin: dict[str, Any]) -> None:
     db.converge(declare(), **admin)
     db.sql("CREATE ROLE lead; GRANT office TO lead WITH ADMIN OPTION")
     db.sql("GRANT office TO web WITH INHERIT TRUE GRANTED BY lead")
-    assert find_hint(db.changes_nothing(declare(), **admin)) is not None
+    assert find_hint(db.reconcile(declare(), **admin)) is not None
     assert count_tenants(db) == INHERITS
 
 
@@ -229,7 +232,7 @@ def test_admin_login_is_only_asked_to_confirm(db: Database) -> None:
     db.sql("CREATE ROLE office; CREATE ROLE web LOGIN SUPERUSER NOINHERIT; GRANT office TO web WITH INHERIT TRUE")
     manifest = declare()
     manifest["roles"][0]["superuser"] = True
-    hint = find_hint(db.changes_nothing(manifest, login_user="web")) or ""
+    hint = find_hint(db.reconcile(manifest, login_user="web")) or ""
     assert "inherit: true" in hint and "inherit: false" not in hint
 
 
@@ -246,7 +249,7 @@ def test_directory_user_with_an_entry_is_advised_to_use_sql(db: Database, admin:
     """The ``ldap_manifest`` filter generates the membership, so there is no entry to edit."""
     db.converge(DIRECTORY, **admin)
     manifest = DIRECTORY.replace("{name: office}", "{name: office}, {name: web, login: true, inherit: false}")
-    assert "INHERIT option" in (find_hint(db.converge(manifest, **admin)) or "")
+    assert "INHERIT option" in (find_hint(db.reconcile(manifest, **admin)) or "")
     run_sql(db, admin, "REVOKE INHERIT OPTION FOR office FROM web")
     assert find_hint(db.changes_nothing(manifest, **admin)) is None
     assert count_tenants(db) == NEEDS_SET_ROLE
@@ -256,18 +259,20 @@ def test_directory_user_with_an_entry_is_advised_to_use_sql(db: Database, admin:
 @pytest.mark.parametrize("inherited_before", [False, True])
 def test_export_is_quiet(db: Database, options: dict[str, Any], inherited_before: bool, tmp_path: Path) -> None:
     db.sql("CREATE ROLE office")
-    db.converge(declare(inherited_before, **options))
-    db.converge(declare(**options))
+    stated = {**options, "inherit": True} if db.version >= 16 and (options or inherited_before) else options
+    db.converge(declare(inherited_before, **stated))
+    db.converge(declare(**stated))
     db.export(tmp_path)
 
 
 @new
 def test_export_of_an_expiring_membership_without_inherit_loads(db: Database) -> None:
     db.sql("CREATE ROLE office")
-    db.converge(declare(until=UNTIL))
+    db.converge(declare(until=UNTIL, inherit=True))
     db.sql("REVOKE INHERIT OPTION FOR office FROM web")
     plan = db.reconcile(db.run_export()["manifest"], check=True)
-    assert plan.sql == ['GRANT "office" TO "web" WITH INHERIT TRUE']
+    assert plan.planned_sql == ['GRANT "office" TO "web" WITH INHERIT TRUE']
+    assert "inherit: true" in (find_hint(plan) or "")
 
 
 # A role that gains INHERIT
@@ -350,16 +355,9 @@ def test_pgroles_file_inherits_until_it_says_otherwise(db: Database, admin: dict
         (tmp_path / "pgroles.yml").write_text(yaml.safe_dump(manifest), encoding="utf-8")
         return db.converge([str(tmp_path / "pgroles.yml")], manifest_format="pgroles", **admin)
 
-    assert "inherit: false." in (find_hint(apply()) or "")
+    assert apply().find_findings("access_accepted")
     assert count_tenants(db) == INHERITS
-
-    # This format has no key for SET, so inherit: false would leave nothing.
-    run_sql(db, admin, "REVOKE SET OPTION FOR office FROM web")
-    hint = find_hint(apply()) or ""
-    assert "inherit: true" in hint and "inherit: false" not in hint
-    assert find_hint(apply(inherit=True)) is None
-
-    run_sql(db, admin, "GRANT office TO web WITH SET TRUE")
+    assert not apply(inherit=True).find_findings("access_accepted")
     assert find_hint(apply(inherit=False)) is None
     assert count_tenants(db) == NEEDS_SET_ROLE
 
@@ -371,7 +369,7 @@ def test_operator_resource_needs_sql_to_change_inheritance(db: Database, admin: 
         spec = {"name": "web", "clusterRef": {"name": "main"}, "passwordSecretRef": {"name": "web"}, "flags": flags}
         resource = {"apiVersion": "postgresql.aboutbits.it/v1", "kind": "Role", "spec": spec}
         (tmp_path / "web.yml").write_text(yaml.safe_dump(resource), encoding="utf-8")
-        return db.converge([str(tmp_path / "web.yml")], **admin)
+        return db.reconcile([str(tmp_path / "web.yml")], **admin)
 
     apply(inherit=True)
     assert f"grantor {admin.get('login_user', 'postgres')}." in (find_hint(apply(inherit=False)) or "")

@@ -2,18 +2,21 @@
 # GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
 # SPDX-License-Identifier: GPL-3.0-or-later
 
-"""An expiry run leaves the implied USAGE, on which other access may depend. The next apply can revoke it."""
+"""An expiry run takes back all that an entry gave, and nothing else, so that no apply has to follow it."""
 
 from __future__ import annotations
 
+from pathlib import Path
 from typing import Any
 
-import psycopg
 import pytest
+from ansible_collections.pg_access.reconcile.plugins.plugin_utils._check_results import describe_failed_check
 
-from tests.support.harness import Database, paste
+from tests.support.closing import as_owner, can
+from tests.support.harness import Database, Result
 from tests.support.state_store import (
     EXPIRED_ONLY,
+    LATER,
     PAST,
     SOON,
     AdminLogin,
@@ -30,6 +33,7 @@ MANAGED = {"schemas": [{"name": "s"}]}
 def admin(db: Database, admin_login: AdminLogin) -> dict[str, Any]:
     options = create_shop(db, admin_login)
     db.sql("REVOKE ALL ON SCHEMA s FROM ann, ben, editors; REVOKE ALL ON s.t FROM editors")
+    db.sql("CREATE ROLE reviewer LOGIN IN ROLE pg_read_all_data")
     return options
 
 
@@ -46,45 +50,214 @@ def has_usage(db: Database) -> bool:
     return bool(db.value("SELECT has_schema_privilege('ann', 's', 'USAGE')"))
 
 
-def test_foreign_keys_on_the_tables_of_an_expired_login_keep_working(db: Database, admin: dict[str, Any]) -> None:
-    """PostgreSQL checks a foreign key as the owner of the referenced table, who needs USAGE on its schema."""
-    grants = [on_schema("ann", "CREATE"), select_entry("ann", "t"), select_entry("ben", "t")]
-    roles = [{"name": "ann", "login": True, "until": SOON}]
-    db.converge({**MANAGED, "roles": roles, "grants": grants}, approve=True, **admin)
-    db.connect("ann").execute(
-        "CREATE TABLE s.kinds (id int PRIMARY KEY); INSERT INTO s.kinds VALUES (1);"
-        "CREATE TABLE s.items (kind int REFERENCES s.kinds); GRANT INSERT ON s.items TO ben"
+def on_future_tables(role: str, **place: str) -> dict[str, Any]:
+    return {"owner": "owner", **place, "grant": [{"role": role, "privileges": "SELECT", "on_type": "table"}]}
+
+
+def review(db: Database, manifest: dict[str, Any], admin: dict[str, Any]) -> Result:
+    name = admin.get("login_user", "postgres")
+    plan = db.reconcile(manifest, check=True, login_user="reviewer", plan_for=name, state_owner=name)
+    assert not plan.failed, plan.msg
+    return plan
+
+
+def assert_no_drift(db: Database, manifest: dict[str, Any], admin: dict[str, Any]) -> None:
+    plan = review(db, manifest, admin)
+    assert not describe_failed_check(plan, drift=True), plan.summary
+
+
+def count_dependencies(db: Database, role: str) -> int:
+    """Return the number of ACLs, including those of default privileges, that name a role."""
+    return int(db.value("SELECT count(*) FROM pg_shdepend WHERE refobjid = %s::regrole AND deptype = 'a'", role))
+
+
+ENTRIES: dict[str, dict[str, Any]] = {
+    "table": select_entry("", "t"),
+    "wildcard": select_entry("", "*", privileges=["SELECT", "INSERT"]),
+    "serial": select_entry("", "log", privileges="INSERT"),
+    "column": select_entry("", "t", columns="id"),
+    "partitions": select_entry("", "parted"),
+    "function": {"privileges": "EXECUTE", "object": {"type": "function", "schema": "s", "name": "one"}},
+    "create": on_schema("", "ALL"),
+}
+
+
+def declare_expiring(who: str, what: str, until: str | None) -> dict[str, Any]:
+    """Return a manifest in which ann's access expires with her `grant`, her `login` or her `group`. Ben's lasts."""
+    expiry = {"until": until} if until else {}
+    ann = {"name": "ann", "login": True, **(expiry if who == "login" else {})}
+    roles = [ann, {"name": "ben", "login": True}]
+    grantee = "ann"
+    if who == "group":
+        grantee = ann["member_of"] = "editors"
+        roles.append({"name": "editors", **expiry})
+    manifest = {"roles": roles, "grants": [select_entry("ben", "*")]}
+    if what == "default":
+        return {**manifest, "default_privileges": [on_future_tables(grantee, schema="s")]}
+    if what == "global default":
+        return {**manifest, "default_privileges": [on_future_tables(grantee)]}
+    manifest["grants"].append({**ENTRIES[what], "role": grantee, **(expiry if who == "grant" else {})})
+    return manifest
+
+
+FORMS = [
+    *((who, what) for who in ("grant", "login", "group") for what in ENTRIES),
+    *((who, what) for who in ("login", "group") for what in ("default", "global default")),
+]
+
+
+def check_expiry(db: Database, admin: dict[str, Any], who: str, what: str, scope: dict[str, Any], added: str) -> None:
+    as_owner(
+        db,
+        "CREATE TABLE s.log (id serial); CREATE FUNCTION s.one() RETURNS int RETURN 1",
+        "CREATE TABLE s.parted (id int) PARTITION BY LIST (id); CREATE TABLE s.part PARTITION OF s.parted DEFAULT",
     )
-    expire(db, admin)
-    assert not has(db, "login") and not has(db, "privilege")
-    assert db.connect("ben").execute("INSERT INTO s.items VALUES (1)").rowcount == 1
-
-
-@pytest.mark.parametrize("remedy", ["retirement", "enforce_owner"])
-def test_another_owner_repairs_the_foreign_keys_of_a_login_whose_declared_usage_expired(
-    db: Database, admin: dict[str, Any], remedy: str
-) -> None:
-    grants = [select_entry("ben", "t", privileges="INSERT")]
-    own = [on_schema("ann", "USAGE"), on_schema("ann", "CREATE")]
-    ann = {"name": "ann", "login": True, "until": SOON}
-    db.converge({**MANAGED, "roles": [ann], "grants": grants + own}, approve=True, **admin)
-    db.connect("ann").execute("CREATE TABLE s.kinds (id int PRIMARY KEY); INSERT INTO s.kinds VALUES (1), (2)")
-    db.sql("ALTER TABLE s.t ADD FOREIGN KEY (id) REFERENCES s.kinds")
-    db.connect("ben").execute("INSERT INTO s.t VALUES (1)")
-    expire(db, admin)
-    with pytest.raises(psycopg.errors.InsufficientPrivilege):
-        db.connect("ben").execute("INSERT INTO s.t VALUES (2)")
-
-    manifests: dict[str, dict[str, Any]] = {
-        "retirement": {**MANAGED, "retirements": [{"role": "ann", "reassign_owned_to": "owner"}]},
-        "enforce_owner": {"schemas": [{"name": "s", "owner": "owner", "enforce_owner": True}]},
-    }
-    manifest = {**manifests[remedy], "grants": grants}
-    planned = db.reconcile(manifest, check=True, **admin)
-    if planned.get("suggested_sql"):
-        paste(db, planned)
+    if added == "later":
+        db.converge({**scope, **declare_expiring(who, what, None)}, approve=True, **admin)
+    manifest = {**scope, **declare_expiring(who, what, SOON)}
     db.converge(manifest, approve=True, **admin)
-    assert db.connect("ben").execute("INSERT INTO s.t VALUES (2)").rowcount == 1
+    if who == "login" or what != "wildcard":
+        as_owner(db, "CREATE TABLE s.new (id serial)")
+        assert_no_drift(db, manifest, admin)
+
+    expire(db, admin)
+    assert count_dependencies(db, "editors" if who == "group" else "ann") == 0
+    assert not has_usage(db) and can(db, "ben", "TABLE s.t")
+    assert_no_drift(db, {**scope, **declare_expiring(who, what, PAST)}, admin)
+
+
+@pytest.mark.parametrize(("who", "what"), FORMS)
+def test_expiry_leaves_no_privilege_and_no_drift(db: Database, admin: dict[str, Any], who: str, what: str) -> None:
+    check_expiry(db, admin, who, what, MANAGED, "at once")
+
+
+@pytest.mark.slow(ci=False)
+@pytest.mark.parametrize(("scope", "added"), [({}, "at once"), ({}, "later"), (MANAGED, "later")])
+@pytest.mark.parametrize(("who", "what"), FORMS)
+def test_so_does_one_in_any_schema_and_on_existing_access(
+    db: Database, admin: dict[str, Any], who: str, what: str, scope: dict[str, Any], added: str
+) -> None:
+    check_expiry(db, admin, who, what, scope, added)
+
+
+@pytest.mark.smoke
+@pytest.mark.each_version
+def test_usage_in_an_unlisted_schema_ends_unless_the_role_had_it_before(db: Database, admin: dict[str, Any]) -> None:
+    as_owner(db, "CREATE FUNCTION s.one() RETURNS int RETURN 1; GRANT USAGE ON SCHEMA s TO ben")
+    db.converge({"grants": [select_entry("ann", "t", SOON), select_entry("ben", "t", SOON)]}, **admin)
+    expire(db, admin)
+    assert [can(db, login, "SELECT s.one()") for login in ("ann", "ben")] == [False, True]
+
+
+def test_usage_lasts_as_long_as_the_last_entry_that_needs_it(db: Database, admin: dict[str, Any]) -> None:
+    def declare(first: str) -> dict[str, Any]:
+        return {**MANAGED, "grants": [on_schema("ann", "USAGE", until=first), select_entry("ann", "u", LATER)]}
+
+    db.converge(declare(SOON), **admin)
+    assert_no_drift(db, declare(PAST), admin)
+    expire(db, admin)
+    assert not has_usage(db)
+
+
+def test_sequence_stays_usable_for_an_insert_that_goes_on(db: Database, admin: dict[str, Any]) -> None:
+    as_owner(db, "CREATE TABLE s.log (id serial); CREATE TABLE s.other (id int DEFAULT nextval('s.log_id_seq'))")
+    db.converge({"grants": [select_entry("ann", "log", SOON, privileges="INSERT")]}, **admin)
+    as_owner(db, "GRANT INSERT ON s.other TO ann")
+    expire(db, admin)
+    assert [can(db, "ann", f"INSERT INTO s.{table} DEFAULT VALUES") for table in ("log", "other")] == [False, True]
+
+
+@pytest.mark.parametrize("entry", [select_entry("PUBLIC", "t"), on_schema("PUBLIC", "USAGE")], ids=["table", "schema"])
+def test_lasting_access_does_not_rely_on_an_expiring_usage_of_public(
+    db: Database, admin: dict[str, Any], entry: dict[str, Any]
+) -> None:
+    def declare(until: str) -> dict[str, Any]:
+        return {**MANAGED, "grants": [{**entry, "until": until}, select_entry("ben", "u")]}
+
+    db.converge(declare(SOON), approve=True, **admin)
+    expire(db, admin)
+    assert can(db, "ben", "TABLE s.u") and not has_usage(db)
+    assert_no_drift(db, declare(PAST), admin)
+
+
+def test_default_privileges_do_not_end_without_their_role(db: Database, admin: dict[str, Any]) -> None:
+    ann = {"name": "ann", "login": True}
+    db.converge({"roles": [{**ann, "until": SOON}], "grants": [select_entry("ann", "*")]}, approve=True, **admin)
+    # As if the role had been extended through the manifest of another database.
+    db.state.execute("UPDATE role_reconcile.entry_expiry SET until = %s WHERE privilege LIKE 'DEFAULT %%'", [PAST])
+    as_owner(db, "CREATE TABLE s.new ()")
+    assert not db.reconcile({}, **EXPIRED_ONLY, **admin).failed
+    assert can(db, "ann", "TABLE s.new")
+
+
+def declare_builder(how: str, until: str) -> dict[str, Any]:
+    """Return a manifest in which ann can create tables for a while, and ben can always insert into them."""
+    ann: dict[str, Any] = {"name": "ann", "login": True}
+    editors: dict[str, Any] = {"name": "editors"}
+    own = on_schema("editors", "ALL")
+    if how.startswith("own"):
+        own["role"] = "ann"
+    else:
+        ann["member_of"] = [{"name": "editors"}]
+    expiring = {"login": ann, "grant": own, "group": editors, "membership": ann.get("member_of", [{}])[0]}
+    expiring[how.removeprefix("own ")]["until"] = until
+    return {**MANAGED, "roles": [ann, editors], "grants": [own, select_entry("ben", "*", privileges="INSERT")]}
+
+
+@pytest.mark.parametrize("creates", [True, False], ids=["owner", "no owner"])
+@pytest.mark.parametrize("how", ["own login", "own grant", "login", "grant", "group", "membership"])
+def test_only_an_owner_keeps_the_usage_for_its_foreign_keys(
+    db: Database, admin: dict[str, Any], how: str, creates: bool
+) -> None:
+    """PostgreSQL checks a foreign key as the owner of the referenced table, who needs USAGE on its schema."""
+    if admin:
+        db.sql("GRANT ann, editors TO adm" + (" WITH INHERIT TRUE, SET TRUE" if db.version >= 16 else ""))
+    db.converge(declare_builder(how, SOON), approve=True, **admin)
+    if creates:
+        with db.connect("ann") as ann:
+            ann.execute("CREATE TABLE s.kinds (id int PRIMARY KEY); INSERT INTO s.kinds VALUES (1)")
+            ann.execute("CREATE TABLE s.items (kind int REFERENCES s.kinds)")
+        assert_no_drift(db, declare_builder(how, SOON), admin)
+    expire(db, admin)
+    assert has_usage(db) == creates
+    assert not db.value("SELECT has_schema_privilege('ann', 's', 'CREATE')")
+    assert not creates or can(db, "ben", "INSERT INTO s.items VALUES (1)")
+    assert_no_drift(db, declare_builder(how, PAST), admin)
+
+
+def test_plan_names_the_code_of_an_expiring_owner_that_others_use(db: Database, admin: dict[str, Any]) -> None:
+    db.sql("CREATE VIEW s.shared AS TABLE s.t; CREATE VIEW s.private AS TABLE s.t; GRANT SELECT ON s.shared TO ben")
+    db.sql("CREATE FUNCTION s.f() RETURNS int SECURITY DEFINER RETURN 1; CREATE FUNCTION s.g() RETURNS int RETURN 1")
+    db.sql(
+        *(f"ALTER {name} OWNER TO ann" for name in ("VIEW s.shared", "VIEW s.private", "ROUTINE s.f", "ROUTINE s.g"))
+    )
+    manifest = {"grants": [select_entry("ann", "t", SOON)]}
+    (warning,) = review(db, manifest, admin).find_findings("expiring_owner")
+    assert (warning["roles"], warning["objects"]) == (["ann"], ["s.f()", "s.shared"])
+
+
+@pytest.mark.parametrize("how", ["own login", "membership"])
+def test_export_before_an_expiry_plans_nothing(db: Database, how: str, tmp_path: Path) -> None:
+    create_shop(db, lambda *_roles: {})
+    db.sql("REVOKE ALL ON SCHEMA s FROM ann, ben, editors")
+    manifest = declare_builder(how, SOON)
+    manifest["grants"].append(select_entry("ann", "*") if how == "own login" else select_entry("ann", "t", LATER))
+    db.converge(manifest, approve=True)
+    db.export(tmp_path)
+
+
+def test_personal_login_does_not_cancel_its_own_expiry(db: Database) -> None:
+    db.sql("CREATE ROLE adm CREATEROLE IN ROLE pg_signal_backend, pg_read_all_stats")
+    db.sql(
+        "GRANT CREATE ON DATABASE postgres TO adm; CREATE ROLE ann LOGIN IN ROLE adm; CREATE ROLE ci LOGIN IN ROLE adm"
+    )
+    manifest = {"roles": [{"name": "editors", "until": SOON}], "memberships": [{"role": "editors", "members": "ann"}]}
+    assert db.reconcile(manifest, login_user="ci", session_role="adm").changed
+    again = db.reconcile(manifest, login_user="ann", session_role="adm")
+    assert not again.changed and not again.failed
+    pass_expiries(db)
+    assert db.reconcile({}, **EXPIRED_ONLY, login_user="ci", session_role="adm").changed
+    assert "ann" not in db.members("editors")
 
 
 @pytest.mark.parametrize(
@@ -107,58 +280,6 @@ def test_later_undeclared_grant_in_the_schema_keeps_working(
     db.changes_nothing({**more, "grants": expired}, **admin)
     db.converge({**more, "grants": [*expired, on_schema("ann", "USAGE", state="absent")]}, **admin)
     assert not has_usage(db)
-
-
-def test_apply_revokes_the_usage_and_default_privileges_of_an_expired_login(
-    db: Database, admin: dict[str, Any]
-) -> None:
-    def declare_login(until: str) -> dict[str, Any]:
-        roles = [{"name": "ann", "login": True, "until": until}]
-        return {**MANAGED, "roles": roles, "grants": [select_entry("ann", "*")]}
-
-    db.converge(declare_login(SOON), approve=True, **admin)
-    expire(db, admin)
-    assert not has(db, "privilege") and has_usage(db) and db.defaults()
-    db.converge(declare_login(PAST), **admin)
-    assert not has_usage(db) and not db.defaults()
-
-
-def test_declaring_the_usage_avoids_the_guard_and_restores_nothing(db: Database, admin: dict[str, Any]) -> None:
-    db.sql("SET ROLE owner; CREATE FUNCTION s.one() RETURNS int RETURN 1; RESET ROLE")
-    manifest = {**MANAGED, "roles": [{"name": "ann", "login": True}]}
-    db.converge({**manifest, "grants": [select_entry("ann", "t", SOON)]}, **admin)
-    ann = db.connect("ann")
-    expire(db, admin)
-    expired = [select_entry("ann", "t", PAST)]
-    stopped = db.fails({**manifest, "grants": expired}, "unsafe_plan", check_too=False, **admin)
-    hint = stopped.problems[0]["hint"]
-    assert "restores the expired access" in hint and "declare" in hint
-    db.changes_nothing({**manifest, "grants": [*expired, on_schema("ann", "USAGE")]}, **admin)
-    assert ann.execute("SELECT s.one()").fetchone() == (1,)
-    with pytest.raises(psycopg.errors.InsufficientPrivilege):
-        ann.execute("TABLE s.t")
-
-
-@pytest.mark.parametrize("is_declared", [True, False])
-def test_guard_advises_another_owner_instead_of_privileges_for_an_expired_role(
-    db: Database, admin: dict[str, Any], is_declared: bool
-) -> None:
-    db.sql("SET ROLE owner; CREATE FUNCTION s.one() RETURNS int RETURN 1; RESET ROLE")
-    db.sql("CREATE FUNCTION public.f() RETURNS int LANGUAGE sql SECURITY DEFINER AS 'SELECT s.one()'")
-    db.sql("ALTER FUNCTION public.f OWNER TO ann")
-    manifest = {**MANAGED, "grants": [select_entry("ann", "t")]}
-    db.converge({**manifest, "roles": [{"name": "ann", "login": True, "until": SOON}]}, approve=True, **admin)
-    expire(db, admin)
-    if is_declared:
-        manifest["roles"] = [{"name": "ann", "login": True, "until": PAST}]
-    stopped = db.fails(manifest, "unsafe_plan", "public.f", check_too=False, **admin)
-    for problem in stopped.problems:
-        assert "restores the expired access" in problem["hint"] and "another owner" in problem["hint"]
-        assert "declare" not in problem["hint"].lower()
-
-    db.sql("ALTER FUNCTION public.f OWNER TO owner")
-    db.converge(manifest, **admin)
-    assert not has_usage(db) and db.connect("ben").execute("SELECT public.f()").fetchone() == (1,)
 
 
 def test_guard_for_an_expired_role_and_an_expired_grant_has_the_advice_for_both(
@@ -192,20 +313,15 @@ def test_guard_advises_another_owner_for_the_view_of_an_expired_role(db: Databas
     assert ben.execute("TABLE s.v").fetchall() == []
 
 
-@pytest.mark.parametrize("is_recorded", [True, False])
-def test_deleting_only_the_entry_of_a_group_restores_its_access_unless_the_expiry_was_recorded(
-    db: Database, admin: dict[str, Any], is_recorded: bool
+def test_summary_does_not_advise_deleting_a_role_that_other_entries_grant_access(
+    db: Database, admin: dict[str, Any]
 ) -> None:
-    remainder = {
-        **MANAGED,
-        "memberships": [{"role": "editors", "members": "ann"}],
-        "grants": [select_entry("editors", "t")],
-    }
-    db.converge({**remainder, "roles": [{"name": "editors", "until": SOON}]}, **admin)
-    if is_recorded:
-        expire(db, admin)
-    db.converge({**remainder, "roles": [{"name": "editors", "until": PAST}]}, approve=True, **admin)
-    db.changes_nothing(MANAGED, **admin)
-    assert not has(db, "privilege")
-    db.converge(remainder, **admin)
-    assert has(db, "privilege") is not is_recorded
+    roles = [
+        {"name": "editors", "until": PAST},
+        {"name": "ann", "login": True, "member_of": "editors"},
+        {"name": "ben", "login": True, "member_of": "readers", "until": PAST},
+        {"name": "readers"},
+    ]
+    manifest = {"roles": roles, "grants": [select_entry("editors", "t"), select_entry("ann", "u", PAST)]}
+    (advice,) = [line for line in db.converge(manifest, approve=True, **admin).summary if "can be removed" in line]
+    assert advice.endswith(": roles[2], grants[1]")

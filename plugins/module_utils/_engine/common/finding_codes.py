@@ -101,6 +101,7 @@ CODES: Mapping[str, Consequence] = {
     "entry_overridden": PASSES,
     "expiries_differ": PASSES,
     "expiries_recorded": PASSES,
+    "expiring_owner": PASSES,
     "expiry_not_enforced": PASSES,
     "expiry_overdue": PASSES,
     "expiry_skipped": PASSES,

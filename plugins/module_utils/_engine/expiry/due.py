@@ -19,11 +19,12 @@ from ..common.grouping import group_by
 from ..common.privileges import KINDS
 from ..model.desired_state import DesiredState
 from ..model.inheritance import TableName
-from ..model.policy import ATTRIBUTE_DEFAULTS, DesiredRole, GrantEntry
+from ..model.policy import ATTRIBUTE_DEFAULTS, DefaultPrivilegeEntry, DesiredRole, GrantEntry
 from ..model.records import MEMBERSHIP, ROLE, Expiry, Records, Subject, TemporaryAccess
 from ..model.snapshot import Role, Snapshot
 from ..model.state_changes import CloseExpiry, CloseTemporaryAccess, StateChange
 from ..planner.diff.temporary_access import resolve_temporary_memberships
+from .holdings import Holdings
 
 #: The source location that messages show for a recorded expiry.
 SOURCE = "recorded expiry"
@@ -115,13 +116,16 @@ def group_by_holders(records: Sequence[DueRecord]) -> list[list[DueRecord]]:
     return list(batches.values())
 
 
-def make_revocation_policy(ids: Collection[str], snapshot: Snapshot, records: Records) -> DesiredState:
+def make_revocation_policy(
+    ids: Collection[str], snapshot: Snapshot, records: Records, holdings: Holdings | None = None
+) -> DesiredState:
     """Return a desired state that revokes the access behind some records, and manages nothing else.
 
     Args:
         ids: The IDs of rows in ``entry_expiry`` and ``temporary_access``. Rows that are no longer open are ignored.
         snapshot: The cluster's roles and memberships.
         records: The contents of the store.
+        holdings: The database's privileges, if any of the rows depends on them.
     """
     roles = {}
     memberships = set()
@@ -137,11 +141,15 @@ def make_revocation_policy(ids: Collection[str], snapshot: Snapshot, records: Re
             memberships.add((subject.name, subject.role))
         elif oid is not None:
             roles[subject.role] = _make_expired_role(snapshot.roles[oid])
+    defaults: list[DefaultPrivilegeEntry] = []
+    if holdings is not None:
+        privileges, defaults = holdings.resolve(privileges, records.expiries, SOURCE)
     desired = DesiredState(
         roles=roles,
         member_of=dict.fromkeys(roles, SOURCE),
         expired_memberships=frozenset(memberships),
         grants=tuple(_make_revocation_entries(privileges)),
+        default_privileges=tuple(defaults),
     )
     return resolve_temporary_memberships(desired, snapshot, records.open_temporary_access, ids)
 

@@ -22,24 +22,29 @@ from ..model.policy import DesiredRole
 from ..model.records import MEMBERSHIP, ROLE, Records, Subject, TemporaryAccess
 from ..model.snapshot import Snapshot
 from ..model.state_changes import CloseTemporaryAccess, SetExpiry, ShortenTemporaryAccess
+from ..planner.decision import Decision
 from ..planner.diff.privileges.bound_entries import Lookups
 from ..planner.diff.roles.memberships import make_removal
+from ..planner.diff.scope import Scope
+from .default_privileges import compare_default_privileges
 from .privileges import PrivilegeExpiries
 from .recorded import ExpiryChange, RecordedExpiries, limit_to_role
 
 
 def plan_expiries(
-    desired: DesiredState, before: Snapshot, prepared: Snapshot, lookups: Lookups, records: Records
+    decision: Decision, scope: Scope, lookups: Lookups, records: Records, *, additive: bool = False
 ) -> list[ExpiryChange]:
     """Return the changes that make the recorded expiries match the manifest. Deleted entries keep their records.
 
     Args:
-        desired: The desired state, in which entries with a past date have become revocations.
-        before: The snapshot before the plan.
-        prepared: The snapshot with the plan's roles and schemas, but without its privilege changes.
+        decision: The plan, in which entries with a past date have become revocations.
+        scope: The objects on which undeclared privileges are revoked.
         lookups: The OIDs that the server has resolved for names in the manifest.
         records: The contents of the store.
+        additive: Whether the run is in additive mode, which sets no expiry on existing access.
     """
+    desired = decision.desired
+    before = decision.differences.before
     if desired.first_expiry is None and not records.expiries and not records.temporary_access:
         return []
     recorded = RecordedExpiries(desired, records)
@@ -47,7 +52,9 @@ def plan_expiries(
     if desired.part.has_roles:
         roles = _RoleComparison(desired, before, recorded, records)
         changes += [*roles.compare_roles(), *roles.compare_memberships(), *roles.compare_temporary_access()]
-    for change in PrivilegeExpiries(desired, before, prepared, recorded).compare(lookups):
+    if desired.part.has_local_objects:
+        changes.append(compare_default_privileges(decision, recorded, additive=additive))
+    for change in PrivilegeExpiries(decision, scope, recorded, additive=additive).compare(lookups):
         subjects = [each.subject for each in select(change.state_changes, SetExpiry)]
         if all(desired.part.has_object(subject.kind, subject.name) for subject in subjects):
             changes.append(change)

@@ -14,18 +14,23 @@ from dataclasses import replace
 from datetime import datetime
 from typing import NamedTuple
 
-from ..common.privileges import PUBLIC, PUBLIC_OID
+from ..common.privileges import DEFAULT_COVERS, PUBLIC, PUBLIC_OID
 from ..model.acl_lookup import list_shared_groups
 from ..model.changes import Change, Revoke, Target
 from ..model.desired_state import DesiredState
+from ..model.inheritance import TableName
 from ..model.records import ROLE, Subject
 from ..model.snapshot import Object, ObjectGroup, Snapshot
 from ..model.state_changes import SetExpiry
+from ..planner.decision import Decision
 from ..planner.diff.privileges.binding import bind_entries
 from ..planner.diff.privileges.bound_entries import BoundEntries, Lookups
 from ..planner.diff.privileges.declarations import Declarations
 from ..planner.diff.privileges.objects import find_columns_without_acl
+from ..planner.diff.scope import Scope
 from .children import ChildExpiries
+from .default_privileges import list_default_subjects
+from .implied_usage import ImpliedUsage
 from .recorded import ExpiryChange, RecordedExpiries, find_latest, limit_to_role
 
 
@@ -54,12 +59,24 @@ class _GrantedPrivilege(NamedTuple):
 class PrivilegeExpiries:
     """Compares the declared and recorded expiries of object privileges."""
 
-    def __init__(self, desired: DesiredState, before: Snapshot, prepared: Snapshot, recorded: RecordedExpiries) -> None:
-        self._desired = desired
-        self._prepared = prepared
+    def __init__(self, decision: Decision, scope: Scope, recorded: RecordedExpiries, *, additive: bool) -> None:
+        desired = self._desired = decision.desired
+        prepared = self._prepared = decision.prepared
         self._recorded = recorded
-        self._plain_logins = _find_logins_without_members(before)
+        self._additive = additive
+        self._implied_usage = ImpliedUsage(decision, scope)
+        self._plain_logins = _find_logins_without_members(decision.differences.before)
         self._entry_expiries = {entry.source: entry.until for entry in desired.grants}
+        self._entry_expiries.update((usage.source, usage.until) for usage in desired.creator_usage)
+        self._entry_kinds = {(entry.source, entry.kind) for entry in desired.grants}
+        self._with_defaults = {
+            subject._replace(kind=kind, future=False)
+            for subject, _source in list_default_subjects(desired, prepared.server.version)
+            for kind in DEFAULT_COVERS[subject.kind]
+            if not subject.name
+        }
+        #: Each role and entry whose existing privileges the plan gives an expiry for the first time.
+        self._newly_limited: set[tuple[str, str]] = set()
         self._schema_entries: dict[tuple[str | None, str], list[str]] = {}
         self._object_counts: Counter[tuple[str, int | None]] = Counter()
         for group in prepared.groups:
@@ -77,9 +94,20 @@ class PrivilegeExpiries:
         columns = find_columns_without_acl(snapshot, rules, lookups)
         declarations = Declarations(rules, snapshot.inheritance)
         children = ChildExpiries(snapshot, declarations, self._find_expiry)
-        for group in (*list_shared_groups(snapshot), *snapshot.groups, *columns):
-            for privilege in self._list_privileges(group, declarations, grantees):
-                yield from self._compare_privilege(privilege, children)
+        privileges = [
+            privilege
+            for group in (*list_shared_groups(snapshot), *snapshot.groups, *columns)
+            for privilege in self._list_privileges(group, declarations, grantees)
+        ]
+        # Whether an implied USAGE expires can depend on what becomes of the declared privileges.
+        for privilege in privileges:
+            if privilege.declared:
+                yield from self._compare_declared(privilege, children)
+        implied = [
+            change for privilege in privileges if not privilege.declared for change in self._compare_implied(privilege)
+        ]
+        for change in self._implied_usage.select_revocable(implied):
+            yield ExpiryChange([change])
 
     def _find_expiry(self, role: str, entries: Iterable[str]) -> datetime | None:
         """Return when a role loses a privilege that these entries grant, or None if it never does."""
@@ -94,6 +122,7 @@ class PrivilegeExpiries:
         for entry in self._desired.grants:
             if entry.until is not None:
                 names.update(entry.roles)
+        names.update(entry.role for entry in self._desired.creator_usage)
         oids = {role.oid for role in self._prepared.roles.values() if role.name in names}
         if PUBLIC in names:
             oids.add(PUBLIC_OID)
@@ -117,17 +146,17 @@ class PrivilegeExpiries:
                     declared = name in wanted.granted
                     yield _GrantedPrivilege(group, schema, objects, grantee, name, declared, wanted.sources[name])
 
-    def _compare_privilege(self, privilege: _GrantedPrivilege, children: ChildExpiries) -> Iterator[ExpiryChange]:
+    def _compare_declared(self, privilege: _GrantedPrivilege, children: ChildExpiries) -> Iterator[ExpiryChange]:
         """Yield the changes that leave existing access intact, and separately those that cut it short."""
         group = privilege.group
-        role = PUBLIC if privilege.grantee == PUBLIC_OID else self._prepared.ref(privilege.grantee).name
-        entries = list(privilege.entries)
-        if group.kind == "schema" and privilege.name == "USAGE":
-            entries += self._schema_entries.get((privilege.objects[0].name, role), ())
+        role = self._get_role(privilege)
+        entries = self._list_entries(privilege)
         until = self._find_expiry(role, entries)
+        # A USAGE counts as implied if the entries that imply it outlast those that declare it.
+        declaring = [source for source in entries if (source, group.kind) in self._entry_kinds]
+        implied = privilege.name == "USAGE" and until != self._find_expiry(role, declaring or entries)
 
         grantors = group.acl.of(privilege.grantee).get(privilege.name, {})
-        granting = privilege.declared and not grantors
         # If a login without members already expires on that date, the privilege's expiry costs it no access.
         role_expiry = self._recorded.get_expiry(Subject(ROLE, role))
         expires_with_role = privilege.grantee in self._plain_logins and until == role_expiry
@@ -135,31 +164,87 @@ class PrivilegeExpiries:
         harmless: list[SetExpiry] = []
         shortened: dict[Object, SetExpiry] = {}
         for item in privilege.objects:
-            subject = Subject(group.kind, role, item.label, privilege.schema or "", group.column or "", privilege.name)
-            object_oid = item.oid if item.oid > 0 else None
+            subject = self._make_subject(privilege, item)
             spared = children.find_spared(subject, privilege.grantee, until)
-            change = self._recorded.compare(
-                subject, until, entries[0], granting=granting, object_oid=object_oid, spared_children=spared
+            change = self._compare_object(
+                subject, item, until, entries[0], granting=not grantors, implied=implied, spared=spared
             )
-            if change is None or self._keeps_record(change, privilege):
+            if change is None or (grantors and expires_with_role and self._is_covered_by_default(change)):
                 continue
             change = replace(change, objects_in_schema=self._object_counts[group.kind, group.schema])
-            if grantors and change.shortens and not expires_with_role:
+            is_kept = self._implied_usage.is_kept_as_owner(subject, privilege.grantee)
+            if grantors and change.shortens and not expires_with_role and not is_kept:
                 shortened[item] = change
             else:
                 harmless.append(change)
         yield ExpiryChange(harmless)
         if shortened:
+            if any(change.before is None for change in shortened.values()):
+                self._newly_limited.update((role, source) for source in entries)
             revocations = self._list_revocations(privilege, tuple(shortened), grantors)
             revocations += children.list_revocations(list(shortened.values()), privilege.grantee)
             yield ExpiryChange(list(shortened.values()), revocations)
 
-    def _keeps_record(self, change: SetExpiry, privilege: _GrantedPrivilege) -> bool:
-        """Return whether the record of a privilege stays as it is, although the entries imply another expiry."""
-        if change.shortens:
-            # Implied USAGE on a schema or sequence may also serve grants that the manifest does not declare.
-            return not privilege.declared
-        return self._recorded.outlives_role_entry(change)
+    def _compare_implied(self, privilege: _GrantedPrivilege) -> Iterator[tuple[SetExpiry, list[Change]]]:
+        """Yield each change to the expiry of an implied USAGE, with the revocations that it may newly lead to."""
+        group = privilege.group
+        role = self._get_role(privilege)
+        entries = self._list_entries(privilege)
+        until = self._find_expiry(role, entries)
+        grantors = group.acl.of(privilege.grantee).get("USAGE", {})
+        for item in privilege.objects:
+            subject = self._make_subject(privilege, item)
+            granting = not grantors and self._implied_usage.is_granted(group, item, privilege.grantee)
+            change = self._compare_object(subject, item, until, entries[0], granting=granting, implied=True)
+            if change is None or (grantors and change.shortens and self._additive):
+                continue
+            change = replace(change, objects_in_schema=self._object_counts[group.kind, group.schema])
+            if granting or change.before is not None:
+                yield change, []
+            elif grantors and not self._is_covered_by_default(change):
+                # The role had it before, so it may have been granted for another purpose.
+                is_limited = any((role, source) in self._newly_limited for source in entries)
+                if self._implied_usage.ends_with_entries(group, subject, privilege.grantee, is_limited=is_limited):
+                    yield change, self._list_revocations(privilege, (item,), grantors)
+
+    def _get_role(self, privilege: _GrantedPrivilege) -> str:
+        return PUBLIC if privilege.grantee == PUBLIC_OID else self._prepared.ref(privilege.grantee).name
+
+    def _list_entries(self, privilege: _GrantedPrivilege) -> list[str]:
+        """Return the source locations of all entries that declare or imply a privilege."""
+        entries = list(privilege.entries)
+        if privilege.group.kind == "schema" and privilege.name == "USAGE":
+            entries += self._schema_entries.get((privilege.objects[0].name, self._get_role(privilege)), ())
+        return entries
+
+    def _make_subject(self, privilege: _GrantedPrivilege, item: Object) -> Subject:
+        group = privilege.group
+        role = self._get_role(privilege)
+        return Subject(group.kind, role, item.label, privilege.schema or "", group.column or "", privilege.name)
+
+    def _compare_object(
+        self,
+        subject: Subject,
+        item: Object,
+        until: datetime | None,
+        entry: str,
+        *,
+        granting: bool,
+        implied: bool,
+        spared: frozenset[TableName] = frozenset(),
+    ) -> SetExpiry | None:
+        oid = item.oid if item.oid > 0 else None
+        change = self._recorded.compare(
+            subject, until, entry, granting=granting, object_oid=oid, spared_children=spared, implied=implied
+        )
+        return None if change is None or self._recorded.outlives_role_entry(change) else change
+
+    def _is_covered_by_default(self, change: SetExpiry) -> bool:
+        """Return whether a new record would only repeat that of its role's default privileges."""
+        subject = change.subject
+        if change.before is not None or subject._replace(name="") not in self._with_defaults:
+            return False
+        return change.until == self._desired.roles[subject.role].until
 
     def _list_revocations(
         self, privilege: _GrantedPrivilege, objects: tuple[Object, ...], grantors: Iterable[int]
@@ -196,4 +281,6 @@ def _index_schema_entries(desired: DesiredState, rules: BoundEntries) -> dict[tu
     for default in desired.default_privileges:
         if default.present and not default.without_implied:
             sources[default.schema, default.role].append(default.source)
+    for usage in desired.creator_usage:
+        sources[usage.schema, usage.role].append(usage.source)
     return sources

@@ -81,6 +81,7 @@ class RecordedExpiries:
         granting: bool,
         object_oid: int | None = None,
         spared_children: frozenset[TableName] = frozenset(),
+        implied: bool = False,
     ) -> SetExpiry | None:
         """Return the change that records an expiry, or None if the current rows already do.
 
@@ -92,6 +93,7 @@ class RecordedExpiries:
                 delete the current one.
             object_oid: The OID of the subject's object, if it exists.
             spared_children: The descendants of the subject's table that the expiry must not cover.
+            implied: Whether the subject is a USAGE that no entry declares until then.
         """
         before = self.get_expiry(subject)
         needs_new_row = granting
@@ -105,7 +107,16 @@ class RecordedExpiries:
                 needs_new_row = True
         if until == before and (until is None or not needs_new_row):
             return None
-        return SetExpiry(subject, until, before, tuple(replaces), entry, object_oid, spared_children=spared_children)
+        return SetExpiry(
+            subject,
+            until,
+            before,
+            tuple(replaces),
+            entry,
+            object_oid,
+            spared_children=spared_children,
+            implied=implied and until is not None,
+        )
 
     def outlives_role_entry(self, change: SetExpiry) -> bool:
         """Return whether a change would only lift an expiry that came from a role entry that is now deleted."""

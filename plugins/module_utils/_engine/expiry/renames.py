@@ -92,6 +92,8 @@ def _rename(record: Expiry, objects: _ObjectNames, columns: _ColumnNames) -> Exp
     if record.object_id is None:
         return record
     schema, name = objects.get(record.object_id, (subject.schema, subject.name))
+    if subject.future and record.object_id in objects:
+        schema, name = name, subject.name
     column = columns.get((record.object_oid, record.column_number or 0), subject.column)
     current = subject._replace(schema=schema, name=name, column=column)
     if current == subject:

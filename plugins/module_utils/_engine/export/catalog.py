@@ -162,9 +162,7 @@ def compare_expiries(db: Database, manifest: Mapping[str, Any], records: Records
         differences = [problem.text for problem in decision.problems]
         differences += [format_sql(change, brief=True) for change in decision.plan.changes]
         recorded = {(record.subject, record.until, record.spared_children) for record in records.expiries}
-        for change in plan_expiries(
-            decision.desired, inspection.snapshot, decision.prepared, inspection.lookups, records
-        ):
+        for change in plan_expiries(decision, inspection.scope, inspection.lookups, records):
             for expiry in select(change.state_changes, SetExpiry):
                 if (expiry.subject, expiry.until, expiry.spared_children) not in recorded:
                     differences.append(f'another expiry for role "{expiry.subject.role}"')

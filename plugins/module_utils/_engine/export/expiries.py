@@ -28,7 +28,7 @@ class RecordedExpiries:
         earliest: dict[Subject, datetime] = {}
         self._spared: set[Subject] = set()
         for record in records.expiries:
-            if record.orphaned:
+            if record.orphaned or record.subject.future:
                 continue
             subject = record.subject
             if subject.role == PUBLIC:

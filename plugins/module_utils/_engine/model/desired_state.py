@@ -60,11 +60,11 @@ class DesiredState(Policy):
         removed_users: The members of directory groups that the manifest no longer lists, and that lose LOGIN.
         unrecorded_users: The ``removed_users`` that were never recorded as directory users.
         synchronized: The group and member of each recorded directory user that only another task lists.
-        admin_logins: The roles that the run acts as, and the owners of the state store. The latter identify the usual
-            admin login to a superuser or a reviewer.
+        admin_logins: The role whose authority the run uses, and the owners of the state store. The latter identify
+            the usual admin login to a superuser or a reviewer.
         expired_roles: The roles that have expired, whether the manifest declares or only names them.
         expired_memberships: The group and member of each declared or recorded membership that has expired.
-        expired_entries: The source locations of the entries that have expired.
+        expired_entries: The source locations of the expired entries that can be deleted without restoring any access.
         upcoming_expiries: The earliest expiry of each other entry that has one, by source location.
         temporary_memberships: The temporary memberships that the plan must keep or, if they have expired, revoke.
         temporary_rows: All temporary memberships, including those that the manifest no longer allows.

@@ -37,6 +37,8 @@ class Subject(NamedTuple):
         schema: The object's schema, or an empty string.
         column: The column, or an empty string.
         privilege: The privilege, or an empty string.
+        future: Whether it stands for an expiring role's default privilege, and for the objects that have received it.
+            ``name`` is then the creator, or empty for any, and ``schema`` is empty for a global default privilege.
     """
 
     kind: str
@@ -45,6 +47,7 @@ class Subject(NamedTuple):
     schema: str = ""
     column: str = ""
     privilege: str = ""
+    future: bool = False
 
     @property
     def roles(self) -> tuple[str, ...]:
@@ -57,6 +60,17 @@ class Subject(NamedTuple):
         return self.kind not in (ROLE, MEMBERSHIP)
 
 
+#: The words that can precede a privilege in ``entry_expiry``, for ``Expiry.implied`` and for ``Subject.future``.
+IMPLIED = "IMPLIED "
+DEFAULT = "DEFAULT "
+
+
+def mark_privilege(subject: Subject, *, implied: bool) -> str:
+    """Return a subject's privilege as ``entry_expiry`` has it."""
+    mark = DEFAULT if subject.future else IMPLIED if implied else ""
+    return mark + subject.privilege
+
+
 @dataclass(frozen=True)
 class Expiry:
     """A row of ``entry_expiry``. If a subject has several rows, the earliest one applies.
@@ -65,13 +79,15 @@ class Expiry:
         id: The row's primary key.
         subject: The access that expires.
         until: When it expires.
-        object_oid: The object's OID, if it was recorded in this database and not in a copy of it.
+        object_oid: The OID of the object or, for future objects, of their schema, if it was recorded in this database
+            and not in a copy of it.
         column_number: The ``attnum`` of the column in that object.
         revoked: Whether the expiry has been enforced. Only the rows of roles are read after that.
         in_flight: Whether the transaction that this row precedes is still running.
         orphaned: Whether the role or the group no longer exists.
         outdated: Whether a name or an OID in the row is out of date. The next restore or rename would then detach it.
         spared_children: The descendants of the subject's table that another entry covers for longer.
+        implied: Whether the subject is a USAGE that only serves other privileges, and stays as long as any needs it.
     """
 
     id: str
@@ -84,13 +100,14 @@ class Expiry:
     orphaned: bool = False
     outdated: bool = False
     spared_children: frozenset[TableName] = frozenset()
+    implied: bool = False
 
     @property
     def object_id(self) -> ObjectId | None:
         """The object of a privilege, or None if the subject is no privilege or ``object_oid`` is unknown."""
         if self.object_oid is None or not self.subject.is_privilege:
             return None
-        return ObjectId.of(self.subject.kind, self.object_oid)
+        return ObjectId.of("schema" if self.subject.future else self.subject.kind, self.object_oid)
 
 
 def find_earliest_expiries(records: Iterable[Expiry]) -> dict[Subject, datetime]:

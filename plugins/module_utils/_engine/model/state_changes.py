@@ -14,7 +14,7 @@ from datetime import datetime
 from ..common.timestamps import to_microseconds
 from .inheritance import TableName
 from .policy import TemporaryAccessPolicy
-from .records import DirectoryUser, Expiry, Subject, TemporaryAccess
+from .records import DirectoryUser, Expiry, Subject, TemporaryAccess, mark_privilege
 
 
 def _to_key(time: datetime | None) -> int | None:
@@ -75,6 +75,7 @@ class SetExpiry(StateChange):
         object_oid: The object's OID, if it already exists.
         objects_in_schema: How many objects of the subject's type its schema contains.
         spared_children: See ``Expiry``.
+        implied: See ``Expiry``.
     """
 
     subject: Subject
@@ -85,6 +86,7 @@ class SetExpiry(StateChange):
     object_oid: int | None = None
     objects_in_schema: int = 0
     spared_children: frozenset[TableName] = frozenset()
+    implied: bool = False
 
     @property
     def shortens(self) -> bool:
@@ -96,7 +98,9 @@ class SetExpiry(StateChange):
     @property
     def approval_key(self) -> tuple[object, ...]:
         spared = map(str, sorted(self.spared_children))
-        return "expiry", *self.subject, _to_key(self.until), _to_key(self.before), *spared
+        kind, role, name, schema, column, _privilege, _future = self.subject
+        privilege = mark_privilege(self.subject, implied=self.implied)
+        return "expiry", kind, role, name, schema, column, privilege, _to_key(self.until), _to_key(self.before), *spared
 
 
 @dataclass(frozen=True)

@@ -170,6 +170,8 @@ def _describe_new_expiries(changes: Sequence[SetExpiry]) -> Iterator[_Descriptio
     for change in changes:
         totals[change.subject.kind, change.subject.schema] = change.objects_in_schema
         verb, ending = _word_expiry_change(change)
+        if change.implied:
+            ending += ", unless it is still needed"
         if change.spared_children:
             names = [".".join(map(quote_name, child)) for child in sorted(change.spared_children)]
             ending += f", except on {', '.join(names)}"
@@ -242,6 +244,9 @@ def _describe_objects(subject: Subject, names: list[str], totals: _Totals) -> st
     if not subject.is_privilege:
         return join_roles(names)
     noun = subject.kind.replace("_", " ")
+    if subject.future:
+        creators = "" if "" in names else f" of {join_roles(names)}"
+        return f"future {noun}s{creators}" + (f" in {quote_name(subject.schema)}" if subject.schema else "")
     prefix = f"{quote_name(subject.schema)}." if subject.schema else ""
     qualified = [prefix + quote_name(name, subject.kind) for name in names]
     if len(names) == 1:

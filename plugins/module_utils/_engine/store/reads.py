@@ -25,6 +25,8 @@ from ..db.queries import UNSIGNED_AGE, fetch
 from ..model.inheritance import TableName
 from ..model.policy import TemporaryAccessPolicy
 from ..model.records import (
+    DEFAULT,
+    IMPLIED,
     MEMBERSHIP,
     DirectoryUser,
     Expiry,
@@ -278,7 +280,9 @@ class _RecordBuilder:
         name = row.name
         if row.kind == MEMBERSHIP:
             name = self._translate(name)
-        subject = Subject(row.kind, self._translate(row.role), name, row.schema, row.column, row.privilege)
+        privilege = row.privilege.removeprefix(IMPLIED).removeprefix(DEFAULT)
+        future = row.privilege.startswith(DEFAULT)
+        subject = Subject(row.kind, self._translate(row.role), name, row.schema, row.column, privilege, future)
 
         renamed = subject.role != row.recorded_role or subject.name != row.recorded_name
         same_database = row.database == self._identity.database and row.database_oid == self._identity.database_oid
@@ -295,6 +299,7 @@ class _RecordBuilder:
             orphaned=row.orphaned,
             outdated=row.restored or renamed or moved,
             spared_children=spared_children,
+            implied=row.privilege.startswith(IMPLIED),
         )
 
     def build_temporary_access(self, values: Sequence[Any]) -> TemporaryAccess:

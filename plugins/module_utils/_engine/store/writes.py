@@ -26,7 +26,7 @@ from ..common.privileges import PUBLIC, PUBLIC_OID, STORE_SCHEMA
 from ..common.timestamps import format_timestamp
 from ..db.sealed import seal_digest
 from ..model.quoting import compose, to_text
-from ..model.records import MEMBERSHIP, ROLE
+from ..model.records import MEMBERSHIP, ROLE, mark_privilege
 from ..model.snapshot import Identity
 from ..model.state_changes import (
     AddDirectoryUser,
@@ -180,9 +180,9 @@ def _build_expiry_row(change: SetExpiry, until: datetime, write: PendingWrite, i
         row.update(object=subject.name, object_oid=write.role_oids[subject.name])
     elif subject.is_privilege:
         object_oid = change.object_oid
-        if object_oid is None and subject.kind == "schema":
-            # The main transaction has just created it.
-            object_oid = write.schema_oids.get(subject.name)
+        if object_oid is None and (subject.future or subject.kind == "schema"):
+            # The main transaction has just created the schema.
+            object_oid = write.schema_oids.get(subject.schema if subject.future else subject.name)
         row.update(
             database=identity.database,
             database_oid=identity.database_oid,
@@ -190,7 +190,7 @@ def _build_expiry_row(change: SetExpiry, until: datetime, write: PendingWrite, i
             object=subject.name,
             object_oid=object_oid,
             column_name=subject.column or None,
-            privilege=subject.privilege,
+            privilege=mark_privilege(subject, implied=change.implied),
             column_number=write.column_numbers.get((change.object_oid, subject.column)),
         )
     if change.spared_children:

@@ -23,6 +23,7 @@ from ..model.options import Options
 from ..model.policy import Policy
 from ..model.snapshot import Snapshot
 from ..output.server import list_names
+from ..reconcile.expiring_owners import warn_about_expiring_owners
 from ..reconcile.goals import ApplyManifest
 from ..reconcile.progress import Progress
 from ..reconcile.proposal import Proposal
@@ -66,6 +67,7 @@ class ObservedManifest(ApplyManifest):
             temporary,
             check_mode=options.mode.is_check_mode,
         )
+        warnings += warn_about_expiring_owners(db.connection, proposal)
         if self.policy.allows_temporary_access:
             from ..reconcile.future_requests import warn_about_future_requests
 

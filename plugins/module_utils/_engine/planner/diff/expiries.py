@@ -8,7 +8,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Iterator
+from collections.abc import Collection, Iterable, Iterator, Sequence, Set
 from dataclasses import dataclass, field, replace
 from datetime import datetime
 
@@ -72,7 +72,13 @@ def resolve_expiries(
     expiring_roles = {name for name, role in roles.items() if role.until is not None}
     for entry in desired.grants:
         grants += _expire_grant(entry, all_expired_roles, expiring_roles, expiries)
-    defaults = tuple(entry for entry in desired.default_privileges if entry.role not in all_expired_roles)
+    defaults = tuple(
+        replace(entry, present=False, with_grant_option=None, expired=True)
+        if entry.present and entry.role in all_expired_roles
+        else entry
+        for entry in desired.default_privileges
+    )
+    removable = _list_removable(desired, expiries.passed, all_expired_roles)
     assertions = tuple(_expire_exemptions(assertion, expiries) for assertion in desired.assertions)
 
     warnings = [*desired.warnings, *_note_remaining_admin_logins(desired, memberships)]
@@ -92,10 +98,27 @@ def resolve_expiries(
         assertions=assertions,
         expired_roles=frozenset(all_expired_roles),
         expired_memberships=frozenset(expired_memberships),
-        expired_entries=tuple(dict.fromkeys(expiries.passed)),
+        expired_entries=removable,
         warnings=tuple(warnings),
         upcoming_expiries=expiries.upcoming,
     )
+
+
+def _list_removable(desired: DesiredState, passed: Sequence[str], expired_roles: Set[str]) -> tuple[str, ...]:
+    """Return the source locations of the expired entries, except those of roles that other entries grant access."""
+    expired = set(passed)
+    in_use = {name for name, role in desired.roles.items() if role.generated}
+    in_use.update(entry.role for entry in desired.default_privileges if entry.present)
+    in_use.update(
+        name for entry in desired.grants if entry.present and entry.source not in expired for name in entry.roles
+    )
+    for (group, member), entry in desired.memberships.items():
+        # A role's own member_of goes with its entry.
+        own = desired.roles[member].source if member in expired_roles and member in desired.roles else None
+        if entry.source not in expired and not (own and entry.source.startswith(own)):
+            in_use.update((group, member))
+    kept = {desired.roles[name].source for name in in_use & expired_roles if name in desired.roles}
+    return tuple(source for source in dict.fromkeys(passed) if source not in kept)
 
 
 def _expire_role(role: DesiredRole, snapshot: Snapshot) -> DesiredRole:

@@ -93,9 +93,12 @@ def compute_scope(policy: Policy, connected_database: str) -> Scope:
             managed[name].append(source)
 
     inspected = set(managed)
+    has_expiries = bool(policy.expiries)
     for entry in policy.grants:
         if entry.schema is not None:
             inspected.add(entry.schema)
+        elif entry.kind == "schema" and (has_expiries or entry.expired) and not is_system_schema(str(entry.name)):
+            inspected.add(str(entry.name))  # The owners of its objects keep their USAGE.
 
     spares_public = set()
     for name in managed:

@@ -18,7 +18,7 @@ from ...common.findings import INSUFFICIENT_PRIVILEGE
 from ...db.database import Database
 from ...expiry.due import assume_closed
 from ...expiry.renames import follow_renames
-from ...model.changes import Change, Grant, Revoke
+from ...model.changes import Change, Grant, Revoke, RevokeDefault
 from ...model.options import Options, Planning
 from ...model.prediction.databases import copy_template
 from ...model.prediction.predict import predict
@@ -33,6 +33,9 @@ from ..other_databases import read_other_databases
 from ..progress import Progress
 from .cluster_part import predict_cluster_part
 from .objects import Inspection, inspect_objects, read_roles
+
+#: The changes that can be simulated only once the objects have been read.
+_ON_OBJECTS = (Grant, Revoke, RevokeDefault)
 
 
 def inspect_database(
@@ -57,8 +60,8 @@ def inspect_database(
     part = options.part
     if part is not None and part.creation is not None and part.digest is None:
         snapshot = copy_template(snapshot, part.creation)
-    on_objects = [change for change in assumed if isinstance(change, (Grant, Revoke))]
-    snapshot = predict(snapshot, [change for change in assumed if not isinstance(change, (Grant, Revoke))])
+    on_objects = [change for change in assumed if isinstance(change, _ON_OBJECTS)]
+    snapshot = predict(snapshot, [change for change in assumed if not isinstance(change, _ON_OBJECTS)])
     # A record is committed before its grant. Reading the store second means that no grant is seen without its record.
     records = _read_records(db, store, goal, snapshot, options.planning)
     snapshot = snapshot.with_password_records(records.fingerprints, records.adopted_passwords)

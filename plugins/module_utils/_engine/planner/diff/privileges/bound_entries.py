@@ -58,6 +58,7 @@ class DesiredPrivileges:
         implied: The prerequisites of other privileges. It may keep them, and receives them unless PUBLIC has them.
         expired: The ``absent`` privileges that are absent only because their entries have expired.
         without_option: The privileges whose grant option is revoked even if the object is not managed.
+        lasting: The ``granted`` and ``implied`` privileges that an entry without ``until`` requires.
         canceled: The ``absent`` privileges that another entry would imply.
         withheld: The ``absent`` privileges that another entry would grant.
         tolerated: The privileges that it may keep but does not receive, because an entry grants them on a parent table.
@@ -73,6 +74,7 @@ class DesiredPrivileges:
     implied: set[str] = field(default_factory=set)
     expired: set[str] = field(default_factory=set)
     without_option: set[str] = field(default_factory=set)
+    lasting: set[str] = field(default_factory=set, compare=False)
     canceled: set[str] = field(default_factory=set, compare=False)
     withheld: set[str] = field(default_factory=set, compare=False)
     tolerated: set[str] = field(default_factory=set)
@@ -112,6 +114,7 @@ class BoundEntry(NamedTuple):
             state store, where columns have their own records, and for a table with a hidden column.
         tolerated: Whether the entry only lets a child table keep the privileges, as during its parent's expiry.
         ruled_out: Whether the entry only keeps default privileges from permitting the privileges.
+        expiring: Whether the entry has ``until``.
     """
 
     grantees: tuple[int, ...]
@@ -125,6 +128,7 @@ class BoundEntry(NamedTuple):
     spares_columns: bool = False
     tolerated: bool = False
     ruled_out: bool = False
+    expiring: bool = False
 
 
 def combine_entries(entries: Sequence[BoundEntry], table_entries: Sequence[BoundEntry] = ()) -> Grantees:
@@ -198,6 +202,8 @@ def _add_entry(wanted: DesiredPrivileges, entry: BoundEntry) -> None:
         wanted.granted.update(entry.privileges)
     else:
         wanted.absent.update(entry.privileges)
+    if entry.present and not (entry.expiring or entry.tolerated):
+        wanted.lasting.update(entry.privileges)
     if entry.option:
         wanted.option.update(entry.privileges)
     for privilege in entry.privileges:

@@ -1,0 +1,211 @@
+# Copyright (c) 2026, the pg_access.reconcile authors
+# GNU General Public License v3.0+ (see LICENSES/GPL-3.0-or-later.txt or https://www.gnu.org/licenses/gpl-3.0.txt)
+# SPDX-License-Identifier: GPL-3.0-or-later
+
+# These utilities are private to the collection: their names and signatures may change in any release.
+
+"""Complete due records with what their roles own and hold at the time of the expiry.
+
+A recorded default privilege covers the objects that have received it, and a USAGE stays if something else needs it.
+"""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterable, Iterator, Mapping, Sequence
+from dataclasses import replace
+
+from ..catalog.inheritance import query_inheritance
+from ..catalog.objects import query_default_acls, query_objects, query_serial_sequences
+from ..common.driver import Connection
+from ..common.privileges import DEFAULT_COVERS, KINDS, PUBLIC, PUBLIC_OID, STORE_SCHEMA, is_system_schema
+from ..db.queries import read_together
+from ..model.acl_lookup import select_groups
+from ..model.inheritance import TableName
+from ..model.policy import DefaultPrivilegeEntry
+from ..model.records import ROLE, Expiry, Subject
+from ..model.snapshot import DefaultAcl, Object, ObjectGroup, Snapshot
+from ..planner.diff.privileges.binding import find_grantee
+from ..planner.diff.privileges.objects import get_schema_name
+
+
+def depends_on_holdings(record: Expiry) -> bool:
+    """Return whether a record alone does not say what to revoke."""
+    return record.subject.future or record.implied or _is_schema_usage(record.subject)
+
+
+def _is_schema_usage(subject: Subject) -> bool:
+    return subject.kind == "schema" and subject.privilege == "USAGE" and not subject.future
+
+
+def read_holdings(connection: Connection, snapshot: Snapshot) -> Holdings:
+    """Return the objects and privileges in all user schemas, in one round trip that waits for no table."""
+    names = {oid: schema.name for oid, schema in snapshot.schemas.items()}
+    schemas = sorted(oid for oid, name in names.items() if name != STORE_SCHEMA and not is_system_schema(name))
+    groups, default_acls, inheritance, serials = read_together(
+        connection, query_objects(schemas), query_default_acls(), query_inheritance(), query_serial_sequences(schemas)
+    )
+    return Holdings(replace(snapshot, groups=groups, default_acls=default_acls, inheritance=inheritance), serials)
+
+
+class Holdings:
+    """What roles own and hold in a database.
+
+    Args:
+        state: A snapshot with the objects and default privileges of all user schemas.
+        serials: The OIDs of the sequences that column defaults use, by table OID.
+    """
+
+    def __init__(self, state: Snapshot, serials: Mapping[int, Sequence[int]]) -> None:
+        self._state = state
+        self._groups: dict[str, list[ObjectGroup]] = defaultdict(list)
+        for group in (*state.groups, *select_groups(state, "schema")):
+            self._groups[get_schema_name(group, state) or ""].append(group)
+        self._default_acls: dict[str, list[DefaultAcl]] = defaultdict(list)
+        for row in state.default_acls:
+            if row.schema is None or row.schema in state.schemas:
+                self._default_acls[state.schemas[row.schema].name if row.schema else ""].append(row)
+
+        sequences = {item.oid: name for name, _group, item in self._list_relations("sequence")}
+        #: The tables and columns whose defaults use each sequence.
+        self._sequence_users: dict[TableName, list[tuple[ObjectGroup, Object]]] = defaultdict(list)
+        for _name, group, item in self._list_relations("table") if serials else ():
+            for oid in sequences.keys() & serials.get(item.oid, ()):
+                self._sequence_users[sequences[oid]].append((group, item))
+
+    def _list_relations(self, kind: str) -> Iterator[tuple[TableName, ObjectGroup, Object]]:
+        for schema, groups in self._groups.items():
+            for group in groups:
+                if group.kind == kind:
+                    yield from ((TableName(schema, item.name), group, item) for item in group.members.objects())
+
+    def resolve(
+        self, batch: Sequence[Expiry], recorded: Sequence[Expiry], source: str
+    ) -> tuple[list[Expiry], list[DefaultPrivilegeEntry]]:
+        """Return a record for each privilege on an object to revoke, and an entry for each default privilege.
+
+        Args:
+            batch: The due records of privileges that the transaction enforces.
+            recorded: All records. Access that another transaction will revoke is no reason to keep a USAGE.
+            source: The source location for the entries.
+        """
+        ids = {record.id for record in batch}
+        due = [each for each in recorded if each.id in ids or each.until <= self._state.server.clock]
+        expired_roles = {record.subject.role for record in due if record.subject.kind == ROLE}
+        on_objects: list[Expiry] = []
+        defaults: dict[DefaultPrivilegeEntry, str] = {}
+        for record in due:
+            if not record.subject.future:
+                on_objects.append(record)
+            elif record.subject.role in expired_roles:
+                on_objects += [replace(record, subject=subject) for subject in self._list_objects(record.subject)]
+                defaults.update(dict.fromkeys(self._list_defaults(record.subject, source), record.id))
+
+        ending = {record.subject for record in on_objects}
+        ending.update(_describe_default(entry) for entry in defaults)
+        # A sequence that a role goes on using is a reason to keep USAGE on its schema.
+        for record in sorted(filter(depends_on_holdings, on_objects), key=lambda each: each.subject.kind == "schema"):
+            if self._is_needed(record, ending):
+                ending.discard(record.subject)
+        revoked = [record for record in on_objects if record.id in ids and record.subject in ending]
+        return revoked, [entry for entry, record_id in defaults.items() if record_id in ids]
+
+    # ---- default privileges
+
+    def _list_objects(self, future: Subject) -> Iterator[Subject]:
+        """Yield the privileges on existing objects that a recorded default privilege covers."""
+        grantee = self._state.role_oid(future.role) or PUBLIC_OID
+        for schema in [future.schema] if future.schema else list(self._groups):
+            for group in self._groups[schema]:
+                is_covered = group.kind in DEFAULT_COVERS[future.kind] and not (group.column or group.extension)
+                if not is_covered or group.owner == grantee or future.privilege not in group.acl.of(grantee):
+                    continue
+                if future.name in ("", self._state.ref(group.owner).name):
+                    for item in group.members.objects():
+                        yield Subject(group.kind, future.role, item.label, schema, "", future.privilege)
+
+    def _list_defaults(self, future: Subject, source: str) -> Iterator[DefaultPrivilegeEntry]:
+        grantee = self._state.role_oid(future.role) or PUBLIC_OID
+        for row in self._default_acls[future.schema]:
+            creator = self._state.ref(row.owner).name
+            is_covered = row.kind == future.kind and row.owner != grantee and future.name in ("", creator)
+            if is_covered and future.privilege in row.acl.of(grantee):
+                yield DefaultPrivilegeEntry(
+                    creator,
+                    future.schema or None,
+                    future.kind,
+                    future.role,
+                    frozenset({future.privilege}),
+                    source,
+                    present=False,
+                    implied=not future.name,
+                    expired=True,
+                )
+
+    # ---- USAGE
+
+    def _is_needed(self, record: Expiry, ending: set[Subject]) -> bool:
+        """Return whether a role keeps a USAGE for its objects or, if it is implied, for privileges that go on."""
+        subject = record.subject
+        grantee = find_grantee(subject.role, self._state)
+        if grantee is None or not (record.implied or _is_schema_usage(subject)):
+            return False
+        if subject.kind == "sequence":
+            users = self._sequence_users[TableName(subject.schema, subject.name)]
+            return any(
+                group.owner == role or self._holds(role, group, [item], ["INSERT"], ending)
+                for role in self._list_relying(subject, grantee)
+                for group, item in users
+            )
+        groups = self._groups[subject.name]
+        if not record.implied:
+            return any(group.owner == grantee and not group.extension for group in groups)
+        return any(self._uses_schema(role, subject.name, ending) for role in self._list_relying(subject, grantee))
+
+    def _list_relying(self, usage: Subject, grantee: int) -> Iterable[int]:
+        """Return the roles that depend on a USAGE. For that of PUBLIC, these are all that lack their own."""
+        if grantee != PUBLIC_OID:
+            return [grantee]
+        relying = {PUBLIC_OID, *(role.oid for role in self._state.roles.values() if not role.superuser)}
+        for group in self._groups[usage.schema]:
+            if group.kind == usage.kind and any(item.name == usage.name for item in group.members.objects()):
+                relying -= {entry.grantee for entry in group.acl.entries if entry.privilege == "USAGE"} - {PUBLIC_OID}
+        return relying
+
+    def _uses_schema(self, role: int, schema: str, ending: set[Subject]) -> bool:
+        for group in self._groups[schema]:
+            if group.owner == role and not group.extension:
+                return True
+            # PUBLIC has some privileges on every routine and type.
+            held = group.acl.of(role).keys() - (KINDS[group.kind].public if role == PUBLIC_OID else set())
+            if held and self._holds(role, group, group.members.objects(), held, ending):
+                return True
+        name = self._get_name(role)
+        return any(
+            Subject(row.kind, name, self._state.ref(row.owner).name, schema, "", privilege, future=True) not in ending
+            for row in self._default_acls[schema]
+            for privilege in row.acl.of(role)
+        )
+
+    def _holds(
+        self, role: int, group: ObjectGroup, items: Sequence[Object], privileges: Iterable[str], ending: set[Subject]
+    ) -> bool:
+        """Return whether a role has one of the privileges on one of a group's objects, and keeps it."""
+        schema = get_schema_name(group, self._state) or ""
+        for privilege in group.acl.of(role).keys() & set(privileges):
+            subject = Subject(group.kind, self._get_name(role), "", schema, group.column or "", privilege)
+            for item in items:
+                names = [TableName(schema, item.label)]
+                if group.kind == "table":  # The expiry of a parent's privilege covers its children.
+                    names += [parent.table for parent in self._state.inheritance.find_ancestors(names[0])]
+                if not any(subject._replace(schema=each.schema, name=each.name) in ending for each in names):
+                    return True
+        return False
+
+    def _get_name(self, role: int) -> str:
+        return PUBLIC if role == PUBLIC_OID else self._state.ref(role).name
+
+
+def _describe_default(entry: DefaultPrivilegeEntry) -> Subject:
+    (privilege,) = entry.privileges
+    return Subject(entry.kind, entry.role, entry.owner, entry.schema or "", "", privilege, future=True)

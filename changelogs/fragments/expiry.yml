@@ -6,7 +6,8 @@ major_changes:
 breaking_changes:
   - >-
     If a manifest has an ``until`` in the future, the first plan records the implied USAGE and the default privileges that
-    end with it, and the drift check fails until you apply that plan. Upgrade the job that runs ``revoke_expired`` at the
+    end with it, and the drift check fails until you apply that plan. A saved plan that lacks them is stale, so plan again.
+    Upgrade the job that runs ``revoke_expired`` at the
     same time. Outside managed schemas, revoke the USAGE that an apply of 1.0.0 has implied with ``state: absent``.
   - >-
     A role that can create objects in a schema through an expiring group gets USAGE on it directly, and keeps that only if

@@ -6,6 +6,7 @@
 
 from __future__ import annotations
 
+import re
 import shutil
 from collections.abc import Iterator
 from pathlib import Path
@@ -50,10 +51,26 @@ def test_store_is_read_and_enforced(db: Database, tmp_path: Path) -> None:
 
 @pytest.mark.versions(min=16)
 def test_saved_plan_is_applied(db: Database, tmp_path: Path) -> None:
-    variables = "{login_db: shop, login_user: adm, manifest: [access.yml, next.yml], plan: shop.plan}"
+    variables = "{login_db: shop, login_user: adm, manifest: roles.yml, plan: roles.plan}"
     played = play(db, tmp_path, "pg_access.reconcile.apply", "-e", variables)
     assert played.status == 0, played.output
+    assert "billing" in db.members("editors")
+
+
+@pytest.mark.versions(min=16)
+def test_saved_plan_lacks_only_the_expiry_of_the_implied_usage(db: Database, tmp_path: Path) -> None:
+    variables = "{login_db: shop, login_user: adm, manifest: [access.yml, next.yml], plan: shop.plan}"
+    apply = ("pg_access.reconcile.apply", "-e", variables)
+    stale = play(db, tmp_path, *apply).output
+    differences = set(re.findall(r"(?:added|removed): (.*?) for ", stale))
+    assert differences == {"the run will set an expiry on USAGE on schema sales"}, stale
+
+    assert play(db, tmp_path, *apply, "--check").status == play(db, tmp_path, *apply).status == 0
     assert db.roles() == {"adm", "ann", "billing", "editors", "guest"}
+    pass_expiries(db)
+    assert not db.reconcile({}, reconciliation_mode="expired_only", **SHOP).failed
+    shop = db.connect(dbname="shop")
+    assert shop.execute("SELECT has_schema_privilege('ann', 'sales', 'USAGE')").fetchone() == (False,)
 
 
 @pytest.mark.versions(min=16)

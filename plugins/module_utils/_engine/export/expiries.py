@@ -27,6 +27,7 @@ class RecordedExpiries:
     def __init__(self, records: Records) -> None:
         earliest: dict[Subject, datetime] = {}
         self._spared: set[Subject] = set()
+        self._implied: set[Subject] = set()
         for record in records.expiries:
             if record.orphaned or record.subject.future:
                 continue
@@ -34,6 +35,8 @@ class RecordedExpiries:
             if subject.role == PUBLIC:
                 subject = subject._replace(role=PUBLIC_REF.name)
             earliest[subject] = min(record.until, earliest.get(subject, record.until))
+            if record.implied:
+                self._implied.add(subject)
             for child in record.spared_children:
                 self._spared.add(subject._replace(schema=child.schema, name=child.name))
         self._stated = {
@@ -51,6 +54,10 @@ class RecordedExpiries:
     def get(self, subject: Subject) -> str:
         """Return the ``until`` of the entry for a role, a membership or a privilege, which is empty if it has none."""
         return self._stated.get(subject, "")
+
+    def implies_usage(self, role: str, schema: str) -> bool:
+        """Return whether a role's USAGE on a schema follows from the entries that expire, and so needs none itself."""
+        return Subject("schema", role, schema, privilege="USAGE") in self._implied
 
     def has_privileges(self, role: str) -> bool:
         """Return whether any of a role's privileges needs ``until``."""

@@ -1,0 +1,3 @@
+---
+roles:
+  - {name: billing, login: true, until: "2091-01-01", member_of: editors}

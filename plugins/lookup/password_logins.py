@@ -14,6 +14,7 @@ author: The pg_access.reconcile authors (!UNKNOWN)
 description:
   - "Returns the logins that a manifest declares with C(managed_password: true), so that a playbook can look up their
     passwords without naming them."
+  - A login whose C(until) has passed, by the controller's clock, needs no password and is omitted.
   - The names contain only lowercase letters, digits and underscores. Manifest authors choose them, so always add a
     prefix under which you keep nothing but these passwords.
   - Unreadable files and invalid entries are skipped, because M(pg_access.reconcile.pg_role_reconcile) reports them.
@@ -50,6 +51,7 @@ from typing import Any
 
 from ansible.plugins.lookup import LookupBase
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.secrets import Secrets
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.passwords import requires_password
 from ansible_collections.pg_access.reconcile.plugins.plugin_utils._action import (
     load_database_files,
     load_manifest_files,
@@ -61,7 +63,7 @@ class LookupModule(LookupBase):  # type: ignore[misc]
     """The ``password_logins`` lookup."""
 
     def run(self, terms: list[Any], variables: Any = None, **kwargs: Any) -> list[str]:
-        """Return the names of the logins with ``managed_password``."""
+        """Return the names of the unexpired logins with ``managed_password``."""
         self.set_options(direct=kwargs)
         search_path = variables.get("ansible_search_path", [])
         if "_pg_access_cwd" in variables:
@@ -73,5 +75,5 @@ class LookupModule(LookupBase):  # type: ignore[misc]
         logins: set[str] = set()
         for parts in manifests:
             declared = read_declarations("manifest", parts, None, Secrets())
-            logins.update(name for name, role in declared.roles.items() if role.managed_password)
+            logins.update(name for name, role in declared.roles.items() if requires_password(role))
         return sorted(logins)

@@ -12,6 +12,7 @@ import json
 from collections.abc import Mapping
 from contextlib import suppress
 from dataclasses import replace
+from datetime import datetime, timezone
 from typing import Any
 
 from ..common.findings import Finding
@@ -61,9 +62,18 @@ def add_passwords(declared: EntryCollector, option: Any) -> list[Finding]:
     return warnings
 
 
+def requires_password(role: DesiredRole) -> bool:
+    """Return whether a task with the ``passwords`` option must supply the role's password.
+
+    Secrets are looked up before the task connects, so this goes by the controller's clock. A login that the server
+    does not yet consider expired keeps its password.
+    """
+    return role.managed_password and (role.until is None or role.until > datetime.now(timezone.utc))
+
+
 def _report_missing_passwords(declared: EntryCollector, passwords: Mapping[str, Password]) -> None:
     for name, role in declared.roles.items():
-        if role.managed_password and name not in passwords:
+        if requires_password(role) and name not in passwords:
             message = f"role {show_value(name)} has managed_password, but the passwords option has no value for it"
             declared.report.add(role.source, message, "Add its password to your secret store.", role=name)
 

@@ -141,7 +141,8 @@ def test_missing_approval_lists_only_the_changes_that_need_it(db: Database, admi
     options = {**admin_login(), "fingerprint_key": "a key that is long enough for it"}
     db.converge("roles: [{name: app, login: true}]", passwords={"app": "the first password"}, **options)
     manifest = "roles: [{name: app, login: true, connection_limit: 5}]"
-    refused = db.fails(manifest, "not_approved", plan={}, passwords={"app": "the second password"}, **options)
+    refused = db.reconcile(manifest, plan={}, passwords={"app": "the second password"}, **options)
+    assert refused.cause == "not_approved"
     assert refused.findings[0]["message"] == (
         f'there is no approved plan for database "{db.name}", and these changes need approval: '
         "app: CONNECTION LIMIT will change from -1 to 5"

@@ -315,6 +315,20 @@ def test_examples_of_everyday_jobs(db: Database, project: Project) -> None:
 
 @pytest.mark.slow(ci=False)
 @pytest.mark.versions(min=16)
+def test_apply_without_a_digest_rotates_despite_other_changes(db: Database, project: Project) -> None:
+    project.follow_readme(3)
+    project.edit("access/cluster.yml", "roles:", "roles:\n  - {name: unreviewed}")
+    commit = "git add . && git -c user.name=a -c user.email=a@example.com commit -m Change"
+    assert project.run(f"git init -b main && git remote add origin . && {commit}")
+    project.secrets["ROLE_PASSWORD_SHOP_APP"] = "un-guess-able-4"
+    assert not project.run_job("github", "apply")
+    assert "no approved plan" in project.output and "the password of shop_app was set" in project.output
+    assert db.logs_in("shop_app", "un-guess-able-4")
+    assert not db.query("SELECT FROM pg_roles WHERE rolname = 'unreviewed'")
+
+
+@pytest.mark.slow(ci=False)
+@pytest.mark.versions(min=16)
 def test_assertion_protects_the_payments(db: Database, project: Project) -> None:
     project.follow_readme(3)
     db.connect(dbname="shop").execute("SET ROLE shop_owner; CREATE TABLE sales.payments (id int, country text)")

@@ -125,7 +125,7 @@ def _check_warnings(result: Result) -> None:
 def _check_failure(result: Result) -> None:
     assert result.get("msg"), result
     assert result.error_code in ERROR_CODES, result
-    if result.error_code != "partially_applied" and not result.msg.endswith("directory user removals were applied."):
+    if result.error_code != "partially_applied" and "\nNote: Before this error, " not in result.msg:
         assert result.sql == [], result
         assert not result.changed, result
     assert isinstance(result.problems, list), result

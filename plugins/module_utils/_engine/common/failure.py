@@ -168,12 +168,11 @@ class Failure(Exception):
         progress = f"changes in {noun} {names} were committed, but the rest of the plan was not applied"
         return self._after_commit(progress, sql, plan=plan, databases=databases)
 
-    def after_expiries(self, databases: Sequence[str], sql: Sequence[str]) -> Failure:
-        """Return the failure of a task that has already committed ``sql`` to revoke expired access.
+    def after_preliminary(self, databases: Sequence[str], sql: Sequence[str], note: str) -> Failure:
+        """Return the failure of a task that has committed ``sql`` to revoke expired access or to rotate passwords.
 
         Every run does that whatever its plan, so the message still begins with the cause, and a refusal keeps its code.
         """
-        note = "Before this error, expiries or directory user removals were applied."
         if self.code in _REFUSALS:
             return self._copy(sql=sql, note=note)
         return self._after_commit("", [*sql, *self.sql], databases=[*databases, *self.databases], note=note)

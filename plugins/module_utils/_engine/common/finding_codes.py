@@ -147,6 +147,8 @@ CODES: Mapping[str, Consequence] = {
     "role_expired": PASSES,
     "roles_shared": PASSES,
     "roles_unmanageable": PASSES,
+    "rotation_delayed": PASSES,
+    "rotation_proceeds": PASSES,
     "routine_ambiguous": PASSES,
     "schema_not_exported": PASSES,
     "schemas_of_other_owner": PASSES,

@@ -16,13 +16,17 @@ from ..catalog.databases import list_databases, list_undeclared
 from ..common.display_names import pluralize
 from ..common.escaping import escape_invisible
 from ..common.failure import Failure, as_failure
-from ..common.findings import FINGERPRINT_KEY_MISSING, MANIFEST_INVALID, join_names
+from ..common.findings import FINGERPRINT_KEY_MISSING, MANIFEST_INVALID, Finding, join_names
 from ..db.driver_check import require_psycopg
+from ..model.changes import select_sent_passwords
 from ..model.parts import CLUSTER
+from ..planner.diff.roles.passwords import get_declared_passwords
+from ..reconcile.validate.approval import has_changes_to_approve
 from .manifest_run import ManifestRun
 from .observed_manifest import ObservedManifest
 from .options import make_options
 from .results import combine_results, compute_totals, make_facts
+from .rotation import Rotation, is_refusal
 from .specs.reconcile import RECONCILE_OPTIONS
 from .writing_task import WritingTask
 
@@ -60,12 +64,15 @@ class ReconcileTask(WritingTask):
         except Failure as failure:
             if not self.request.check_mode:
                 self._remove_access_despite(failure)
+            self._rotate_despite(failure)
             raise
         # Unlike an apply, check mode does not fail for the problems of its runs.
         for run in self.runs:
             if run.report_failure is not None and self.request.check_mode:
                 raise run.report_failure
         self._require_fingerprint_key()
+        if self.request.check_mode:
+            self._announce_rotation()
 
     def _require_fingerprint_key(self) -> None:
         """Raise Failure if check mode could not compare the passwords, and list the other prerequisites with it."""
@@ -144,3 +151,29 @@ class ReconcileTask(WritingTask):
             self._own_runs = [run, *self._own_runs]
             with suppress(Failure), run.connect() as (db, store):
                 run.handle_overdue(db, store, run.enforce_expiries(db, store))
+
+    def _rotate_despite(self, failure: Failure) -> None:
+        """After a refused plan, still set the passwords that need no approval. Check mode announces that."""
+        first = self.runs[0]
+        lacks_database = self._cluster is not None and self._cluster.lacks_database
+        is_refused = is_refusal(failure) or (lacks_database and failure.code == "connection_failed")
+        # Once the main transaction is committed, so are the passwords.
+        if is_refused and first.identity is not None and first.main is None and get_declared_passwords(first.policy):
+            self._rotate(failure.problems)
+
+    def _announce_rotation(self) -> None:
+        """In check mode, name the passwords that an apply would set although it can be refused."""
+        outcomes = [run.main for run in self.runs if run.main is not None]
+        if not (outcomes and select_sent_passwords(outcomes[0].plan.changes)):
+            return
+        problems = [problem for each in outcomes for problem in (*each.verdict.problems, *each.verdict.stops)]
+        needs_approval = self.params["plan"] is not None and any(map(has_changes_to_approve, outcomes))
+        if problems or needs_approval or (self._cluster is not None and self._cluster.would_stop):
+            self._rotate(problems)
+
+    def _rotate(self, reported: Sequence[Finding]) -> None:
+        first = self.runs[0]
+        if self._cluster is None:
+            Rotation(first, first.database, self.journal, reported).perform()
+        elif not self._cluster.has_invalid_manifest:
+            Rotation(first, CLUSTER, self.journal, reported).perform()

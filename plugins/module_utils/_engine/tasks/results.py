@@ -17,10 +17,11 @@ from typing import Any
 from ..analysis.impact.lines import PlanLine
 from ..common.escaping import escape_invisible
 from ..common.failure import MAX_RESULT_SIZE, Failure
-from ..common.findings import Finding
+from ..common.findings import Finding, join_names
 from ..common.nested import iter_leaves
 from ..common.redaction import Redactor
 from ..db.database import Database
+from ..model.changes import select_sent_passwords
 from ..model.parts import CLUSTER, Part
 from ..output.layout import render
 from ..output.outcome import Outcome
@@ -215,7 +216,8 @@ def describe_partial_failure(
         if any(run.main is committed[-1] for run in runs):
             failure = failure.after_other_changes(sql)
         else:
-            failure = failure.after_expiries(list(dict.fromkeys(outcome.name for outcome in committed)), sql)
+            databases = list(dict.fromkeys(outcome.name for outcome in committed))
+            failure = failure.after_preliminary(databases, sql, _describe_preliminary(committed))
     # A retirement commits in other databases too, whether or not they have parts of their own.
     cleaned = [change.database for run in runs if run.main for change in run.main.plan.changes if change.database]
     failure = failure.with_databases([*names, *(outcome.name for outcome in committed), *cleaned])
@@ -223,6 +225,20 @@ def describe_partial_failure(
     if committed or created or completed.get("changed"):
         result["changed"] = True
     return result
+
+
+def _describe_preliminary(committed: Sequence[Outcome]) -> str:
+    """Return the sentence that says what a task has committed although its plan failed."""
+    sent = [select_sent_passwords(outcome.plan.changes) for outcome in committed]
+    logins = [change.role.name for changes in sent for change in changes]
+    facts = []
+    if not all(sent):
+        facts.append("expiries or directory user removals were applied")
+    if len(logins) == 1:
+        facts.append(f"the password of {logins[0]} was set")
+    elif logins:
+        facts.append(f"the passwords of {join_names(logins)} were set")
+    return escape_invisible(f"Before this error, {', and '.join(facts)}.")
 
 
 def _list_changed_parts(runs: Sequence[DatabaseRun], completed: dict[str, Any]) -> list[str]:

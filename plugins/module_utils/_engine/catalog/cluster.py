@@ -121,6 +121,13 @@ SELECT roleid::int8, member::int8, grantor::int8, admin_option{options}
 FROM pg_auth_members
 """
 
+# The values are only compared, because they can have the encoding of another database.
+_ROLE_SETTINGS = """
+SELECT setrole::int8, setdatabase::int8, named.oid
+FROM pg_db_role_setting, unnest(setconfig) AS item
+JOIN (SELECT oid::int8, rolname::text FROM pg_roles UNION ALL SELECT 0, 'none') AS named ON item = 'role=' || rolname
+"""
+
 # Temporary and TOAST schemas are never managed.
 _SCHEMAS = r"""
 SELECT oid::int8, nspname, nspowner::int8, nspacl IS NOT NULL, {exploded}
@@ -207,18 +214,22 @@ def read_cluster(connection: Connection, databases: Iterable[str], verifiers_of:
     codec = _find_codec(connection)
     text = _AS_HEX if codec else "{}"
     columns = {"comment": "d.description", "item": _SHORTENED_ITEM, "provider": "provider", "label": "label"}
-    server_rows, role_rows, membership_rows, schema_rows, database_rows = fetch(
+    server_rows, role_rows, membership_rows, setting_rows, schema_rows, database_rows = fetch(
         connection,
         [
             (_SERVER, ()),
             (_ROLES.format_map({name: text.format(column) for name, column in columns.items()}), ()),
             (_MEMBERSHIPS.format(options=option_columns), ()),
+            (_ROLE_SETTINGS, ()),
             (_SCHEMAS, ()),
             (_DATABASES, (sorted(databases),)),
         ],
     )
     server = _ServerRow(*server_rows[0])
     roles = {row[0]: _decode_role(row, codec) for row in role_rows}
+    role_settings: dict[int, dict[int, int]] = {}
+    for role, database, named in setting_rows:
+        role_settings.setdefault(role, {})[database] = named
 
     decode_acl = AclDecoder()
     schemas = {}
@@ -230,6 +241,7 @@ def read_cluster(connection: Connection, databases: Iterable[str], verifiers_of:
         server=_decode_server(server, version, system_identifier),
         roles=roles,
         memberships=_decode_memberships(membership_rows, roles),
+        role_settings=role_settings,
         schemas=schemas,
         databases=_decode_databases(database_rows),
         stray_sessions=tuple(OpenSession(*row) for row in server.orphaned_sessions),

@@ -151,6 +151,7 @@ class Plan:
         state_changes: The writes to the state store.
         scheduled_revokes: The existing access that these writes cause to expire earlier.
         remaining_sessions: The roles whose sessions are terminated because they have outlasted an earlier revocation.
+        former_members: The logins whose sessions are terminated because they could keep acting as a group.
         leftovers: The undeclared access that stays. It fails an apply after the commit.
     """
 
@@ -163,6 +164,7 @@ class Plan:
     scheduled_revokes: tuple[Change, ...] = ()
     remaining_sessions: tuple[str, ...] = ()
     leftovers: tuple[Leftover, ...] = ()
+    former_members: tuple[RoleRef, ...] = ()
 
 
 def select_sent_passwords(changes: Sequence[object]) -> Sequence[SetPassword]:

@@ -142,7 +142,14 @@ def compose_outcome(
     progress.planned_sql = sql
     impact = assessment.impact
     digest = compute_digest(
-        snapshot.server, options.planning.policy, sql, statements, impact.digest, plan.state_changes, plan.changes
+        snapshot.server,
+        options.planning.policy,
+        sql,
+        statements,
+        impact.digest,
+        plan.state_changes,
+        plan.changes,
+        plan.former_members,
     )
 
     # Check mode only announces open access, because the plan is still to be approved and applied.

@@ -228,7 +228,7 @@ def _name_schemas(names: Sequence[str]) -> str:
 
 
 def _list_terminations(changes: Sequence[Change], snapshot: Snapshot) -> Iterator[EventLine]:
-    terminations = plan_terminations(changes, snapshot.server.version).values()
+    terminations = plan_terminations(changes, snapshot).values()
     for only_in_transaction, same in sorted(group_by(terminations, lambda item: item.only_in_transaction).items()):
         roles = tuple(sorted(item.role.name for item in same))
         subject = f"all sessions of {join_roles(roles)}"

@@ -83,7 +83,7 @@ def assume_expired(state: Snapshot, changes: Sequence[Change]) -> Snapshot:
             acls.append(group._replace(acl=Acl(entries), objects=((oid, column_number, column),)))
 
     sessions = dict(dependencies.sessions)
-    for oid, termination in plan_terminations(changes, state.server.version).items():
+    for oid, termination in plan_terminations(changes, state).items():
         if not termination.only_in_transaction:
             sessions.pop(oid, None)
     return replace(state, role_dependencies=replace(dependencies, acls=tuple(acls), sessions=sessions))

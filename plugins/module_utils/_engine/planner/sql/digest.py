@@ -14,7 +14,7 @@ from collections.abc import Iterable, Iterator, Sequence
 
 from ...model.changes import AlterOwner, Change, Grant, PrivilegeChange, ReassignOwned, Revoke, SetPassword
 from ...model.options import PolicyOptions
-from ...model.snapshot import Server
+from ...model.snapshot import RoleRef, Server
 from ...model.state_changes import StateChange
 from ...model.statement import Statement
 
@@ -30,6 +30,7 @@ def compute_digest(
     access: str = "",
     state_changes: Iterable[StateChange] = (),
     changes: Iterable[Change] = (),
+    former_members: Iterable[RoleRef] = (),
 ) -> str:
     """Return the digest of a plan, in the form ``sha256:HEX``.
 
@@ -41,6 +42,7 @@ def compute_digest(
         access: The digest of the changes to effective access (``Impact.digest``).
         state_changes: The planned writes to the state store. Only those that need approval count.
         changes: All changes of the plan, including those that an earlier attempt committed in other databases.
+        former_members: See ``Plan``. No statement shows these terminations.
     """
     statements = list(statements)
     content: list[object] = [DIGEST_VERSION, server.system_identifier, server.database]
@@ -56,6 +58,7 @@ def compute_digest(
         content.append(sorted(unnamed_objects))
 
     content += _list_transfer_risks(changes)
+    content += sorted(("terminate", login.name) for login in former_members)
     content.append(access)
     content += list_state_to_approve(state_changes)
     encoded = json.dumps(content, ensure_ascii=True).encode()

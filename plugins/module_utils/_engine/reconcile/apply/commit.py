@@ -62,7 +62,7 @@ def commit_plan(
         write = _read_pending_write(db.connection, plan, outcome, options.planning.passwords.key)
         store.prepare(write)
 
-    terminations = plan_terminations(plan.changes, outcome.server.version)
+    terminations = plan_terminations(plan.changes, outcome.snapshot)
     signaled = goal.signal_before_commit(db, terminations)
     warnings = _commit(db, plan)
     committed = read_commit_time(db, terminations)

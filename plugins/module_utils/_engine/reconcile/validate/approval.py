@@ -166,8 +166,17 @@ def _matches_review(outcome: Outcome, approved: Sequence[Mapping[str, Any]], pol
 
 def _compute_digest_with(outcome: Outcome, policy: PolicyOptions, state_changes: Sequence[StateChange]) -> str:
     access = outcome.impact.digest
-    changes = outcome.plan.changes
-    return compute_digest(outcome.server, policy, outcome.sql, outcome.statements, access, state_changes, changes)
+    plan = outcome.plan
+    return compute_digest(
+        outcome.server,
+        policy,
+        outcome.sql,
+        outcome.statements,
+        access,
+        state_changes,
+        plan.changes,
+        plan.former_members,
+    )
 
 
 def _describe_missing_plan(outcome: Outcome) -> Finding:

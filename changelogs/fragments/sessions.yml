@@ -1,0 +1,7 @@
+---
+breaking_changes:
+  - >-
+    Removing a login from a group, directly or through a nested group, terminates its sessions if its ``role`` setting
+    names the group, or if it could use the group only through SET ROLE. They used to keep the group's privileges. The
+    plan lists these logins, so a saved plan with such a removal is stale. Plan it again, and grant ``pg_signal_backend``
+    to the admin login, or the apply fails after its commit if such a session is open.

@@ -5,3 +5,6 @@ breaking_changes:
     names the group, or if it could use the group only through SET ROLE. They used to keep the group's privileges. The
     plan lists these logins, so a saved plan with such a removal is stale. Plan it again, and grant ``pg_signal_backend``
     to the admin login, or the apply fails after its commit if such a session is open.
+  - >-
+    A plan script terminates the sessions that an apply would, after its commit. It used to only list the statements in
+    its header. Run it as a member of ``pg_signal_backend``, or it fails at that point if such a session is open.

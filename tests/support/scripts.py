@@ -78,4 +78,4 @@ def read_statements(script: Path) -> list[str]:
     text = script.read_text()
     bodies = re.findall(r"^SET LOCAL lock_timeout = 3000;\n.*?\n(.*?)^SELECT CASE WHEN", text, re.M | re.S)
     assert len(bodies) == text.count("\nBEGIN") > 0
-    return [line for line in "".join(bodies).splitlines() if line and not line.startswith("--")]
+    return [line for line in "".join(bodies).splitlines() if line and not line.startswith(("--", "SELECT ARRAY("))]

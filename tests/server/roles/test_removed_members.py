@@ -11,6 +11,7 @@ from typing import Any
 import pytest
 
 from tests.support.harness import Database, Result, paste
+from tests.support.output_files import OutputFiles
 from tests.support.state_store import EXPIRED_ONLY, SOON, AdminLogin, create_shop, is_alive, pass_expiries, wait_until
 
 AS_EDITORS = "GRANT editors TO ann; ALTER ROLE ann SET role = editors"
@@ -125,9 +126,8 @@ def test_expiry_of_a_nested_membership_terminates_the_login(db: Database, admin:
     assert not is_alive(ann)
 
 
+@pytest.mark.versions(min=16)
 def test_revoking_the_set_option_terminates_the_login(db: Database, admin: dict[str, Any]) -> None:
-    if db.version < 16:
-        pytest.skip("memberships have options in PostgreSQL 16 and later")
     set_up(db, admin, "GRANT editors TO ann WITH INHERIT FALSE")
     ann = db.connect("ann")
     db.converge(only_member("editors", {"name": "ann", "set": False}), approve=True, **admin)
@@ -166,3 +166,12 @@ def test_suggested_sql_terminates_the_login(db: Database) -> None:
     ann = db.connect("ann")
     paste(db, db.reconcile(only_member("root"), check=True, **admin))
     wait_until(lambda: not is_alive(ann), seconds=5)
+
+
+def test_plan_script_terminates_the_login(db: Database, admin: dict[str, Any], output: OutputFiles) -> None:
+    set_up(db, admin, f"{AS_EDITORS}; GRANT editors TO ben")
+    ann, ben = db.connect("ann"), db.connect("ben")
+    db.reconcile(only_member("editors"), check=True, output_dir=output.output_dir, **admin)
+    db.runs(output.plan, user=admin.get("login_user", "postgres"))
+    wait_until(lambda: not is_alive(ann), seconds=5)
+    assert is_alive(ben)

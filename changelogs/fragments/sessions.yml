@@ -8,3 +8,7 @@ breaking_changes:
   - >-
     A plan script terminates the sessions that an apply would, after its commit. It used to only list the statements in
     its header. Run it as a member of ``pg_signal_backend``, or it fails at that point if such a session is open.
+bugfixes:
+  - >-
+    The ``managed_password`` record of a login that no longer exists, as after an undo script, does not fail the drift
+    check or block a rotation. The next plan that needs approval deletes it.

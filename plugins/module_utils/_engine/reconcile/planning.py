@@ -29,7 +29,7 @@ from ..planner.checks.permissions.expiries import check_expiry_permissions
 from ..planner.checks.store import check_store_use
 from ..planner.decision import Decision
 from ..planner.diff.privileges.extensions import omit_initial_privileges, skips_extension_revokes
-from ..planner.diff.roles.passwords import plan_fingerprints
+from ..planner.diff.roles.passwords import plan_fingerprints, postpone_releases
 from ..planner.diff.state_readers import plan_state_readers
 from ..planner.diff.temporary_access import list_active_memberships
 from ..planner.plan import make_plan
@@ -64,6 +64,7 @@ def plan_changes(
     fingerprints = plan_fingerprints(plan.changes, inspection.records, planning.passwords)
     decision = replace(decision, plan=replace(plan, state_changes=(*plan.state_changes, *fingerprints)))
     decision = plan_state_readers(decision, inspection.records.status, planning.policy.mode)
+    decision = replace(decision, plan=postpone_releases(decision.plan, snapshot))
     decision = check_expiry_permissions(decision, inspection.records.expiries)
     for creation in options.creations:
         decision = replace(decision, problems=tuple(check_database_creation(creation, snapshot, decision.problems)))

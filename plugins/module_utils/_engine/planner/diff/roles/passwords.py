@@ -10,16 +10,18 @@ from __future__ import annotations
 
 import hmac
 from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import replace
 
 from ....common.grouping import group_by
 from ....common.verifiers import MD5, SCRAM, detect_verifier_kind, fingerprint, matches
-from ....model.changes import Change, DropRole, RoleChange, SetPassword
+from ....model.changes import Change, DropRole, Plan, RoleChange, SetPassword
 from ....model.desired_state import DesiredState
 from ....model.options import PasswordOptions
 from ....model.policy import DesiredRole, Password, Policy
 from ....model.records import Records
 from ....model.snapshot import Role, RoleRef, Snapshot
 from ....model.state_changes import AdoptPassword, DeleteFingerprint, ReleasePassword, SetFingerprint, StateChange
+from ...sql.digest import list_state_to_approve, needs_approval
 from ..filters import is_specifically_ignored
 from .attributes import is_external, keeps_omitted
 
@@ -157,6 +159,20 @@ def plan_managed_passwords(desired: DesiredState, before: Snapshot, records: Rec
         if desired.complete or not is_specifically_ignored(name, desired):
             changes.append(ReleasePassword(name, tuple(record.id for record in recorded[name])))
     return changes
+
+
+def postpone_releases(plan: Plan, before: Snapshot) -> Plan:
+    """Return the plan without the releases for roles that no longer exist, unless it needs approval anyway.
+
+    Such a record has no effect, so it is no drift, and must not make a rotation wait for an approval.
+    """
+    others = []
+    for change in plan.state_changes:
+        if not isinstance(change, ReleasePassword) or before.role_oid(change.role) is not None:
+            others.append(change)
+    if any(map(needs_approval, plan.changes)) or list_state_to_approve(others):
+        return plan
+    return replace(plan, state_changes=tuple(others))
 
 
 def plan_fingerprints(changes: Sequence[Change], records: Records, options: PasswordOptions) -> list[StateChange]:

@@ -12,3 +12,5 @@ bugfixes:
   - >-
     The ``managed_password`` record of a login that no longer exists, as after an undo script, does not fail the drift
     check or block a rotation. The next plan that needs approval deletes it.
+minor_changes:
+  - If a manifest entry can give the admin login a privilege that a retirement needs, the hint offers it before any SQL.

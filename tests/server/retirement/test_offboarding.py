@@ -181,3 +181,54 @@ def test_blocking_regrant_names_its_grantor(db: Database, grantor: str, grantee:
     )
     paste(db, offboard(db, options, check=True))
     finish_offboarding(db, options)
+
+
+def find_hints(result: Result) -> set[str]:
+    return {item["hint"] for item in result.findings if item["code"] == "insufficient_privilege"}
+
+
+@pytest.mark.each_version
+@pytest.mark.parametrize("elsewhere", [False, True], ids=["here", "other database"])
+def test_hint_offers_the_membership_that_the_manifest_can_declare(db: Database, elsewhere: bool) -> None:
+    db.sql("CREATE ROLE bob LOGIN; CREATE ROLE keeper; CREATE TABLE t (); ALTER TABLE t OWNER TO bob")
+    admin = db.create_admin("bob")
+    member = {"name": "adm"}
+    options = ""
+    if db.version >= 16:
+        db.sql("GRANT keeper TO adm WITH ADMIN TRUE, INHERIT FALSE, SET TRUE")
+        member.update(admin=True, inherit=True)
+        options = ", with admin: true and inherit: true"
+    if elsewhere:
+        admin["login_db"] = "postgres"
+        options += ", and apply that before you add the retirement"
+    retirement = retire(reassign_owned_to="keeper")
+
+    result = db.fails(retirement, "insufficient_privilege", **admin)
+    edit = f'Declare "adm" as a member of "keeper" in memberships{options}.'
+    assert find_hints(result) == {f"{edit} Otherwise, run the suggested SQL."}
+    membership = {"memberships": [{"role": "keeper", "members": [member]}]}
+    if elsewhere:
+        db.converge(membership, approve=True, **admin)
+    db.converge({**membership, **retirement}, approve=True, **admin)
+
+
+def test_hint_offers_the_grant_that_the_manifest_can_declare(db: Database) -> None:
+    db.sql("CREATE ROLE bob LOGIN; CREATE ROLE keeper")
+    admin = db.create_admin("bob")
+    db.sql("GRANT keeper TO adm; CREATE SCHEMA s AUTHORIZATION adm")
+    db.sql("CREATE FUNCTION s.f() RETURNS int RETURN 1; ALTER FUNCTION s.f OWNER TO bob")
+    manifest = {"schemas": [{"name": "s"}], **retire(reassign_owned_to="keeper")}
+    (hint,) = find_hints(db.fails(manifest, "insufficient_privilege", **admin))
+    assert hint.startswith('Declare CREATE on schema "s" for "keeper" in grants.')
+    entry = {"role": "keeper", "privileges": "CREATE", "object": {"type": "schema", "name": "s"}}
+    db.converge({**manifest, "grants": [entry]}, approve=True, **admin)
+
+
+@pytest.mark.each_version
+def test_hint_offers_no_membership_that_is_impossible_or_dangerous(db: Database) -> None:
+    db.sql("CREATE ROLE bob LOGIN; CREATE ROLE keeper; CREATE TABLE t (); ALTER TABLE t OWNER TO bob")
+    if db.version < 16:
+        # There, CREATEROLE can join any ordinary role.
+        db.sql("GRANT pg_read_server_files TO keeper")
+    hints = find_hints(db.reconcile(retire(reassign_owned_to="keeper"), **db.create_admin("bob")))
+    assert hints and "Declare" not in str(hints)

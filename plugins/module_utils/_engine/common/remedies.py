@@ -143,6 +143,7 @@ class Remedy:
         database: The database in which the prerequisites are missing, if it is not the connected one.
         only_advice: Whether the advice is the only sensible way out, so that no SQL may be suggested instead.
         steps: The suggested SQL, ordered by stage. All findings of a plan share one tuple, which can be long.
+        edit: A sentence with a change to the manifest that makes the SQL unnecessary, and so comes first.
     """
 
     prerequisites: tuple[Prerequisite, ...] = ()
@@ -150,6 +151,7 @@ class Remedy:
     database: str | None = None
     only_advice: bool = False
     steps: tuple[Step, ...] = field(default=(), hash=False)
+    edit: str = ""
 
     @classmethod
     def of(cls, *prerequisites: Prerequisite) -> Remedy:
@@ -168,6 +170,12 @@ class Remedy:
         return cls(steps=(Step(Stage.PREREQUISITES, (), f'the owner of database "{database}"', prerequisite=missing),))
 
     def __str__(self) -> str:
+        if self.edit:
+            others = replace(self, edit="", advice="" if self.advice == self.edit else self.advice)
+            if not (others.steps or others.advice):
+                return self.edit
+            text = str(others)
+            return f"{self.edit} Otherwise, {text[0].lower()}{text[1:]}"
         if not self.steps:
             return self.advice or _NO_SQL
         # Only the end of the task shows whether such steps are printed, or what has to be applied first.

@@ -14,3 +14,6 @@ bugfixes:
     check or block a rotation. The next plan that needs approval deletes it.
 minor_changes:
   - If a manifest entry can give the admin login a privilege that a retirement needs, the hint offers it before any SQL.
+  - >-
+    The run that revokes expired or temporary access says in its summary how late it was, and warns with ``expiry_late``
+    after 30 minutes. The starter explains how late its schedules can be, and how to hand them over.

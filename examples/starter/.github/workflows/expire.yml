@@ -3,6 +3,7 @@ name: Revoke expired access
 
 "on":
   schedule:
+    # GitHub can start this hours late. See "Schedule the jobs" in README.md.
     - cron: "*/15 * * * *"
   workflow_dispatch:
 

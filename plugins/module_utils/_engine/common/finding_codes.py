@@ -102,6 +102,7 @@ CODES: Mapping[str, Consequence] = {
     "expiries_differ": PASSES,
     "expiries_recorded": PASSES,
     "expiring_owner": PASSES,
+    "expiry_late": PASSES,
     "expiry_not_enforced": PASSES,
     "expiry_overdue": PASSES,
     "expiry_skipped": PASSES,

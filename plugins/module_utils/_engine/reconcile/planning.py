@@ -11,6 +11,7 @@ from __future__ import annotations
 from dataclasses import replace
 
 from ..analysis.warnings.collect import add_warnings
+from ..analysis.warnings.delays import report_delay
 from ..analysis.warnings.superuser_code import find_superuser_code, select_gaining_users, warn_about_superuser_code
 from ..catalog.built_in import read_initial_privileges
 from ..catalog.superuser_code import read_owner_code
@@ -19,7 +20,7 @@ from ..common.findings import WARNING, Finding, join_names
 from ..common.grouping import select
 from ..common.versions import SUPPORTED_SERVERS
 from ..db.database import Database
-from ..model.options import Options
+from ..model.options import Mode, Options
 from ..model.snapshot import Snapshot
 from ..model.state_changes import CreateStore
 from ..output.outcome import Outcome
@@ -88,6 +89,8 @@ def plan_changes(
     warnings += _warn_about_server(snapshot)
     warnings += warn_about_cron_jobs(db, snapshot.server.database, plan.changes)
     warnings += warn_about_initial_privileges(db, snapshot, decision.desired, plan.changes)
+    if options.mode is Mode.APPLY:
+        warnings += report_delay(plan, snapshot.server.clock)
     notes = goal.list_notes(db, plan.changes, snapshot)
     plan = replace(decision.plan, findings=(*notes, *decision.plan.findings))
     return Proposal(inspection, replace(decision, plan=plan), tuple(warnings))

@@ -15,6 +15,7 @@ from dataclasses import replace
 from typing import Any
 
 from ..analysis.impact.lines import PlanLine
+from ..analysis.warnings.delays import EXPIRY_LATE
 from ..common.escaping import escape_invisible
 from ..common.failure import MAX_RESULT_SIZE, Failure
 from ..common.findings import Finding, join_names
@@ -77,7 +78,10 @@ class DatabaseResult:
         self._has_files = has_files
         self._body = render(self._lines, outcomes, applied=self._applied, limit=MAX_SUMMARY_LENGTH)
         self._expired = main.desired.expired_entries
-        self._remaining = list_remaining_rows(main.plan, main.snapshot, complete=False)
+        self._delays = [
+            Row("=", each.message) for outcome in outcomes for each in outcome.findings if each.code == EXPIRY_LATE
+        ]
+        self._remaining = [*self._delays, *list_remaining_rows(main.plan, main.snapshot, complete=False)]
         attention = [escape_invisible(row.text) for row in self._body.rows if row.sign == "!"]
         self.values = build_return_values(
             outcomes,
@@ -111,7 +115,7 @@ class DatabaseResult:
         """Return the summary without its header and without a length limit, for the HTML report."""
         body = render(self._lines, self._outcomes, applied=self._applied)
         main = self._outcomes[-1]
-        remaining = list_remaining_rows(main.plan, main.snapshot, complete=True)
+        remaining = [*self._delays, *list_remaining_rows(main.plan, main.snapshot, complete=True)]
         rows = list_rows(self.values, body, self._expired, remaining, self._has_files, most=sys.maxsize)
         rows = self._add_footer(rows, None)
         self._redactor.allow(lambda: [escape_invisible(row.text) for row in rows])

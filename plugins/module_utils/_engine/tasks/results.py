@@ -15,7 +15,6 @@ from dataclasses import replace
 from typing import Any
 
 from ..analysis.impact.lines import PlanLine
-from ..analysis.warnings.delays import EXPIRY_LATE
 from ..common.escaping import escape_invisible
 from ..common.failure import MAX_RESULT_SIZE, Failure
 from ..common.findings import Finding, join_names
@@ -79,7 +78,7 @@ class DatabaseResult:
         self._body = render(self._lines, outcomes, applied=self._applied, limit=MAX_SUMMARY_LENGTH)
         self._expired = main.desired.expired_entries
         self._delays = [
-            Row("=", each.message) for outcome in outcomes for each in outcome.findings if each.code == EXPIRY_LATE
+            Row("=", each.message) for outcome in outcomes for each in outcome.findings if each.code == "expiry_late"
         ]
         self._remaining = [*self._delays, *list_remaining_rows(main.plan, main.snapshot, complete=False)]
         attention = [escape_invisible(row.text) for row in self._body.rows if row.sign == "!"]

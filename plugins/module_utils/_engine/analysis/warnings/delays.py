@@ -17,8 +17,6 @@ from ...model.change_kinds.privileges import name_grantee
 from ...model.changes import AlterRole, Plan, RemoveMember, Revoke, RevokeDefault
 from ...model.state_changes import CloseExpiry, CloseTemporaryAccess
 
-EXPIRY_LATE = "expiry_late"
-
 #: A longer delay causes a warning. The starter's job has then missed a run.
 _TOLERATED = timedelta(minutes=30)
 
@@ -46,9 +44,9 @@ def report_delay(plan: Plan, now: datetime) -> list[Finding]:
         delay = f"up to {delay}"
     message = f"expired access of {join_roles(roles)} was revoked {delay} late (due {format_timestamp(first)})"
     if now - first <= _TOLERATED:
-        return [Finding.info(EXPIRY_LATE, message, roles=roles)]
+        return [Finding.info("expiry_late", message, roles=roles)]
     hint = "Check that the revoke_expired playbook runs as often as it is scheduled, and that it succeeds."
-    return [Finding.warning(EXPIRY_LATE, message, roles=roles, hint=hint)]
+    return [Finding.warning("expiry_late", message, roles=roles, hint=hint)]
 
 
 def _find_affected_roles(plan: Plan) -> set[str]:

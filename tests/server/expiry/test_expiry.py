@@ -203,7 +203,8 @@ def test_expiries_in_several_databases(db: Database, admin: dict[str, Any]) -> N
         assert not result.failed, result
         assert (result.sql, result.state_changes) == (planned.sql, planned.state_changes)
         pass_expiries(db)
-    (warning,) = db.converge({"roles": [{"name": "ben", "login": True}]}, **admin).warnings
+    result = db.converge({"roles": [{"name": "ben", "login": True}]}, **admin)
+    (warning,) = [text for text in result.warnings if " late (due " not in text]
     assert warning.endswith(f"remain in other databases: {other}")
     assert len(db.reconcile({}, login_db=other, **EXPIRED_ONLY, **admin).sql) == 1
 

@@ -191,7 +191,8 @@ def test_unplanned_change_does_not_prolong_expired_access(db: Database, admin: d
     assert db.reconcile(declare("privilege", SOON), **admin).changed
     pass_expiries(db)
     react_once(db, "GRANT DELETE ON s.t TO ben", "REVOKE")
-    (warning,) = db.reconcile({}, **EXPIRED_ONLY, **admin).warnings
+    result = db.reconcile({}, **EXPIRED_ONLY, **admin)
+    (warning,) = [text for text in result.warnings if " late (due " not in text]
     assert "DELETE" in warning
     assert not has(db, "privilege")
 

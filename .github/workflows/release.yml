@@ -33,7 +33,7 @@ jobs:
 
   build-site:
     needs: build
-    # The site describes the latest release, and not a prerelease such as 2.0.0-rc1.
+    # The site describes the latest release, and not a prerelease such as 9.0.0-rc1.
     if: ${{ !contains(github.ref_name, '-') }}
     runs-on: ubuntu-24.04
     timeout-minutes: 30

@@ -47,3 +47,15 @@ def find_open(db: Database, manifest: Any, admin: dict[str, Any]) -> list[dict[s
     assert "access is open" in describe_failed_check(again)
     assert "access is open" in describe_failed_check(again, drift=True)
     return again.find_findings("access_open")
+
+
+def apply_despite_public(db: Database, manifest: Any) -> Result:
+    """Apply the whole plan of a manifest that fails only for absent privileges that PUBLIC has."""
+    assert all(
+        "through PUBLIC" in finding["message"]
+        for finding in db.reconcile(manifest, check=True).find_findings("access_open")
+    )
+    result = db.reconcile(manifest)
+    assert {problem["code"] for problem in result.problems} == {"access_open"}, result
+    assert not db.reconcile(manifest, check=True).changed
+    return result

@@ -133,7 +133,7 @@ class FaultPlan:
         )
         return f"""
             CREATE SCHEMA s AUTHORIZATION o; CREATE SCHEMA n AUTHORIZATION o; CREATE SCHEMA moved AUTHORIZATION o;
-            CREATE FOREIGN DATA WRAPPER w; CREATE SERVER v FOREIGN DATA WRAPPER w;
+            REVOKE USAGE ON LANGUAGE plpgsql FROM PUBLIC; CREATE FOREIGN DATA WRAPPER w; CREATE SERVER v FOREIGN DATA WRAPPER w;
             SELECT lo_create(4711); ALTER LARGE OBJECT 4711 OWNER TO {self.login};
             SET ROLE o;
             CREATE TABLE s.t (a int, b int); CREATE TABLE s.k (a int, b int); CREATE TABLE n.c (a int);

@@ -76,6 +76,12 @@ def read_not_undone(undo: Path) -> list[str]:
 def read_statements(script: Path) -> list[str]:
     """Return the statements in a script that belong to the plan."""
     text = script.read_text()
-    bodies = re.findall(r"^SET LOCAL lock_timeout = 3000;\n.*?\n(.*?)^SELECT CASE WHEN", text, re.M | re.S)
+    bodies = re.findall(
+        r"^SET LOCAL lock_timeout = 3000;\n.*?\n(.*?)^SELECT CASE WHEN [^\n]*LAST_ERROR", text, re.M | re.S
+    )
     assert len(bodies) == text.count("\nBEGIN") > 0
-    return [line for line in "".join(bodies).splitlines() if line and not line.startswith(("--", "SELECT ARRAY("))]
+    return [
+        line
+        for line in "".join(bodies).splitlines()
+        if line and not line.startswith(("--", "SELECT ARRAY(", "SELECT CASE WHEN"))
+    ]

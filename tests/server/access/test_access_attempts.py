@@ -173,9 +173,9 @@ def list_stated(result: Any) -> set[tuple[Change, str | None]]:
             continue
         how = None if kind == "role" else line["set_role"]
         names = [None] if kind in (None, "database") else [name.partition("(")[0] for name in line["objects"]]
-        for role, privilege, name, column in product(
-            line["roles"], line["privileges"], names, line["columns"] or [None]
-        ):
+        # An attempt cannot tell the loss of some columns from that of their table.
+        columns = [] if line["only_columns"] and line["lost"] else line["columns"]
+        for role, privilege, name, column in product(line["roles"], line["privileges"], names, columns or [None]):
             if (kind, privilege) in TRIED:
                 stated.add((Change(role, line["lost"], how, kind, privilege, column), name))
     return stated

@@ -125,13 +125,13 @@ def test_offline_check_fails(db: Database, tmp_path: Path, assertion: str, reaso
         ("tables_have: row_security, object: {type: table, name: v}", False),
     ],
 )
-def test_name_of_an_object_that_is_not_covered_is_no_match(
+def test_name_of_an_object_that_is_not_covered_counts_as_missing(
     db: Database, admin_login: AdminLogin, assertion: str, is_covered: bool
 ) -> None:
     admin = create_shop(db, admin_login)
     db.sql("CREATE VIEW s.v AS SELECT 1")
-    result = db.changes_nothing(f"assertions: [{{{assertion.replace('DATABASE', db.name)}}}]", **admin)
-    assert len(result.find_findings("no_match")) == (0 if is_covered else 1), result
+    result = db.reconcile(f"assertions: [{{{assertion.replace('DATABASE', db.name)}}}]", **admin)
+    assert len(result.find_findings("access_open")) == (0 if is_covered else 1), result
 
 
 @pytest.mark.each_version

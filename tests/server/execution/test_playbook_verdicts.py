@@ -223,7 +223,7 @@ def test_failed_job_ends_with_its_sql(db: Database, tmp_path: Path, name: str, r
     assert played.status == 2 and "failed_when" not in played.output, played.output
     names_key = any("Hint:" in line and "key suggested_sql" in line for line in played.output.splitlines())
     assert names_key == ("-- Suggested SQL" not in played.output), played.output
-    lines = [line.strip() for line in played.output.splitlines()[-40:]]
+    lines = [line.strip() for line in played.output.splitlines()[-50:]]
     (end,) = [number for number, line in enumerate(lines) if line.startswith("-- End of the SQL")]
     paste(db, "\n".join(lines[:end]).replace("shop", db.name))
     assert not db.value("SELECT has_table_privilege('bi', 't', 'SELECT')")

@@ -472,8 +472,8 @@ def test_runs_in_other_databases_keep_temporary_access(shop: Database) -> None:
     shop.sql(f"CREATE DATABASE {shop.name}_crm")
     manifest = "roles: [{name: shop_editor, temporary_access: {eligible: oncall, max_duration: 8h}}]"
     assert reconcile(shop, manifest, login_db=f"{shop.name}_crm").sql == []
-    # Without its record, the membership is simply undeclared.
-    assert shop.reconcile(manifest, login_db=f"{shop.name}_crm", check=True).sql != []
+    # Without its record, the membership would simply be undeclared.
+    assert "has its state store in" in shop.reconcile(manifest, login_db=f"{shop.name}_crm", check=True).msg
 
 
 def test_admin_without_superuser_grants_and_revokes(shop: Database) -> None:

@@ -143,7 +143,7 @@ def test_privileges_on_the_database_are_reported_once(shop: Shop) -> None:
     database = {"type": "database", "name": shop.db.name}
     (warning,) = shop.apply(declare(entry("TEMPORARY", database)))
     assert f"TEMPORARY on database {shop.db.name}" in warning["message"]
-    assert shop.apply(declare(entry("TEMPORARY", database, state="absent"))) == []
+    assert shop.apply(declare({**entry("TEMPORARY", database, state="absent"), "role": ["fixer", "PUBLIC"]})) == []
 
 
 def test_reserved_parent_and_ownership_from_a_retirement(shop: Shop) -> None:

@@ -87,9 +87,8 @@ def test_previous_content_that_could_be_a_password_is_not_shown(db: Database, tm
     file = tmp_path / "access.yml"
     file.write_text("roles: [{name: app, password: hush-hush}]\n")
     result = db.run_export(dest=str(file), diff=True)
-    assert result.changed
+    assert result.failed
     assert "hush-hush" not in str(result)
-    assert "hush-hush" not in file.read_text()
 
 
 @pytest.mark.parametrize(

@@ -506,9 +506,9 @@ def test_export_ends_the_same_access_as_the_manifest(
     assert {name for (name,) in held} == {entry["object"]["name"] for entry in lasting} - {"s"}
 
 
-def test_export_warns_if_it_cannot_read_the_expiries(db: Database, repository: Repository) -> None:
+def test_export_fails_if_it_cannot_read_the_expiries(db: Database, repository: Repository) -> None:
     repository.apply({"roles": [{**ANN, "until": SOON}]})
-    assert db.run_export(login_user="ann").find_findings("state_store_unreadable")
+    assert "cannot read the state store" in db.run_export(login_user="ann").msg
 
 
 @UNCONNECTED

@@ -15,6 +15,7 @@ from typing import Any
 import pytest
 import yaml
 
+from tests.support.closing import apply_despite_public
 from tests.support.harness import UNCONNECTED, Database, list_kept, refuse_kept
 
 SETUP = (
@@ -155,7 +156,7 @@ def test_override_suppresses_only_revokes_of_undeclared_privileges(brownfield: D
     # The reported entries can be pasted into the manifest, where state: absent revokes the remaining privileges.
     manifest = yaml.safe_load(format_manifest(external=True, override=True))
     refused = refuse_kept(kept)
-    result = db.converge({**manifest, **refused, "grants": [*manifest["grants"], *refused["grants"]]})
+    result = apply_despite_public(db, {**manifest, **refused, "grants": [*manifest["grants"], *refused["grants"]]})
     assert result.suppressed_revoke_count == 0
     db.changes_nothing(format_manifest(external=True, override=False))
 

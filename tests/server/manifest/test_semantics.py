@@ -289,12 +289,14 @@ def test_access_that_remains_through_another_source_is_reported(db: Database) ->
     )
     db.sql("GRANT SELECT ON shop.orders TO inner_team; GRANT SELECT ON shop.orders, shop.customer TO bi")
     line = "grants: [{role: bi, privileges: SELECT, object: {type: table, schema: shop, name: [orders, customer]}, %s}]"
-    for more, words in (
-        ("until: '2099-12-31'", 'expires, but role "bi" will still have SELECT on table shop.orders'),
-        ("state: absent", 'revokes SELECT on table shop.orders, but role "bi" still has it'),
-    ):
-        (warning,) = db.converge(line % more, roles=[{"name": "bi", "login": True}]).warnings
-        assert f"grants[0] {words} through outer_team > inner_team" in warning
+    roles = [{"name": "bi", "login": True}]
+    (warning,) = db.converge(line % "until: '2099-12-31'", roles=roles).warnings
+    assert (
+        'expires, but role "bi" will still have SELECT on table shop.orders through outer_team > inner_team' in warning
+    )
+    (problem,) = db.reconcile(line % "state: absent", roles=roles).problems
+    assert (problem["code"], problem["objects"]) == ("access_open", ["table shop.orders"])
+    assert "outer_team" in problem["message"] and "inner_team" in problem["message"]
 
 
 def test_privilege_revoked_from_every_role(db: Database) -> None:

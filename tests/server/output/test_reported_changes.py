@@ -334,7 +334,7 @@ CASES = {
     ),
     "revoke without effect": Case(
         changes.Revoke,
-        grant("ann", state="absent"),
+        {**grant("ann", state="absent"), "roles": [{"name": "editors", "external": True}]},
         [Item("revoke", "ann", redundant=True, **SELECT)],
         counts={"grants.revoked": 1},
         setup="GRANT SELECT ON s.t TO ann, editors; GRANT editors TO ann",
@@ -390,6 +390,7 @@ CASES = {
         ],
         counts={"roles.dropped": 1},
         setup="ALTER TABLE s.t OWNER TO successor",
+        guard=["successor"],
     ),
     "drop a policy": Case(
         changes.DropOwned,
@@ -401,6 +402,7 @@ CASES = {
         ],
         counts={"roles.dropped": 1},
         setup="CREATE POLICY own_rows ON s.t TO successor USING (true)",
+        guard=["successor"],
     ),
     # The item about the admin login is not compared here, but the harness checks that one covers its GRANT.
     "act as a retired role": Case(

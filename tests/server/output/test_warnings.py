@@ -186,7 +186,7 @@ NOTHING = "the manifest is empty, so this run manages nothing"
     [
         ({}, True),
         ({"roles": []}, True),
-        ({"roles": None, "grants": []}, True),
+        ({"roles": [], "grants": []}, True),
         ({"ignore_roles": ["x_*"]}, True),
         ({"role_pattern": "{schema}_{profile}", "profiles": {"read": {}}}, True),
         ({"schemas": [{"name": "s"}]}, False),

@@ -13,6 +13,7 @@ from dataclasses import dataclass
 
 import pytest
 
+from tests.support.closing import apply_despite_public
 from tests.support.harness import Database, list_kept, refuse_kept
 
 
@@ -283,15 +284,16 @@ def test_undeclared_privilege_and_its_grant_option_need_one_statement(objects: O
 
 def test_absent_entry_revokes_but_manages_nothing(objects: ObjectSet) -> None:
     objects.sql("GRANT", "TO r, x")
-    result = objects.db.converge(objects.format_manifest(objects.format_entries(more=", state: absent"), schemas=False))
+    result = apply_despite_public(
+        objects.db, objects.format_manifest(objects.format_entries(more=", state: absent"), schemas=False)
+    )
     assert objects.read_acls() == objects.expect_acls("x=1")
     assert not result.counts["managed"]
 
 
 def test_absent_entry_does_not_change_an_empty_acl(objects: ObjectSet) -> None:
-    objects.db.changes_nothing(
-        objects.format_manifest(objects.format_entries(more=", state: absent", every=True), schemas=False)
-    )
+    manifest = objects.format_manifest(objects.format_entries(more=", state: absent", every=True), schemas=False)
+    assert not apply_despite_public(objects.db, manifest).changed
     assert set(map(str, objects.read_acls().values())) == {"None"}
 
 
@@ -336,7 +338,7 @@ def test_additive_override_keeps_grants_on_every_object_type(objects: ObjectSet,
     assert result.suppressed_revoke_count == len(kept) == len(objects.listed)
     assert result.counts["suppressed_revokes"] == {"x": len(objects.listed)}
     # The entries can be pasted into the manifest, with state: absent if the privilege is not needed.
-    objects.db.converge(refuse_kept(result))
+    apply_despite_public(objects.db, refuse_kept(result))
     assert objects.read_acls() == objects.expect_acls("r=1", elsewhere=("r=1", "x=1*"))
 
 
@@ -352,10 +354,11 @@ def test_additive_override_keeps_grant_options(objects: ObjectSet) -> None:
 
 def test_absent_entry_applies_despite_additive_override(objects: ObjectSet) -> None:
     objects.sql("GRANT", "TO x WITH GRANT OPTION")
-    result = objects.db.converge(
+    result = apply_despite_public(
+        objects.db,
         objects.format_manifest(
             objects.format_entries(), objects.format_entries("x", ", state: absent"), roles="{name: r}, " + X_KEEPS
-        )
+        ),
     )
     assert objects.read_acls() == objects.expect_acls("r=1")
     assert result.suppressed_revoke_count == 0

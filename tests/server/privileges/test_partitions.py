@@ -107,9 +107,7 @@ def test_tolerated_privileges_are_explained_and_checked_against_row_security(db:
     db.sql("ALTER TABLE s.cards_1 ENABLE ROW LEVEL SECURITY")
     manifest = manage(select_entry("bi", "cards"))
     (warning,) = db.changes_nothing(manifest).warnings
-    assert (
-        'row security on s.cards does not apply to its partitions or children in schema "parts", which "bi"' in warning
-    )
+    assert 'role "bi" can bypass row security on s.cards through parts.cards_1_1' in warning
     info = db.access_info(manifest, roles=["bi"], tables=["parts.cards_2"])
     statuses = {(item["status"], item["entry"]) for item in info["privileges"] if item["privilege"] == "SELECT"}
     assert statuses == {("declared", "grants[0]"), ("permitted", "grants[0]")}

@@ -61,11 +61,13 @@ def check_drift(repository: Repository, manifests: Manifests) -> Check:
 
 
 def apply(repository: Repository, manifests: Manifests) -> bool:
-    """Apply the manifests despite any guard. Return False if the admin login lacks a privilege."""
+    """Apply the manifests despite any guard. Return False if a privilege is missing or an entry cannot hold."""
     print(*map(json.dumps, manifests), sep="\n")
     result = repository.run(*manifests)
     if result.error_code == "unsafe_plan":
         result = repository.run(*manifests, approve=True)
+    if result.failed and result.cause == "access_open":
+        return False
     if result.failed:
         assert repository.admin and result.error_code == "insufficient_privilege", result.text
     # The approval also covers skipping a database that could not be planned.

@@ -148,7 +148,7 @@ def test_following_the_hints_loses_nothing(databases: tuple[Database, str]) -> N
         followed[name] = {
             key: value for problem in problems for key, value in read_advised_options(problem["hint"]).items()
         }
-    result = db.converge(
+    result = db.reconcile(
         {**retire([]), "retirements": [{"role": name, **want} for name, want in followed.items()]}, approve=True
     )
     destroyed = [text.split("destroys: ")[1] for text in result.sql if "destroys: " in text]

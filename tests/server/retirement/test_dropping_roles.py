@@ -304,7 +304,7 @@ def test_temporary_tables_of_other_sessions_block_a_drop(old: Database, tie: str
     schema = old.value("SELECT relnamespace::regnamespace::text FROM pg_class WHERE relname = 'tmp'")
     words = "privileges for" if "GRANT" in tie else "owner of"
     old.fails(retire(), "drop_blocked", f"{words} table {schema}.tmp")
-    result = old.converge(retire(drop_owned=True))
+    result = old.converge(retire(drop_owned=True), approve=True)
     assert not [statement for statement in result.sql if "tmp" in statement and "GRANT" in statement]
     assert old.query("SELECT 1 FROM pg_class WHERE relname = 'tmp'") == ([(1,)] if "GRANT" in tie else [])
 

@@ -157,7 +157,7 @@ def test_roles_and_databases_with_odd_names_work(db: Database, others: Others) -
 
 
 def test_connection_options_do_not_redirect_to_another_database(db: Database, others: Others, tmp_path: Any) -> None:
-    create_objects(others("_b"))
+    others("_b").execute("CREATE SCHEMA s AUTHORIZATION old")
     services = tmp_path / "services"
     services.write_text(f"[here]\ndbname={db.name}\n")
     environment = {"PGSERVICEFILE": str(services), "PGSERVICE": "here", "PGDATABASE": "postgres"}
@@ -194,14 +194,15 @@ def test_dropped_objects_are_listed_if_there_is_no_new_owner(db: Database, other
     for number in range(25):
         other.execute(f"CREATE TABLE public.t{number:02} (); ALTER TABLE public.t{number:02} OWNER TO old")
     manifest = {"retirements": [{"role": "old", "drop_owned": True}]}
-    result = db.converge(manifest)
+    (warning,) = [problem["message"] for problem in db.reconcile(manifest).problems]
+    result = db.converge(manifest, approve=True)
     (statement,) = [text for text in result.sql if "in database" in text]
-    (warning,) = [text for text in result.warnings if "drops objects" in text]
     for text in (statement, warning):
         assert f"{db.name}_b" in text
         assert "table public.t00" in text or "table t00" in text
-        # 25 tables, the schema, table, large object and user mapping. Default privileges are not objects.
-        assert "and 9 more" in text
+    # 25 tables, the schema, table, large object and user mapping. Default privileges are not objects.
+    assert "and 9 more" in statement
+    assert "and 10 more" in warning  # The guard counts the policy too.
     assert other.execute("SELECT relname FROM pg_class WHERE relkind = 'r' AND oid >= 16384").fetchall() == [("kept",)]
     assert other.execute("SELECT FROM pg_largeobject_metadata").fetchall() == []
 
@@ -844,7 +845,7 @@ def test_partitions_of_other_owners_are_never_destroyed(
     assert 'table s.theirs_too of role "friend" is a partition of' in problem["message"]
     assert "s.mine" not in problem["message"]
     session.execute("ALTER TABLE s.log DETACH PARTITION s.theirs")
-    db.converge(manifest, **admin_login)
+    db.converge(manifest, approve=True, **admin_login)
     assert session.execute("SELECT a FROM s.theirs").fetchall() == [(2,)]
 
 

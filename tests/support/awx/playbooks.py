@@ -72,13 +72,16 @@ class Playbooks:
         self._zygote.close()
 
     def run(self, plays: Any, *words: str, address: str = "", variables: Mapping[str, str] | None = None) -> Run:
-        """Run plays, given as data, YAML or a file. ``address`` is the controller's address, if there is one."""
+        """Run plays, given as data, YAML or a file. ``address`` is the controller's address, if there is one.
+
+        As in AWX, the current directory is that of the project.
+        """
         path = plays if isinstance(plays, Path) else self._directory / "play.yml"
         if path is not plays:
             path.write_text(plays if isinstance(plays, str) else json.dumps(plays), encoding="utf-8")
         login = {"CONTROLLER_HOST": address, "CONTROLLER_OAUTH_TOKEN": TOKEN}
         environment = {**os.environ, **self._settings, **login, **(variables or {})}
-        return Run(*self._zygote.play([*words, str(path)], self._directory, environment, 300))
+        return Run(*self._zygote.play([*words, str(path)], path.parent, environment, 300))
 
     def role(self, values: Mapping[str, Any], *words: str, address: str) -> Run:
         """Run the role with these variables."""

@@ -92,7 +92,7 @@ _TEXTS = (
       - {only: [{name: app, until: "2090-01-01", reason: A test}, reader], may: write, object: {type: table, schema: inv, name: "*", except: log},
          allow: {type: function, schema: api, name: "*", except: f}}
       - {only: postgres, is: superuser}
-      - {role: reader, may_not: own}
+      - {role: reader, may_not: own, if_exists: true}
       - {tables_have: row_security, object: {schema: inv}}
     """,
     """

@@ -58,9 +58,13 @@ EXPECTED_CLUSTER: Options = {
     },
 }
 
-#: The same option for the modules that have had it since 2.0.0.
+#: The same option for the modules that did not have it from the start.
 EXPECTED_CLUSTER_2_0: Options = {
-    name: {**option, "version_added": "2.0.0"} for name, option in EXPECTED_CLUSTER.items()
+    name: {
+        **option,
+        "version_added": "2.0.0",
+    }
+    for name, option in EXPECTED_CLUSTER.items()
 }
 
 #: The options of every module that uses the state store.

@@ -19,12 +19,24 @@ from .rules import MENTIONS, SECURITY_INVOKER
 
 _IS_NEEDED = "(%s OR EXISTS (SELECT FROM pg_class WHERE relrowsecurity))"
 
+# A view with security_invoker gives its readers nothing, so it matters only as the source of another relation. Most
+# views share their options, and OFFSET 0 keeps the planner from parsing them again for each.
 _VIEWS = f"""
-SELECT json_agg(json_build_array(c.oid::int8, c.reloptions IS NOT NULL AND {SECURITY_INVOKER}, ARRAY(
+WITH options AS (
+    SELECT reloptions, {SECURITY_INVOKER} AS is_invoker
+    FROM (SELECT DISTINCT reloptions FROM pg_class WHERE relkind = 'v' AND {_IS_NEEDED}) AS c OFFSET 0
+)
+SELECT json_agg(json_build_array(c.oid::int8, o.is_invoker IS TRUE, ARRAY(
     SELECT DISTINCT d.refobjid::int8 FROM pg_depend AS d WHERE {MENTIONS} AND d.refobjid <> c.oid
 )))::text
 FROM pg_class AS c JOIN pg_rewrite AS r ON r.ev_class = c.oid AND r.ev_type = '1'
+LEFT JOIN options AS o ON o.reloptions = c.reloptions
 WHERE c.oid >= 16384 AND c.relpersistence <> 't' AND {_IS_NEEDED}
+  AND (o.is_invoker IS NOT TRUE OR EXISTS (
+      SELECT FROM pg_depend
+      WHERE refclassid = 'pg_class'::regclass AND refobjid = c.oid
+        AND classid = 'pg_rewrite'::regclass AND objid <> r.oid
+  ))
 """
 
 _PARENTS = f"""
@@ -61,7 +73,7 @@ def query_row_sources(*, needed: bool = True, hides_columns: bool = False) -> Re
     secured, policies, ((views,),), ((inheritance,),) = yield [
         (ROW_SECURITY, ()),
         (POLICIES, ()),
-        (_VIEWS, (hides_columns,)),
+        (_VIEWS, (hides_columns, hides_columns)),
         (_PARENTS, (hides_columns,)),
     ]
     definitions = json.loads(views or "[]")

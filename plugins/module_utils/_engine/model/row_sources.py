@@ -40,7 +40,8 @@ class RowSources:
 
     Attributes:
         row_security: The policies of each table with row security, without the objects that they use.
-        sources: The relations that the query of each view or materialized view mentions.
+        sources: The relations that the query of each view or materialized view mentions. It omits the views with
+            ``security_invoker`` that no other relation uses.
         invokers: The views with ``security_invoker``.
         parents: The direct parents of each partition or inheritance child.
     """

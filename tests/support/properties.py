@@ -40,6 +40,17 @@ def seed_by_version(version: int) -> Callable[[Property], Property]:
     return (lambda test: test) if LONG else seed(version)
 
 
+def excuse_open_access(result: Result) -> Result:
+    """Return an apply as a success if it has committed its whole plan, and fails only for access that was open before.
+
+    Random entries with ``state: absent`` often cannot hold.
+    """
+    if not result.failed or {problem["code"] for problem in result.problems} != {"access_open"}:
+        return result
+    is_refused = any("would " in problem["message"] for problem in result.problems)
+    return result if is_refused else Result(result, failed=False, error_code=None)
+
+
 class Trial:
     """One example: a new database, its objects, and the runs against it."""
 
@@ -82,19 +93,13 @@ class Trial:
         return statement.replace("CURRENT_DATABASE", self.db.name)
 
     def run(self, *, check: bool = False, diff: bool = False, **changed: Any) -> Result:
-        """Run the case, approving any plan that only a guard blocks.
-
-        Random entries with ``state: absent`` often cannot hold. An apply that fails only for that, after it has
-        committed its whole plan, counts as a success.
-        """
+        """Run the case, approving any plan that only a guard blocks."""
         options = {**self.case.options, **changed}
         manifest = options.pop("manifest", self.case.manifest)
         result = self.db.reconcile(manifest, check=check, diff=diff, **options)
         if result.error_code in ("unsafe_plan", "plan_too_large"):
             result = self.db.reconcile(manifest, diff=diff, approve=True, **options)
-        if result.failed and {problem["code"] for problem in result.problems} == {"access_open"}:
-            is_refused = any("would " in problem["message"] for problem in result.problems)
-            result = result if is_refused else Result(result, failed=False, error_code=None)
+        result = excuse_open_access(result)
         note(
             f"{'check' if check else 'run'}: {result.error_code or ''} {result.msg}\n"
             + "\n".join(result.sql or result.planned_sql)

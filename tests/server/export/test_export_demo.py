@@ -136,7 +136,9 @@ def test_export_creates_the_same_access_on_another_server(
             # The role is exported as external, so it must exist.
             elsewhere.sql(f'CREATE ROLE "{entry.role}"')
     applied = elsewhere.converge(**write_manifest(result, tmp_path))
-    assert (applied.changed, applied.warnings) == (True, [])
+    # Some of the databases have privileges that their grantees cannot use without USAGE.
+    assert applied.changed
+    assert {each["code"] for each in applied.findings if each["severity"] == "warning"} <= {"privilege_unusable"}
     differences = drop_redundant(read_facts(db)) ^ drop_redundant(read_facts(elsewhere))
     assert [str(fact) for fact in sorted(differences) if not any(entry.explains(fact) for entry in skipped)] == []
     assert [

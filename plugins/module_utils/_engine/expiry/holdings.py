@@ -90,7 +90,8 @@ class Holdings:
             source: The source location for the entries.
         """
         ids = {record.id for record in batch}
-        due = [each for each in recorded if each.id in ids or each.until <= self._state.server.clock]
+        now = self._state.server.clock
+        due = [each for each in recorded if each.id in ids or (each.until <= now and not each.orphaned)]
         expired_roles = {record.subject.role for record in due if record.subject.kind == ROLE}
         on_objects: list[Expiry] = []
         defaults: dict[DefaultPrivilegeEntry, str] = {}

@@ -235,6 +235,18 @@ def test_plan_names_the_code_of_an_expiring_owner_that_others_use(db: Database, 
     (warning,) = review(db, manifest, admin).find_findings("expiring_owner")
     assert (warning["roles"], warning["objects"]) == (["ann"], ["s.f()", "s.shared"])
 
+    db.converge(manifest, **admin)
+    pass_expiries(db)
+    (warning,) = db.reconcile({}, **EXPIRED_ONLY, **admin).find_findings("expiring_owner")
+    assert warning["objects"] == ["s.f()", "s.shared"]
+
+
+def test_usage_that_a_group_also_gives_causes_no_warning(db: Database, admin: dict[str, Any]) -> None:
+    grants = [select_entry("ann", "t", SOON), select_entry("editors", "u")]
+    db.converge({"memberships": [{"role": "editors", "members": "ann"}], "grants": grants}, **admin)
+    pass_expiries(db)
+    assert not db.reconcile({}, **EXPIRED_ONLY, **admin).find_findings("access_remains")
+
 
 @pytest.mark.parametrize("how", ["own login", "membership"])
 def test_export_before_an_expiry_plans_nothing(db: Database, how: str, tmp_path: Path) -> None:
@@ -325,3 +337,11 @@ def test_summary_does_not_advise_deleting_a_role_that_other_entries_grant_access
     manifest = {"roles": roles, "grants": [select_entry("editors", "t"), select_entry("ann", "u", PAST)]}
     (advice,) = [line for line in db.converge(manifest, approve=True, **admin).summary if "can be removed" in line]
     assert advice.endswith(": roles[2], grants[1]")
+
+
+def test_nor_one_that_the_manifest_of_a_database_grants_access(db: Database, admin: dict[str, Any]) -> None:
+    roles = [{"name": name, "login": True, "until": PAST} for name in ("ann", "ben")]
+    databases = {db.name: {"grants": [select_entry("ann", "t")]}}
+    plan = db.reconcile({"roles": roles}, databases=databases, login_db=None, check=True, **admin)
+    (advice,) = [line for line in plan.summary if "can be removed" in line]
+    assert advice.endswith("roles[1]") and "roles[0]" not in advice

@@ -98,6 +98,10 @@ class DesiredState(Policy):
             return (membership.member,)
         return membership.member, membership.group
 
+    def list_expired_in_use(self) -> set[str]:
+        """Return the source locations of the expired roles that are not among ``expired_entries``."""
+        return {role.source for role in self.roles.values() if role.expired}.difference(self.expired_entries)
+
     @property
     def expired_directory_users(self) -> frozenset[str]:
         """The members whose memberships in groups with ``manage_logins`` have all expired."""

@@ -4,7 +4,7 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Name the views and SECURITY DEFINER routines that run with privileges for which a plan records an expiry."""
+"""Name the views and SECURITY DEFINER routines that run with privileges whose expiry a plan records or enforces."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from ..common.grouping import select
 from ..db.queries import fetch
 from ..model.changes import Grant
 from ..model.object_id import ObjectId
-from ..model.state_changes import SetExpiry
+from ..model.state_changes import CloseExpiry, SetExpiry
 from .proposal import Proposal
 
 _HAS_GRANTEE = "EXISTS (SELECT FROM aclexplode({acl}) WHERE grantee <> {owner})"
@@ -39,10 +39,12 @@ ORDER BY 1, 4
 
 
 def warn_about_expiring_owners(connection: Connection, proposal: Proposal) -> list[Finding]:
-    """Return a warning for each role with a new expiry that owns such objects, if other roles can use them."""
+    """Return a warning for each role with a new or a due expiry that owns such objects, if other roles can use them."""
     state = proposal.decision.after
-    changes = select((*proposal.inspection.preceding.state_changes, *proposal.plan.state_changes), SetExpiry)
-    oids = {state.role_oid(change.subject.role) for change in changes if change.until is not None}
+    changes = (*proposal.inspection.preceding.state_changes, *proposal.plan.state_changes)
+    subjects = [change.subject for change in select(changes, SetExpiry) if change.until is not None]
+    subjects += [change.record.subject for change in select(changes, CloseExpiry)]
+    oids = {state.role_oid(subject.role) for subject in subjects}
     owners = sorted(oid for oid in oids if oid is not None and oid > 0 and not state.roles[oid].superuser)
     if not owners or not proposal.decision.desired.part.has_local_objects:
         return []
@@ -58,7 +60,7 @@ def warn_about_expiring_owners(connection: Connection, proposal: Proposal) -> li
     for owner, kind, oid, name, is_used in rows:
         if is_used or ObjectId.of(kind, oid) in granted:
             by_owner.setdefault(owner, []).append(name)
-    hint = "Give them another owner before then, with owner and enforce_owner under schemas."
+    hint = "Give them another owner, with owner and enforce_owner under schemas."
     return [
         Finding.warning(
             "expiring_owner",

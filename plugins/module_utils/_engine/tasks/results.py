@@ -17,7 +17,7 @@ from typing import Any
 from ..analysis.impact.lines import PlanLine
 from ..common.escaping import escape_invisible
 from ..common.failure import MAX_RESULT_SIZE, Failure
-from ..common.findings import Finding, join_names
+from ..common.findings import Finding, add_line_numbers, join_names
 from ..common.nested import iter_leaves
 from ..common.redaction import Redactor
 from ..db.database import Database
@@ -76,7 +76,7 @@ class DatabaseResult:
         self._outcomes = outcomes
         self._has_files = has_files
         self._body = render(self._lines, outcomes, applied=self._applied, limit=MAX_SUMMARY_LENGTH)
-        self._expired = main.desired.expired_entries
+        self._expired = [add_line_numbers(entry, main.desired.line_numbers) for entry in main.desired.expired_entries]
         self._delays = [
             Row("=", each.message) for outcome in outcomes for each in outcome.findings if each.code == "expiry_late"
         ]

@@ -19,5 +19,6 @@ minor_changes:
   - A plan that records an expiry names the role's views and SECURITY DEFINER functions that other roles can use.
 bugfixes:
   - An expiry no longer breaks the foreign key checks on the tables that the role owns.
+  - Adding ``until`` to INSERT on ``"*"`` also revokes the default privilege on sequences that it implied.
   - A lasting grant no longer relies on an expiring USAGE of PUBLIC.
   - The summary no longer advises deleting an assertion, or an expired role that other entries would then grant access.

@@ -15,12 +15,13 @@ from collections.abc import Iterator
 
 from ..model.policy import Policy
 from ..model.records import ROLE, Subject
+from ..model.state_changes import SetExpiry
 from ..planner.decision import Decision
 from ..planner.diff.privileges.binding import expand_privileges
 from .recorded import ExpiryChange, RecordedExpiries
 
 
-def list_default_subjects(desired: Policy, version: int) -> Iterator[tuple[Subject, str]]:
+def _list_subjects(desired: Policy, version: int) -> Iterator[tuple[Subject, str]]:
     """Yield each default privilege that an entry grants to a role with ``until``, and the entry's source location."""
     for entry in desired.default_privileges:
         role = desired.roles.get(entry.role)
@@ -37,7 +38,7 @@ def compare_default_privileges(decision: Decision, recorded: RecordedExpiries, *
     desired = decision.desired
     state = decision.prepared
     sources = {subject: "" for subject in recorded.by_subject if subject.future}
-    sources.update(list_default_subjects(desired, state.server.version))
+    sources.update(_list_subjects(desired, state.server.version))
 
     changes = []
     for subject, source in sorted(sources.items()):
@@ -45,7 +46,8 @@ def compare_default_privileges(decision: Decision, recorded: RecordedExpiries, *
         oid = state.role_oid(subject.role)
         if role is None or role.external or role.expired or oid is None:
             continue
-        is_skipped = additive and oid > 0 and role.until != recorded.get_expiry(Subject(ROLE, role.name))
+        role_change = SetExpiry(subject, role.until, recorded.get_expiry(Subject(ROLE, role.name)))
+        is_skipped = additive and oid > 0 and role_change.shortens
         schema = state.schema_named(subject.schema)
         schema_oid = schema.oid if schema is not None and schema.oid > 0 else None
         change = recorded.compare(subject, role.until, source or role.source, granting=False, object_oid=schema_oid)

@@ -14,14 +14,17 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
+from typing import NamedTuple
 
 from ..catalog.inheritance import query_inheritance
 from ..catalog.objects import query_default_acls, query_objects, query_serial_sequences
 from ..common.driver import Connection
 from ..common.privileges import DEFAULT_COVERS, KINDS, PUBLIC, PUBLIC_OID, STORE_SCHEMA, is_system_schema
 from ..db.queries import read_together
+from ..model.acl import Acl
 from ..model.acl_lookup import select_groups
 from ..model.inheritance import TableName
+from ..model.memberships import Memberships, find_inheriting, index_inheriting
 from ..model.policy import DefaultPrivilegeEntry
 from ..model.records import ROLE, Expiry, Subject
 from ..model.snapshot import DefaultAcl, Object, ObjectGroup, Snapshot
@@ -48,6 +51,13 @@ def read_holdings(connection: Connection, snapshot: Snapshot) -> Holdings:
     return Holdings(replace(snapshot, groups=groups, default_acls=default_acls, inheritance=inheritance), serials)
 
 
+class _Lasting(NamedTuple):
+    """The memberships that are not due, as a graph and as the inheriting members of each group."""
+
+    memberships: Memberships
+    members: Mapping[int, Sequence[int]]
+
+
 class Holdings:
     """What roles own and hold in a database.
 
@@ -58,6 +68,11 @@ class Holdings:
 
     def __init__(self, state: Snapshot, serials: Mapping[int, Sequence[int]]) -> None:
         self._state = state
+        admin = state.server.current_user
+        #: The grantors whose grants the admin login can revoke.
+        self._reached = (
+            state.roles.keys() if state.roles[admin].superuser else Memberships(state).find_reached(admin)[1]
+        )
         self._groups: dict[str, list[ObjectGroup]] = defaultdict(list)
         for group in (*state.groups, *select_groups(state, "schema")):
             self._groups[get_schema_name(group, state) or ""].append(group)
@@ -66,6 +81,13 @@ class Holdings:
             if row.schema is None or row.schema in state.schemas:
                 self._default_acls[state.schemas[row.schema].name if row.schema else ""].append(row)
 
+        self._usage_acls = {
+            (group.kind, schema, item.name): group.acl
+            for schema, groups in self._groups.items()
+            for group in groups
+            if group.kind in ("schema", "sequence") and group.column is None
+            for item in group.members.objects()
+        }
         sequences = {item.oid: name for name, _group, item in self._list_relations("sequence")}
         #: The tables and columns whose defaults use each sequence.
         self._sequence_users: dict[TableName, list[tuple[ObjectGroup, Object]]] = defaultdict(list)
@@ -104,9 +126,14 @@ class Holdings:
 
         ending = {record.subject for record in on_objects}
         ending.update(_describe_default(entry) for entry in defaults)
+        usages = [record for record in on_objects if depends_on_holdings(record)]
         # A sequence that a role goes on using is a reason to keep USAGE on its schema.
-        for record in sorted(filter(depends_on_holdings, on_objects), key=lambda each: each.subject.kind == "schema"):
+        for record in sorted(usages, key=lambda each: each.subject.kind == "schema"):
             if self._is_needed(record, ending):
+                ending.discard(record.subject)
+        lasting = self._omit_ending_memberships(due)
+        for record in sorted(usages, key=lambda each: each.subject.kind == "schema"):
+            if record.implied and record.subject in ending and self._is_relied_on(record.subject, lasting, ending):
                 ending.discard(record.subject)
         revoked = [record for record in on_objects if record.id in ids and record.subject in ending]
         return revoked, [entry for entry, record_id in defaults.items() if record_id in ids]
@@ -119,7 +146,8 @@ class Holdings:
         for schema in [future.schema] if future.schema else list(self._groups):
             for group in self._groups[schema]:
                 is_covered = group.kind in DEFAULT_COVERS[future.kind] and not (group.column or group.extension)
-                if not is_covered or group.owner == grantee or future.privilege not in group.acl.of(grantee):
+                grantors = group.acl.of(grantee).get(future.privilege)
+                if not is_covered or group.owner == grantee or not grantors or self._is_foreign(grantors):
                     continue
                 if future.name in ("", self._state.ref(group.owner).name):
                     for item in group.members.objects():
@@ -145,33 +173,62 @@ class Holdings:
 
     # ---- USAGE
 
+    def _is_foreign(self, grantors: Mapping[int, bool]) -> bool:
+        """Return whether a privilege cannot be from an entry that expires, given its grantors and grant options."""
+        return any(has_option or grantor not in self._reached for grantor, has_option in grantors.items())
+
     def _is_needed(self, record: Expiry, ending: set[Subject]) -> bool:
         """Return whether a role keeps a USAGE for its objects or, if it is implied, for privileges that go on."""
         subject = record.subject
         grantee = find_grantee(subject.role, self._state)
         if grantee is None or not (record.implied or _is_schema_usage(subject)):
             return False
-        if subject.kind == "sequence":
-            users = self._sequence_users[TableName(subject.schema, subject.name)]
-            return any(
-                group.owner == role or self._holds(role, group, [item], ["INSERT"], ending)
-                for role in self._list_relying(subject, grantee)
-                for group, item in users
-            )
-        groups = self._groups[subject.name]
         if not record.implied:
-            return any(group.owner == grantee and not group.extension for group in groups)
-        return any(self._uses_schema(role, subject.name, ending) for role in self._list_relying(subject, grantee))
+            return any(group.owner == grantee and not group.extension for group in self._groups[subject.name])
+        grantors = self._get_acl(subject).of(grantee).get("USAGE", {})
+        return self._is_foreign(grantors) or self._uses(grantee, subject, ending)
 
-    def _list_relying(self, usage: Subject, grantee: int) -> Iterable[int]:
-        """Return the roles that depend on a USAGE. For that of PUBLIC, these are all that lack their own."""
-        if grantee != PUBLIC_OID:
-            return [grantee]
-        relying = {PUBLIC_OID, *(role.oid for role in self._state.roles.values() if not role.superuser)}
-        for group in self._groups[usage.schema]:
-            if group.kind == usage.kind and any(item.name == usage.name for item in group.members.objects()):
-                relying -= {entry.grantee for entry in group.acl.entries if entry.privilege == "USAGE"} - {PUBLIC_OID}
-        return relying
+    def _omit_ending_memberships(self, due: Sequence[Expiry]) -> _Lasting:
+        ended = {(each.subject.role, each.subject.name) for each in due if not each.subject.is_privilege}
+        rows = []
+        for row in self._state.memberships:
+            member, group = self._state.ref(row.member).name, self._state.ref(row.group).name
+            if (member, group) not in ended and (member, "") not in ended:
+                rows.append(row)
+        state = replace(self._state, memberships=tuple(rows))
+        return _Lasting(Memberships(state), index_inheriting(state))
+
+    def _is_relied_on(self, usage: Subject, lasting: _Lasting, ending: set[Subject]) -> bool:
+        """Return whether the grantee or a member has no other USAGE, and needs it for its own or a group's access."""
+        grantee = find_grantee(usage.role, self._state)
+        acl = self._get_acl(usage)
+        if grantee is None or "USAGE" not in acl.of(grantee):
+            return False
+        holders = {oid for oid, held in acl.grantees().items() if "USAGE" in held}
+        others = {oid for oid in holders if usage._replace(role=self._get_name(oid)) not in ending}
+        if PUBLIC_OID in others:
+            return False
+        roles = self._state.roles
+        relying: set[int] = set()
+        for member in roles if grantee == PUBLIC_OID else find_inheriting(lasting.members, {grantee}):
+            groups = lasting.memberships.find_inherited(member)
+            if not roles[member].superuser and others.isdisjoint(groups):
+                relying.update(groups)
+        return any(self._uses(role, usage, ending) for role in relying)
+
+    def _get_acl(self, usage: Subject) -> Acl:
+        return self._usage_acls.get((usage.kind, usage.schema, usage.name)) or Acl()
+
+    def _uses(self, role: int, usage: Subject, ending: set[Subject]) -> bool:
+        """Return whether a role itself owns or goes on holding anything that needs a USAGE."""
+        if usage.kind == "schema":
+            return self._uses_schema(role, usage.name, ending)
+        tables = self._sequence_users[TableName(usage.schema, usage.name)]
+        if any(group.owner == role or self._holds(role, group, [item], ["INSERT"], ending) for group, item in tables):
+            return True
+        # An INSERT into a view evaluates the defaults of its table as the inserting role.
+        views = [group for group in self._groups[usage.schema] if group.kind == "view" and group.owner != role]
+        return any(self._holds(role, group, group.members.objects(), ["INSERT"], ending) for group in views)
 
     def _uses_schema(self, role: int, schema: str, ending: set[Subject]) -> bool:
         for group in self._groups[schema]:

@@ -12,6 +12,7 @@ from collections import Counter, defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 from datetime import datetime
+from functools import cached_property
 from typing import NamedTuple
 
 from ..common.privileges import DEFAULT_COVERS, PUBLIC, PUBLIC_OID
@@ -29,7 +30,6 @@ from ..planner.diff.privileges.declarations import Declarations
 from ..planner.diff.privileges.objects import find_columns_without_acl
 from ..planner.diff.scope import Scope
 from .children import ChildExpiries
-from .default_privileges import list_default_subjects
 from .implied_usage import ImpliedUsage
 from .recorded import ExpiryChange, RecordedExpiries, find_latest, limit_to_role
 
@@ -69,12 +69,15 @@ class PrivilegeExpiries:
         self._entry_expiries = {entry.source: entry.until for entry in desired.grants}
         self._entry_expiries.update((usage.source, usage.until) for usage in desired.creator_usage)
         self._entry_kinds = {(entry.source, entry.kind) for entry in desired.grants}
-        self._with_defaults = {
+        self._managed = scope.schemas
+        #: The recorded default privileges from wildcards, for each kind of object that they cover.
+        self._recorded_defaults = {
             subject._replace(kind=kind, future=False)
-            for subject, _source in list_default_subjects(desired, prepared.server.version)
+            for subject in recorded.by_subject
+            if subject.future and not subject.name
             for kind in DEFAULT_COVERS[subject.kind]
-            if not subject.name
         }
+        self._declared: set[Subject] = set()
         #: Each role and entry whose existing privileges the plan gives an expiry for the first time.
         self._newly_limited: set[tuple[str, str]] = set()
         self._schema_entries: dict[tuple[str | None, str], list[str]] = {}
@@ -169,8 +172,11 @@ class PrivilegeExpiries:
             change = self._compare_object(
                 subject, item, until, entries[0], granting=not grantors, implied=implied, spared=spared
             )
-            if change is None or (grantors and expires_with_role and self._is_covered_by_default(change)):
+            self._declared.add(subject)
+            if change is None or (grantors and self._is_covered_by_default(change)):
                 continue
+            if grantors and change.shortens and change.before is None:
+                self._newly_limited.update((role, source) for source in entries)
             change = replace(change, objects_in_schema=self._object_counts[group.kind, group.schema])
             is_kept = self._implied_usage.is_kept_as_owner(subject, privilege.grantee)
             if grantors and change.shortens and not expires_with_role and not is_kept:
@@ -179,8 +185,6 @@ class PrivilegeExpiries:
                 harmless.append(change)
         yield ExpiryChange(harmless)
         if shortened:
-            if any(change.before is None for change in shortened.values()):
-                self._newly_limited.update((role, source) for source in entries)
             revocations = self._list_revocations(privilege, tuple(shortened), grantors)
             revocations += children.list_revocations(list(shortened.values()), privilege.grantee)
             yield ExpiryChange(list(shortened.values()), revocations)
@@ -195,7 +199,9 @@ class PrivilegeExpiries:
         for item in privilege.objects:
             subject = self._make_subject(privilege, item)
             granting = not grantors and self._implied_usage.is_granted(group, item, privilege.grantee)
-            change = self._compare_object(subject, item, until, entries[0], granting=granting, implied=True)
+            other = self._other_expiries.get((role, privilege.schema or item.name, group.kind), until)
+            end = find_latest([until, other])
+            change = self._compare_object(subject, item, end, entries[0], granting=granting, implied=True)
             if change is None or (grantors and change.shortens and self._additive):
                 continue
             change = replace(change, objects_in_schema=self._object_counts[group.kind, group.schema])
@@ -241,10 +247,26 @@ class PrivilegeExpiries:
 
     def _is_covered_by_default(self, change: SetExpiry) -> bool:
         """Return whether a new record would only repeat that of its role's default privileges."""
-        subject = change.subject
-        if change.before is not None or subject._replace(name="") not in self._with_defaults:
+        role = self._desired.roles.get(change.subject.role)
+        if change.before is not None or role is None or change.until != role.until:
             return False
-        return change.until == self._desired.roles[subject.role].until
+        return change.subject._replace(name="") in self._recorded_defaults
+
+    @cached_property
+    def _other_expiries(self) -> dict[tuple[str, str, str], datetime]:
+        """The latest recorded expiry that needs a USAGE and has no entry here, by role, schema and kind of USAGE.
+
+        Outside managed schemas, such a privilege lasts until then, and may belong to another manifest.
+        """
+        latest: dict[tuple[str, str, str], datetime] = {}
+        for subject, records in self._recorded.by_subject.items():
+            is_other = subject.schema not in self._managed and subject not in self._declared
+            if is_other and subject.schema and not (subject.future or records[0].implied):
+                until = min(record.until for record in records)
+                for kind in ("schema", "sequence") if subject.privilege == "INSERT" else ("schema",):
+                    key = (subject.role, subject.schema, kind)
+                    latest[key] = max(until, latest.get(key, until))
+        return latest
 
     def _list_revocations(
         self, privilege: _GrantedPrivilege, objects: tuple[Object, ...], grantors: Iterable[int]

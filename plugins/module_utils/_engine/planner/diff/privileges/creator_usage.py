@@ -101,6 +101,8 @@ class _UsageFinder:
         declared_creators = self._privilege_ends[schema.name, "CREATE"]
         if not self._affected or (schema.name not in self._desired.schemas and not declared_creators):
             return
+        if not self._can_grant_usage(schema):
+            return
         users = self._find_holders(schema, "USAGE")
         creators = self._find_holders(schema, "CREATE")
         able = find_inheriting(self._inheriting, creators.keys() - {PUBLIC_OID})
@@ -116,6 +118,13 @@ class _UsageFinder:
             if role.oid not in users or users[role.oid] < until:
                 source = f"objects that the role may own after {format_timestamp(until)}"
                 yield CreatorUsage(role.name, schema.name, until, source)
+
+    def _can_grant_usage(self, schema: Schema) -> bool:
+        """Return whether the admin login can grant USAGE on a schema. A precaution must not stop the plan."""
+        admin = self._state.server.current_user
+        inherited, usable = self._memberships.find_reached(admin)
+        has_option = any(any(schema.acl.of(oid).get("USAGE", {}).values()) for oid in inherited)
+        return self._state.roles[admin].superuser or schema.owner in usable or has_option
 
     def _is_exempt(self, role: str, schema: str) -> bool:
         desired = self._desired

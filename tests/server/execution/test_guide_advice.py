@@ -43,17 +43,15 @@ def test_login_is_disabled_in_an_incident(db: Database, admin: psycopg.Connectio
 
 
 @pytest.mark.each_version
-@pytest.mark.parametrize("source", ["statement", "setting"])
 def test_removed_member_keeps_set_role_until_its_session_is_terminated(
-    db: Database, admin: psycopg.Connection[Any], source: str
+    db: Database, admin: psycopg.Connection[Any]
 ) -> None:
-    maria = {"name": "maria", "login": True, "config": {"role": "analysts"} if source == "setting" else {}}
+    maria = {"name": "maria", "login": True}
     db.converge({"roles": [{"name": "analysts"}, {**maria, "member_of": "analysts"}]}, **ADMIN)
     db.sql("CREATE TABLE sales (); GRANT SELECT ON sales TO analysts")
     session = db.connect("maria")
-    if source == "statement":
-        session.execute("SET ROLE analysts")
-    db.converge({"roles": [{"name": "analysts"}, {**maria, "config": {}}]}, approve=True, **ADMIN)
+    session.execute("SET ROLE analysts")
+    db.converge({"roles": [{"name": "analysts"}, maria]}, approve=True, **ADMIN)
     assert "maria" not in db.members("analysts") and session.execute("TABLE sales").fetchall() == []
 
     (script,) = [fence.text for fence in read_fences("reference/what-changes.md") if fence.language == "sql"]

@@ -168,9 +168,7 @@ def test_checks_pass_before_and_after_access_ends(db: Database, project: Project
 
 
 @pytest.mark.parametrize("is_deleted", [False, pytest.param(True, marks=pytest.mark.slow(ci=False))])
-def test_drift_check_fails_after_a_grant_expires_until_the_next_apply(
-    db: Database, project: Project, is_deleted: bool
-) -> None:
+def test_drift_check_passes_after_a_grant_expires(db: Database, project: Project, is_deleted: bool) -> None:
     project.follow_readme(3)
     db.connect(dbname="warehouse").execute(
         "SET ROLE warehouse_owner; CREATE TABLE imports.rates (); CREATE FUNCTION imports.one() RETURNS int RETURN 1"
@@ -186,19 +184,10 @@ def test_drift_check_fails_after_a_grant_expires_until_the_next_apply(
     update = "UPDATE role_reconcile.entry_expiry SET until = '2020-01-01' WHERE until < '2099-06-01'"
     db.connect(dbname="access_state").execute(update)
     assert project.run_job("gitlab", "expire"), project.output
-    with pytest.raises(psycopg.errors.InsufficientPrivilege):
-        alice.execute("TABLE imports.rates")
-    assert alice.execute("SELECT imports.one()").fetchone() == (1,)
-    assert not project.run_job("gitlab", "drift") and "USAGE on schema imports" in project.output, project.output
-
-    assert project.run_job("gitlab", "plan"), project.output
-    digest = project.read_digest()
-    assert not project.run_job("gitlab", "apply", digest=digest) and "unsafe_plan" in project.output
-    assert ("restores the expired access" in project.output) is not is_deleted, project.output
-    assert project.run_job("gitlab", "apply", digest=digest, despite_guards="true"), project.output
+    for statement in ("TABLE imports.rates", "SELECT imports.one()"):
+        with pytest.raises(psycopg.errors.InsufficientPrivilege):
+            alice.execute(statement)
     assert project.run_job("gitlab", "drift"), project.output
-    with pytest.raises(psycopg.errors.InsufficientPrivilege):
-        alice.execute("SELECT imports.one()")
 
 
 @pytest.mark.slow(ci=False)

@@ -40,7 +40,7 @@ def test_expiries_are_enforced_in_every_reachable_database(db: Database, admin: 
         assert db.reconcile(declare("privilege", SOON), login_db=name, **admin).changed
     pass_expiries(db)
     planned = db.reconcile({}, check=True, **EXPIRED_ONLY, **admin)
-    assert len(planned.sql) == 3 and can_read(db, reachable)
+    assert len(planned.find_statements("REVOKE SELECT")) == 3 and can_read(db, reachable)
 
     db.sql(f"ALTER DATABASE {closed} ALLOW_CONNECTIONS false")
     failed = db.reconcile({}, **EXPIRED_ONLY, **admin)

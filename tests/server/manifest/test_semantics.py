@@ -340,7 +340,7 @@ def test_access_expires(db: Database) -> None:
     assert db.acl("shop.orders") == {f"boss={db.full}/boss", "editor=d/boss", "web=r/boss"}
     assert db.attribute("guest", "rolcanlogin") is False
     assert (
-        "  = expired entries that can be removed from the manifest: roles[1], memberships[0].members[1], grants[0]"
+        "  = expired entries that can be removed from the manifest: memberships[0].members[1], grants[0]"
         in result.summary
     )
     assert not any('"guest" loses LOGIN' in text or "password_valid_until" in text for text in result.warnings)

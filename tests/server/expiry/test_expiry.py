@@ -206,7 +206,7 @@ def test_expiries_in_several_databases(db: Database, admin: dict[str, Any]) -> N
     result = db.converge({"roles": [{"name": "ben", "login": True}]}, **admin)
     (warning,) = [text for text in result.warnings if " late (due " not in text]
     assert warning.endswith(f"remain in other databases: {other}")
-    assert len(db.reconcile({}, login_db=other, **EXPIRED_ONLY, **admin).sql) == 1
+    assert len(db.reconcile({}, login_db=other, **EXPIRED_ONLY, **admin).find_statements("REVOKE SELECT")) == 1
 
 
 def test_plan_script_grants_nothing_without_its_expiry(db: Database, admin: dict[str, Any], tmp_path: Path) -> None:

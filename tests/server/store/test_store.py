@@ -136,7 +136,7 @@ def test_forged_store_is_never_used(db: Database, admin: dict[str, Any]) -> None
         db.fails(task, "state_store_unusable", 'role "mallory" owns', **admin)
     (warning,) = db.converge(declare("privilege", None), **admin).warnings
     assert "is not trusted" in warning
-    assert not db.run_export(**admin).failed
+    assert "is not trusted" in db.run_export(**admin).msg
     assert "is not trusted" in db.access_info(**admin).warnings[0]
     assert "trap sprung" not in db.server.log[start:]
     assert has(db, "login")

@@ -68,7 +68,9 @@ def test_export_rebuilds_access_and_survives_maintenance(
     # LedgerSMB's plan is so long that results abbreviate its SQL, so compare the digests instead.
     planned = replacement.reconcile(manifest, check=True)
     applied = replacement.reconcile(manifest)
-    assert (applied.failed, applied.warnings) == (False, []), applied
+    assert not applied.failed, applied
+    # Some applications grant privileges that their grantees cannot use without USAGE.
+    assert {each["code"] for each in applied.findings if each["severity"] == "warning"} <= {"privilege_unusable"}
     assert applied["plan_digest"] == planned["plan_digest"]
     replacement.changes_nothing(manifest)
     if not isinstance(application, Cron):

@@ -128,11 +128,12 @@ class Holdings:
         ending.update(_describe_default(entry) for entry in defaults)
         usages = [record for record in on_objects if depends_on_holdings(record)]
         # A sequence that a role goes on using is a reason to keep USAGE on its schema.
-        for record in sorted(usages, key=lambda each: each.subject.kind == "schema"):
+        usages.sort(key=lambda each: each.subject.kind == "schema")
+        for record in usages:
             if self._is_needed(record, ending):
                 ending.discard(record.subject)
         lasting = self._omit_ending_memberships(due)
-        for record in sorted(usages, key=lambda each: each.subject.kind == "schema"):
+        for record in usages:
             if record.implied and record.subject in ending and self._is_relied_on(record.subject, lasting, ending):
                 ending.discard(record.subject)
         revoked = [record for record in on_objects if record.id in ids and record.subject in ending]

@@ -25,8 +25,6 @@
       ansible.builtin.assert:
         that: _pg_access_failures | length == 0
         fail_msg: "{{ _pg_access_failures }}"
-        success_msg: "All assertions passed ({{ _pg_access_assertions | length }})."
+        success_msg: "All assertions passed ({{ _pg_access_checked.assertions }})."
       vars:
-        _pg_access_assertions: >-
-          {{ _pg_access_checked.contents | map('from_yaml') | map(attribute='assertions', default=[]) | flatten }}
         _pg_access_failures: "{{ _pg_access_checked.failures }}"

@@ -6,9 +6,6 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
-from typing import Any
-
 from ansible_collections.pg_access.reconcile.plugins.plugin_utils._action import CollectionAction
 from ansible_collections.pg_access.reconcile.plugins.plugin_utils._controller.access_info import AccessInfoController
 
@@ -17,7 +14,3 @@ class ActionModule(CollectionAction):
     """Reports current access."""
 
     CONTROLLER = AccessInfoController
-
-    def prepare_arguments(self, arguments: dict[str, Any], variables: Mapping[str, Any], host: str) -> dict[str, Any]:
-        self.read_databases(arguments)
-        return arguments

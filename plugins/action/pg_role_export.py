@@ -6,6 +6,8 @@
 
 from __future__ import annotations
 
+from typing import Any
+
 from ansible_collections.pg_access.reconcile.plugins.plugin_utils._action import CollectionAction
 from ansible_collections.pg_access.reconcile.plugins.plugin_utils._controller.export import ExportController
 
@@ -15,3 +17,6 @@ class ActionModule(CollectionAction):
 
     CONTROLLER = ExportController
     FILE_OPTIONS = ("dest",)
+
+    def read_files(self, arguments: dict[str, Any]) -> None:
+        """Read nothing. Here, ``databases`` has names instead of manifests."""

@@ -38,18 +38,20 @@ class ActionModule(CollectionAction):
         # The reconcile role nests its options, so that omitted ones keep their values from module_defaults. The
         # bundled playbooks add theirs to a shared task in the same way.
         arguments.update(arguments.pop("_role_options", {}))
-        if arguments.get("reconciliation_mode") != "expired_only":
-            manifest = arguments.get("manifest") or []
-            search_path = self._task.get_search_path()
-            if unread := find_unread_directories(manifest, arguments.get("databases"), self._loader, search_path):
-                arguments["manifest"] = [*(manifest if isinstance(manifest, list) else [manifest]), *unread]
-        self.read_databases(arguments)
         if WORKFLOW_VARIABLE in variables:
             # The awx_job_template role sets this variable, so that no playbook can bypass the approval.
             arguments["plan"] = get_checked_job().approved_plans
         if not is_blank(arguments.get("plan")):
             arguments["plan"] = self._read_plans(arguments["plan"], host)
         return arguments
+
+    def read_files(self, arguments: dict[str, Any]) -> None:
+        if arguments.get("reconciliation_mode") != "expired_only":
+            manifest = arguments.get("manifest") or []
+            search_path = self._task.get_search_path()
+            if unread := find_unread_directories(manifest, arguments.get("databases"), self._loader, search_path):
+                arguments["manifest"] = [*(manifest if isinstance(manifest, list) else [manifest]), *unread]
+        super().read_files(arguments)
 
     def finish(self, result: dict[str, Any], host: str) -> None:
         if self.check_mode and not result.get("failed"):

@@ -23,14 +23,16 @@ class ActionModule(CollectionAction):
     CONTROLLER = TemporaryAccessController
 
     def prepare_arguments(self, arguments: dict[str, Any], variables: Mapping[str, Any], host: str) -> dict[str, Any]:
+        if "awx_job_id" in variables:
+            return self._add_identities(arguments, get_checked_job())
+        return arguments
+
+    def read_files(self, arguments: dict[str, Any]) -> None:
         if arguments.get("state") == "absent":
             # A missing or unreadable manifest must not prevent a revocation.
             arguments.pop("manifest", None)
         else:
-            self.read_databases(arguments)
-        if "awx_job_id" in variables:
-            return self._add_identities(arguments, get_checked_job())
-        return arguments
+            super().read_files(arguments)
 
     def _add_identities(self, arguments: dict[str, Any], job: Job) -> dict[str, Any]:
         """Grant access only to the user who launched the job. A revocation may name another member."""

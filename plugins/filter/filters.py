@@ -47,9 +47,11 @@ def failed_assertions(manifests: Mapping[str, str]) -> list[str]:
     """Return the assertion failures in manifest files, given as their contents by path."""
     # Every bundled playbook loads this file, and should not spend time importing the planner.
     from ansible_collections.pg_access.reconcile.plugins.plugin_utils import offline_assertions  # noqa: PLC0415
+    from ansible_collections.pg_access.reconcile.plugins.plugin_utils._loading import file_reader  # noqa: PLC0415
 
+    files = [file_reader.ManifestFile(path, str(text)) for path, text in manifests.items()]
     try:
-        return offline_assertions.evaluate_assertions(manifests)
+        return offline_assertions.evaluate_assertions(files).failures
     except ManifestInvalid as error:
         raise AnsibleFilterError("; ".join(problem.text for problem in error.problems)) from None
 

@@ -39,12 +39,11 @@ RETURN = """
 _raw:
   description:
     - One dictionary, in which C(failures) lists the violations or the reasons why the manifest is invalid.
-    - If there are none, its C(contents) are the texts of the files.
+    - Its C(assertions) is the number of assertions.
   type: list
   elements: dict
 """
 
-import base64
 from typing import Any
 
 from ansible.plugins.lookup import LookupBase
@@ -60,30 +59,23 @@ from ansible_collections.pg_access.reconcile.plugins.plugin_utils.offline_assert
 class LookupModule(LookupBase):  # type: ignore[misc]
     """The ``_check_assertions`` lookup."""
 
-    def run(self, terms: list[str], variables: Any = None, **kwargs: Any) -> list[dict[str, list[str]]]:
-        """Return the failures and the contents of the files."""
+    def run(self, terms: list[str], variables: Any = None, **kwargs: Any) -> list[dict[str, Any]]:
+        """Return the failures and the number of assertions."""
         search_path = variables.get("ansible_search_path", [])
         databases = kwargs.get("databases") or {}
-        failures: list[str] = []
         if not terms and not databases:
-            failures.append("The manifest variable is required. Add -e manifest=FILE.")
+            return _fail("The manifest variable is required. Add -e manifest=FILE.")
         if not isinstance(databases, (str, dict)):
-            failures.append("The databases variable must be a directory, or a dict with a manifest for each database.")
-            databases = {}
+            return _fail("The databases variable must be a directory, or a dict with a manifest for each database.")
 
         unread = find_unread_directories(list(terms), databases, self._loader, search_path)
-        shared = _decode(load_manifest_files([*terms, *unread], self._loader, search_path), failures)
-        parts = load_database_files(databases, self._loader, search_path)
-        by_database = {name: _decode(own, failures) for name, own in parts.items()}
+        shared = load_manifest_files([*terms, *unread], self._loader, search_path)
+        by_database = load_database_files(databases, self._loader, search_path)
         try:
-            failures = failures or evaluate_assertions(shared, by_database, kwargs.get("exclude_databases") or ())
+            return [evaluate_assertions(shared, by_database, kwargs.get("exclude_databases") or ())._asdict()]
         except ManifestInvalid as error:
-            failures = [problem.text for problem in error.problems]
-        contents = {path: text for files in (shared, *by_database.values()) for path, text in files.items()}
-        return [{"failures": failures, "contents": [] if failures else list(contents.values())}]
+            return _fail(*(problem.text for problem in error.problems))
 
 
-def _decode(parts: list[Any], failures: list[str]) -> dict[str, str]:
-    """Return the text of each file by path, and add the unreadable ones to ``failures``."""
-    failures += [f"{part['file']!r} {part['error']}" for part in parts if "error" in part]
-    return {part["file"]: base64.b64decode(part["content"]).decode("utf-8") for part in parts if "error" not in part}
+def _fail(*failures: str) -> list[dict[str, Any]]:
+    return [{"failures": list(failures), "assertions": 0}]

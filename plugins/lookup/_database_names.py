@@ -40,6 +40,7 @@ from typing import Any
 from ansible.errors import AnsibleLookupError
 from ansible.plugins.lookup import LookupBase
 from ansible_collections.pg_access.reconcile.plugins.plugin_utils._action import load_database_files
+from ansible_collections.pg_access.reconcile.plugins.plugin_utils._loading.file_reader import ManifestFile
 
 
 class LookupModule(LookupBase):  # type: ignore[misc]
@@ -51,6 +52,6 @@ class LookupModule(LookupBase):  # type: ignore[misc]
         by_name = load_database_files(databases, self._loader, variables.get("ansible_search_path", []))
         for parts in by_name.values():
             for part in parts:
-                if "error" in part:
-                    raise AnsibleLookupError(f"{part['file']!r} {part['error']}")
+                if isinstance(part, ManifestFile) and part.error:
+                    raise AnsibleLookupError(f"{part.path!r} {part.error}")
         return list(by_name)

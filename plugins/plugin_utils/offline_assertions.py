@@ -8,11 +8,10 @@
 
 from __future__ import annotations
 
-import base64
 import itertools
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import replace
-from typing import Any
+from typing import Any, NamedTuple
 
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.findings import (
     ManifestInvalid,
@@ -68,32 +67,36 @@ _DATABASE_OID = 1
 _VERSION = SUPPORTED_SERVERS[-1]
 
 
+class Evaluation(NamedTuple):
+    """A message for each violation that a manifest's own entries cause, and the number of its assertions."""
+
+    failures: list[str]
+    assertions: int
+
+
 def evaluate_assertions(
-    files: Mapping[str, str], databases: Mapping[str, Mapping[str, str]] | None = None, excluded: Sequence[str] = ()
-) -> list[str]:
-    """Return a message for each assertion violation that the manifest's own entries cause.
+    manifest: list[Any], databases: Mapping[str, list[Any]] | None = None, excluded: Sequence[str] = ()
+) -> Evaluation:
+    """Evaluate the assertions of a manifest.
 
     Args:
-        files: The content of each manifest file, by path.
-        databases: For a cluster, the files for each database name or pattern. A pattern counts as one database.
+        manifest: The parts from ``read_manifest_files``.
+        databases: For a cluster, the parts for each database name or pattern. A pattern counts as one database.
         excluded: The patterns of the databases to leave out.
 
     Raises:
         ManifestInvalid: The manifest is invalid, or cannot be planned.
     """
     if not databases:
-        return _evaluate(compile_policy({"manifest": _encode(files)}))
-    arguments = {"manifest": _encode(files), "databases": {key: _encode(own) for key, own in databases.items()}}
-    cluster = ClusterManifest(compile_cluster(arguments, Secrets()))
+        policy = compile_policy({"manifest": manifest})
+        return Evaluation(_evaluate(policy), len(policy.assertions))
+    policies = compile_cluster({"manifest": manifest, "databases": databases}, Secrets())
+    cluster = ClusterManifest(policies)
     messages = []
     for key in cluster.keys:
         if not matches_any(key, excluded):
             messages += [f'database "{key}": {message}' for message in _evaluate(cluster.combine(key))]
-    return list(dict.fromkeys(messages))
-
-
-def _encode(files: Mapping[str, str]) -> list[dict[str, str]]:
-    return [{"file": path, "content": base64.b64encode(text.encode()).decode()} for path, text in files.items()]
+    return Evaluation(list(dict.fromkeys(messages)), sum(len(each.assertions) for each in policies.values()))
 
 
 def _evaluate(policy: Policy) -> list[str]:

@@ -30,7 +30,7 @@ from tests.support.fuzz.generators import (
     other_options,
 )
 from tests.support.harness import MODULE, Runner, module_environment
-from tests.support.unit.arguments import as_arguments, build_internal_arguments
+from tests.support.unit.arguments import as_task_arguments, build_internal_arguments
 
 #: Any other address could reach another machine.
 _ADDRESS = ("login_host", "login_unix_socket", "connect_params", "ssl_mode", "ca_cert", "ssl_cert", "ssl_key")
@@ -54,7 +54,7 @@ def run_twice(arguments: dict[str, Any]) -> str:
     for name in ("login_port", "login_user"):
         arguments.pop(name, None)
     internal = build_internal_arguments(verbosity=4, inject_invocation=True)
-    whole = {"ANSIBLE_MODULE_ARGS": {**as_arguments(arguments), **internal}}
+    whole = {"ANSIBLE_MODULE_ARGS": {**as_task_arguments(arguments), **internal}}
     hidden = MARKER in json.dumps(arguments)
     # Use two processes with different hash seeds, and therefore different set orders.
     programs = [Runner.start_process(whole, module_environment(PYTHONHASHSEED=seed), MODULE) for seed in ("1", "2")]

@@ -38,6 +38,7 @@ from ansible_collections.pg_access.reconcile.plugins.plugin_utils._controller.te
     TemporaryAccessController,
 )
 from ansible_collections.pg_access.reconcile.plugins.plugin_utils._rendering.output_directory import OutputDirectory
+from ansible_collections.pg_access.reconcile.tests.support.unit.arguments import read_files
 
 COLLECTION = "ansible_collections.pg_access.reconcile"
 
@@ -66,7 +67,7 @@ def run_task(module: str, module_arguments: Mapping[str, Any], blocked_libraries
     """
     controller = CONTROLLERS[module]
     internal = {name: value for name, value in module_arguments.items() if name.startswith("_ansible_")}
-    arguments = {name: value for name, value in module_arguments.items() if name not in internal}
+    arguments = read_files({name: value for name, value in module_arguments.items() if name not in internal})
 
     executor: Executor = ModuleExecutor(module, internal, blocked_libraries)
     if arguments.pop(LOCAL, False):

@@ -127,7 +127,7 @@ def read_plan(path: str, host: str) -> dict[str, SavedPlan]:
         ValueError: It is not a plan file.
     """
     try:
-        with open(path, encoding="utf-8") as file:
+        with open(path, "rb") as file:
             fcntl.flock(file, fcntl.LOCK_SH)
             return find_plan(json.loads(file.read() or "{}"), host)
     except FileNotFoundError:
@@ -240,7 +240,7 @@ def _edit_plans(path: str, host: str) -> Iterator[list[SavedPlan]]:
 @contextmanager
 def _edit(path: str) -> Iterator[dict[str, Any]]:
     """Provide the content of a JSON file, and write it back. Tasks for other hosts can do so at the same time."""
-    with open(path, "a+", encoding="utf-8") as file:
+    with open(path, "a+b") as file:
         fcntl.flock(file, fcntl.LOCK_EX)
         file.seek(0)
         content = json.loads(file.read() or "{}")
@@ -248,4 +248,4 @@ def _edit(path: str) -> Iterator[dict[str, Any]]:
         text = json.dumps(content, indent=1) + "\n"
         file.seek(0)
         file.truncate()
-        file.write(text)
+        file.write(text.encode())

@@ -58,7 +58,7 @@ class Invocation:
     """A task as it is written in the playbook.
 
     Attributes:
-        arguments: The arguments as JSON data, with the content of manifest files in place of their paths.
+        arguments: The arguments as JSON data, with a ``ManifestFile`` in place of each manifest's path.
         check_mode: Whether the task runs in check mode.
         diff: Whether to return a diff.
         host: The inventory host.

@@ -26,7 +26,7 @@ from ...module_utils._engine.model.parts import CLUSTER
 from ...module_utils._engine.model.policy import Policy
 from ...module_utils._engine.tasks.cluster_manifest import ClusterManifest
 from ...module_utils._engine.validation.blanks import is_blank
-from .parts import is_file
+from .file_reader import ManifestFile
 from .shared_roles import merge_roles, move_roles_to_cluster
 from .sources import read_declarations
 
@@ -69,7 +69,8 @@ def compile_cluster(arguments: Mapping[str, Any], secrets: Secrets) -> dict[str,
 
     manifest = arguments.get("manifest")
     file_format = arguments.get("manifest_format")
-    paths = [part["file"] for each in (manifest, *databases.values()) for part in as_list(each) if is_file(part)]
+    parts = [part for each in (manifest, *databases.values()) for part in as_list(each)]
+    paths = [part.path for part in parts if isinstance(part, ManifestFile)]
     shared = read_declarations("manifest", as_list(manifest) or {}, file_format, secrets, paths)
     declarations = {CLUSTER: shared}
     for key, own in databases.items():

@@ -8,10 +8,9 @@
 
 from __future__ import annotations
 
-import base64
 import os
 from collections import Counter
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Sequence
 
 from ...module_utils._engine.common.formatting import show_value
 from ...module_utils._engine.common.secrets import Secrets
@@ -22,11 +21,13 @@ from ...module_utils._engine.manifest.spec import SECTIONS
 from ...module_utils._engine.tasks.argument_secrets import find_role_secrets
 from ...module_utils._engine.tasks.specs.reconcile import MODULE_OPTIONS
 from .document import Document
+from .file_reader import ManifestFile
 from .foreign.formats import is_resource
 from .foreign.pgroles import add_pgroles_manifest
 from .foreign.resources import add_resources
 from .foreign.targets import check_targets
 from .yaml_documents import read_documents
+from .yaml_parser import check_size
 
 #: A message shows only the base name of a path of this length or more.
 _MAX_SHOWN_PATH = 60
@@ -54,7 +55,7 @@ _PGROLES_KEYS = dict.fromkeys(
 
 def add_files(
     declared: EntryCollector,
-    files: Sequence[Mapping[str, str]],
+    files: Sequence[ManifestFile],
     file_format: str | None,
     secrets: Secrets,
     other_paths: Iterable[str],
@@ -68,16 +69,22 @@ def add_files(
         secrets: Receives the possible secrets in each file before the file is validated.
         other_paths: The task's files for other databases, so that a file has the same label in all messages.
     """
-    contents = _decode_files(declared, files)
-    name_counts = Counter(map(os.path.basename, {*contents, *other_paths}))
-    documents_by_prefix = {}
-    for path, content in contents.items():
+    texts = _collect_texts(declared, files)
+    name_counts = Counter(map(os.path.basename, {*texts, *other_paths}))
+    texts_by_prefix = {}
+    for path, text in texts.items():
         label = os.path.basename(path)
         if name_counts[label] > 1:
             label = path
-        prefix = f"{label}: "
-        declared.report.files[prefix] = path
-        documents = read_documents(declared.report, prefix, content)
+        declared.report.files[f"{label}: "] = path
+        texts_by_prefix[f"{label}: "] = text
+    if not check_size(declared.report, texts_by_prefix):
+        declared.mark_incomplete()
+        return
+
+    documents_by_prefix = {}
+    for prefix, text in texts_by_prefix.items():
+        documents = read_documents(declared.report, prefix, text)
         if documents is None:
             declared.mark_incomplete()
         else:
@@ -94,26 +101,22 @@ def add_files(
     check_targets(declared)
 
 
-def _decode_files(declared: EntryCollector, files: Sequence[Mapping[str, str]]) -> dict[str, bytes]:
-    """Return the content of each readable file by path, and report the others."""
-    contents = {}
+def _collect_texts(declared: EntryCollector, files: Sequence[ManifestFile]) -> dict[str, str]:
+    """Return the text of each readable file by path, and report the others."""
+    texts = {}
     for file in files:
-        path = file["file"]
-        if "error" in file:
-            declared.report.add("manifest", f"{_describe_path(path)} {file['error']}")
+        if file.error:
+            declared.report.add("manifest", f"{_describe_path(file.path)} {file.error}")
             declared.mark_incomplete()
-        elif path in contents:
-            declared.report.add("manifest", f"{show_value(path)} is listed twice")
+        elif file.path in texts:
+            declared.report.add("manifest", f"{show_value(file.path)} is listed twice")
         else:
-            try:
-                contents[path] = base64.b64decode(file["content"])
-            except (TypeError, ValueError):
-                declared.report.add("manifest", "must be a path or a dict of sections")
-    return contents
+            texts[file.path] = file.text
+    return texts
 
 
 def _describe_path(path: str) -> str:
-    if len(path.split()) != 1:
+    if len(path.split()) != 1 and not os.path.lexists(path):
         # This may be a manifest's text instead of its path, and contain a password.
         return "the given path"
     if len(path) >= _MAX_SHOWN_PATH:

@@ -16,8 +16,8 @@ from ...module_utils._engine.common.nested import as_list
 from ...module_utils._engine.common.secrets import Secrets
 from ...module_utils._engine.manifest.declarations import EntryCollector
 from ...module_utils._engine.manifest.sections import add_sections
+from .file_reader import ManifestFile
 from .file_sources import add_files
-from .parts import is_file
 
 
 def read_declarations(
@@ -44,7 +44,7 @@ def read_declarations(
         declared.inherit(shared)
     files = []
     for path, part in parts:
-        if is_file(part):
+        if isinstance(part, ManifestFile):
             files.append(part)
         else:
             _add_inline_part(declared, path, part)
@@ -56,7 +56,7 @@ def read_declarations(
 def _label_parts(option: str, manifest: Any) -> list[tuple[str, Any]]:
     """Return each part with its path. The path has an index only if there are several inline parts."""
     parts = as_list(manifest)
-    inline_count = sum(not is_file(part) for part in parts)
+    inline_count = sum(not isinstance(part, ManifestFile) for part in parts)
     if inline_count <= 1:
         return [(option, part) for part in parts]
     return [(f"{option}[{index}]: ", part) for index, part in enumerate(parts)]

@@ -8,34 +8,27 @@
 
 from __future__ import annotations
 
-import re
 from typing import Any
 
 import yaml
 
 from ...module_utils._engine.common.suggestions import Suggester
-from ...module_utils._engine.common.text_checks import TEMPLATE, InvalidValue
+from ...module_utils._engine.common.text_checks import InvalidValue
+from ...module_utils._engine.manifest.limits import MAX_ALIASED_VALUES
 from ...module_utils._engine.manifest.spec import SECTIONS
 from ...module_utils._engine.tasks.specs.reconcile import MODULE_OPTIONS
 from ...module_utils._engine.validation.fields import INVALID
 from ...module_utils._engine.validation.report import Report
 from .document import Document
 from .foreign.formats import FOREIGN_KEYS, format_title
-from .yaml_nodes import TAG_PREFIX, TEMPLATE_HINT, NodeReader, get_children, get_scalars
-
-#: The number of values that aliases may add. A few lines of nested aliases can otherwise exhaust any memory.
-_MAX_ALIASED_VALUES = 500_000
+from .yaml_nodes import TAG_PREFIX, NodeReader, get_children, get_scalars
+from .yaml_parser import describe_syntax_error, open_loader
 
 #: A long string counts as several values of this length, because every copy of it is processed.
 _CHARACTERS_PER_VALUE = 64
 
-#: Quoted input in one of PyYAML's messages, unless it is a single YAML indicator.
-_QUOTED_INPUT = re.compile(r"\s*'(?![,:?\[\]{}-]')[^']*'|\s*\"[^\"]*\"")
 
-_UNQUOTED_ASTERISK = re.compile(r":\s*\*\s*(?:[,}\]]|$)")
-
-
-def read_documents(report: Report, prefix: str, content: bytes) -> list[Document] | None:
+def read_documents(report: Report, prefix: str, text: str) -> list[Document] | None:
     """Return a file's nonempty documents, or None after reporting why the file is unusable.
 
     Only a file of Kubernetes resources may have several documents. Individual values that are not allowed are reported
@@ -44,17 +37,10 @@ def read_documents(report: Report, prefix: str, content: bytes) -> list[Document
     Args:
         report: Receives the problems and the line numbers.
         prefix: The start of all paths in the file, such as ``access.yml: ``.
-        content: The decrypted file.
+        text: The content of a file that has passed ``check_size``.
     """
     try:
-        text = content.decode("utf-8-sig")
-    except UnicodeDecodeError as error:
-        report.add(prefix, f"is not valid UTF-8 (byte {error.start})")
-        return None
-    # Without the C parser, a manifest with thousands of entries takes seconds.
-    loader_class: Any = getattr(yaml, "CSafeLoader", yaml.SafeLoader)
-    loader = loader_class(text)
-    try:
+        loader = open_loader(text)
         nodes = []
         while loader.check_node():
             nodes.append(loader.get_node())
@@ -63,11 +49,9 @@ def read_documents(report: Report, prefix: str, content: bytes) -> list[Document
     except InvalidValue as error:
         report.add(prefix, error.message, error.hint)
     except yaml.YAMLError as error:
-        report.add(prefix, *_describe_syntax_error(error, text))
+        report.add(prefix, *describe_syntax_error(error, text))
     except RecursionError:
         report.add(prefix, "is nested too deeply")
-    finally:
-        loader.dispose()
     return None
 
 
@@ -82,8 +66,8 @@ def _check_structure(nodes: list[Any]) -> None:
                     f"has several documents, but document {number} has no apiVersion and kind",
                     "Only a file of Kubernetes resources can have several documents.",
                 )
-    if sum(map(_count_aliased_values, nodes)) > _MAX_ALIASED_VALUES:
-        raise InvalidValue(f"has aliases that expand to more than {_MAX_ALIASED_VALUES} values")
+    if sum(map(_count_aliased_values, nodes)) > MAX_ALIASED_VALUES:
+        raise InvalidValue(f"has aliases that expand to more than {MAX_ALIASED_VALUES} values")
 
 
 def _convert_documents(report: Report, prefix: str, nodes: list[Any], loader: Any) -> list[Document] | None:
@@ -130,24 +114,6 @@ def _get_title(node: Any) -> str | None:
         return None
     metadata = get_scalars(get_children(node).get("metadata"))
     return format_title(scalars["kind"], metadata.get("name"))
-
-
-def _describe_syntax_error(error: yaml.YAMLError, text: str) -> tuple[str, str | None]:
-    """Return a message and a hint. Unlike PyYAML's own message, they quote no input, which could contain a secret."""
-    message = "is not valid YAML"
-    mark = getattr(error, "problem_mark", None)
-    if mark is not None:
-        message += f" (line {mark.line + 1}, column {mark.column + 1})"
-        lines = text.splitlines()
-        if mark.line < len(lines) and _UNQUOTED_ASTERISK.search(lines[mark.line]):
-            return message, 'Put * in quotes, as in name: "*".'
-    problem = str(getattr(error, "problem", None) or "")
-    problem = _QUOTED_INPUT.sub("", problem).strip()
-    if problem:
-        message += f": {problem}"
-    if TEMPLATE.search(text):
-        return message, TEMPLATE_HINT
-    return message, None
 
 
 def _count_aliased_values(root: Any) -> int:

@@ -14,7 +14,6 @@ from pathlib import Path
 
 import psycopg
 import pytest
-from ansible_collections.pg_access.reconcile.plugins.plugin_utils._loading.file_reader import read_manifest_files
 
 from tests.support.closing import find_open
 from tests.support.harness import Database
@@ -751,7 +750,7 @@ def test_warning_in_a_cluster_task_has_one_line_number_for_each_entry(db: Databa
     own.write_text(
         "\n\ngrants: [{role: PUBLIC, privileges: SELECT, object: {type: table, schema: public, name: notes}}]"
     )
-    databases = {db.name: read_manifest_files([str(own)], str, lambda path: Path(path).read_bytes())}
+    databases = {db.name: [str(own)]}
     result = db.reconcile([str(shared)], databases=databases, login_db=None, check=True)
     (warning,) = result.find_findings("assertion_failed")
     assert re.findall(r"\(line (\d+)\)", warning["message"]) == ["3", "2"]

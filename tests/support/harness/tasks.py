@@ -24,7 +24,7 @@ from tests.support.harness.results import Result, parse
 from tests.support.harness.runners import MODULE, Runner, module_environment
 from tests.support.module_program import Patch
 from tests.support.task_program import LOCAL
-from tests.support.unit.arguments import as_arguments, build_internal_arguments
+from tests.support.unit.arguments import as_task_arguments, build_internal_arguments
 
 #: Sections, as a dict or as YAML, or the paths of files.
 Manifest: TypeAlias = "dict[str, Any] | str | list[str]"
@@ -95,7 +95,7 @@ class TaskDatabase(Catalog):
             "login_port": self.server.port,
             "login_user": "postgres",
             "login_db": self.name,
-            **({} if given is None else as_arguments(given)),
+            **({} if given is None else as_task_arguments(given)),
             **options,
         }
         if local:

@@ -19,18 +19,38 @@ from ansible_collections.pg_access.reconcile.plugins.plugin_utils._loading.file_
 
 
 def as_arguments(given: Mapping[str, Any]) -> dict[str, Any]:
-    """Return the module's arguments. Keys that are not options become sections of the manifest.
+    """Return the result of ``as_task_arguments``, with its files read."""
+    return read_files(as_task_arguments(given))
 
-    Paths in the ``manifest`` option are read as the action plugin reads them. A role's ``password`` moves to the
-    ``passwords`` option, and implies LOGIN unless the role specifies otherwise.
+
+def as_task_arguments(given: Mapping[str, Any]) -> dict[str, Any]:
+    """Return the arguments as a playbook has them. Keys that are not options become sections of the manifest.
+
+    A role's ``password`` moves to the ``passwords`` option, and implies LOGIN unless the role specifies otherwise.
     """
     given = _move_passwords(given)
     options = {name: given[name] for name in given if name in MODULE_OPTIONS or name.startswith("_ansible_")}
     sections = {name: value for name, value in given.items() if name not in options}
-    parts = read_manifest_files(options.pop("manifest", []), str, lambda path: Path(path).read_bytes())
+    manifest = options.pop("manifest", [])
+    parts = list(manifest) if isinstance(manifest, list) else [manifest]
     if sections or not parts:
         parts.append(sections)
     return {**options, "manifest": parts if parts[1:] else parts[0]}
+
+
+def read_files(arguments: Mapping[str, Any]) -> dict[str, Any]:
+    """Return the arguments with the paths in ``manifest`` and in the lists of ``databases`` read, as actions do."""
+
+    def read(manifest: Any) -> Any:
+        parts = read_manifest_files(manifest, str, lambda path: Path(path).read_bytes())
+        return parts if isinstance(manifest, list) or len(parts) != 1 else parts[0]
+
+    arguments = dict(arguments)
+    if "manifest" in arguments:
+        arguments["manifest"] = read(arguments["manifest"])
+    if isinstance(databases := arguments.get("databases"), dict):
+        arguments["databases"] = {key: read(own) if isinstance(own, list) else own for key, own in databases.items()}
+    return arguments
 
 
 def _move_passwords(given: Mapping[str, Any]) -> Mapping[str, Any]:

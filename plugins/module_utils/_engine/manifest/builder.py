@@ -41,6 +41,7 @@ from ..validation.database_owner import merge_database_owners
 from ..validation.fields import Fields, Item
 from .assertion_objects import check_assertion_objects
 from .declarations import Binding, EntryCollector, Profile, SourcedValue
+from .limits import measure_sections
 from .policy_checks import check_expiry_conflicts, describe_reserved_role
 from .privilege_reader import PrivilegeReader
 from .spec_roles import EXTERNAL_ROLE_OPTIONS, ROLE_OPTIONS
@@ -72,6 +73,8 @@ class Builder:
 
     def add_sections(self, fields: Fields) -> None:
         """Add all sections of a manifest part."""
+        if not self._declared.admit(measure_sections(fields)):
+            return
         self._declared.incomplete_sections |= fields.invalid
         for key in ("default_owner", "role_pattern"):
             if fields[key] is not None:

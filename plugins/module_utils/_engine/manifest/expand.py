@@ -8,6 +8,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from dataclasses import replace
 from typing import Any
 
@@ -20,6 +21,7 @@ from ..common.text_checks import InvalidValue, check_declared_role, fill_pattern
 from ..model.policy import DefaultPrivilegeEntry, DesiredRole, DesiredSchema, GrantEntry, Policy, fill_settings
 from ..validation.grants import check_grants
 from .declarations import Binding, EntryCollector, Profile
+from .limits import Expansion
 from .passwords import add_passwords
 from .policy_checks import check_memberships, check_retirements, describe_reserved_role
 from .spec import DEFAULT_ROLE_PATTERN
@@ -47,7 +49,8 @@ def expand_profiles(declared: EntryCollector, passwords: Any = None) -> Policy:
     grants = list(declared.grants)
 
     profile_names = Suggester(declared.profiles)
-    for binding in declared.bindings:
+    bindings = declared.bindings if declared.admit(_measure_profiles(declared)) else []
+    for binding in bindings:
         role = _generate_role(declared, binding, profile_names)
         if role is not None:
             declared.add_role(role)
@@ -83,6 +86,13 @@ def expand_profiles(declared: EntryCollector, passwords: Any = None) -> Policy:
         reasons=declared.reasons,
         warnings=(*declared.warnings, *warnings),
     )
+
+
+def _measure_profiles(declared: EntryCollector) -> Iterator[Expansion]:
+    """Yield what each use of a profile adds to the manifest."""
+    for binding in declared.bindings:
+        if profile := declared.profiles.get(binding.profile):
+            yield Expansion(binding.source, len(profile.grants) + len(profile.default_privileges))
 
 
 def _find_api_roles(grants: list[GrantEntry], defaults: list[DefaultPrivilegeEntry]) -> frozenset[str]:

@@ -7,8 +7,8 @@
 from __future__ import annotations
 
 import pytest
-from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.findings import ManifestInvalid
-from ansible_collections.pg_access.reconcile.plugins.plugin_utils.offline_assertions import evaluate_assertions
+from ansible.errors import AnsibleFilterError
+from ansible_collections.pg_access.reconcile.plugins.filter.filters import failed_assertions
 
 MANIFEST = """
 schemas: [{name: "tenant_*", owner: t_owner}, {name: billing, owner: app_owner}]
@@ -22,7 +22,7 @@ grants:
 
 def evaluate(*lines: str) -> list[str]:
     """Evaluate the assertions in the last line, and return the violations without the assertion's text."""
-    found = evaluate_assertions({"a.yml": MANIFEST, "b.yml": "\n".join(lines)})
+    found = failed_assertions({"a.yml": MANIFEST, "b.yml": "\n".join(lines)})
     assert all(text.startswith(f"b.yml: assertions[0] (line {len(lines)}): assertion failed: ") for text in found)
     return [text.partition("assertion failed: ")[2].partition("; expected: ")[0] for text in found]
 
@@ -56,9 +56,9 @@ def test_settings_need_no_server() -> None:
 
 
 def test_mistakes_are_reported_with_their_file() -> None:
-    with pytest.raises(ManifestInvalid) as caught:
+    with pytest.raises(AnsibleFilterError) as caught:
         evaluate("assertions: [{only: writer, may_not: write}]")
-    assert caught.value.problems[0].text.startswith(
+    assert str(caught.value).startswith(
         "b.yml: assertions[0] (line 1): invalid combination of keys in an assertion"
     )
 

@@ -21,7 +21,6 @@ from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common
     ManifestInvalid,
 )
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.manifest.declarations import EntryCollector
-from ansible_collections.pg_access.reconcile.plugins.plugin_utils._loading import yaml_documents
 from ansible_collections.pg_access.reconcile.tests.support.unit.arguments import read_policy
 from ansible_collections.pg_access.reconcile.tests.support.unit.declared import read_files
 
@@ -203,10 +202,9 @@ def test_invalid_utf8_and_byte_order_marks(tmp_path: Path) -> None:
     assert "is not valid UTF-8" in caught.value.problems[0].message
 
 
-def test_deep_nesting_is_a_problem_and_not_a_crash(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    assert "nest" in only(tmp_path, "roles: " + "[" * 5000 + "]" * 5000).message
-    monkeypatch.delattr(yaml_documents.yaml, "CSafeLoader", raising=False)
-    assert "nested too deeply" in only(tmp_path, "roles: " + "[" * 5000 + "]" * 5000).message
+@pytest.mark.parametrize("text", ["[" * 200_000, "- " * 200_000, "{a: " * 101 + "}" * 101], ids=len)
+def test_deep_nesting_is_a_problem_and_not_a_crash(tmp_path: Path, text: str) -> None:
+    assert only(tmp_path, f"roles:\n  {text}").text == "access.yml: is nested more than 100 levels deep (line 2)"
 
 
 # Selecting files

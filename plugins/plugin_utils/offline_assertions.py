@@ -9,13 +9,14 @@
 from __future__ import annotations
 
 import itertools
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from typing import Any, NamedTuple
 
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.findings import (
     ManifestInvalid,
     add_line_numbers,
+    find_line,
 )
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.privileges import (
     BOOTSTRAP_OID,
@@ -57,6 +58,7 @@ from ansible_collections.pg_access.reconcile.plugins.plugin_utils._loading.compi
 
 from ..module_utils._engine.access.planned import PlannedAccess
 from ..module_utils._engine.analysis.assertions.evaluate import find_violations
+from ..module_utils._engine.common.near_misses import check_pasting
 from ..module_utils._engine.common.patterns import is_pattern, matches_any
 from ..module_utils._engine.common.secrets import Secrets
 from ..module_utils._engine.model.object_links import ObjectLinks
@@ -100,6 +102,11 @@ def evaluate_assertions(
 
 
 def _evaluate(policy: Policy) -> list[str]:
+    names = [(path, name) for path, name in _list_names(policy) if name and name not in policy.exported_names]
+    if pasted := [problem for path, name in dict.fromkeys(names) for problem in check_pasting(path, name)]:
+        lines = policy.line_numbers
+        raise ManifestInvalid([replace(problem, line=find_line(problem.path, lines)) for problem in pasted])
+
     catalog = _SyntheticCatalog(policy)
     snapshot = catalog.snapshot
     policy = expand_schema_patterns(policy, snapshot)
@@ -115,6 +122,23 @@ def _evaluate(policy: Policy) -> list[str]:
             location = add_line_numbers(violation.assertion.source, policy.line_numbers)
             messages.append(f"{location}: {violation.message}")
     return messages
+
+
+def _list_names(policy: Policy) -> Iterator[tuple[str, str | None]]:
+    """Yield every name and pattern in a policy after its source location. Some of the names are None."""
+    yield from ((path, name) for name, path in policy.named_roles.items())
+    yield from ((path, name) for (_key, name), path in policy.ignore_sources.items())
+    yield from ((each.source, each.name) for each in policy.retirements.values())
+    yield from ((each.source, each.schema) for each in policy.default_privileges)
+    for name, group in policy.directory_groups.items():
+        yield from itertools.product([policy.member_lists[name]], group.excepted)
+    for schema in policy.schemas.values():
+        yield from itertools.product([schema.source], (schema.name, *schema.keep_owner))
+    for grant in policy.grants:
+        yield from itertools.product([grant.source], (grant.schema, grant.name, *grant.excepted, *grant.columns))
+    for assertion in policy.assertions:
+        for selector in (*assertion.objects, *assertion.allow):
+            yield from itertools.product([assertion.source], (selector.schema, selector.name, *selector.excepted))
 
 
 def _omit_unknown_exceptions(grants: Iterable[GrantEntry], snapshot: Snapshot) -> tuple[GrantEntry, ...]:

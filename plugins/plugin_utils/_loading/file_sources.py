@@ -13,7 +13,11 @@ from collections import Counter
 from collections.abc import Iterable, Sequence
 
 from ...module_utils._engine.common.formatting import show_value
+from ...module_utils._engine.common.near_misses import describe_pasting
+from ...module_utils._engine.common.nested import iter_leaves
 from ...module_utils._engine.common.secrets import Secrets
+from ...module_utils._engine.common.yaml_text import quote_string
+from ...module_utils._engine.export.checksum import has_checksum
 from ...module_utils._engine.manifest.builder import Builder
 from ...module_utils._engine.manifest.declarations import EntryCollector
 from ...module_utils._engine.manifest.manifest_validator import ManifestValidator
@@ -90,6 +94,7 @@ def add_files(
         else:
             secrets.written += [document.content for document in documents]
             documents_by_prefix[prefix] = documents
+            declared.exported_names.update(_list_exported_names(text, documents[0]))
 
     for prefix, documents in documents_by_prefix.items():
         if is_resource(documents[0].content):
@@ -113,6 +118,14 @@ def _collect_texts(declared: EntryCollector, files: Sequence[ManifestFile]) -> d
         else:
             texts[file.path] = file.text
     return texts
+
+
+def _list_exported_names(text: str, document: Document) -> list[str]:
+    """Return the names that look pasted, if the file comes from an export and still has them in its spelling."""
+    if not has_checksum(text):
+        return []
+    names = set(iter_leaves(document.content))
+    return [name for name in names if describe_pasting(name) and quote_string(name) in text]
 
 
 def _describe_path(path: str) -> str:

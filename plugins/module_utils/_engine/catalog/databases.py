@@ -15,6 +15,7 @@ from ..common.driver import Connection
 from ..common.escaping import escape_invisible
 from ..common.failure import Failure, as_failure
 from ..common.findings import Finding, join_names
+from ..common.near_misses import OTHER_OBJECT, ExistingNames
 from ..common.patterns import is_pattern, matches, matches_any
 from ..common.privileges import BOOTSTRAP_OID
 from ..common.services import find_service
@@ -120,6 +121,20 @@ def select_databases(
         hint = "Name them in databases or in exclude_databases."
         warnings.append(Finding.warning("databases_skipped", message, objects=unexpected, hint=hint))
     return sorted(name for name in selected if not matches_any(name, excluded)), warnings
+
+
+def check_selection(databases: Mapping[str, ListedDatabase], keys: Collection[str], excluded: Collection[str]) -> None:
+    """Raise Failure if a slip would create a twin of a database, leave one out, or manage an excluded one."""
+    existing = ExistingNames("database", databases)
+    declared = {name for name in (*keys, *excluded) if not is_pattern(name)}
+    declared.update(name for name, each in databases.items() if each.is_reserved)
+    advice = "If a different database is meant, name the existing one in databases or exclude_databases."
+    problems = existing.check("exclude_databases", excluded, OTHER_OBJECT, declared, ())
+    selected = [key for key in keys if not matches_any(key, excluded)]
+    problems += existing.check("databases", [key for key in selected if is_pattern(key)], advice, declared, ())
+    problems += existing.check("databases", [key for key in selected if not is_pattern(key)], advice, declared, ())
+    if problems:
+        raise as_failure(problems)
 
 
 def list_undeclared(

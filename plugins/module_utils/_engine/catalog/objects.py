@@ -20,6 +20,7 @@ from typing import Any, NamedTuple
 
 from ..common.driver import Connection
 from ..common.grouping import group_by
+from ..common.near_misses import list_readings
 from ..common.privileges import DEFAULT_ACL_KINDS
 from ..db.queries import EXPLODED, AclDecoder, Query, Reader, fetch
 from ..model.object_id import ObjectId
@@ -201,7 +202,8 @@ GROUP BY a.attname
 _ALL_COLUMNS = """
 SELECT c.oid::int8, json_agg(a.attname ORDER BY a.attnum)::text
 FROM pg_class AS c JOIN pg_attribute AS a ON a.attrelid = c.oid AND a.attnum > 0 AND NOT a.attisdropped
-WHERE c.relkind IN ('r', 'p', 'f', 'v', 'm') AND c.oid IN (SELECT attrelid FROM pg_attribute WHERE attname = ANY(%s))
+WHERE c.relkind IN ('r', 'p', 'f', 'v', 'm')
+  AND c.oid IN (SELECT attrelid FROM pg_attribute WHERE attname = ANY(%s) OR lower(attname) = ANY(%s))
 GROUP BY c.oid
 """
 
@@ -466,10 +468,10 @@ def query_relations_by_column(schemas: Sequence[int], names: Sequence[str]) -> R
 
 
 def query_all_columns(names: Sequence[str]) -> Reader[Mapping[int, Sequence[str]]]:
-    """Return the names of all columns of the relations, in any schema, that have one of these, by their OIDs."""
+    """Return the names of all columns of the relations, in any schema, with one of these or a near miss, by OID."""
     if not names:
         return {}
-    (rows,) = yield [(_ALL_COLUMNS, (list(names),))]
+    (rows,) = yield [(_ALL_COLUMNS, (list(names), sorted({each for name in names for each in list_readings(name)})))]
     return {oid: json.loads(columns) for oid, columns in rows}
 
 

@@ -106,6 +106,8 @@ class Builder:
                 self._record_reason(entry)
         self._declared.ignore_roles += fields.elements("ignore_roles")
         self._declared.ignore_schemas += fields.elements("ignore_schemas")
+        for key in ("ignore_roles", "ignore_schemas"):
+            self._declared.ignore_sources.update(((key, item), fields.path_of(key)) for item in fields.elements(key))
         if fields["complete"] is not None:
             self._declared.set_complete(fields["complete"], fields.path_of("complete"))
 

@@ -24,6 +24,7 @@ from ..model.options import Mode, Options
 from ..model.snapshot import Snapshot
 from ..model.state_changes import CreateStore
 from ..output.outcome import Outcome
+from ..planner.checks.names import check_names
 from ..planner.checks.passwords import check_verifier_logging
 from ..planner.checks.permissions.databases import check_database_creation
 from ..planner.checks.permissions.expiries import check_expiry_permissions
@@ -50,10 +51,18 @@ from .validate.assessment import Assessment
 def plan_changes(
     db: Database, store: Store, goal: Goal, inspection: Inspection, options: Options, progress: Progress
 ) -> Proposal:
-    """Plan the changes to the database and to the state store."""
+    """Plan the changes to the database and to the state store.
+
+    Raises:
+        Failure: A name is a near miss. There is no plan then, because its statements must not be copied.
+    """
     progress.start("plan")
     snapshot = inspection.snapshot
     planning = options.planning
+    if goal.checks_names and planning.policy.mode != "expired_only":
+        slips = check_names(goal.policy, inspection.desired, snapshot, inspection.lookups.all_columns)
+        if slips:
+            raise as_failure(slips)
     decision = make_plan(
         inspection.desired, snapshot, inspection.scope, inspection.lookups, planning.policy, planning.passwords
     )

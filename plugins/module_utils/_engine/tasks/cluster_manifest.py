@@ -46,7 +46,13 @@ class ClusterManifest:
             for entry in policy.grants:
                 if entry.kind == "database" and entry.name is not None:
                     self._on_databases.setdefault(entry.name, []).append(entry)
-        self._shared = replace(policies[CLUSTER], line_numbers=self._lines, reasons=reasons)
+        self._shared = replace(
+            policies[CLUSTER],
+            ignore_sources={key: path for each in policies.values() for key, path in each.ignore_sources.items()},
+            exported_names=frozenset(name for each in policies.values() for name in each.exported_names),
+            line_numbers=self._lines,
+            reasons=reasons,
+        )
 
     def combine(self, database: str) -> Policy:
         """Return everything that applies to a database, including the roles and the shared objects."""

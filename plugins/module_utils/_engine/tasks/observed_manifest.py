@@ -44,6 +44,7 @@ class ObservedManifest(ApplyManifest):
         overview: The access of all roles, if there is a report.
     """
 
+    checks_names = True
     checks_closed_access = True
 
     def __init__(self, policy: Policy, cutoff: datetime, databases: Collection[str], *, report: bool) -> None:

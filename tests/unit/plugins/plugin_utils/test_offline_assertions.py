@@ -58,9 +58,7 @@ def test_settings_need_no_server() -> None:
 def test_mistakes_are_reported_with_their_file() -> None:
     with pytest.raises(AnsibleFilterError) as caught:
         evaluate("assertions: [{only: writer, may_not: write}]")
-    assert str(caught.value).startswith(
-        "b.yml: assertions[0] (line 1): invalid combination of keys in an assertion"
-    )
+    assert str(caught.value).startswith("b.yml: assertions[0] (line 1): invalid combination of keys in an assertion")
 
 
 def test_attributes_and_server_file_roles_need_no_server() -> None:

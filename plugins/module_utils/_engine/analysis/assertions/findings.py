@@ -18,7 +18,7 @@ from ...model.object_links import ObjectLinks
 from ...model.policy import Policy
 from ..closing.openings import ACCESS_OPEN
 from .evaluate import NAMES_PER_MESSAGE, Violation, find_violations
-from .selection import list_missing_objects, widen
+from .selection import find_slips, list_missing_objects, widen
 
 #: The maximum number of role and object pairs that get a problem each. More would not fit into a result.
 _MAX_SEPARATE_PROBLEMS = 250
@@ -37,6 +37,7 @@ class AssertionFindings(NamedTuple):
 
     Attributes:
         problems: All violations if the plan introduces any, and the missing objects that it may open under a new name.
+            If names have slips, only those are reported.
         missing: The other missing objects, which fail an apply after its commit.
         warnings: The existing violations, unless the plan introduces any.
     """
@@ -54,6 +55,10 @@ def check_assertions(policy: Policy, access: PlannedAccess, links: ObjectLinks) 
         access: The access before and after the plan, including the objects of all schemas.
         links: The links between these objects.
     """
+    slips = [problem for assertion in policy.assertions for problem in find_slips(assertion, access.after)]
+    if slips:
+        return AssertionFindings(tuple(slips), (), ())
+
     problems, missing = [], []
     for assertion in policy.assertions:
         for selector, message in list_missing_objects(assertion, access.after):

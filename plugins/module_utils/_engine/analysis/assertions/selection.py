@@ -13,6 +13,9 @@ from dataclasses import replace
 
 from ...access.effective import EffectiveAccess
 from ...access.object_lookup import LocatedObject
+from ...common.findings import Finding
+from ...common.grouping import group_by
+from ...common.near_misses import OTHER_OBJECT, ExistingNames
 from ...common.patterns import is_pattern, matches, matches_any
 from ...common.privileges import ASSERTED_PRIVILEGES, COVERS, KINDS, is_system_schema
 from ...model.policy import Assertion, ObjectSelector
@@ -66,6 +69,38 @@ def list_missing_objects(assertion: Assertion, access: EffectiveAccess) -> Itera
     for selector in () if assertion.if_exists else assertion.objects:
         if message := _describe_mismatch(assertion.verb, selector, access):
             yield selector, message
+
+
+def find_slips(assertion: Assertion, access: EffectiveAccess) -> list[Finding]:
+    """Return a problem for each near miss or pasted name among an assertion's schemas, objects and exceptions."""
+    problems = []
+    all_schemas = ExistingNames("schema", access.schemas)
+    system = set(filter(is_system_schema, access.schemas))
+    for key, selectors in (("object", assertion.objects), ("allow", assertion.allow)):
+        path = f"{assertion.source}.{key}"
+        schemas = sorted({each.schema for each in selectors if each.schema is not None})
+        problems += all_schemas.check(path, schemas, OTHER_OBJECT, system, ())
+        for schema, own in group_by(selectors, lambda each: each.schema).items():
+            names = sorted({each.name for each in own if each.name is not None} - {"*"})
+            excepted = sorted({name for each in own for name in each.excepted})
+            if names or excepted:
+                existing = ExistingNames("object", _list_names(own, access), schema)
+                problems += existing.check(path, names, OTHER_OBJECT, (), ())
+                problems += existing.check(path, excepted, OTHER_OBJECT, (), ())
+    return problems
+
+
+def _list_names(selectors: Iterable[ObjectSelector], access: EffectiveAccess) -> Iterator[str]:
+    """Yield the names and signatures of the objects that selectors could cover, regardless of their own names."""
+    places = {ObjectSelector(each.type, each.schema) for each in selectors}
+    for key, groups in access.objects.items():
+        if key.column is not None or is_system_schema(key.schema or ""):
+            continue
+        # A selector with a schema also covers that schema and the database, but does not name them.
+        if any(covers_kind(each, key.kind, key.schema) and (key.schema or not each.schema) for each in places):
+            for group in groups:
+                for item in group.members.objects():
+                    yield from (item.name, item.label)
 
 
 def widen(selector: ObjectSelector, access: EffectiveAccess) -> tuple[ObjectSelector, ...]:

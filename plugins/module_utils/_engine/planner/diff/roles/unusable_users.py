@@ -9,13 +9,16 @@
 from __future__ import annotations
 
 from collections import defaultdict
+from collections.abc import Container
 
+from ....common.near_misses import ExistingNames, describe_pasting
 from ....common.privileges import is_predefined
 from ....common.services import API_ROLES, is_provider_role
 from ....model.changes import AlterRole
 from ....model.desired_state import DesiredState
 from ....model.policy import Policy
 from ....model.snapshot import Snapshot
+from ...checks.names import list_declared_roles
 from ...checks.permissions.authority import Authority
 from ...checks.permissions.roles import check_roles, list_role_problems
 
@@ -28,6 +31,8 @@ def find_unusable_users(policy: DesiredState, snapshot: Snapshot) -> dict[str, s
     listed = {entry.member: entry.source for entry in policy.memberships.values() if entry.from_directory}
     circular = _find_circular_members(policy, snapshot)
     expired = policy.expired_directory_users
+    existing = ExistingNames("role", (role.name for role in snapshot.roles.values()))
+    declared = list_declared_roles(policy).union(listed)
     reasons = {}
     enablings = []
     for name, source in listed.items():
@@ -41,6 +46,8 @@ def find_unusable_users(policy: DesiredState, snapshot: Snapshot) -> dict[str, s
             reasons[name] = "its memberships would form a cycle"
         elif oid is None and name in expired and name not in policy.roles:
             reasons[name] = "it does not exist, and its membership in the directory group has expired"
+        elif oid is None and name not in policy.roles and (slip := _describe_slip(name, existing, declared)):
+            reasons[name] = slip
         elif oid is not None and name not in policy.roles and not snapshot.roles[oid].login:
             enablings.append(AlterRole(snapshot.ref(oid), {"login": True}, {"login": False}, frozenset(), source))
 
@@ -49,6 +56,15 @@ def find_unusable_users(policy: DesiredState, snapshot: Snapshot) -> dict[str, s
         for problem in list_role_problems(check_roles(enablings, snapshot, Authority(snapshot))):
             reasons[str(problem.role)] = problem.message
     return reasons
+
+
+def _describe_slip(name: str, existing: ExistingNames, declared: Container[str]) -> str | None:
+    """Return why a new user's name is probably not the intended one, as a clause, or None."""
+    for twin in existing.find_near(name):
+        if twin not in declared:
+            return f'role "{twin}" exists, and must be renamed or, if it is a different role, declared'
+    cause = describe_pasting(name)
+    return cause and f"its name {cause}"
 
 
 def _find_circular_members(policy: Policy, snapshot: Snapshot) -> set[str]:

@@ -40,7 +40,7 @@ def test_readme_shows_real_output(db: Database, tmp_path: Path) -> None:
     db.sql("CREATE SCHEMA sales; CREATE TABLE sales.customers (); CREATE TABLE sales.orders ()")
     db.sql("CREATE ROLE old_intern LOGIN; GRANT USAGE ON SCHEMA sales TO old_intern")
     db.sql("GRANT SELECT ON sales.customers TO old_intern")
-    playbook, console, *_rest = read_fences("../README.md")
+    playbook, console = [fence for fence in read_fences("../README.md") if "site.yml" in fence.text]
     (tmp_path / "site.yml").write_text(adapt_to_database(db, playbook.text), encoding="utf-8")
     output = [line for line in console.text.splitlines() if not line.startswith("$ ")]
     assert output

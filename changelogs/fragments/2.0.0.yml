@@ -1,72 +1,194 @@
 ---
+# The entries of a section are sorted alphabetically, so each begins with its topic.
 release_summary: |
   With default settings, a run now destroys nothing without an approval, and changes only the server that it names.
-  Several inputs that were silently accepted are errors, so read the breaking changes before you upgrade.
-  State stores, plan files and exports from 1.0.0 need no migration.
+  Access that the manifest closes must be closed in effect, and expiries and password rotations need no further apply.
+
+  State stores, plan files and exports from 1.0.0 need no migration. To upgrade:
+
+  1. Install this version in all jobs at once, including the one that runs ``revoke_expired``.
+  2. If you copied ``site.yml`` from the starter project or the AWX guide, or ``audit.yml`` from the audit guide, update
+     it as described under ``site.yml`` and "Finding codes" below.
+  3. Make the edits that the breaking changes require. Then run with ``--check``, and review the plan and its warnings.
+  4. Apply that plan, even if the manifest is unchanged, and run the drift check. A plan that 1.0.0 saved is stale if it
+     involves an expiry or terminates sessions in one of the new ways.
+major_changes:
+  - >-
+    Closed access - ``state: absent``, ``exclusive: true`` and ``inherit: false`` must hold for effective access. A plan
+    that would open the access fails with ``access_open``. If it is open already, an apply commits the rest and then
+    fails, and so do both checks. See ``docs/reference/closed-access.md``.
+  - >-
+    Expiries - an expiry also revokes the USAGE that the entry implied, unless the role still needs it, and an expired
+    role's default privileges. The drift check then passes without another apply.
 breaking_changes:
   - >-
-    A retirement that drops any object, including a policy or a user mapping, stops at a guard. So does one that may let
-    a view in a database outside the task show more rows. Run with ``--check``, and approve the plan as it shows.
+    Assertions - a schema or an object that an assertion names must exist. Correct the name, move the assertion to the
+    manifest of the database that has the object, or set ``if_exists: true``.
   - >-
-    Null or an empty string is an error for every manifest key, option and playbook variable whose omission would grant
-    more, destroy more, check less, or select another server or role. This includes ``until``, ``reassign_owned_to``,
-    ``plan``, a value in ``passwords``, and a section without entries. Omit the key, use ``default(omit)``, or write
-    ``[]``. "Blank values" in the manifest reference lists the exceptions.
+    Blank values - null or an empty string is an error for every manifest key, option and playbook variable whose
+    omission would grant more, destroy more, check less, or select another server or role. This includes ``until``,
+    ``reassign_owned_to``, ``plan``, a value in ``passwords``, a section without entries and, if ``PGHOST``,
+    ``PGHOSTADDR`` or a service would then select the server, ``login_host`` and ``login_unix_socket``. Omit the key,
+    use ``default(omit)``, or write ``[]``. "Blank values" in ``docs/reference/manifest.md`` lists the exceptions.
   - >-
-    An empty ``login_host`` or ``login_unix_socket`` is an error if ``PGHOST``, ``PGHOSTADDR`` or a service would then
-    select the server. Omit the option instead.
+    Closed access - ``state: absent`` fails if its role has the privilege through PUBLIC, a group, a predefined role or
+    a default privilege, or as an owner or a superuser. Add the other holder to the entry's ``role``, end the
+    membership, or take the role out of the entry. An entry that only keeps a direct grant away may leave access through
+    a group, if you declare that group under ``roles``.
   - >-
-    ``PGHOSTADDR`` is refused together with ``login_host``. Unset it, or set ``hostaddr`` in ``connect_params``.
+    Closed access - ``state: absent`` with ``columns`` replaces the role's declared privilege on the whole table with
+    one on every other column, after which ``SELECT *`` fails. To keep the whole table, delete that entry.
   - >-
-    A ``role`` in ``PGOPTIONS`` or in libpq's ``options`` is refused. Use ``session_role``. So is
-    ``default_transaction_read_only`` in a task that can write. Remove it, or run in check mode.
+    Closed access - ``state: absent`` with a missing name is an error despite ``if_exists``, if a pattern would give the
+    role that privilege on a further object in the schema, which may be the renamed one. Correct the name, or delete it.
   - >-
-    An empty CA file fails the connection, and so does a missing one with ``ssl_mode: require``. Restore the file, or do
-    not name one.
+    Closed access - ``exclusive: true`` fails if another role has the privilege through a predefined role such as
+    ``pg_read_all_data``, through a cloud service's role, on the whole table of an exclusive column, or from a global
+    default privilege. Add that role to the entry's ``role``, or close its access as the hint says.
   - >-
-    A list of hosts selects the primary. To plan on a standby, name only that server, or set ``target_session_attrs``
-    in ``connect_params``.
+    Closed access - ``exclusive: true`` with ``name: "*"`` also revokes the other roles' default privileges in that
+    schema. To keep them, set ``future: false``.
   - >-
-    An apply, an expiry run and a revocation of temporary access fail on a standby even if they find nothing to change.
-    Run them on the primary only.
+    Closed access - ``inherit: false`` on a role or a membership fails if the role inherits anyway. Give each of its
+    inheriting memberships ``inherit: false`` or ``inherit: true``.
   - >-
-    Every playbook that connects obeys ``expected_system_identifier``, and verifies the server with the variable
-    ``ca_cert`` if the connection has no other CA file. If your ``ca_cert`` is meant for another service, set
+    Closed access - a plan stops at a guard if a pattern would give a role a view, a materialized view or a partition
+    that gets around its row security or a hidden column. The drift check fails if the role has one already, also with
+    an export from 1.0.0. Name the object in an entry for that role, or close it with ``except`` or ``state: absent``.
+  - >-
+    Connections - ``PGHOSTADDR`` is refused together with ``login_host``. Unset it, or set ``hostaddr`` in
+    ``connect_params``.
+  - >-
+    Connections - a ``role`` in ``PGOPTIONS`` or in libpq's ``options`` is refused, so use ``session_role``.
+    ``default_transaction_read_only`` there is refused in a task that can write. Remove it, or run in check mode.
+  - >-
+    Connections - an empty CA file fails the connection, and so does a missing one with ``ssl_mode: require``. Restore
+    the file, or do not name one.
+  - >-
+    Connections - a list of hosts selects the primary. To plan on a standby, name only that server, or set
+    ``target_session_attrs`` in ``connect_params``. An apply, an expiry run and a revocation of temporary access fail on
+    a standby even if they find nothing to change, so run them on the primary only.
+  - >-
+    Expiries - if a manifest has an ``until`` in the future, the first plan records the implied USAGE and the default
+    privileges that end with it, and the drift check fails until you apply that plan. Outside managed schemas, a USAGE
+    that 1.0.0 has implied does not expire, so revoke it with ``state: absent`` once the role no longer needs it.
+  - >-
+    Expiries - a role that can create objects in a schema through an expiring group gets USAGE on it directly from the
+    next apply, and keeps that only if it owns objects there at the expiry.
+  - >-
+    Expiries - with ``session_role``, the login's own memberships expire with their groups, like those of any member. If
+    the task needs such a membership, declare it for the ``session_role`` instead.
+  - >-
+    Exports - an export fails instead of replacing a file that has been edited or is not an export. Choose another
+    ``dest``, or delete the file first. A file from 1.0.0 has no checksum in its first line, so it is replaced if it
+    still has the layout of an export, and a copy is kept in a ``.bak`` file.
+  - >-
+    Finding codes - an assertion's missing object is reported as ``access_open`` instead of ``no_match``. A copy of the
+    audit guide's ``audit.yml`` passes despite such an object until you replace ``no_match`` with ``access_open`` in it.
+    ``owner_keeps_privileges``, ``membership_inherits`` and, except for an expiry, ``access_remains`` are now
+    ``access_open`` too, and ``row_security_bypassed`` is ``restriction_bypassed``. Update any playbook that tests for
+    them.
+  - >-
+    Passwords - a plan fails if ``pg_stat_statements`` or nested statement logging would record a password verifier. Run
+    the suggested ``GRANT SET ON PARAMETER``, or set the new option ``allow_verifier_logging`` if nobody can.
+  - >-
+    Passwords - an apply whose plan is refused, stops at a guard or names a missing object still sets the changed
+    passwords of existing logins, and then fails. Check mode announces that with the warning ``rotation_proceeds``. If a
+    new password must wait for another change, apply that change before you change the secret. If clusters share login
+    names, set ``expected_system_identifier``, because a plan digest for another cluster no longer prevents a rotation.
+    Such a task is ``changed``, and its ``error_code`` is ``partially_applied`` unless it is ``unsafe_plan`` or
+    ``plan_too_large``. A playbook that tests for another code, such as ``not_approved``, must look in
+    ``findings[].code``.
+  - >-
+    Playbooks - every playbook that connects obeys ``expected_system_identifier``, and verifies the server with the
+    variable ``ca_cert`` if the connection has no other CA file. If your ``ca_cert`` is meant for another service, set
     ``sslrootcert`` in ``connect_params``, or ``ssl_mode: disable``.
   - >-
-    ``check_drift`` and ``check_pull_request`` also read ``update_password``, ``allow_cleartext`` and
+    Playbooks - ``check_drift`` and ``check_pull_request`` also read ``update_password``, ``allow_cleartext`` and
     ``allow_verifier_logging``. Rename any such variable that is meant for another role.
   - >-
-    A plan that would create a second state store fails, and so does an export that finds the store elsewhere or cannot
-    read it. Set the same ``state_db`` in every task, and export as the admin login or as a role with ``state_reader``
-    and the same ``state_owner``.
-    If a cluster already has two stores, apply every manifest with one ``state_db``, run ``revoke_expired`` for the
-    other until its temporary memberships have ended, and then drop its schema ``role_reconcile``.
+    Playbooks - ``check_drift`` reads ``output_dir``, and writes the access review and the reports there, but no
+    scripts. If your inventory sets a directory that the drift job cannot create, give that job another one.
   - >-
-    A plan fails if ``pg_stat_statements`` or the server log would record a password verifier. Run the suggested
-    ``GRANT SET ON PARAMETER``, or set ``allow_verifier_logging`` if nobody can. A copy of ``site.yml`` from 1.0.0 does
-    not pass that variable on.
+    Retirements - one that drops any object, including a policy or a user mapping, stops at a guard. So does one that
+    may let a view in a database outside the task show more rows. Run with ``--check``, and pass the
+    ``pg_access_approve`` value that it prints.
   - >-
-    An export fails instead of replacing a file that has been edited or is not an export. Choose another ``dest``, or
-    delete the file first.
+    Scripts - new scripts refuse a physical clone, and a login for which a GRANT or REVOKE would have no effect. After a
+    restart of the server, connect with the host and the port in the header. After a failover, add ``-v elsewhere=1``.
   - >-
-    New scripts refuse a physical clone, and a login for which a GRANT or REVOKE would have no effect. After a restart
-    of the server, connect with the host and the port in the header. After a failover, add ``-v elsewhere=1``.
+    Sessions - removing a login from a group, directly or through a nested group, terminates its sessions if its
+    ``role`` setting names the group, or if it could use the group only through SET ROLE. They used to keep the group's
+    privileges. Grant ``pg_signal_backend`` to the admin login, or the apply fails after its commit if such a session is
+    open.
+  - >-
+    Sessions - a plan script terminates the sessions that an apply would, instead of listing the statements in its
+    header. Run it as a member of ``pg_signal_backend``, or it fails after its commit if such a session is open.
+  - >-
+    State store - a plan that would create a second store fails, and so does an export that finds the store elsewhere or
+    cannot read it. Set the same ``state_db`` in every task, and export as the admin login or as a role with
+    ``state_reader`` and the same ``state_owner``. If a cluster already has two stores, apply every manifest with one
+    ``state_db``, run ``revoke_expired`` for the other until its temporary memberships have ended, and then drop its
+    schema ``role_reconcile``.
 security_fixes:
   - >-
-    The ``site.yml`` of the starter project and of the AWX guide ignored settings in the inventory, such as
-    ``expected_system_identifier``. Replace your copy with the new one, which imports the ``apply`` playbook. Like
-    the checks, it resolves paths against the current directory, and reads only the ``group_vars`` and ``host_vars``
+    ``site.yml`` of the starter project and of the AWX guide - it ignored settings in the inventory, such as
+    ``expected_system_identifier``, and would ignore ``allow_verifier_logging`` too. Replace your copy with
+    ``examples/starter/site.yml`` or the one in ``docs/how-to/awx.md``, which import the new ``apply`` playbook. Like
+    the checks, that resolves paths against the current directory, and reads only the ``group_vars`` and ``host_vars``
     next to the inventory, so move any that are next to ``site.yml`` first.
+  - >-
+    Suggested SQL - on PostgreSQL 16 and later, a script that created a role let the admin login inherit its privileges,
+    whatever that login's ``createrole_self_grant``. If you have run one, check ``who_can -e role=ADMIN``, and have the
+    admin login run ``REVOKE name FROM CURRENT_USER`` for each role that it does not need. It keeps ADMIN OPTION.
+  - Suggested SQL - adding ADMIN OPTION to a membership from another grantor no longer adds INHERIT and SET too.
 minor_changes:
-  - The ``apply`` playbook applies manifests with the variables that the checks read.
-  - pg_access_info, pg_role_export and pg_temporary_access accept ``expected_system_identifier``.
-  - pg_role_reconcile - add the ``allow_verifier_logging`` option.
-  - pg_role_export - the first line of an export is a comment with a checksum.
+  - >-
+    Access review - the CSV file has two more columns at the end, ``reason`` and ``role reason``, and the JSON file has
+    them too. The other columns and the row IDs are unchanged.
+  - >-
+    Access review - a run renames a CSV file in ``output_dir`` that has been edited, with a warning, instead of
+    replacing it. It does so once for each review from 1.0.0, whose edits it cannot detect.
+  - Connections - pg_access_info, pg_role_export and pg_temporary_access accept ``expected_system_identifier``.
+  - >-
+    Expiries - the run that revokes expired or temporary access says how late it was, and warns with ``expiry_late``
+    after 30 minutes. The starter's README explains how late its schedules can be, and how to hand them over.
+  - >-
+    Expiries - a plan that records one names the role's views and SECURITY DEFINER functions that other roles can use.
+  - >-
+    Passwords - a login with ``managed_password`` needs no secret once its ``until`` has passed, and the
+    ``password_logins`` lookup omits it.
+  - >-
+    Plans - narrowing a privilege to some columns names the columns that each role loses. In ``access_changes``, an item
+    with ``only_columns`` lists them in ``columns``, which used to be empty.
+  - >-
+    Plans - the row security policies that start or stop applying to a role through its memberships are named, also for
+    temporary access, including the restrictive policies that it escapes.
+  - 'Plans - a declared privilege is flagged if it needs a USAGE that ``state: absent`` revokes.'
+  - Playbooks - the new ``apply`` playbook applies manifests with the variables that the checks read.
+  - >-
+    Retirements - the plan names the roles that lose the retired role's default privileges, unless those of the new
+    owner give them the same.
+  - Retirements - if a manifest entry can give the admin login a missing privilege, the hint offers it before any SQL.
 bugfixes:
-  - All connections of a task go to the server that the first one reached.
-  - Wherever a ``hostaddr`` selects the server, the output and the scripts name that address.
-  - After a restore into a server from the same image, records no longer refer to the roles that have their old OIDs.
-  - A run that could not write to the state store after its commit no longer reports those records as written.
-  - A connection service with an empty item in ``port`` fails over to its other hosts.
-  - A retirement no longer drops an object that the role has received while the run was in progress.
+  - Connections - all connections of a task go to the server that the first one reached.
+  - Connections - wherever a ``hostaddr`` selects the server, the output and the scripts name that address.
+  - Connections - a service with an empty item in ``port`` fails over to its other hosts.
+  - Expiries - an expiry no longer breaks the foreign key checks on the tables that the role owns.
+  - Expiries - adding ``until`` to INSERT on ``"*"`` also revokes the default privilege on sequences that it implied.
+  - Expiries - a lasting grant no longer relies on an expiring USAGE of PUBLIC.
+  - >-
+    Expiries - the summary no longer advises deleting an assertion, or a role that other entries would then grant
+    access.
+  - Plans - one that leaves a database out no longer says that an override is unneeded.
+  - Retirements - an object that the role receives while the run is in progress is no longer dropped.
+  - >-
+    State store - after a restore into a server from the same image, records no longer refer to the roles that have
+    their old OIDs.
+  - State store - a run that could not write to the store after its commit no longer reports those records as written.
+  - >-
+    State store - the ``managed_password`` record of a login that no longer exists, as after an undo script, neither
+    fails the drift check nor blocks a rotation. The next plan that needs approval deletes it.
+  - >-
+    ``who_can`` and pg_access_info - they list the memberships that a role's creator has in it, and the privileges from
+    them. They omitted the admin login and its members, even if these could use the object.

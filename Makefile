@@ -18,7 +18,7 @@ export BENCH_PG BENCH_ROUNDS BENCH_SHAPES BENCH_SIZES BENCH_TOOLS
 	ansible-devel dev demo demo-server screenshot try-service update-tools clean
 
 help:
-	@echo "make test          run the linters, the unit tests and the smoke tests, in about ten minutes (JOBS=2)"
+	@echo "make test          run the linters, the unit tests and the smoke tests (JOBS=2)"
 	@echo "make test-rest     run what CI runs after make test (PART=server-16)"
 	@echo "make coverage      measure the coverage of make test, or of other tests (TESTS=tests/server/output)"
 	@echo "make lint units    run the linters and the unit tests, in about two minutes"
@@ -36,7 +36,7 @@ help:
 	@echo "make clean         remove .build"
 	@echo
 	@echo "On a schedule and before a release:"
-	@echo "make test-all      run all tests, in about six hours on two cores (PART=servers)"
+	@echo "make test-all      run all tests, which takes hours (PART=servers)"
 	@echo "make ansible-devel test with the development version of ansible-core, from GitHub"
 	@echo "make mutants       inject bugs and check that the tests catch them (MUTANTS='planner/ store/' PG=18)"
 	@echo "make faults        interrupt a run at every statement (PG=16,18)"

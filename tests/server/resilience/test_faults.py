@@ -8,7 +8,7 @@ The plan contains every kind of statement. After a fault, no fingerprint is stal
 run completes the work.
 
 ``FAULTS=long`` (``make faults``) injects every fault at every statement of two plans, and at random times. It prints
-the table in ``docs/contributing/testing.md``.
+a table of the outcomes.
 """
 
 from __future__ import annotations
@@ -39,7 +39,6 @@ from tests.support.inspection import inspect_policy
 from tests.support.interference import ACQUIRE_RUN_LOCK, APP, holder, through_proxy
 from tests.support.new_service import NewService
 from tests.support.passwords import KEY
-from tests.support.paths import CHECKOUT
 from tests.support.tenants import CAN_READ, READER, TENANT, Tenants
 from tests.support.unit.arguments import as_arguments
 from tests.support.wire import Stop
@@ -215,16 +214,6 @@ def test_plan_contains_every_change(db: Database) -> None:
     assert contains("RemoveMember", option="admin")
     assert contains("RemoveMember", option=None, early=True)
     assert contains("RemoveMember", option=None, early=False)
-
-
-def test_printed_table_has_the_documented_labels(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(faults, "TALLIES", {name: faults.Tally() for name in FAULTS})
-    header, rule, *rows = faults.format_table()
-    page = (CHECKOUT / "docs" / "contributing" / "testing.md").read_text(encoding="utf-8")
-    assert f"{header}\n{rule}\n" in page
-    for row in rows:
-        assert f"\n|{row.split('|')[1]}" in page
-        assert row.count("|") == header.count("|")
 
 
 def test_plan_converges_for_each_admin_login(db: Database) -> None:

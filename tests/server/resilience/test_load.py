@@ -4,7 +4,7 @@
 
 """Start twenty runs at once for four databases with shared roles, while other sessions change the same objects.
 
-``make load`` (``LOAD=long``) repeats this with different seeds and prints the table of docs/contributing/testing.md.
+``make load`` (``LOAD=long``) repeats this with different seeds and prints the outcomes.
 Set the number of rounds with ``LOAD_ROUNDS`` and the first seed with ``LOAD_SEED``.
 """
 
@@ -370,7 +370,7 @@ def converge(db: Database, databases: list[str], manifests: list[dict[str, Any]]
 
 
 def print_row(version: int, outcomes: Counter[str], disturbances: Counter[str], slowest: float) -> None:
-    """Print a row of the table in docs/contributing/testing.md."""
+    """Print a row with the columns that docs/contributing/testing.md lists."""
     ended = (outcomes[name] for name in ("changed", "nothing to do", "concurrent_update", "lock_timeout"))
     other = sum(disturbances.values()) - disturbances["committed"]
     cells = [version, ROUNDS, sum(outcomes.values()), *ended, f"{slowest:.1f} s", disturbances["committed"], other]

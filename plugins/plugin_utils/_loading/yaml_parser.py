@@ -100,6 +100,11 @@ def describe_syntax_error(error: yaml.YAMLError, text: str) -> tuple[str, str | 
             return f"{message}: a tab is used for indentation", "Indent with spaces."
         if _UNQUOTED_ASTERISK.search(line):
             return message, 'Put * in quotes, as in name: "*".'
+        if line.startswith("```"):
+            return message, "Delete the lines of Markdown's code fence."
+        # The parser often notices this only on the next line.
+        if "\u00a0" in "".join(lines[max(mark.line - 1, 0) : mark.line + 1]):
+            return message, "Replace the non-breaking spaces in this line or the previous one with ordinary ones."
     problem = str(getattr(error, "problem", None) or "")
     problem = _QUOTED_INPUT.sub("", problem).strip()
     if problem:

@@ -56,7 +56,7 @@ def check_pasting(path: str, name: str) -> list[Finding]:
 def list_readings(name: str) -> set[str]:
     """Return the folded names and patterns that a slip can stand for: all of it, and its comma-separated items."""
     folded = _fold(name)
-    return {folded, *(item.strip(" ;" + _QUOTES) for item in (folded, *folded.split(",")))} - {""}
+    return {folded, *(item.strip(" ;." + _QUOTES) for item in (folded, *folded.split(",")))} - {""}
 
 
 def _fold(name: str) -> str:

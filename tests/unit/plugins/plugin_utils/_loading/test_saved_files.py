@@ -70,6 +70,8 @@ def test_plan_file_can_have_a_byte_order_mark(tmp_path):
         ("# \u00e4\u00e4\u00e4\u00e4\n\x1b\n\n\n\nroles: []", "U+001B (line 2)"),
         (b"roles:\n\t- {name: bi}\n", "(line 2, column 1): a tab"),
         (b"roles:\n  - name: bi\n  \tlogin: true\n", "(line 3, column 3): a tab"),
+        ("roles:\n  - name:\u00a0bi\n    login: true\n", "non-breaking spaces"),
+        (b"```yaml\n" + ROLE, "code fence"),
         (ROLE + b"  - {name: web, until: 2030-01-01T10:00:00+01:75}", "(line 3)"),
         (ROLE + b"  - {name: web, config: {search_path: 'Sales, public'}}", '"Sales" is ambiguous'),
         (ROLE + "  - {name: web, config: {search_path: '\u201c$user\u201d'}}".encode(), "curly quotes"),

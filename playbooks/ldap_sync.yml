@@ -36,8 +36,9 @@
         # These classes cover Active Directory, FreeIPA and OpenLDAP.
         filter: "(|(objectClass=person)(objectClass=account)(objectClass=posixAccount)(objectClass=group)(objectClass=posixGroup)\
                  (objectClass=groupOfNames)(objectClass=groupOfUniqueNames)(objectClass=groupOfMembers))"
-        attrs: [objectClass, cn, uid, sAMAccountName, member, uniqueMember, memberUid, memberOf,
+        attrs: [objectClass, cn, uid, sAMAccountName, member, uniqueMember, memberUid, memberOf, primaryGroupID, objectSid,
                 userAccountControl, nsAccountLock, pwdAccountLockedTime, accountExpires, shadowExpire, krbPrincipalExpiration]
+        base64_attributes: [objectSid]
         page_size: 500
         # Active Directory returns referrals to parts of the forest that require another bind.
         referrals_chasing: disabled

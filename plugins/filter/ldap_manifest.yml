@@ -12,9 +12,11 @@ DOCUMENTATION:
       corresponding PostgreSQL groups.
     - The login is the C(sAMAccountName) or C(uid) in lowercase. Disabled accounts are omitted.
     - C(member) and C(uniqueMember) match only DNs, and C(memberUid) matches only logins. Only the first C(uid) is a login.
+    - A user's C(primaryGroupID) matches the C(objectSid) of a group in the same Active Directory domain. The search must
+      list C(objectSid) in C(base64_attributes). A POSIX C(gidNumber) is not read.
     - A login that several entries share, or that is not a valid role name, is omitted with a warning.
     - An account's expiry becomes C(until), which is compared with the PostgreSQL server's clock.
-    - The filter fails if the results contain no active users or lack one of the groups.
+    - The filter fails if the results contain no active users, lack one of the groups, or show only some of its members.
   positional: groups, users_group
   options:
     _input:
@@ -53,6 +55,7 @@ EXAMPLES: |
       dn: dc=example,dc=com
       scope: children
       filter: (|(objectClass=person)(objectClass=groupOfNames))
+      base64_attributes: [objectSid]
       page_size: 500
       referrals_chasing: disabled
     register: directory

@@ -125,10 +125,11 @@ def _fetch_own_workflow(job: Mapping[str, Any], template: Mapping[str, Any]) -> 
     own_id = _read_variables(template).get(WORKFLOW_VARIABLE)
     workflow_id = job["summary_fields"]["source_workflow_job"].get("id")
     if own_id and workflow_id:
-        # Unlike the detail view, the list does not fail for a workflow job that the credential cannot read.
+        # Unlike the detail view, the list does not fail for a workflow job that the credential cannot read. But in
+        # the fork Ascender, only the detail view has the variables.
         for workflow in _get(f"workflow_jobs/?id={workflow_id}")["results"]:
             if str(workflow["workflow_job_template"]) == str(own_id) and workflow["launch_type"] != "workflow":
-                return workflow
+                return _get(f"workflow_jobs/{workflow_id}/")
     raise AnsibleError(
         "job cannot be part of another workflow or of a bulk launch\nHint: Launch its own workflow directly."
     )
@@ -202,10 +203,19 @@ def _get(path: str) -> Any:
         response = open_url(url, validate_certs=validate_certs, timeout=_TIMEOUT_SECONDS, **authentication)
         return json.load(response)
     except (OSError, ValueError) as error:
-        raise AnsibleError(
-            f"could not look up the job in the AWX API: {error}\n"
-            "Hint: Use the token of a member of awx_job_template_readers in the credential."
-        ) from None
+        hint = _choose_hint(getattr(error, "code", None), url)
+        raise AnsibleError(f"could not look up the job in the AWX API: {error}\nHint: {hint}") from None
+
+
+def _choose_hint(status: int | None, url: str) -> str:
+    """Return the hint for a failed request. ``status`` is that of an HTTP error, and otherwise None."""
+    if status == 401:
+        return "Put a new token in the credential. Those of Automation Platform expire after a year by default."
+    if status == 403:
+        return "Use the token of a member of awx_job_template_readers in the credential."
+    if status is not None and (status == 429 or status >= 500):
+        return "Launch the job again once the API is available."
+    return f"Check that the credential has the right host, and that jobs can reach {url}."
 
 
 def _build_authentication() -> dict[str, Any]:

@@ -120,7 +120,9 @@ class Launcher(Controller):
         job = self._jobs.get(number)
         readable = self._has_role(self._api_user, number if job is None else job["unified_job_template"], ROLES)
         if not rest:
-            return 200, {"results": [job] if readable else []}
+            # The fork Ascender omits the variables from lists.
+            listed = {key: value for key, value in (job or {}).items() if key != "extra_vars"}
+            return 200, {"results": [listed] if readable else []}
         if not readable or method != "GET":
             return 403, {"detail": "You do not have permission to perform this action."}
         if job is None:

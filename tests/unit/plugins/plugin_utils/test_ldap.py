@@ -6,15 +6,14 @@
 
 from __future__ import annotations
 
+import base64
+import struct
 from typing import Any
 from unittest import mock
 
 import pytest
-from ansible_collections.pg_access.reconcile.plugins.plugin_utils._ldap import (
-    InvalidSearchResults,
-    build_manifest,
-    normalize_dn,
-)
+from ansible_collections.pg_access.reconcile.plugins.plugin_utils._ldap import InvalidSearchResults, build_manifest
+from ansible_collections.pg_access.reconcile.plugins.plugin_utils._ldap_entries import normalize_dn
 from ansible_collections.pg_access.reconcile.tests.support.unit.declared import read
 
 
@@ -76,8 +75,62 @@ def test_active_directory_groups() -> None:
     inner = {"dn": "CN=Inner,OU=Groups", "objectClass": ["top", "group"], "sAMAccountName": "Inner"}
     outer = {**inner, "dn": "CN=Editors,OU=Groups", "cn": "Editors", "sAMAccountName": "Editors"}
     assert list_editors(alice, gone, machine, {**inner, "memberOf": "CN=Editors,OU=Groups"}, outer) == ["alice"]
-    with pytest.raises(InvalidSearchResults, match=r"member list of group .* is truncated"):
-        list_editors(user("alice"), {**outer, "member;range=0-1499": ["cn=alice,ou=people"]})
+
+
+def sid(rid: int, domain: int = 4_000_000_001) -> str:
+    """Return an objectSid as ldap_search does with base64_attributes."""
+    return base64.b64encode(bytes([1, 5, 0, 0, 0, 0, 0, 5]) + struct.pack("<5I", 21, domain, 22, 33, rid)).decode()
+
+
+def test_primary_group_counts_within_its_domain() -> None:
+    entries = [
+        user("direct", objectSid=sid(1100), primaryGroupID="1200"),
+        user("nested", objectSid="S-1-5-21-4000000001-22-33-1101", primaryGroupID=1201),
+        user("disabled", objectSid=sid(1102), primaryGroupID="1200", userAccountControl="514"),
+        user("foreign", objectSid=sid(1103, domain=4_000_000_002), primaryGroupID="1200"),
+        user("other", objectSid=sid(1104), primaryGroupID="513"),
+        user("hidden", primaryGroupID="513"),
+        group("editors", "cn=inner,ou=groups", objectClass="group", objectSid=sid(1200)),
+        group("inner", objectClass="group", objectSid=sid(1201)),
+        group("unmapped", objectClass="group"),
+    ]
+    assert list_editors(*entries) == ["direct", "nested"]
+
+
+@pytest.mark.parametrize("unusable", [[], "", "AQ==", sid(1)[:-4], base64.b64decode(sid(1)).decode(errors="replace")])
+def test_primary_group_is_not_guessed_without_a_sid(unusable: Any) -> None:
+    for of_user, of_group in ((unusable, sid(1200)), (sid(1100), unusable)):
+        alice = user("alice", objectSid=of_user, primaryGroupID="1200")
+        with pytest.raises(InvalidSearchResults, match=r"(?s)objectSid.*base64_attributes"):
+            list_editors(alice, group("editors", objectClass="group", objectSid=of_group))
+
+
+def test_posix_primary_group_is_not_read() -> None:
+    editors = group("editors", objectClass="posixGroup", gidNumber="7", memberUid="bob")
+    assert list_editors(user("alice", gidNumber="7"), user("bob"), editors) == ["bob"]
+
+
+def test_ranged_group_is_completed_or_refused() -> None:
+    editors = group("editors")
+    first = {**editors, "member;range=0-0": "cn=alice,ou=people"}
+    alice, bob = (user(name, memberOf=editors["dn"]) for name in ("alice", "bob"))
+    assert list_editors(alice, bob, first) == ["alice", "bob"]
+    assert list_editors(alice, user("bob", **{"memberOf;range=0-0": editors["dn"]}), first) == ["alice", "bob"]
+    assert list_editors(user("alice"), {**editors, "Member;Range=0-*": "cn=alice,ou=people"}) == ["alice"]
+    whole = {**first, "member;range=1-*": "cn=bob,ou=people"}
+    assert list_editors(user("alice"), user("bob"), whole) == ["alice", "bob"]
+    assert list_editors(user("alice"), first, group("small", "cn=alice,ou=people"), name="small") == ["alice"]
+
+    unrelated = group("admins", memberOf="cn=root,ou=groups")
+    for entries in (
+        [user("alice"), user("bob"), unrelated, first],
+        [user("alice"), bob, first],
+        [user("bob"), first],
+        [user("bob"), {**editors, "member;range=1-*": "cn=bob,ou=people"}],
+    ):
+        for name in ("editors", "outer"):
+            with pytest.raises(InvalidSearchResults, match='member list of group "cn=editors,ou=groups" is truncated'):
+                list_editors(*entries, group("outer", editors["dn"]), name=name)
 
 
 def test_posix_groups_list_logins() -> None:

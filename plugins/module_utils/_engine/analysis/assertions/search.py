@@ -49,6 +49,7 @@ _SERVER_PARAMETERS = frozenset(
         "dynamic_library_path",
         "extension_control_path",
         "hba_file",
+        "hosts_file",
         "ident_file",
         "jit_provider",
         "local_preload_libraries",

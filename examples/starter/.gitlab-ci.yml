@@ -1,4 +1,5 @@
 ---
+# Mask every secret, and clear its "Expand variable reference". A job cannot tell that GitLab has expanded a "$" in a password.
 stages: [plan, apply]
 
 variables:

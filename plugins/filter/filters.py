@@ -12,6 +12,7 @@ from typing import Any
 
 from ansible.errors import AnsibleFilterError
 from ansible.utils.display import Display
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.escaping import escape_commands
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.findings import ManifestInvalid
 from ansible_collections.pg_access.reconcile.plugins.plugin_utils._awx_job import check_job
 from ansible_collections.pg_access.reconcile.plugins.plugin_utils._awx_variables import validate_variables
@@ -49,9 +50,9 @@ def failed_assertions(manifests: Mapping[str, str]) -> list[str]:
     from ansible_collections.pg_access.reconcile.plugins.plugin_utils import offline_assertions  # noqa: PLC0415
 
     try:
-        return offline_assertions.evaluate_assertions(manifests)
+        return list(map(escape_commands, offline_assertions.evaluate_assertions(manifests)))
     except ManifestInvalid as error:
-        raise AnsibleFilterError("; ".join(problem.text for problem in error.problems)) from None
+        raise AnsibleFilterError(escape_commands("; ".join(problem.text for problem in error.problems))) from None
 
 
 def ldap_manifest(
@@ -63,9 +64,13 @@ def ldap_manifest(
 ) -> dict[str, Any]:
     """Return a manifest for LDAP search results, and warn about each user that it omits as invalid."""
     try:
-        return build_manifest(results, groups, users_group, ignore, terminate_sessions, warn=Display().warning)
+        return build_manifest(results, groups, users_group, ignore, terminate_sessions, warn=_warn)
     except InvalidSearchResults as error:
-        raise AnsibleFilterError(f"ldap_manifest: {error}") from None
+        raise AnsibleFilterError(escape_commands(f"ldap_manifest: {error}")) from None
+
+
+def _warn(message: str) -> None:
+    Display().warning(escape_commands(message))
 
 
 class FilterModule:

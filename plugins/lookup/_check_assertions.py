@@ -48,6 +48,7 @@ import base64
 from typing import Any
 
 from ansible.plugins.lookup import LookupBase
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.escaping import escape_commands
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.findings import ManifestInvalid
 from ansible_collections.pg_access.reconcile.plugins.plugin_utils._action import (
     find_unread_directories,
@@ -80,6 +81,7 @@ class LookupModule(LookupBase):  # type: ignore[misc]
         except ManifestInvalid as error:
             failures = [problem.text for problem in error.problems]
         contents = {path: text for files in (shared, *by_database.values()) for path, text in files.items()}
+        failures = list(map(escape_commands, failures))
         return [{"failures": failures, "contents": [] if failures else list(contents.values())}]
 
 

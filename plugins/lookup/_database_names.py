@@ -39,6 +39,7 @@ from typing import Any
 
 from ansible.errors import AnsibleLookupError
 from ansible.plugins.lookup import LookupBase
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.escaping import escape_commands
 from ansible_collections.pg_access.reconcile.plugins.plugin_utils._action import load_database_files
 
 
@@ -52,5 +53,5 @@ class LookupModule(LookupBase):  # type: ignore[misc]
         for parts in by_name.values():
             for part in parts:
                 if "error" in part:
-                    raise AnsibleLookupError(f"{part['file']!r} {part['error']}")
+                    raise AnsibleLookupError(escape_commands(f"{part['file']!r} {part['error']}"))
         return list(by_name)

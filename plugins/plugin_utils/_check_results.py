@@ -11,7 +11,7 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import Any
 
-from ..module_utils._engine.common.escaping import escape_invisible
+from ..module_utils._engine.common.escaping import escape_commands, escape_invisible
 from ..module_utils._engine.common.finding_codes import CODES
 from ..module_utils._engine.common.findings import Finding
 from ..module_utils._engine.output.rows import shorten
@@ -142,7 +142,7 @@ def _format_section(title: str, lines: Sequence[str], size: int) -> str:
 
 def _indent(lines: Iterable[str]) -> list[str]:
     """Return an indented code block. It has no closing fence, so no name can break out of it."""
-    return [f"    {escape_invisible(line)}\n" for line in lines]
+    return [f"    {escape_commands(escape_invisible(line))}\n" for line in lines]
 
 
 def _measure(texts: Iterable[str]) -> int:

@@ -20,7 +20,7 @@ from ansible.plugins.loader import callback_loader
 from ansible.utils.color import stringc
 from ansible.utils.display import Display
 
-from ..module_utils._engine.common.escaping import escape_invisible
+from ..module_utils._engine.common.escaping import escape_commands, escape_invisible
 
 #: The stdout callbacks that print free-form text. A callback does not declare its format, so any other one could be
 #: feeding a parser.
@@ -38,10 +38,10 @@ _AWX_MESSAGE_SIZE = 1000
 def show(*lines: str, colored: bool = False, label: str = "") -> None:
     """Print lines on standard output if the stdout callback prints text too, and otherwise on standard error.
 
-    Invisible characters are escaped, because a line can come from a managed host. In AWX, a long text takes
+    Invisible characters and commands to a CI runner are escaped. In AWX, a long text takes
     several messages. Another host's can come in between, so each continuation begins with ``label``, if there is one.
     """
-    texts = [escape_invisible(line) for line in lines]
+    texts = [escape_commands(escape_invisible(line)) for line in lines]
     if colored:
         texts = list(map(_colorize, texts))
     messages = _split_for_awx(texts, escape_invisible(label)) if _is_awx() else ["\n".join(texts)]
@@ -66,9 +66,14 @@ def show_sql(script: str, label: str = "") -> None:
     show("", f"-- {label}Suggested SQL", *script.split("\n"), label=f"-- {label}" if label else "")
 
 
+def prints_results_as_text() -> bool:
+    """Return whether the stdout callback shows results only to people, and passes them to no other program."""
+    return _callback_prints_text() and not _is_awx()
+
+
 def prints_results_as_yaml() -> bool:
     """Return whether Ansible prints a failed result in full, with its line breaks and without escapes."""
-    if _is_awx() or not _callback_prints_text():
+    if not prints_results_as_text():
         return False
     callback = callback_loader.get("ansible.builtin.default")
     return bool(

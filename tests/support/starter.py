@@ -66,6 +66,7 @@ class Project:
             "LC_ALL": "C.UTF-8",
             "ANSIBLE_COLLECTIONS_PATH": str(COLLECTIONS),
             "ANSIBLE_REMOTE_TEMP": REMOTE_TEMP,
+            "RUNNER_TEMP": str(directory),
             "GITHUB_STEP_SUMMARY": str(directory / "summary.md"),
         }
 
@@ -87,7 +88,7 @@ class Project:
         )
 
     def run(self, command: str, **variables: str) -> bool:
-        if command.startswith("pip install"):
+        if command.startswith(("python3 -m venv", "pip install")):
             return True  # The tests reach no registry.
         environment = {**self._environment, **variables}
         done = subprocess.run(
@@ -111,7 +112,7 @@ class Project:
                 manifest[key] = manifest[key] + items if key in manifest else items
             (self.path / name).write_text(yaml.safe_dump(manifest), encoding="utf-8")
         for command in re.findall(r"^\$ (.*)", section, re.M):
-            if command.startswith(("python3 -m venv", "export ", "read ")):
+            if command.startswith(("export ", "read ")):
                 continue  # Each command gets a new shell, with the test's variables.
             if command.endswith("--check"):
                 self.run(command, **self.admin, **SECRETS)

@@ -242,6 +242,12 @@ PATHS_TO_SUPERUSER = {
         "SELECT 1 / has_parameter_privilege('archive_command', 'ALTER SYSTEM')::int",
         "ALTER SYSTEM on parameter archive_command, which can lead to superuser access",
     ),
+    "hosts_file": (
+        19,
+        "GRANT ALTER SYSTEM ON PARAMETER hosts_file TO etl",
+        "SELECT 1 / has_parameter_privilege('hosts_file', 'ALTER SYSTEM')::int",
+        "ALTER SYSTEM on parameter hosts_file, which can lead to superuser access",
+    ),
 }
 
 

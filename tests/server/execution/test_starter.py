@@ -574,6 +574,24 @@ def test_apply_obeys_the_inventory(db: Database, project: Project, setting: str,
     assert shop.execute("SELECT has_schema_privilege('shop_app', 'sales', 'CREATE')").fetchone() == (True,)
 
 
+@pytest.mark.parametrize("changed_on_main", ["access/other.yml", "access/##[error].yml"])
+def test_pull_request_contributes_only_its_merged_manifests(db: Database, tmp_path: Path, changed_on_main: str) -> None:
+    project = Project(db, tmp_path)
+    commit = "git add . && git -c user.name=a -c user.email=a@example.com commit -m Change"
+    assert project.run(f"git init -b main && {commit} && git checkout -b change && rm access/pipeline.yml")
+    assert project.run(f"echo theirs | tee plan.yml 'access/##[error].yml' && {commit} && git checkout main")
+    assert project.run(f"echo ours > '{changed_on_main}' && {commit} && git fetch . change")
+    steps = yaml.safe_load((STARTER / ".github/workflows/pull-request.yml").read_bytes())["jobs"]["plan"]["steps"]
+    (merge,) = [step["run"] for step in steps if "--no-overlay" in step.get("run", "")]
+
+    has_conflict = "error" in changed_on_main
+    assert project.run(merge) != has_conflict and "##[" not in project.output, project.output
+    assert project.run("git status --porcelain")
+    assert project.output.splitlines() == (
+        [] if has_conflict else ["A  access/##[error].yml", "D  access/pipeline.yml"]
+    )
+
+
 def test_only_a_person_starts_an_apply() -> None:
     for path in STARTER.glob(".github/workflows/*.yml"):
         if "site.yml" in path.read_text(encoding="utf-8"):

@@ -407,3 +407,24 @@ def test_past_expiry_removes_members_that_are_not_directory_users(
     assert db.attribute("contractor", "rolcanlogin") and db.attribute("robot", "rolcanlogin")
     db.sql("DROP ROLE robot")
     db.changes_nothing(list_members(PAST), **admin)
+
+
+@pytest.mark.parametrize("is_recorded", [False, True])
+def test_listed_member_under_except_is_not_a_directory_user(
+    db: Database, admin_login: AdminLogin, is_recorded: bool
+) -> None:
+    db.sql("CREATE ROLE staff; CREATE ROLE other; CREATE ROLE interns; GRANT other TO interns")
+    admin = admin_login("staff", "other", "interns")
+
+    def list_members(*names: str, **more: str) -> dict[str, Any]:
+        return {"memberships": [{"role": "staff", "manage_logins": True, "members": ["ines", *names], **more}]}
+
+    if is_recorded:
+        db.converge(list_members("interns"), approve=True, **admin)
+        db.sql("ALTER ROLE interns NOLOGIN")
+    db.converge(list_members("interns", **{"except": "interns"}), **admin)
+    assert "interns" in db.members("staff") and not db.attribute("interns", "rolcanlogin")
+    assert db.reconcile(list_members("interns", "typo", **{"except": ["interns", "typo"]}), **admin).failed
+    assert "typo" not in db.roles()
+    db.converge(list_members(), **admin)
+    assert "interns" in db.members("other")

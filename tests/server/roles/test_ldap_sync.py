@@ -6,11 +6,13 @@
 
 from __future__ import annotations
 
+import base64
 import json
 import os
 import random
 import re
 import socket
+import struct
 import subprocess
 import sys
 from collections.abc import Iterator
@@ -210,6 +212,22 @@ def sync_readers(db: Database, directory: slapd.Directory, project: Path, *users
     """Run the playbook for a directory that has these users, and return its output."""
     directory.load(POSIX + "".join(map(ACCOUNT.format, users)))
     return play(db, directory, project, "-e", json.dumps({"ldap_groups": {"readers": "shop_reader"}, **variables}))
+
+
+@pytest.mark.slow
+def test_member_of_a_primary_group_gets_a_login(db: Database, directory: slapd.Directory, tmp_path: Path) -> None:
+    def write_sid(rid: int) -> str:
+        raw = bytes([1, 5, 0, 0, 0, 0, 0, 5]) + struct.pack("<5I", 21, 4_000_000_001, 22, 33, rid)
+        return f"objectClass: extensibleObject\nobjectSid:: {base64.b64encode(raw).decode()}\n"
+
+    (tmp_path / "shop.yml").write_text("roles: [{name: shop_reader}]", encoding="utf-8")
+    users = [
+        f"{ACCOUNT.format(name)}{write_sid(1100 + number)}primaryGroupID: {rid}\n"
+        for number, (name, rid) in enumerate({"ann": 513, "petr": 1200, "mira": 513}.items())
+    ]
+    directory.load(POSIX + write_sid(1200) + "".join(users))
+    output = play(db, directory, tmp_path, "-e", "{ldap_groups: {readers: shop_reader}}")
+    assert list_members(db, "shop_reader") == {"ann", "petr"} and db.attribute("petr", "rolcanlogin"), output
 
 
 @pytest.mark.slow

@@ -23,9 +23,7 @@ jobs:
       PGSSLMODE: verify-full
     steps:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1  # v7.0.1
-      - uses: actions/setup-python@5fda3b95a4ea91299a34e894583c3862153e4b97  # v7.0.0
-        with:
-          python-version: "3.13"
+      - run: python3 -m venv "$RUNNER_TEMP/venv" && echo "$RUNNER_TEMP/venv/bin" >> "$GITHUB_PATH"
       - run: pip install -r requirements.txt && ansible-galaxy collection install -r requirements.yml
       - run: ansible-playbook plan.yml --limit "$CLUSTER"
         env:

@@ -30,13 +30,17 @@ jobs:
       - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1  # v7.0.1
         with:
           fetch-depth: 0
-      - uses: actions/setup-python@5fda3b95a4ea91299a34e894583c3862153e4b97  # v7.0.0
-        with:
-          python-version: "3.13"
+      - run: python3 -m venv "$RUNNER_TEMP/venv" && echo "$RUNNER_TEMP/venv/bin" >> "$GITHUB_PATH"
       - run: pip install -r requirements.txt && ansible-galaxy collection install -r requirements.yml
       - run: git fetch origin "pull/$NUMBER/head"
-      # Plan the result of the merge, because the branch may be behind main.
-      - run: git checkout --no-overlay "$(git merge-tree --write-tree HEAD FETCH_HEAD)" -- access/
+      - name: Take the manifests from the result of the merge, because the branch may be behind main
+        # Git's output is discarded, because the runner could take a file's name for a command.
+        run: |
+          merged=$(mktemp -d "$RUNNER_TEMP/merge.XXXXXX")
+          git worktree add --detach "$merged" >/dev/null
+          git -C "$merged" -c user.name=CI -c user.email=ci@example.com merge --no-edit "$(git rev-parse FETCH_HEAD)" >/dev/null 2>&1 ||
+            { echo "The pull request cannot be merged. Resolve its conflicts with main."; exit 1; }
+          git checkout --no-overlay "$(git -C "$merged" rev-parse HEAD)" -- access/
       - run: ansible-playbook plan.yml --limit "$CLUSTER"
         env:
           PGPASSWORD: ${{ secrets.READER_PASSWORD }}

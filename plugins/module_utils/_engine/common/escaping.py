@@ -4,14 +4,27 @@
 
 # These utilities are private to the collection: their names and signatures may change in any release.
 
-"""Escape the characters that a reader cannot see, in messages and in SQL identifiers."""
+"""Escape the characters that a reader cannot see, and the commands that a CI runner would find in a job's log."""
 
 from __future__ import annotations
 
 import re
+from typing import Any
+
+from .nested import iter_leaves, replace_leaves
 
 #: Characters that Python considers printable, but that most fonts draw as nothing.
 _BLANK = re.compile("[\u034f\u115f\u1160\u17b4\u17b5\u180b-\u180f\u2800\u3164\ufe00-\ufe0f\uffa0\U000e0100-\U000e01ef]")
+
+#: The first character of a command to the runner of GitHub Actions or Azure Pipelines. They accept ``##[`` and
+#: ``##vso[`` anywhere, but ``::`` only at the start of a line. Ansible can wrap a line before any word, or within a
+#: long one, where only the names of GitHub's commands tell them from SQL casts. The IPv6 address ::1 does not match.
+_COMMAND = re.compile(
+    r"#(?=#(?:vso)?\[)"
+    r"|(?<!\S):(?=:(?![\d/]))"
+    r"|:(?=:(?:[a-z]+-[a-z]|(?:debug|echo|endgroup|error|group|notice|warning)\b))",
+    re.IGNORECASE,
+)
 
 _JOINERS = "\u200c\u200d"
 _SHORT_ESCAPES = {"\n": "\\n", "\r": "\\r", "\t": "\\t"}
@@ -43,6 +56,33 @@ def escape_invisible(text: str) -> str:
     return "".join(pieces)
 
 
+def has_command(text: str) -> bool:
+    """Return whether a CI runner could take part of a string for a command."""
+    return ("::" in text or "##" in text) and _COMMAND.search(text) is not None
+
+
+def needs_escapes(text: str) -> bool:
+    """Return whether a string has invisible characters or commands."""
+    return not is_visible(text) or has_command(text)
+
+
+def escape_commands(text: str) -> str:
+    """Return a string with the first character of each command escaped, as in JSON, YAML and SQL's E'...'."""
+    return _COMMAND.sub(lambda match: _escape(match[0]), text)
+
+
+def escape_all_commands(value: Any) -> Any:
+    """Return a nested value with the commands in all of its keys and strings escaped."""
+    replacements = {text: escape_commands(text) for text in iter_leaves(value, keys=True) if has_command(text)}
+    return replace_leaves(value, replacements) if replacements else value
+
+
+def escape_messages(result: dict[str, Any]) -> dict[str, Any]:
+    """Return a task's result without commands in the values that exist to be printed. Its data keeps the true names."""
+    messages = {name: result[name] for name in ("msg", "warnings", "diff", "scope") if name in result}
+    return {**result, **escape_all_commands(messages)}
+
+
 def require_visible(line: str) -> str:
     """Return a statement or a line of a script, after checking that its names have been escaped.
 
@@ -71,7 +111,7 @@ def _escape(char: str) -> str:
 
 
 def escape_names(text: str) -> str:
-    """Return SQL with Unicode escapes for the invisible characters in its quoted identifiers.
+    """Return SQL with Unicode escapes for the invisible characters and the commands in its quoted identifiers.
 
     Every name in a statement passes through here, including those that the server has quoted, as format_type() does.
 
@@ -81,14 +121,14 @@ def escape_names(text: str) -> str:
     Raises:
         UnicodeEncodeError: A name is not valid UTF-8.
     """
-    if is_visible(text):
+    if not needs_escapes(text):
         return text
     return re.sub('"(?:[^"]|"")*"', lambda match: escape_name(match[0]), text.encode().decode())
 
 
 def escape_name(quoted: str, also: str = "") -> str:
-    """Return a quoted identifier with Unicode escapes for invisible characters and for those in ``also``."""
-    if is_visible(quoted) and set(also).isdisjoint(quoted):
+    """Return a quoted identifier with Unicode escapes for invisible characters, commands and those in ``also``."""
+    if not needs_escapes(quoted) and set(also).isdisjoint(quoted):
         return quoted
     escaped = "U&"
     for char in quoted.replace("\\", "\\\\"):
@@ -96,7 +136,7 @@ def escape_name(quoted: str, also: str = "") -> str:
             escaped += char
         else:
             escaped += _escape_character(char)
-    return escaped
+    return _COMMAND.sub(lambda match: _escape_character(match[0]), escaped)
 
 
 def _escape_character(char: str) -> str:

@@ -17,6 +17,7 @@ import re
 from collections.abc import Collection, Iterable, Iterator, Set
 from typing import Any
 
+from .escaping import escape_commands, has_command
 from .nested import iter_leaves, replace_leaves
 
 #: Replaces a secret in any output.
@@ -118,10 +119,10 @@ class Secrets:
 
 def _list_spellings(secret: str) -> set[str]:
     """Return the forms in which a secret can appear in SQL, JSON and the server's messages."""
-    if _NEEDS_NO_ESCAPES.fullmatch(secret):
+    if _NEEDS_NO_ESCAPES.fullmatch(secret) and not has_command(secret):
         return {secret}
     doubled = secret.replace("'", "''")
-    return {
+    spellings = {
         secret,
         doubled,
         secret.replace('"', '""'),
@@ -132,6 +133,8 @@ def _list_spellings(secret: str) -> set[str]:
         # psql, the server log and pg_stat_activity indent continuation lines with a tab.
         secret.replace("\n", "\n\t"),
     }
+    # In a literal, the secret follows a quote.
+    return spellings | {escape_commands(f"'{spelling}")[1:] for spelling in spellings}
 
 
 def could_be_coincidence(secret: str) -> bool:

@@ -86,6 +86,7 @@ class Builder:
             for entry in fields.elements("memberships")
             if entry["manage_logins"]
             for item in entry.items("members")
+            if _to_fields(item)["name"] not in entry.elements("except")
         }
 
         handlers = {

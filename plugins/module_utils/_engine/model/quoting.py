@@ -12,7 +12,7 @@ from collections.abc import Iterator
 from typing import Any
 
 from ..common.driver import sql
-from ..common.escaping import escape_invisible, escape_name, escape_names, is_visible
+from ..common.escaping import escape_commands, escape_invisible, escape_name, escape_names, needs_escapes
 from ..common.privileges import PUBLIC_OID
 from .snapshot import RoleRef
 
@@ -47,13 +47,14 @@ def to_text(composed: Any) -> str:
     """Return composed SQL as text.
 
     Invisible and bidirectional control characters in identifiers and literals are escaped, because a reviewer approves
-    this text and terminals display it.
+    this text and terminals display it. So are commands to a CI runner, which would break the SQL if the code that
+    prints it had to escape them.
 
     Raises:
         UnicodeEncodeError: A name is not valid UTF-8.
     """
     plain = str(composed.as_string(None))
-    if is_visible(plain):
+    if not needs_escapes(plain):
         return plain
     return "".join(map(_escape, _flatten(composed)))
 
@@ -69,19 +70,19 @@ def _flatten(composed: Any) -> Iterator[Any]:
 def _escape(part: Any) -> str:
     """Return the text of one identifier, literal or SQL fragment, with escapes where they are needed."""
     plain = str(part.as_string(None))
-    if isinstance(part, sql.SQL) or is_visible(plain):
+    if isinstance(part, sql.SQL) or not needs_escapes(plain):
         return plain
     if isinstance(part, sql.Identifier):
         return escape_names(plain)
     # psycopg adds the E prefix, and doubles backslashes, only if the literal contains a backslash.
     prefix, _quote, rest = plain.partition("'")
-    return (prefix or "E") + "'" + escape_invisible(rest)
+    return (prefix or "E") + escape_commands("'" + escape_invisible(rest))
 
 
 def make_comment(text: str) -> Any:
     """Return an SQL block comment that no name in ``text`` can break out of."""
     # Block comments nest in PostgreSQL, so opening delimiters must be defused too.
-    safe = escape_invisible(text).replace("*/", "* /").replace("/*", "/ *")
+    safe = escape_commands(escape_invisible(text)).replace("*/", "* /").replace("/*", "/ *")
     return sql.SQL("/* {} */").format(sql.SQL(safe))
 
 

@@ -69,3 +69,18 @@ def test_only_awx_gets_sql_in_parts_that_name_the_host(
     parts = capsys.readouterr().out.split("-- [staging] (continued)\n")
     assert "".join(parts) == f"\n-- [staging] Suggested SQL\n{script}\n"
     assert (max(map(len, parts)) < 1024) == (callback == "awx_display")
+
+
+@pytest.mark.parametrize(
+    ("line", "printed"),
+    [
+        ("  ::any thing::x", r"  \u003a:any thing::x"),
+        ("long::ERROR::x", r"long\u003a:ERROR::x"),
+        ("a:::set-output name=b::c", r"a:\u003a:set-output name=b::c"),
+        ("a###[error] ##vso[b]", r"a#\u0023#[error] \u0023#vso[b]"),
+        ("END::integer, 'a'::text, ::1/128, fe80::a, ## b", "END::integer, 'a'::text, ::1/128, fe80::a, ## b"),
+    ],
+)
+def test_line_cannot_be_a_command_to_a_runner(capsys: pytest.CaptureFixture[str], line: str, printed: str) -> None:
+    _console.show(line, printed)
+    assert "".join(capsys.readouterr()) == f"{printed}\n{printed}\n"

@@ -144,7 +144,7 @@ def find_adopted_roles(plan: Plan, state: Snapshot, policy: Policy) -> list[Find
     adopted = set()
     for change in select(plan.changes, AddMember):
         oid = change.member.oid
-        if change.group.name in policy.directory_groups and oid in state.roles and oid not in members:
+        if policy.manages_login(change.group.name, change.member.name) and oid in state.roles and oid not in members:
             adopted.add(change.member.name)
     for altered in select(plan.changes, AlterRole):
         if altered.attributes.get("login") and policy.roles[altered.role.name].login_only:

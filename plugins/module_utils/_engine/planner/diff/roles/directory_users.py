@@ -142,7 +142,7 @@ def resolve_directory_users(
 
 def _must_be_removed(role: Role, group: str, is_recorded: bool, policy: Policy, snapshot: Snapshot) -> bool:
     """Return whether an unlisted member of a directory group loses LOGIN and its memberships."""
-    if role.name in policy.directory_groups[group].excepted:
+    if not policy.manages_login(group, role.name):
         return False
     if not role.login and not is_recorded:
         return False
@@ -172,7 +172,7 @@ def _find_listed_users(policy: Policy, snapshot: Snapshot, with_own_entry: Set[s
     """Return a login for each listed directory user that the manifest neither declares nor retires."""
     users: dict[str, DesiredRole] = {}
     for (group, name), membership in policy.memberships.items():
-        if group not in policy.directory_groups or name in with_own_entry:
+        if not policy.manages_login(group, name) or name in with_own_entry:
             continue
         if is_predefined(name) or snapshot.is_provider(name) or name in API_ROLES:
             continue
@@ -223,7 +223,7 @@ def plan_directory_users(desired: DesiredState, after: Snapshot, records: Sequen
     by_membership = group_by(records, lambda record: (record.group, record.member))
     for group, member in sorted(desired.memberships):
         previous = by_membership.get((group, member), [])
-        if group in desired.directory_groups and all(record.removed for record in previous):
+        if desired.manages_login(group, member) and all(record.removed for record in previous):
             planned.append(AddDirectoryUser(group, member, tuple(record.id for record in previous)))
 
     remaining = {(after.ref(row.group).name, after.ref(row.member).name) for row in after.memberships}
@@ -232,7 +232,7 @@ def plan_directory_users(desired: DesiredState, after: Snapshot, records: Sequen
         if record.removed or record.group not in desired.directory_groups:
             continue
         key = (record.group, record.member)
-        if key in desired.memberships or key in remaining:
+        if desired.manages_login(*key) and (key in desired.memberships or key in remaining):
             continue
         if record.member not in desired.removed_users:
             planned.append(RemoveDirectoryUser(record, disabled=False))

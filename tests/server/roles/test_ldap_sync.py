@@ -218,14 +218,15 @@ def sync_readers(db: Database, directory: slapd.Directory, project: Path, *users
 def test_member_of_a_primary_group_gets_a_login(db: Database, directory: slapd.Directory, tmp_path: Path) -> None:
     def write_sid(rid: int) -> str:
         raw = bytes([1, 5, 0, 0, 0, 0, 0, 5]) + struct.pack("<5I", 21, 4_000_000_001, 22, 33, rid)
-        return f"objectClass: extensibleObject\nobjectSid:: {base64.b64encode(raw).decode()}\n"
+        return f"objectSid:: {base64.b64encode(raw).decode()}\n"
 
     (tmp_path / "shop.yml").write_text("roles: [{name: shop_reader}]", encoding="utf-8")
     users = [
         f"{ACCOUNT.format(name)}{write_sid(1100 + number)}primaryGroupID: {rid}\n"
         for number, (name, rid) in enumerate({"ann": 513, "petr": 1200, "mira": 513}.items())
     ]
-    directory.load(POSIX + write_sid(1200) + "".join(users))
+    ldif = POSIX + write_sid(1200) + "".join(users)
+    directory.load(ldif.replace("objectClass: posix", "objectClass: extensibleObject\nobjectClass: posix"))
     output = play(db, directory, tmp_path, "-e", "{ldap_groups: {readers: shop_reader}}")
     assert list_members(db, "shop_reader") == {"ann", "petr"} and db.attribute("petr", "rolcanlogin"), output
 

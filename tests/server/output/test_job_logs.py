@@ -42,7 +42,7 @@ def run_task(db: Database, directory: Path, options: dict[str, Any], *words: str
     task = {"pg_access.reconcile.pg_role_reconcile": {"login_db": db.name, "facts": False, **options}, **keywords}
     playbook = [{"hosts": "localhost", "gather_facts": False, "tasks": [task]}]
     (directory / "site.yml").write_text(json.dumps(playbook), encoding="utf-8")
-    return play(db, directory, "site.yml", "--check", "--diff", *words)
+    return play(db, directory, "site.yml", "--check", "--diff", *words, COLUMNS="80")
 
 
 @pytest.mark.parametrize("name", ["who_can", pytest.param("check_pull_request", marks=pytest.mark.slow)])

@@ -47,6 +47,7 @@ _raw:
 from typing import Any
 
 from ansible.plugins.lookup import LookupBase
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.escaping import escape_commands
 from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.findings import ManifestInvalid
 from ansible_collections.pg_access.reconcile.plugins.plugin_utils._action import (
     find_unread_directories,
@@ -64,18 +65,18 @@ class LookupModule(LookupBase):  # type: ignore[misc]
         search_path = variables.get("ansible_search_path", [])
         databases = kwargs.get("databases") or {}
         if not terms and not databases:
-            return _fail("The manifest variable is required. Add -e manifest=FILE.")
+            return _answer(["The manifest variable is required. Add -e manifest=FILE."])
         if not isinstance(databases, (str, dict)):
-            return _fail("The databases variable must be a directory, or a dict with a manifest for each database.")
+            return _answer(["The databases variable must be a directory, or a dict with a manifest for each database."])
 
         unread = find_unread_directories(list(terms), databases, self._loader, search_path)
         shared = load_manifest_files([*terms, *unread], self._loader, search_path)
         by_database = load_database_files(databases, self._loader, search_path)
         try:
-            return [evaluate_assertions(shared, by_database, kwargs.get("exclude_databases") or ())._asdict()]
+            return _answer(*evaluate_assertions(shared, by_database, kwargs.get("exclude_databases") or ()))
         except ManifestInvalid as error:
-            return _fail(*(problem.text for problem in error.problems))
+            return _answer([problem.text for problem in error.problems])
 
 
-def _fail(*failures: str) -> list[dict[str, Any]]:
-    return [{"failures": list(failures), "assertions": 0}]
+def _answer(failures: list[str], assertions: int = 0) -> list[dict[str, Any]]:
+    return [{"failures": list(map(escape_commands, failures)), "assertions": assertions}]

@@ -39,6 +39,7 @@ from typing import Any
 
 from ansible.errors import AnsibleLookupError
 from ansible.plugins.lookup import LookupBase
+from ansible_collections.pg_access.reconcile.plugins.module_utils._engine.common.escaping import escape_commands
 from ansible_collections.pg_access.reconcile.plugins.plugin_utils._action import load_database_files
 from ansible_collections.pg_access.reconcile.plugins.plugin_utils._loading.file_reader import ManifestFile
 
@@ -53,5 +54,5 @@ class LookupModule(LookupBase):  # type: ignore[misc]
         for parts in by_name.values():
             for part in parts:
                 if isinstance(part, ManifestFile) and part.error:
-                    raise AnsibleLookupError(f"{part.path!r} {part.error}")
+                    raise AnsibleLookupError(escape_commands(f"{part.path!r} {part.error}"))
         return list(by_name)

@@ -28,6 +28,7 @@ from ..model.memberships import Memberships, find_inheriting, index_inheriting
 from ..model.policy import DefaultPrivilegeEntry
 from ..model.records import ROLE, Expiry, Subject
 from ..model.snapshot import DefaultAcl, Object, ObjectGroup, Snapshot
+from ..planner.checks.permissions.authority import Authority
 from ..planner.diff.privileges.binding import find_grantee
 from ..planner.diff.privileges.objects import get_schema_name
 
@@ -68,11 +69,7 @@ class Holdings:
 
     def __init__(self, state: Snapshot, serials: Mapping[int, Sequence[int]]) -> None:
         self._state = state
-        admin = state.server.current_user
-        #: The grantors whose grants the admin login can revoke.
-        self._reached = (
-            state.roles.keys() if state.roles[admin].superuser else Memberships(state).find_reached(admin)[1]
-        )
+        self._authority = Authority(state)
         self._groups: dict[str, list[ObjectGroup]] = defaultdict(list)
         for group in (*state.groups, *select_groups(state, "schema")):
             self._groups[get_schema_name(group, state) or ""].append(group)
@@ -176,7 +173,7 @@ class Holdings:
 
     def _is_foreign(self, grantors: Mapping[int, bool]) -> bool:
         """Return whether a privilege cannot be from an entry that expires, given its grantors and grant options."""
-        return any(has_option or grantor not in self._reached for grantor, has_option in grantors.items())
+        return any(has_option or not self._authority.can_act_for(oid) for oid, has_option in grantors.items())
 
     def _is_needed(self, record: Expiry, ending: set[Subject]) -> bool:
         """Return whether a role keeps a USAGE for its objects or, if it is implied, for privileges that go on."""

@@ -8,7 +8,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Set
 from dataclasses import replace
 from functools import cached_property
 
@@ -79,6 +79,14 @@ class Authority(Memberships):
         The server only asks whether the login can. ``session_role`` is a ceiling, so that role must be able to as well.
         """
         return all(self.can_set_role(admin, role) for admin in self._state.running_as)
+
+    def can_act_for(self, role: int) -> bool:
+        """Return whether the admin login can use a role's privileges, with or without SET ROLE."""
+        return self.is_superuser(self._state.server.current_user) or role in self._reached_by_admin
+
+    @cached_property
+    def _reached_by_admin(self) -> Set[int]:
+        return self.find_reached(self._state.server.current_user)[1]
 
     def has_admin_option(self, role: int, group: int) -> bool:
         """Return whether a role has ADMIN OPTION on a group, directly or through any membership (is_admin_of_role)."""

@@ -20,9 +20,10 @@ from datetime import datetime, timezone
 from ....common.privileges import ALL, PUBLIC_OID
 from ....common.timestamps import format_timestamp
 from ....model.desired_state import DesiredState
-from ....model.memberships import Memberships, find_inheriting, index_inheriting
+from ....model.memberships import find_inheriting, index_inheriting
 from ....model.policy import CreatorUsage
 from ....model.snapshot import Schema, Snapshot
+from ...checks.permissions.authority import Authority
 from ..filters import is_specifically_ignored
 from ..roles.retirements import find_owners
 from .binding import find_grantee
@@ -47,7 +48,7 @@ class _UsageFinder:
     def __init__(self, desired: DesiredState, state: Snapshot) -> None:
         self._desired = desired
         self._state = state
-        self._memberships = Memberships(state)
+        self._authority = Authority(state)
         self._inheriting = index_inheriting(state)
         self._owners = find_owners(state.groups, state)
         self._groups: dict[int, _Ends] = {}
@@ -121,10 +122,9 @@ class _UsageFinder:
 
     def _can_grant_usage(self, schema: Schema) -> bool:
         """Return whether the admin login can grant USAGE on a schema. A precaution must not stop the plan."""
-        admin = self._state.server.current_user
-        inherited, usable = self._memberships.find_reached(admin)
+        inherited = self._authority.find_inherited(self._state.server.current_user)
         has_option = any(any(schema.acl.of(oid).get("USAGE", {}).values()) for oid in inherited)
-        return self._state.roles[admin].superuser or schema.owner in usable or has_option
+        return has_option or self._authority.can_act_for(schema.owner)
 
     def _is_exempt(self, role: str, schema: str) -> bool:
         desired = self._desired
@@ -155,7 +155,7 @@ class _UsageFinder:
             ends = self._groups[role] = {role: _NEVER, PUBLIC_OID: _NEVER}
             pending = [role]
             for member in pending:  # The list is also the queue of the search.
-                for group in self._memberships.find_direct_groups(member, "inherit"):
+                for group in self._authority.find_direct_groups(member, "inherit"):
                     end = min(ends[member], self._membership_ends.get((group, member), _NEVER))
                     if group not in ends or ends[group] < end:
                         ends[group] = end

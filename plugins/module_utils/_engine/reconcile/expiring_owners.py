@@ -8,34 +8,14 @@
 
 from __future__ import annotations
 
-from ..catalog.rules import SECURITY_INVOKER
+from ..catalog.owner_code import read_owner_code
 from ..common.driver import Connection
 from ..common.findings import Finding, join_names
 from ..common.grouping import select
-from ..db.queries import fetch
 from ..model.changes import Grant
 from ..model.object_id import ObjectId
 from ..model.state_changes import CloseExpiry, SetExpiry
 from .proposal import Proposal
-
-_HAS_GRANTEE = "EXISTS (SELECT FROM aclexplode({acl}) WHERE grantee <> {owner})"
-
-_CODE = f"""
-WITH owners AS (SELECT unnest(%s::oid[]) AS oid)
-SELECT pg_get_userbyid(relowner)::text, 'view', oid::int8, oid::regclass::text COLLATE "C",
-       {_HAS_GRANTEE.format(acl="relacl", owner="relowner")}
-       OR EXISTS (SELECT FROM pg_attribute WHERE attrelid = c.oid AND attacl IS NOT NULL)
-       OR EXISTS (SELECT FROM pg_depend AS d JOIN pg_rewrite AS r ON r.oid = d.objid
-                  WHERE d.classid = 'pg_rewrite'::regclass AND d.refclassid = 'pg_class'::regclass
-                    AND d.refobjid = c.oid AND r.ev_class <> c.oid)
-FROM pg_class AS c WHERE relkind = 'v' AND relowner IN (TABLE owners) AND NOT {SECURITY_INVOKER}
-UNION ALL
-SELECT pg_get_userbyid(proowner), 'function', oid::int8, oid::regprocedure::text,
-       proacl IS NULL OR {_HAS_GRANTEE.format(acl="proacl", owner="proowner")}
-       OR EXISTS (SELECT FROM pg_trigger WHERE tgfoid = p.oid)
-FROM pg_proc AS p WHERE prosecdef AND proowner IN (TABLE owners)
-ORDER BY 1, 4
-"""
 
 
 def warn_about_expiring_owners(connection: Connection, proposal: Proposal) -> list[Finding]:
@@ -55,11 +35,10 @@ def warn_about_expiring_owners(connection: Connection, proposal: Proposal) -> li
         if grant.target.kind in ("view", "function")
         for item in grant.target.objects
     }
-    (rows,) = fetch(connection, [(_CODE, (owners,))])
     by_owner: dict[str, list[str]] = {}
-    for owner, kind, oid, name, is_used in rows:
-        if is_used or ObjectId.of(kind, oid) in granted:
-            by_owner.setdefault(owner, []).append(name)
+    for code in read_owner_code(connection, owners):
+        if code.is_used or code.object_id in granted:
+            by_owner.setdefault(code.owner, []).append(code.name)
     hint = "Give them another owner, with owner and enforce_owner under schemas."
     return [
         Finding.warning(

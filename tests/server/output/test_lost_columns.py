@@ -107,6 +107,16 @@ def test_column_with_its_own_grant_is_named_once(db: Database, admin: dict[str, 
     ]
 
 
+@pytest.mark.parametrize("holder", ["bi", "team"])
+def test_so_is_one_that_the_role_also_had_through_the_table(db: Database, admin: dict[str, Any], holder: str) -> None:
+    db.sql(
+        f"GRANT team TO bi; GRANT SELECT ON app.account TO {holder}; GRANT SELECT (password_hash) ON app.account TO bi"
+    )
+    manifest = declare(narrow("bi"), memberships=[{"role": "team", "members": "bi"}])
+    block = read_blocks(db.reconcile(manifest, check=True, **admin).summary)["~ login bi"]
+    assert [line for line in block if "password_hash" in line] == [f"- {LOST}"]
+
+
 def test_remaining_columns_of_a_wide_table_are_counted(db: Database, admin: dict[str, Any]) -> None:
     kept = ["id", "email", *(f"c{number:02}" for number in range(21))]
     db.sql(*(f"ALTER TABLE app.account ADD {name} int" for name in kept[2:]), "GRANT SELECT ON app.account TO bi")

@@ -31,7 +31,8 @@ def name_lost_columns(facts: Iterable[Fact], before: Holdings, after: Holdings) 
     """
     splitter = _LossSplitter(before, after)
     split = [part for fact in facts for part in splitter.split(fact)]
-    return [part for fact in split for part in splitter.mark_remainder(fact)]
+    distinct = [part for fact in split for part in splitter.omit_repeated(fact)]
+    return [part for fact in distinct for part in splitter.mark_remainder(fact)]
 
 
 class _LossSplitter:
@@ -42,6 +43,8 @@ class _LossSplitter:
         self._after = after
         #: By schema, table and privilege, the roles that keep most of the columns.
         self._keeping_most: dict[tuple[str, str, str], RoleSet] = defaultdict(int)
+        #: By schema, table, column and privilege, the roles for which ``split`` has named the loss.
+        self._named: dict[tuple[str, str, str, str], list[frozenset[str]]] = defaultdict(list)
         # The partitions of a table repeat the same sets, which can be large.
         self._names: dict[bytes, frozenset[str]] = {}
 
@@ -64,6 +67,21 @@ class _LossSplitter:
             roles |= self._before.get_bit(role) if self._is_dropped(role) else self._after.get_bit(role)
         for name in names[True]:
             yield from self._split_table(fact._replace(names=(name,)), roles)
+
+    def omit_repeated(self, fact: Fact) -> Iterator[Fact]:
+        """Yield a fact without the revokes on a column whose loss is named already. Call ``split`` for all first."""
+        form = fact.form
+        if form.action is not Action.REVOKE or form.narrowed or form.future or form.grant_option or not fact.qualifier:
+            yield fact
+            return
+
+        def find_unnamed(name: str) -> frozenset[str]:
+            named = {each: self._named.get((fact.schema, name, fact.qualifier, each), ()) for each in fact.privileges}
+            return frozenset(each for each in named if not any(fact.roles <= roles for roles in named[each]))
+
+        for privileges, names in group_by(fact.names, find_unnamed).items():
+            if privileges:
+                yield fact._replace(privileges=privileges, names=tuple(names))
 
     def mark_remainder(self, fact: Fact) -> Iterator[Fact]:
         """Yield the parts of a fact, with ``remainder`` where it applies. Call ``split`` for all facts first."""
@@ -127,6 +145,8 @@ class _LossSplitter:
         if not fact.roles:
             return
         for column in lost:
+            for privilege in fact.privileges:
+                self._named[fact.schema, name, column, privilege].append(fact.roles)
             how = fact.form.how
             if how == ONLY_COLUMNS:
                 how = WITHOUT_SET_ROLE if users[column].after_set_role & roles else IMMEDIATE

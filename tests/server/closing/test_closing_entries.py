@@ -23,6 +23,7 @@ from tests.support.state_store import (
 )
 
 ABSENT = select_entry("ann", "t", state="absent")
+NO_USAGE = {**ABSENT, "privileges": "USAGE", "object": {"type": "schema", "name": "s"}}
 MANAGED: dict[str, Any] = {"schemas": [{"name": "s"}], "ignore_roles": ["ann", "ben", "editors"]}
 TEAM: list[dict[str, Any]] = [{"name": "editors"}, {"name": "ann", "login": True, "member_of": "editors"}]
 READ = "SELECT id FROM s.t"
@@ -226,9 +227,27 @@ def test_assertion_does_not_outlive_its_object(db: Database, admin: dict[str, An
     assert db.converge({"assertions": [{**assertion, "if_exists": True}], "grants": [grant]}, **admin).warnings == []
 
 
+@pytest.mark.parametrize(
+    ("setup", "path"), [("GRANT editors TO ann", 'through "editors"'), ("ALTER ROLE ann SUPERUSER", "as a superuser")]
+)
+def test_entry_that_cancels_an_implied_usage_has_a_note_for_other_access(
+    db: Database, admin: dict[str, Any], setup: str, path: str
+) -> None:
+    db.sql(setup)
+    (note,) = db.converge({"grants": [select_entry("ann", "t"), NO_USAGE]}, **admin).find_findings("access_accepted")
+    assert path in note["message"]
+    assert find_open(db, {"grants": [NO_USAGE]}, admin)
+
+
+def test_owner_of_the_schema_has_no_implied_usage_to_cancel(db: Database) -> None:
+    create_shop(db, lambda *_roles: {})
+    db.sql("ALTER SCHEMA s OWNER TO ann")
+    (finding,) = find_open(db, {"grants": [select_entry("ann", "t"), NO_USAGE]}, {})
+    assert "as the owner" in finding["message"]
+
+
 def test_absent_usage_that_disables_a_declared_privilege_is_flagged(db: Database, admin: dict[str, Any]) -> None:
-    no_usage = {**ABSENT, "privileges": "USAGE", "object": {"type": "schema", "name": "s"}}
-    manifest = {"grants": [select_entry("ann", "t"), no_usage]}
+    manifest = {"grants": [select_entry("ann", "t"), NO_USAGE]}
     for severity in ("warning", "info"):
         (finding,) = db.converge(manifest, **admin).find_findings("privilege_unusable")
         assert (

@@ -121,11 +121,12 @@ class ObjectOpenings:
                 status = Status.ACCEPTED
             self._add(objects, privilege, Opening(source, ABSENT, status, role, holder, reason, hint))
 
-        if role & self._roles.superusers[AFTER_SET_ROLE] and not self._cancels(objects, grantee, wanted, privilege):
+        if role & self._roles.superusers[AFTER_SET_ROLE]:
+            status = Status.ACCEPTED if self._cancels(objects, grantee, wanted, privilege) else Status.EXISTING
             for superuser in split_roles(self._roles.superusers[IMMEDIATE]):
                 if role & self._roles.find_setting(AFTER_SET_ROLE, superuser):
                     hint = self._rules.advise_on_superuser(role, superuser)
-                    opening = Opening(source, ABSENT, Status.EXISTING, role, superuser, ", as a superuser", hint)
+                    opening = Opening(source, ABSENT, status, role, superuser, ", as a superuser", hint)
                     self._add(objects, privilege, opening)
 
     def _has_other_purpose(
@@ -141,7 +142,8 @@ class ObjectOpenings:
 
         # An export has no other way to say that a role lacks an implied or an initial privilege.
         if self._cancels(objects, grantee, wanted, privilege):
-            return holder != PUBLIC_BIT or group.kind != "schema"  # USAGE is not implied while PUBLIC has it.
+            # The USAGE on a schema is not implied while PUBLIC has it, or for the schema's owner.
+            return group.kind != "schema" or holder not in (PUBLIC_BIT, role)
         if role & self._rules.predefined:
             return True
         if holder == role or not holder & self._rules.declared or privilege in wanted.withheld:

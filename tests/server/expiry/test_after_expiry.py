@@ -258,6 +258,58 @@ def test_default_privileges_do_not_end_without_their_role(db: Database, admin: d
     assert can(db, "ann", "TABLE s.new")
 
 
+def declare_reader(until: str | None, *grants: dict[str, Any]) -> dict[str, Any]:
+    return {"roles": [{"name": "ann", "login": True, **({"until": until} if until else {})}], "grants": list(grants)}
+
+
+@pytest.mark.parametrize("how", ["earlier date", "excepted table", "default_privileges"])
+def test_guards_and_limits_see_the_objects_that_end_with_a_default_privilege(
+    db: Database, admin: dict[str, Any], how: str
+) -> None:
+    wildcard = select_entry("ann", "*")
+    role, manifest = "ann", declare_reader(SOON, wildcard)
+    if how == "earlier date":
+        db.converge(declare_reader(LATER, wildcard), approve=True, **admin)
+    elif how == "excepted table":
+        wildcard["object"]["except"] = "old"
+        wildcard["future"] = True
+    else:
+        role = "editors"
+        manifest = {
+            "roles": [{"name": role, "until": SOON}],
+            "default_privileges": [on_future_tables(role, schema="s")],
+        }
+    as_owner(db, f"CREATE TABLE s.old (); GRANT SELECT ON s.old TO {role}")
+    db.sql(f"CREATE VIEW public.v AS TABLE s.old; ALTER VIEW public.v OWNER TO {role}; GRANT SELECT ON public.v TO ben")
+
+    limit = f"revokes {3 if how == 'earlier date' else 1} privilege"
+    db.fails(manifest, "unsafe_plan", "public.v", limit, max_revokes=0, check_too=False, **admin)
+    db.converge(manifest, approve=True, **admin)
+    expire(db, admin)
+    assert not can(db, "ben", "TABLE public.v")
+
+
+def test_entry_keeps_its_own_expiry_beside_a_default_privilege(db: Database, admin: dict[str, Any]) -> None:
+    db.converge(declare_reader(SOON, select_entry("ann", "*")), approve=True, **admin)
+    as_owner(db, "CREATE TABLE s.new ()")
+    own = select_entry("ann", "new", LATER)
+    db.converge(declare_reader(SOON, own), approve=True, **admin)
+    db.reconcile(declare_reader(None, own), reconciliation_mode="additive", **admin)
+    pass_expiries(db)
+    db.reconcile({}, **EXPIRED_ONLY, **admin)
+    assert not db.value("SELECT has_table_privilege('ann', 's.new', 'SELECT')")
+
+
+def test_extension_table_expires_although_no_default_privilege_covers_it(db: Database, admin: dict[str, Any]) -> None:
+    wildcard = select_entry("ann", "*")
+    db.converge(declare_reader(SOON, wildcard), approve=True, **admin)
+    as_owner(db, "CREATE TABLE s.new ()")
+    db.sql("ALTER EXTENSION plpgsql ADD TABLE s.new")
+    db.converge(declare_reader(SOON, wildcard, select_entry("ann", "new")), approve=True, **admin)
+    expire(db, admin)
+    assert count_dependencies(db, "ann") == 0
+
+
 def declare_builder(how: str, until: str) -> dict[str, Any]:
     """Return a manifest in which ann can create tables for a while, and ben can always insert into them."""
     ann: dict[str, Any] = {"name": "ann", "login": True}
@@ -286,11 +338,39 @@ def test_only_an_owner_keeps_the_usage_for_its_foreign_keys(
             ann.execute("CREATE TABLE s.kinds (id int PRIMARY KEY); INSERT INTO s.kinds VALUES (1)")
             ann.execute("CREATE TABLE s.items (kind int REFERENCES s.kinds)")
         assert_no_drift(db, declare_builder(how, SOON), admin)
-    expire(db, admin)
+    pass_expiries(db)
+    warnings = db.converge({}, **EXPIRED_ONLY, **admin).find_findings("owner_keeps_usage")
+    assert [each["objects"] for each in warnings] == [["s.items", "s.kinds"]] * creates
     assert has_usage(db) == creates
     assert not db.value("SELECT has_schema_privilege('ann', 's', 'CREATE')")
     assert not creates or can(db, "ben", "INSERT INTO s.items VALUES (1)")
     assert_no_drift(db, declare_builder(how, PAST), admin)
+
+
+@pytest.mark.parametrize("created", ["before until", "after until"])
+def test_run_warns_that_an_owner_keeps_the_privileges_of_public(
+    db: Database, admin: dict[str, Any], created: str
+) -> None:
+    as_owner(db, "CREATE FUNCTION s.one() RETURNS int RETURN 1")
+    entry = select_entry("ann", "t")
+    db.converge({"grants": [entry if created == "before until" else {**entry, "until": SOON}]}, **admin)
+    db.sql("CREATE DOMAIN s.mine AS int; ALTER DOMAIN s.mine OWNER TO ann")
+    db.converge({"grants": [{**entry, "until": SOON}]}, approve=True, **admin)
+    pass_expiries(db)
+    result = db.reconcile({}, **EXPIRED_ONLY, **admin)
+    assert can(db, "ann", "SELECT s.one()")
+    (warning,) = result.find_findings("owner_keeps_usage")
+    assert (warning["roles"], warning["objects"]) == (["ann"], ["s.mine"])
+
+    db.sql("ALTER DOMAIN s.mine OWNER TO owner")
+    db.converge({"grants": [on_schema("ann", "USAGE", state="absent")]}, **admin)
+    assert not can(db, "ann", "SELECT s.one()")
+
+
+def test_so_does_one_with_a_past_date_that_was_never_recorded(db: Database, admin: dict[str, Any]) -> None:
+    db.sql("GRANT USAGE ON SCHEMA s TO ann; ALTER TABLE s.u OWNER TO ann")
+    result = db.reconcile({"grants": [on_schema("ann", "USAGE", until=PAST)]}, **admin)
+    assert has_usage(db) and [each["objects"] for each in result.find_findings("owner_keeps_usage")] == [["s.u"]]
 
 
 def test_plan_names_the_code_of_an_expiring_owner_that_others_use(db: Database, admin: dict[str, Any]) -> None:

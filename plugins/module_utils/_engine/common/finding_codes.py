@@ -130,6 +130,7 @@ CODES: Mapping[str, Consequence] = {
     "objects_retained": PASSES,
     "other_databases": PASSES,
     "override_unneeded": PASSES,
+    "owner_keeps_usage": PASSES,
     "password_expiry": PASSES,
     "password_ignored": PASSES,
     "password_missing": PASSES,

@@ -11,14 +11,18 @@ The objects that receive them later have no records of their own, so such a reco
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 
+from ..common.privileges import DEFAULT_COVERS, PUBLIC_OID
 from ..model.policy import Policy
 from ..model.records import ROLE, Subject
+from ..model.snapshot import ObjectGroup, Snapshot
 from ..model.state_changes import SetExpiry
+from ..planner.checks.permissions.authority import Authority
 from ..planner.decision import Decision
 from ..planner.diff.privileges.binding import expand_privileges
-from .recorded import ExpiryChange, RecordedExpiries
+from ..planner.diff.privileges.objects import get_schema_name
+from .recorded import RecordedExpiries
 
 
 def _list_subjects(desired: Policy, version: int) -> Iterator[tuple[Subject, str]]:
@@ -33,7 +37,23 @@ def _list_subjects(desired: Policy, version: int) -> Iterator[tuple[Subject, str
             yield Subject(entry.kind, entry.role, creator, entry.schema or "", "", privilege, future=True), entry.source
 
 
-def compare_default_privileges(decision: Decision, recorded: RecordedExpiries, *, additive: bool) -> ExpiryChange:
+def is_foreign(grantors: Mapping[int, bool], authority: Authority) -> bool:
+    """Return whether a privilege cannot be from an entry that expires, given its grantors and grant options."""
+    return any(has_option or not authority.can_act_for(oid) for oid, has_option in grantors.items())
+
+
+def covers(future: Subject, group: ObjectGroup, state: Snapshot, authority: Authority) -> bool:
+    """Return whether the expiry of a default privilege would revoke a privilege on a group's objects."""
+    if group.kind not in DEFAULT_COVERS[future.kind] or group.column or group.extension:
+        return False
+    if future.schema not in ("", get_schema_name(group, state)) or future.name not in ("", state.ref(group.owner).name):
+        return False
+    grantee = state.role_oid(future.role) or PUBLIC_OID
+    grantors = group.acl.of(grantee).get(future.privilege, {})
+    return group.owner != grantee and bool(grantors) and not is_foreign(grantors, authority)
+
+
+def compare_default_privileges(decision: Decision, recorded: RecordedExpiries, *, additive: bool) -> list[SetExpiry]:
     """Return the changes that give these records the expiry of their roles. They take effect only along with that."""
     desired = decision.desired
     state = decision.prepared
@@ -53,4 +73,4 @@ def compare_default_privileges(decision: Decision, recorded: RecordedExpiries, *
         change = recorded.compare(subject, role.until, source or role.source, granting=False, object_oid=schema_oid)
         if change is not None and not (change.shortens and is_skipped):
             changes.append(change)
-    return ExpiryChange(changes)
+    return changes

@@ -19,7 +19,7 @@ from typing import NamedTuple
 from ..catalog.inheritance import query_inheritance
 from ..catalog.objects import query_default_acls, query_objects, query_serial_sequences
 from ..common.driver import Connection
-from ..common.privileges import DEFAULT_COVERS, KINDS, PUBLIC, PUBLIC_OID, STORE_SCHEMA, is_system_schema
+from ..common.privileges import KINDS, PUBLIC, PUBLIC_OID, STORE_SCHEMA, is_system_schema
 from ..db.queries import read_together
 from ..model.acl import Acl
 from ..model.acl_lookup import select_groups
@@ -31,6 +31,7 @@ from ..model.snapshot import DefaultAcl, Object, ObjectGroup, Snapshot
 from ..planner.checks.permissions.authority import Authority
 from ..planner.diff.privileges.binding import find_grantee
 from ..planner.diff.privileges.objects import get_schema_name
+from .default_privileges import covers, is_foreign
 
 
 def depends_on_holdings(record: Expiry) -> bool:
@@ -133,6 +134,8 @@ class Holdings:
         for record in usages:
             if record.implied and record.subject in ending and self._is_relied_on(record.subject, lasting, ending):
                 ending.discard(record.subject)
+        # The planner spares the USAGE of an owner, and warns about it.
+        ending.update(record.subject for record in usages if self._is_owner(record.subject))
         revoked = [record for record in on_objects if record.id in ids and record.subject in ending]
         return revoked, [entry for entry, record_id in defaults.items() if record_id in ids]
 
@@ -140,14 +143,9 @@ class Holdings:
 
     def _list_objects(self, future: Subject) -> Iterator[Subject]:
         """Yield the privileges on existing objects that a recorded default privilege covers."""
-        grantee = self._state.role_oid(future.role) or PUBLIC_OID
         for schema in [future.schema] if future.schema else list(self._groups):
             for group in self._groups[schema]:
-                is_covered = group.kind in DEFAULT_COVERS[future.kind] and not (group.column or group.extension)
-                grantors = group.acl.of(grantee).get(future.privilege)
-                if not is_covered or group.owner == grantee or not grantors or self._is_foreign(grantors):
-                    continue
-                if future.name in ("", self._state.ref(group.owner).name):
+                if covers(future, group, self._state, self._authority):
                     for item in group.members.objects():
                         yield Subject(group.kind, future.role, item.label, schema, "", future.privilege)
 
@@ -171,20 +169,20 @@ class Holdings:
 
     # ---- USAGE
 
-    def _is_foreign(self, grantors: Mapping[int, bool]) -> bool:
-        """Return whether a privilege cannot be from an entry that expires, given its grantors and grant options."""
-        return any(has_option or not self._authority.can_act_for(oid) for oid, has_option in grantors.items())
-
     def _is_needed(self, record: Expiry, ending: set[Subject]) -> bool:
         """Return whether a role keeps a USAGE for its objects or, if it is implied, for privileges that go on."""
         subject = record.subject
         grantee = find_grantee(subject.role, self._state)
-        if grantee is None or not (record.implied or _is_schema_usage(subject)):
-            return False
-        if not record.implied:
-            return any(group.owner == grantee and not group.extension for group in self._groups[subject.name])
+        if grantee is None or not record.implied:
+            return self._is_owner(subject)
         grantors = self._get_acl(subject).of(grantee).get("USAGE", {})
-        return self._is_foreign(grantors) or self._uses(grantee, subject, ending)
+        return is_foreign(grantors, self._authority) or self._uses(grantee, subject, ending)
+
+    def _is_owner(self, usage: Subject) -> bool:
+        """Return whether a subject is USAGE on a schema in which its role owns objects."""
+        role = self._state.role_oid(usage.role)
+        groups = self._groups[usage.name] if _is_schema_usage(usage) else ()
+        return any(group.owner == role and not group.extension for group in groups)
 
     def _omit_ending_memberships(self, due: Sequence[Expiry]) -> _Lasting:
         ended = {(each.subject.role, each.subject.name) for each in due if not each.subject.is_privilege}

@@ -51,7 +51,7 @@ class ImpliedUsage:
         It does if the next apply would revoke it anyway, or if ``is_limited`` says that the plan gives these entries'
         existing privileges their first expiry.
         """
-        if grantee == PUBLIC_OID or self.is_kept_as_owner(subject, grantee):
+        if grantee == PUBLIC_OID:
             return False
         desired = self._decision.desired
         role = desired.roles.get(subject.role)

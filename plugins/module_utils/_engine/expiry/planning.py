@@ -52,9 +52,12 @@ def plan_expiries(
     if desired.part.has_roles:
         roles = _RoleComparison(desired, before, recorded, records)
         changes += [*roles.compare_roles(), *roles.compare_memberships(), *roles.compare_temporary_access()]
+    privileges = PrivilegeExpiries(decision, scope, recorded, additive=additive)
+    on_objects = list(privileges.compare(lookups))
     if desired.part.has_local_objects:
-        changes.append(compare_default_privileges(decision, recorded, additive=additive))
-    for change in PrivilegeExpiries(decision, scope, recorded, additive=additive).compare(lookups):
+        defaults = compare_default_privileges(decision, recorded, additive=additive)
+        changes += privileges.add_revocations(defaults, on_objects)
+    for change in on_objects:
         subjects = [each.subject for each in select(change.state_changes, SetExpiry)]
         if all(desired.part.has_object(subject.kind, subject.name) for subject in subjects):
             changes.append(change)

@@ -15,21 +15,24 @@ from datetime import datetime
 from functools import cached_property
 from typing import NamedTuple
 
-from ..common.privileges import DEFAULT_COVERS, PUBLIC, PUBLIC_OID
-from ..model.acl_lookup import list_shared_groups
+from ..common.grouping import group_by, select
+from ..common.privileges import PUBLIC, PUBLIC_OID
+from ..model.acl_lookup import AclLookup, list_shared_groups
 from ..model.changes import Change, Revoke, Target
 from ..model.desired_state import DesiredState
 from ..model.inheritance import TableName
 from ..model.records import ROLE, Subject
 from ..model.snapshot import Object, ObjectGroup, Snapshot
 from ..model.state_changes import SetExpiry
+from ..planner.checks.permissions.authority import Authority
 from ..planner.decision import Decision
 from ..planner.diff.privileges.binding import bind_entries
 from ..planner.diff.privileges.bound_entries import BoundEntries, Lookups
 from ..planner.diff.privileges.declarations import Declarations
-from ..planner.diff.privileges.objects import find_columns_without_acl
+from ..planner.diff.privileges.objects import find_columns_without_acl, get_schema_name
 from ..planner.diff.scope import Scope
 from .children import ChildExpiries
+from .default_privileges import covers
 from .implied_usage import ImpliedUsage
 from .recorded import ExpiryChange, RecordedExpiries, find_latest, limit_to_role
 
@@ -70,13 +73,13 @@ class PrivilegeExpiries:
         self._entry_expiries.update((usage.source, usage.until) for usage in desired.creator_usage)
         self._entry_kinds = {(entry.source, entry.kind) for entry in desired.grants}
         self._managed = scope.schemas
-        #: The recorded default privileges from wildcards, for each kind of object that they cover.
-        self._recorded_defaults = {
-            subject._replace(kind=kind, future=False)
-            for subject in recorded.by_subject
-            if subject.future and not subject.name
-            for kind in DEFAULT_COVERS[subject.kind]
-        }
+        self._authority = Authority(decision.after)
+        self._after = AclLookup(decision.after)
+        #: The recorded default privileges from wildcards, by role, schema and privilege.
+        self._recorded_defaults = group_by(
+            (subject for subject in recorded.by_subject if subject.future and not subject.name),
+            lambda subject: (subject.role, subject.schema, subject.privilege),
+        )
         self._declared: set[Subject] = set()
         #: Each role and entry whose existing privileges the plan gives an expiry for the first time.
         self._newly_limited: set[tuple[str, str]] = set()
@@ -111,6 +114,49 @@ class PrivilegeExpiries:
         ]
         for change in self._implied_usage.select_revocable(implied):
             yield ExpiryChange([change])
+
+    def add_revocations(self, defaults: Iterable[SetExpiry], others: Iterable[ExpiryChange]) -> Iterator[ExpiryChange]:
+        """Yield each change to the expiry of a default privilege, with the existing access that it cuts short.
+
+        Access that ``others`` cut short too is left out, so that the limits count it once.
+        """
+        listed = {
+            (revoke.target.kind, item.oid, revoke.grantee.oid, name)
+            for change in others
+            for revoke in select(change.revokes, Revoke)
+            if not revoke.target.columns
+            for item in revoke.target.objects
+            for name in revoke.privileges
+        }
+        for change in defaults:
+            revocations: list[Change] = []
+            for privilege in self._list_covered(change):
+                keys = {
+                    (privilege.group.kind, item.oid, privilege.grantee, privilege.name): item
+                    for item in privilege.objects
+                }
+                if objects := tuple(item for key, item in keys.items() if key not in listed):
+                    grantors = privilege.group.acl.of(privilege.grantee)[privilege.name]
+                    revocations += self._list_revocations(privilege, objects, grantors)
+                listed.update(keys)
+            yield ExpiryChange([change], revocations)
+
+    def _list_covered(self, change: SetExpiry) -> Iterator[_GrantedPrivilege]:
+        """Yield the privileges that outlast the plan, and that a default privilege's new expiry ends earlier."""
+        future = change.subject
+        grantee = self._prepared.role_oid(future.role)
+        if grantee is None or not change.shortens or self._expires_with_role(grantee, future.role, change.until):
+            return
+        for group in self._prepared.groups:
+            if covers(future, group, self._prepared, self._authority):
+                schema = get_schema_name(group, self._prepared)
+                privilege = _GrantedPrivilege(group, schema, [], grantee, future.privilege, False, ())
+                for item in group.members.objects():
+                    own = self._recorded.get_expiry(self._make_subject(privilege, item))
+                    is_kept = future.privilege in self._after.of(group.kind, item.oid).of(grantee)
+                    if is_kept and replace(change, before=own).shortens:
+                        privilege.objects.append(item)
+                yield privilege
 
     def _find_expiry(self, role: str, entries: Iterable[str]) -> datetime | None:
         """Return when a role loses a privilege that these entries grant, or None if it never does."""
@@ -160,9 +206,8 @@ class PrivilegeExpiries:
         implied = privilege.name == "USAGE" and until != self._find_expiry(role, declaring or entries)
 
         grantors = group.acl.of(privilege.grantee).get(privilege.name, {})
-        # If a login without members already expires on that date, the privilege's expiry costs it no access.
-        role_expiry = self._recorded.get_expiry(Subject(ROLE, role))
-        expires_with_role = privilege.grantee in self._plain_logins and until == role_expiry
+        expires_with_role = self._expires_with_role(privilege.grantee, role, until)
+        expires_by_default = self._expires_by_default(privilege, entries)
 
         harmless: list[SetExpiry] = []
         shortened: dict[Object, SetExpiry] = {}
@@ -173,7 +218,7 @@ class PrivilegeExpiries:
                 subject, item, until, entries[0], granting=not grantors, implied=implied, spared=spared
             )
             self._declared.add(subject)
-            if change is None or (grantors and self._is_covered_by_default(change)):
+            if change is None or (expires_by_default and change.before is None):
                 continue
             if grantors and change.shortens and change.before is None:
                 self._newly_limited.update((role, source) for source in entries)
@@ -207,7 +252,7 @@ class PrivilegeExpiries:
             change = replace(change, objects_in_schema=self._object_counts[group.kind, group.schema])
             if granting or change.before is not None:
                 yield change, []
-            elif grantors and not self._is_covered_by_default(change):
+            elif grantors and not self._expires_by_default(privilege, entries):
                 # The role had it before, so it may have been granted for another purpose.
                 is_limited = any((role, source) in self._newly_limited for source in entries)
                 if self._implied_usage.ends_with_entries(group, subject, privilege.grantee, is_limited=is_limited):
@@ -245,12 +290,17 @@ class PrivilegeExpiries:
         )
         return None if change is None or self._recorded.outlives_role_entry(change) else change
 
-    def _is_covered_by_default(self, change: SetExpiry) -> bool:
-        """Return whether a new record would only repeat that of its role's default privileges."""
-        role = self._desired.roles.get(change.subject.role)
-        if change.before is not None or role is None or change.until != role.until:
+    def _expires_with_role(self, grantee: int, role: str, until: datetime | None) -> bool:
+        """Return whether a login without members already expires then, so that a privilege's expiry costs nothing."""
+        return grantee in self._plain_logins and until == self._recorded.get_expiry(Subject(ROLE, role))
+
+    def _expires_by_default(self, privilege: _GrantedPrivilege, entries: Iterable[str]) -> bool:
+        """Return whether a privilege ends only with its role, and a recorded default privilege revokes it then."""
+        role = self._desired.roles.get(self._get_role(privilege))
+        if role is None or role.until is None or find_latest(map(self._entry_expiries.get, entries)):
             return False
-        return change.subject._replace(name="") in self._recorded_defaults
+        defaults = self._recorded_defaults.get((role.name, privilege.schema or "", privilege.name), ())
+        return any(covers(future, privilege.group, self._prepared, self._authority) for future in defaults)
 
     @cached_property
     def _other_expiries(self) -> dict[tuple[str, str, str], datetime]:

@@ -9,7 +9,7 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field, replace
 from typing import Any
 
@@ -92,14 +92,6 @@ def compute_scope(policy: Policy, connected_database: str) -> Scope:
         elif name is not None and not is_system_schema(name):
             managed[name].append(source)
 
-    inspected = set(managed)
-    has_expiries = bool(policy.expiries)
-    for entry in policy.grants:
-        if entry.schema is not None:
-            inspected.add(entry.schema)
-        elif entry.kind == "schema" and (has_expiries or entry.expired) and not is_system_schema(str(entry.name)):
-            inspected.add(str(entry.name))  # The owners of its objects keep their USAGE.
-
     spares_public = set()
     for name in managed:
         if name not in policy.schemas or policy.schemas[name].spares_public:
@@ -108,9 +100,23 @@ def compute_scope(policy: Policy, connected_database: str) -> Scope:
     return Scope(
         schemas={name: _abbreviate(sources) for name, sources in sorted(managed.items())},
         shared={key: _abbreviate(sources) for key, sources in sorted(shared.items())},
-        inspected=frozenset(inspected),
+        inspected=frozenset({*managed, *_list_named_schemas(policy)}),
         spares_public=frozenset(spares_public),
     )
+
+
+def _list_named_schemas(policy: Policy) -> Iterator[str]:
+    """Yield the schemas whose objects the entries concern, whether or not they are managed."""
+    has_expiries = bool(policy.expiries)
+    for entry in policy.grants:
+        if entry.schema is not None:
+            yield entry.schema
+        elif entry.kind == "schema" and (has_expiries or entry.expired) and not is_system_schema(str(entry.name)):
+            yield str(entry.name)  # The owners of its objects keep their USAGE.
+    for default in policy.default_privileges:
+        role = policy.roles.get(default.role)
+        if role is not None and role.until is not None and default.schema and not is_system_schema(default.schema):
+            yield default.schema  # The expiry also revokes the privilege on its existing objects.
 
 
 def extend_to_cluster(desired: DesiredState, scope: Scope, snapshot: Snapshot) -> tuple[DesiredState, Scope]:

@@ -52,7 +52,7 @@ def describe_failed_check(result: Mapping[str, Any], drift: bool = False) -> str
     if drift and result.get("complete", False) is None:
         lines += [
             "the manifest does not state whether it describes the whole cluster",
-            "Hint: Add complete: true to it, or complete: false if others manage part of the cluster.",
+            "Hint: Add complete: true to a native manifest, or complete: false if others manage part of the cluster.",
         ]
     return "\n".join(lines)
 

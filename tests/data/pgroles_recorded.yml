@@ -718,10 +718,6 @@ cases:
       type shop.pair: postgres {=U/postgres,app=U/postgres,postgres=U/postgres}
       type shop.positive: postgres {=U/postgres,app=U/postgres,postgres=U/postgres}
       type shop.span: postgres {=U/postgres,app=U/postgres,postgres=U/postgres}
-    ours:
-      why: A foreign table is a table.
-      catalog:
-        relation shop.far: postgres f {app=r/postgres,postgres=arwdDxtm/postgres}
   - name: default-absent
     drift: |
       ALTER DEFAULT PRIVILEGES FOR ROLE owner_a IN SCHEMA shop GRANT DELETE, UPDATE ON TABLES TO app;

@@ -12,7 +12,7 @@ Nothing here imports Ansible or psycopg.
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import Any, ClassVar, Protocol
 
 from ...module_utils._engine.common.failure import Failure
@@ -26,6 +26,7 @@ from ...module_utils._engine.tasks.failures import describe_failure, errors_as_f
 from ...module_utils._engine.tasks.protocol import Request, Response
 from ...module_utils._engine.tasks.specs.reconcile import MANIFEST_OPTIONS
 from ...module_utils._engine.validation.options import Options
+from .._loading.foreign.advice import adapt_result
 from .plans import RunCounter
 
 #: The options that the controller consumes, and that a host never sees.
@@ -146,7 +147,7 @@ class ControllerTask:
         except Failure as failure:
             return self.fail(failure)
         response = self.execute(request, executor)
-        return self.render(response)
+        return self.render(_adapt_to_formats(response, request))
 
     def check_params(self) -> list[Finding]:
         """Return the problems in ``params`` that the option spec cannot express."""
@@ -214,3 +215,13 @@ class ControllerTask:
             inventory_ca_cert=self._inventory_ca_cert,
         )
         return self.complete_request(request)
+
+
+def _adapt_to_formats(response: Response, request: Request) -> Response:
+    """Return a response whose advice can be followed in the formats of the task's files."""
+    formats = {name for policy in request.policies.values() for name in policy.formats}
+    output = response.output
+    if output is not None:
+        reports = [replace(report, content=adapt_result(report.content, formats)) for report in output.reports]
+        output = replace(output, reports=reports)
+    return Response(adapt_result(response.result, formats), output)

@@ -26,6 +26,7 @@ from ...module_utils._engine.model.parts import CLUSTER
 from ...module_utils._engine.model.policy import Policy
 from ...module_utils._engine.tasks.cluster_manifest import ClusterManifest
 from ...module_utils._engine.validation.blanks import is_blank
+from .foreign.advice import adapt_hint
 from .parts import is_file
 from .shared_roles import merge_roles, move_roles_to_cluster
 from .sources import read_declarations
@@ -88,7 +89,7 @@ def compile_cluster(arguments: Mapping[str, Any], secrets: Secrets) -> dict[str,
     warnings += add_passwords(cluster, arguments.get("passwords"))
     check_memberships(cluster)
     check_retirements(cluster)
-    _raise_problems([cluster])
+    _raise_problems([cluster, *declarations.values()])
     policies = move_roles_to_cluster(policies, cluster)
     policies[CLUSTER] = replace(policies[CLUSTER], warnings=tuple(warnings))
 
@@ -134,7 +135,9 @@ def _check_databases_option(databases: Any) -> None:
 
 def _raise_problems(declarations: Iterable[EntryCollector]) -> None:
     problems = []
+    formats: set[str] = set()
     for declared in declarations:
         problems += declared.report.problems
+        formats |= declared.formats
     if problems:
-        raise ManifestInvalid(problems)
+        raise ManifestInvalid([adapt_hint(problem, formats) for problem in problems])

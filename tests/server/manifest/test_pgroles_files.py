@@ -296,3 +296,59 @@ def test_default_of_public_is_revoked_in_a_schema_only_next_to_the_global_one(
     converge(db, write_file(tmp_path, "roles.yaml", f"{text}- {{{scope}{revoke}}}"), **options)
     db.sql(f"SET ROLE {owner}; CREATE FUNCTION api.f() RETURNS int RETURN 1; RESET ROLE")
     assert db.value("SELECT has_function_privilege('public', 'api.f()', 'EXECUTE')") is False
+
+
+FOREIGN_TABLES = """
+    CREATE FOREIGN DATA WRAPPER remote; CREATE SERVER remote FOREIGN DATA WRAPPER remote;
+    CREATE ROLE report; CREATE SCHEMA api; CREATE TABLE api.offers (id int) PARTITION BY LIST (id);
+    CREATE FOREIGN TABLE api.old_offers PARTITION OF api.offers FOR VALUES IN (1) SERVER remote;
+    CREATE FOREIGN TABLE api.secrets () SERVER remote; CREATE FOREIGN TABLE api.rates () SERVER remote;
+    CREATE FOREIGN TABLE api.named () SERVER remote; GRANT SELECT, DELETE ON api.offers, api.rates TO report
+"""
+
+
+def test_foreign_tables_change_only_if_they_are_named(db: Database, tmp_path: Path) -> None:
+    db.sql(FOREIGN_TABLES, "REVOKE SELECT ON api.offers FROM report")
+    text = """
+        roles: [{name: report}]
+        profiles: {writer: {grants: [{privileges: [INSERT], object: {type: table, name: "*"}}]}}
+        schemas: [{name: api, profiles: [writer]}]
+        grants:
+          - {role: report, privileges: [SELECT], object: {type: table, schema: api, name: "*"}}
+          - {role: report, privileges: [UPDATE], object: {type: table, schema: api, name: named}}
+        """
+    path = write_file(tmp_path, "roles.yaml", text)
+    converge(db, path)
+    granted = """
+        SELECT concat_ws(' ', table_name, grantee, privilege_type) FROM information_schema.table_privileges
+        WHERE table_schema = 'api' AND grantee <> grantor
+        """
+    declared = {"offers report SELECT", "offers api-writer INSERT", "named report UPDATE"}
+    assert {row[0] for row in db.query(granted)} == declared | {"rates report SELECT", "rates report DELETE"}
+
+    db.converge([path, {"schemas": [{"name": "api"}]}], **K)
+    assert {row[0] for row in db.query(granted)} == declared
+
+
+def test_advice_says_where_a_refused_key_belongs(db: Database, tmp_path: Path) -> None:
+    db.sql(
+        "CREATE ROLE report; CREATE SCHEMA api; CREATE FUNCTION api.total() RETURNS int RETURN 1",
+        "ALTER DEFAULT PRIVILEGES IN SCHEMA api GRANT SELECT ON TABLES TO report",
+        "CREATE TABLE api.cards (); CREATE TABLE api.offers ()",
+    )
+    text = """
+        default_owner: postgres
+        roles: [{name: report}]
+        grants:
+          - {role: report, privileges: [EXECUTE], object: {type: function, schema: api, name: "*"}}
+          - {role: report, privileges: [SELECT], object: {type: table, schema: api, name: offers}}
+        default_privileges: [{schema: api, grant: [{role: report, privileges: [SELECT], on_type: table}]}]
+        """
+    result = db.reconcile([write_file(tmp_path, "roles.yaml", text)], check=True, **K)
+    for key, note in (("exclusive: true", "inline native manifest"), ("state: absent", "write ensure")):
+        for texts in (
+            result.summary + result.warnings,
+            [f"{item['message']} {item['hint']}" for item in result.findings],
+        ):
+            advice = [line for line in texts if key in line]
+            assert advice and all(note in line for line in advice), texts

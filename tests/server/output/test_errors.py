@@ -459,3 +459,35 @@ def test_no_sql_makes_the_login_a_member_of_its_session_role(db: Database) -> No
     db.sql("CREATE ROLE adm LOGIN")
     failed = db.fails("roles: []", "insufficient_privilege", "session_role", login_user="adm", session_role="postgres")
     assert list_suggested(failed) == []
+
+
+@pytest.mark.parametrize(
+    ("source", "flaw", "cause"),
+    [
+        ("login_password", "{}\r", "ends in a line break"),
+        ("PGPASSWORD", "{}\n", "ends in a line break"),
+        ("login_password", "{} ", "whitespace"),
+    ],
+)
+def test_hint_names_a_stray_character_in_the_login_password(db: Database, source: str, flaw: str, cause: str) -> None:
+    password = "un-guess-able-7"
+    db.sql(f"CREATE ROLE adm LOGIN CREATEROLE PASSWORD '{password}'")
+    options = connect_over_tcp(db, login_user="adm", login_password=None)
+    given = {source: flaw.format(password)}
+    options.update({"environment": given} if source == "PGPASSWORD" else given)
+    result = db.fails(R, "authentication_failed", cause, **options)
+    assert password not in str(result)
+
+
+def test_hint_names_an_ignored_password_file(db: Database, tmp_path: Path) -> None:
+    password = "un-guess-able-7"
+    db.sql(f"CREATE ROLE adm LOGIN CREATEROLE PASSWORD '{password}'")
+    options = connect_over_tcp(db, login_user="adm", login_password=None)
+    passwords = tmp_path / "passwords"
+    passwords.write_text(f"*:*:*:*:{password}\n", encoding="utf-8")
+    passwords.chmod(0o640)
+    options.update(environment={"PGPASSFILE": str(passwords)})
+    result = db.fails(R, "authentication_failed", "group or world access", **options)
+    assert str(passwords) in result.msg and password not in str(result)
+    passwords.chmod(0o600)
+    assert db.converge(R, **options).changed

@@ -217,6 +217,11 @@ WHERE t.relnamespace = ANY(%s::oid[])
 GROUP BY a.adrelid
 """
 
+_FOREIGN_TABLES = """
+SELECT n.nspname, c.relname
+FROM pg_foreign_table AS f JOIN pg_class AS c ON c.oid = f.ftrelid JOIN pg_namespace AS n ON n.oid = c.relnamespace
+"""
+
 UNTRUSTED_LANGUAGES = "SELECT lanname FROM pg_language WHERE NOT lanpltrusted"
 
 # PostgreSQL refuses to look up a type in a schema on which the login lacks USAGE. Such a type is looked up by name in
@@ -513,6 +518,15 @@ def query_serial_sequences(schemas: Sequence[int]) -> Reader[Mapping[int, tuple[
     for table, oids in rows:
         sequences[table] = tuple(sorted(set(json.loads(oids))))
     return sequences
+
+
+def query_foreign_tables(*, needed: bool) -> Reader[Mapping[str, frozenset[str]]]:
+    """Return the names of the foreign tables by the name of their schema, or none unless they are ``needed``."""
+    if not needed:
+        return {}
+    (rows,) = yield [(_FOREIGN_TABLES, ())]
+    by_schema = group_by(rows, lambda row: row[0])
+    return {schema: frozenset(name for _schema, name in tables) for schema, tables in by_schema.items()}
 
 
 def query_has_user_objects(*, needed: bool = True) -> Reader[bool | None]:

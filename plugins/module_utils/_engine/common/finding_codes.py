@@ -45,7 +45,8 @@ CODES: Mapping[str, Consequence] = {
         "a database is left out", "Resolve the errors at the top of the plan, as their hints say."
     ),
     "database_missing": _fails_both(
-        "a database does not exist", "Create the database, declare its database_owner, or delete its manifest."
+        "a database does not exist",
+        "Create the database, declare its database_owner in a native manifest, or delete its manifest.",
     ),
     "assertion_failed": _fails_both(
         "an assertion does not hold",

@@ -28,7 +28,7 @@ from ..common.secrets import SECRET_PARAMETERS, is_connection_string
 from ..common.suggestions import Suggester
 from ..common.text_checks import InvalidValue, check_name, check_text
 from ..common.versions import OLDEST_SERVER
-from .connection_hints import GRANT_CONNECT, find_hint, join_lines
+from .connection_hints import GRANT_CONNECT, find_hint, join_lines, may_concern_password
 from .connection_service import connect_with_service, get_parameter
 from .connection_sources import (
     CA_CERT_HINT,
@@ -39,6 +39,7 @@ from .connection_sources import (
     read_sources,
     seek_primary,
 )
+from .password_hints import explain_password
 
 #: The key of the connection options that has ``Request.inventory_ca_cert``.
 INVENTORY_CA_CERT = "inventory_ca_cert"
@@ -234,6 +235,8 @@ def connect(
         # ValueError: psycopg resolves host names itself, and Python rejects some of them.
         message = mask(join_lines(mask(_get_libpq_message(exc))))
         code, hint = find_hint(message, _get_resolved(exc, "user"))
+        if may_concern_password(hint):
+            hint = mask(explain_password(message, parameters, sources["passfile"]) or "") or hint
         if database is not None:
             # The other hints are about the server's address, which has just worked.
             raise Failure(code, message.rstrip("."), hint=hint if code == "authentication_failed" else None) from None

@@ -13,6 +13,8 @@ from collections.abc import Sequence
 
 GRANT_CONNECT = "Have the owner of the database grant CONNECT on it to this login"
 
+_REJECTED = "The server rejected this login. Check login_user and login_db, and read the server's log"
+
 #: Patterns for the messages of libpq and the server, with their hints. The first match wins. In a hint, ``{name}`` and
 #: ``{kind}`` stand for groups of the pattern, and ``{user}`` for the login.
 _HINTS: Sequence[tuple[str, str]] = (
@@ -103,7 +105,7 @@ _HINTS: Sequence[tuple[str, str]] = (
     (
         # The server's messages are in another language (lc_messages).
         r" failed: \w+: ",
-        "The server rejected this login. Check login_user and login_db, and read the server's log",
+        _REJECTED,
     ),
     (
         r"on socket",
@@ -147,6 +149,11 @@ def find_hint(message: str, user: str = "") -> tuple[str, str]:
         hint = template.format(name=name, kind=groups.get("kind", "").upper(), user=_quote(user))
         return code, f"{hint}."
     return "connection_failed", "Check login_host, login_port and login_db, and make sure that the server is running."
+
+
+def may_concern_password(hint: str) -> bool:
+    """Return whether a missing or wrong password can cause the failure that has this hint from ``find_hint``."""
+    return "login_password" in hint or hint.startswith(_REJECTED)
 
 
 def _quote(name: str) -> str:

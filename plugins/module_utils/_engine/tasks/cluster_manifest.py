@@ -165,6 +165,7 @@ def _add_entries(policy: Policy, other: Policy, report: Report) -> Policy:
         grants=policy.grants + other.grants,
         default_privileges=policy.default_privileges + other.default_privileges,
         claims=policy.claims + other.claims,
+        formats=policy.formats | other.formats,
         assertions=policy.assertions + other.assertions,
         ignore_roles=policy.ignore_roles + other.ignore_roles,
         ignore_schemas=policy.ignore_schemas + other.ignore_schemas,

@@ -17,7 +17,7 @@ from ....module_utils._engine.common.secrets import Secrets
 from ....module_utils._engine.manifest.builder import Builder
 from ....module_utils._engine.manifest.declarations import EntryCollector
 from ....module_utils._engine.manifest.manifest_validator import ManifestValidator
-from ....module_utils._engine.model.policy import DesiredMembership, ExpectedDatabase
+from ....module_utils._engine.model.policy import PGROLES, DesiredMembership, ExpectedDatabase
 from ....module_utils._engine.validation.fields import Fields
 from ..document import Document
 from .pgroles_spec import MANIFEST, ROLE_ENTRY
@@ -30,12 +30,13 @@ _BUNDLE_KEYS = dict.fromkeys(
     ("pgroles bundles are not supported", "Merge the bundle into one pgroles manifest."),
 )
 
-#: In pgroles, ``table`` does not include views.
+#: In pgroles, ``table`` does not include views. For foreign tables, see ``GrantEntry.skips_foreign_tables``.
 _COVERS = {kind: (kind,) for kind in KINDS}
 
 
 def add_pgroles_manifest(declared: EntryCollector, secrets: Secrets, document: Document) -> None:
     """Validate a pgroles manifest, and add its entries to ``declared`` and its possible secrets to ``secrets``."""
+    declared.formats.add(PGROLES)
     report = declared.report
     # pgroles ignores "<<" like any unknown key, so a role without LOGIN there could have it here.
     for path in document.merge_key_paths:

@@ -19,6 +19,7 @@ from ...catalog.inheritance import query_inheritance
 from ...catalog.objects import (
     query_all_columns,
     query_default_acls,
+    query_foreign_tables,
     query_has_user_objects,
     query_objects,
     query_schemaless_objects,
@@ -35,7 +36,7 @@ from ...model.changes import Change, Plan
 from ...model.desired_state import DesiredState
 from ...model.memberships import DATABASE_OWNER
 from ...model.options import Options
-from ...model.policy import DefaultPrivilegeEntry, GrantEntry, Policy
+from ...model.policy import PGROLES, DefaultPrivilegeEntry, GrantEntry, Policy
 from ...model.records import Records
 from ...model.row_sources import RowSources
 from ...model.snapshot import Snapshot
@@ -112,12 +113,13 @@ def inspect_objects(connection: Connection, desired: DesiredState, snapshot: Sna
         desired, scope = extend_to_cluster(desired, scope, snapshot)
     schemas = find_schema_oids(snapshot, scope.inspected)
     expected_owners = _list_expected_owners(desired, snapshot)
-    has_objects, with_acl, all_columns, row_sources, *results = read_together(
+    has_objects, with_acl, all_columns, row_sources, foreign_tables, *results = read_together(
         connection,
         query_has_user_objects(needed=desired.database_owner is not None),
         query_schemaless_objects_with_acl(needed=scope.complete),
         query_all_columns(list_closed_columns(desired)),
         query_row_sources(needed=_grants_tables(desired), hides_columns=bool(desired.hiding_sources)),
+        query_foreign_tables(needed=PGROLES in desired.formats),
         query_inheritance(needed=bool(scope.inspected or desired.assertions)),
         query_objects(schemas),
         query_default_acls(),
@@ -159,6 +161,7 @@ def inspect_objects(connection: Connection, desired: DesiredState, snapshot: Sna
         all_columns=all_columns,
         serials=serials,
         untrusted=untrusted,
+        foreign_tables=foreign_tables,
     )
     return Inspection(snapshot, desired, replace(scope, inspected=inspected), lookups, row_sources)
 

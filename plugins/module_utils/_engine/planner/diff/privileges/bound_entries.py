@@ -37,6 +37,7 @@ class Lookups:
         untrusted: The untrusted languages, on which no privileges can be granted.
         all_columns: The names of all columns, by the OID of each relation with one that an entry hides or reserves.
         serials: The OIDs of the sequences behind a table's serial columns, by the table's OID.
+        foreign_tables: The names of the foreign tables by schema, if the manifest has a pgroles file.
     """
 
     arguments: Mapping[int, tuple[int, ...]] = field(default_factory=dict)
@@ -45,6 +46,7 @@ class Lookups:
     untrusted: Set[str] = frozenset()
     all_columns: Mapping[int, Sequence[str]] = field(default_factory=dict)
     serials: Mapping[int, tuple[int, ...]] = field(default_factory=dict)
+    foreign_tables: Mapping[str, Set[str]] = field(default_factory=dict)
 
 
 @dataclass
@@ -240,6 +242,7 @@ class BoundEntries:
         unresolved: The entries that are errors only if their objects appear to have been renamed.
         missing_exceptions: The names under an entry's ``except`` that no object has, for each entry that has any.
         warnings: The warnings about names that have become ambiguous.
+        foreign_tables: As in ``Lookups``.
     """
 
     entries: Sequence[BoundEntry] = ()
@@ -253,6 +256,7 @@ class BoundEntries:
     unresolved: Sequence[UnresolvedEntry] = ()
     missing_exceptions: Mapping[GrantEntry, Sequence[str]] = field(default_factory=dict)
     warnings: Sequence[Finding] = ()
+    foreign_tables: Mapping[str, Set[str]] = field(default_factory=dict)
     _combined: dict[tuple[Indexes, Indexes], Grantees] = field(default_factory=dict, compare=False)
 
     def combine(self, indexes: Indexes, table_indexes: Indexes = ()) -> Grantees:

@@ -40,6 +40,7 @@ class Declaration:
         exclusive: The source location of each privilege that other roles must not have.
         named_exclusive: Those of these privileges whose entries name the object.
         ancestry: For a partition or inheritance child, where its ancestors are and who owns them.
+        is_foreign_table: Whether it is one of ``Lookups.foreign_tables``.
     """
 
     grantees: Grantees
@@ -47,6 +48,7 @@ class Declaration:
     exclusive: Mapping[str, str]
     named_exclusive: frozenset[str]
     ancestry: Ancestry = frozenset()
+    is_foreign_table: bool = False
 
 
 class Subset(NamedTuple):
@@ -103,7 +105,7 @@ class Declarations:
     def __init__(self, entries: BoundEntries, inheritance: Inheritance) -> None:
         self._entries = entries
         self._inheritance = inheritance
-        self._declarations: dict[tuple[_Applicable, _Applicable, _Lineage], Declaration] = {}
+        self._declarations: dict[tuple[_Applicable, _Applicable, _Lineage, bool], Declaration] = {}
         self._lineages: dict[tuple[tuple[Parent, ...], str | None], _Lineage] = {}
         self._on_parents: dict[tuple[Parent, str | None], Declaration] = {}
         # A child with its parents in its own schema differs from them only if an entry singles out one of the tables.
@@ -116,7 +118,8 @@ class Declarations:
         """Split a group by declaration. Its objects are decoded only if their declarations can differ."""
         own, on_table = self._locate(group.kind, schema or "", group.column)
         has_outside_parents = group.kind == "table" and schema in self._with_outside_parents
-        if not (own.singles_out or on_table.singles_out or has_outside_parents):
+        foreign_tables = self._entries.foreign_tables.get(schema or "", ()) if group.kind == "table" else ()
+        if not (own.singles_out or on_table.singles_out or has_outside_parents or foreign_tables):
             yield Subset(None, self._declare(own.everywhere, on_table.everywhere, _Lineage()))
             return
 
@@ -127,7 +130,7 @@ class Declarations:
         for item in group.members.objects():
             key = get_object_key(group.kind, item)
             lineage = self._find_lineage(parents.get(item.name, ()), group.column)
-            subsets[self._declare(own.find(key), on_table.find(key), lineage)].append(item)
+            subsets[self._declare(own.find(key), on_table.find(key), lineage, item.name in foreign_tables)].append(item)
         for declared, objects in subsets.items():
             yield Subset(objects, declared)
 
@@ -173,10 +176,12 @@ class Declarations:
             self._on_parents[parent, column] = self.find_on_table(parent.table, column, extension=parent.extension)
             pending.pop()
 
-    def _declare(self, own: _Applicable, on_table: _Applicable, lineage: _Lineage) -> Declaration:
-        key = (own, on_table, lineage)
+    def _declare(
+        self, own: _Applicable, on_table: _Applicable, lineage: _Lineage, is_foreign_table: bool = False
+    ) -> Declaration:
+        key = (own, on_table, lineage, is_foreign_table)
         if key not in self._declarations:
-            self._declarations[key] = self._evaluate(own, on_table, lineage)
+            self._declarations[key] = replace(self._evaluate(own, on_table, lineage), is_foreign_table=is_foreign_table)
         return self._declarations[key]
 
     def _evaluate(self, own: _Applicable, on_table: _Applicable, lineage: _Lineage) -> Declaration:
